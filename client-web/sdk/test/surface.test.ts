@@ -4,7 +4,7 @@ import ts from "typescript";
 import { beforeAll, expect, it } from "vitest";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-/** The public surface of the last release; `make surface` adds new lines. */
+/** The public surface of all releases; `make surface` adds new lines. */
 const RELEASED = here("../../../tests/surface/released/sdk.txt");
 
 /** Lists the SDK's exports with their members and types, one per line. */
@@ -103,7 +103,7 @@ it("exports what applications need to send and show files", () => {
   expect(needed.filter((line) => !present.has(line))).toEqual([]);
 });
 
-it("exports everything that the last release did", () => {
+it("exports everything that a release did", () => {
   const released = readFileSync(RELEASED, "utf8").split("\n").filter(Boolean);
   expect(released.filter((line) => !present.has(line))).toEqual([]);
   if (process.env.ROOKERY_SURFACE === "add") {

@@ -12,14 +12,21 @@ use telemetry::{
     metrics::{Family, Labels, Values},
 };
 
-use super::{cluster, files, gateway as sockets, mail, notifications, process, rooms, store as database};
+use super::{
+    CertificateFile, certificates, cluster, files, gateway as sockets, mail, notifications, process, rooms,
+    store as database,
+};
 use crate::cluster_view::tests::two;
 
 /// The metrics of every kind of node and store.
 fn all() -> Vec<Family> {
     let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
     let problem = ProblemCounter { target: "here", is_error: true, count: 1 };
+    let folder = tempfile::tempdir().unwrap();
+    let path = folder.path().join("certificate.pem");
+    std::fs::write(&path, rcgen::generate_simple_self_signed([]).unwrap().cert.pem()).unwrap();
     [
+        vec![certificates::read(&[CertificateFile { purpose: "clients", path }])],
         vec![process::build(), process::errors(&[]), process::problems(vec![problem])],
         vec![process::spans(SpanExportCounts::default())],
         process::read(),

@@ -1,4 +1,4 @@
-//! Compares the public surface with the last release: additions pass, removals and changes fail.
+//! Compares the public surface with that of all releases: additions pass, removals and changes fail.
 //!
 //! Each file in `released/` lists one part of the surface, one fact per line, such as
 //! `rookery_sends_total{} counter`. `make surface` adds new lines. Remove a line only by hand, in a commit that says
