@@ -1,5 +1,5 @@
-//! Sign-ins stored by the first release stay valid: its signing key can be read, and each refresh token has the successor
-//! that the first release would have issued.
+//! Sign-ins stored by released servers stay valid: their signing keys can be read, and each refresh token has the successor
+//! that its release would have issued.
 
 use std::{
     collections::BTreeMap,
@@ -15,7 +15,7 @@ use serde_json::Value;
 use store::sqlite::{SqliteOptions, SqliteStore};
 
 const LOCALHOST: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../store/fixtures/released");
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../store/fixtures");
 
 /// Shows the time a minute after the data folder was written.
 struct FixedClock(Millis);
@@ -35,11 +35,11 @@ impl SecureRandom for NoRandom {
     }
 }
 
-#[tokio::test]
-async fn refresh_tokens_of_the_first_release_keep_their_successors() {
-    let told: Value = serde_json::from_slice(&fs::read(format!("{FIXTURES}/shows.json")).unwrap()).unwrap();
+async fn assert_successors(release: &str, expected: [(&str, &str); 3]) {
+    let told: Value =
+        serde_json::from_slice(&fs::read(format!("{FIXTURES}/{release}/shows.json")).unwrap()).unwrap();
     let folder = tempfile::tempdir().unwrap();
-    fs::copy(format!("{FIXTURES}/rookery.db"), folder.path().join("rookery.db")).unwrap();
+    fs::copy(format!("{FIXTURES}/{release}/data/rookery.db"), folder.path().join("rookery.db")).unwrap();
     let store = Arc::new(SqliteStore::open(folder.path(), SqliteOptions::default()).unwrap());
     let clock = Arc::new(FixedClock(told["made_at"].as_u64().unwrap() + 60_000));
     let auth = Auth::start(store, clock, Arc::new(NoRandom), AuthSettings::default()).await.unwrap();
@@ -56,11 +56,26 @@ async fn refresh_tokens_of_the_first_release_keep_their_successors() {
         );
         successors.insert(name.as_str(), tokens.refresh_token);
     }
+    let expected = expected.map(|(name, token)| (name, token.to_owned()));
+    assert_eq!(successors, BTreeMap::from(expected));
+}
+
+#[tokio::test]
+async fn refresh_tokens_of_release_d61934f_keep_their_successors() {
     let expected = [
         ("ada", "97206612681aaf2115421252cb0070e3.2fargMDCdhJWBeFTQKrM0fvmNM8YoQc4g_RSBNYCFMg"),
         ("bob", "191b20d9325db887b9ac2d649d4dd53c.p4eRM3JWMNhxJEUO124xnyIUeJNlYeqpO7EEP1Bb9yY"),
         ("cyd", "18a0091a3bb42271de0d8caa21e0d4e6.Vd0nB5ZGfVF3u0tof-98eij8xZb6n6DU-QuGBC6pIrg"),
     ];
-    let expected = expected.map(|(name, token)| (name, token.to_owned()));
-    assert_eq!(successors, BTreeMap::from(expected));
+    assert_successors("d61934f", expected).await;
+}
+
+#[tokio::test]
+async fn refresh_tokens_of_release_a36f68c_keep_their_successors() {
+    let expected = [
+        ("ada", "d5e28f19599b0b1198dade557dc51727.DnklUaHDI0aBzNdl9QArxPZJnKtTxDYBRYPkgbtghuU"),
+        ("bob", "6a9a4b02e3f4c47780de12573b74d027.aLO3JKKUYea3t8mFrO0DhKjDrDLhYTaaWf8ThvjkoOg"),
+        ("cyd", "fcc175b9ae92d1fa5055e0abdba0c707.ooLnPwnX5v5_2DekEUKUeYtLBGuof0937lBM5_jd4No"),
+    ];
+    assert_successors("a36f68c", expected).await;
 }

@@ -1,13 +1,17 @@
-//! A data folder written by the first release: all users sign in, find their data, and continue to use it.
+//! Data folders written by released servers: all users sign in, find their data, and continue to use it.
 
-use std::{collections::BTreeMap, fs, time::UNIX_EPOCH};
+use std::{collections::BTreeMap, fs, path::Path, time::UNIX_EPOCH};
 
 use client::{Rest, rest::HttpMethod};
 use serde_json::{Value, json};
 
-use crate::support::Server;
+use crate::support::{
+    POLL, Server,
+    uploads::{link, open},
+    within,
+};
 
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../store/fixtures/released");
+const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../store/fixtures");
 
 /// Whether a response contains the expected fields. It may have others, because later versions add fields.
 fn contains(answer: &Value, expected: &Value) -> bool {
@@ -31,9 +35,9 @@ fn without_expired(mut expected: Value, now: u128) -> Value {
     expected
 }
 
-/// What is answered today. The first release told strangers that a private room exists.
-fn corrected(status: &Value, expected: Value) -> (Value, Value) {
-    if expected["code"] == "not_a_member" {
+/// What is answered today. Release `d61934f` told strangers that a private room exists.
+fn corrected(release: &str, status: &Value, expected: Value) -> (Value, Value) {
+    if release == "d61934f" && expected["code"] == "not_a_member" {
         return (json!(404), json!({ "code": "not_found" }));
     }
     (status.clone(), expected)
@@ -47,14 +51,48 @@ async fn assert_answer(who: &Rest, method: &str, path: &str, body: &Value, statu
     assert!(is_right, "{method} {path}: {}\n{}\nexpected: {status}\n{expected}", answer.status, answer.body);
 }
 
-#[tokio::test]
-async fn data_of_the_first_release_is_served_unchanged_and_can_be_continued() {
+fn copy_folder(from: &Path, to: &Path) {
+    fs::create_dir(to).unwrap();
+    for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {
+        if entry.file_type().unwrap().is_dir() {
+            copy_folder(&entry.path(), &to.join(entry.file_name()));
+        } else {
+            fs::copy(entry.path(), to.join(entry.file_name())).unwrap();
+        }
+    }
+}
+
+/// A file in a message opens, with the bytes that are in the data folder of the release.
+async fn assert_opens(server: &Server, who: &Rest, fixtures: &Path, [room, seq, id]: [&Value; 3]) {
+    let (room, id) = (room.as_str().unwrap().parse().unwrap(), id.as_str().unwrap());
+    let link = link(who, room, seq.as_u64().unwrap(), &json!({ "id": id })).await.unwrap();
+    let stored = fs::read(fixtures.join("data/files/contents").join(&id[..2]).join(id)).unwrap();
+    assert_eq!(open(server, link["url"].as_str().unwrap()).await.body, stored, "{id}");
+}
+
+/// The search finds a message, with the release's index or a new one.
+async fn assert_found(who: &Rest, room: &Value) {
+    let found = within("a complete index", async {
+        loop {
+            let found = who.call(HttpMethod::GET, "/v1/search?q=%22late%209%22", None).await.unwrap().body;
+            if found["complete"] == true {
+                return found;
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    });
+    let found = found.await;
+    let expected = json!({ "room": room, "seq": 121 });
+    assert!(found["items"].as_array().unwrap().iter().any(|item| contains(item, &expected)), "{found}");
+}
+
+async fn assert_served_and_continued(release: &str) {
+    let fixtures = Path::new(FIXTURES).join(release);
     let mut server = Server::prepare(&[]);
-    fs::create_dir(server.data()).unwrap();
-    fs::copy(format!("{FIXTURES}/rookery.db"), server.data().join("rookery.db")).unwrap();
+    copy_folder(&fixtures.join("data"), &server.data());
     server.run();
 
-    let told: Value = serde_json::from_slice(&fs::read(format!("{FIXTURES}/shows.json")).unwrap()).unwrap();
+    let told: Value = serde_json::from_slice(&fs::read(fixtures.join("shows.json")).unwrap()).unwrap();
     let mut people = BTreeMap::new();
     for (name, user) in told["users"].as_object().unwrap() {
         let person = server.rest().sign_in(name, user["password"].as_str().unwrap()).await.unwrap();
@@ -64,10 +102,15 @@ async fn data_of_the_first_release_is_served_unchanged_and_can_be_continued() {
     let now = UNIX_EPOCH.elapsed().unwrap().as_millis();
     for show in told["shows"].as_array().unwrap() {
         let (who, path) = (&people[show[0].as_str().unwrap()], show[1].as_str().unwrap());
-        let (status, expected) = corrected(&show[2], without_expired(show[3].clone(), now));
+        let (status, expected) = corrected(release, &show[2], without_expired(show[3].clone(), now));
         assert_answer(who, "GET", path, &Value::Null, &status, &expected).await;
     }
-    // A message now marks its room as read for its author a moment later, so read marks are tried before messages.
+    for file in told["opens"].as_array().into_iter().flatten() {
+        let who = &people[file[0].as_str().unwrap()];
+        assert_opens(&server, who, &fixtures, [&file[1], &file[2], &file[3]]).await;
+    }
+    assert_found(&people["ada"], &told["rooms"]["public"]).await;
+    // A message marks its room as read for its author a moment later, so read marks are tried before messages.
     let is_about_marks =
         |act: &&Value| act[3].as_str().unwrap().ends_with("/read") || !act[6]["read_seq"].is_null();
     let (marks, others): (Vec<_>, Vec<_>) = told["acts"].as_array().unwrap().iter().partition(is_about_marks);
@@ -80,4 +123,14 @@ async fn data_of_the_first_release_is_served_unchanged_and_can_be_continued() {
     }
     let people: Vec<Rest> = people.into_values().collect();
     server.assert_quiet(&people);
+}
+
+#[tokio::test]
+async fn data_of_release_d61934f_is_served_unchanged_and_can_be_continued() {
+    assert_served_and_continued("d61934f").await;
+}
+
+#[tokio::test]
+async fn data_of_release_a36f68c_is_served_unchanged_and_can_be_continued() {
+    assert_served_and_continued("a36f68c").await;
 }

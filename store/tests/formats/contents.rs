@@ -1,5 +1,5 @@
-//! Some of everything that a store contains. Written with the log's own operations, without clock and random numbers,
-//! so that every run writes the same rows.
+//! Some of everything that release `d61934f` stores. Written with the log's own operations, without clock and random
+//! numbers, so that every run writes the same rows.
 
 use protocol::{
     Body, DeviceId, InviteId, Kind, Millis, RoomId, Seq, UserId, WriterId,
@@ -18,7 +18,7 @@ use rookery_store::{
 use crate::support::owner_of;
 
 /// The time of all writes.
-const NOW: Millis = 1_797_600_000_000;
+pub(crate) const NOW: Millis = 1_797_600_000_000;
 
 const ADA: UserId = UserId::from_u128(0xada0_0000_0000_0000_0000_0000_0000_0001);
 const BOB: UserId = UserId::from_u128(0xb0b0_0000_0000_0000_0000_0000_0000_0002);
@@ -47,7 +47,13 @@ const TICKET: [u8; 32] = [0x71; 32];
 /// The row of [`SQUARE`] whose body is erased.
 const ERASED: Seq = 4;
 
-fn row(seq: Seq, epoch: u64, (writer, n, from): (WriterId, u64, UserId), kind: &str, body: &str) -> Row {
+pub(crate) fn row(
+    seq: Seq,
+    epoch: u64,
+    (writer, n, from): (WriterId, u64, UserId),
+    kind: &str,
+    body: &str,
+) -> Row {
     Row {
         seq,
         epoch,
@@ -90,7 +96,7 @@ fn archive() -> Vec<Row> {
     (BUCKET_ROWS + 1..=BUCKET_ROWS + 3).map(text).collect()
 }
 
-fn header(epoch: u64, last_seq: Seq, member_seq: Seq) -> BucketHeader {
+pub(crate) fn header(epoch: u64, last_seq: Seq, member_seq: Seq) -> BucketHeader {
     BucketHeader {
         epoch,
         last_seq,
@@ -265,7 +271,13 @@ pub(crate) async fn write(store: &dyn Store) {
 }
 
 /// Appends rows without updates of the derived tables, so that nothing is written in the background.
-async fn append(store: &dyn Store, room: RoomId, after: BucketHeader, marks_upto: Seq, rows: &[Row]) {
+pub(crate) async fn append(
+    store: &dyn Store,
+    room: RoomId,
+    after: BucketHeader,
+    marks_upto: Seq,
+    rows: &[Row],
+) {
     let last = after.last_seq + rows.len() as u64;
     let append = Append {
         room,
@@ -374,7 +386,7 @@ pub(crate) async fn assert_read(store: &dyn Store) {
     assert_eq!(store.deletions(SQUARE, 1, 10).await.unwrap(), [DeletionRecord { target: 5, by: 8 }]);
 
     let all = rooms();
-    assert_eq!(store.all_rooms(None, 10).await.unwrap().items, all);
+    assert_eq!(store.all_rooms(None, all.len()).await.unwrap().items, all);
     assert_eq!(store.search_rooms("arch", None, 10).await.unwrap().items, all[1..2]);
     assert_eq!(store.search_rooms("ALL THÄT", None, 10).await.unwrap().items, all[1..2], "by its topic");
     assert_eq!(store.members(SQUARE, None, None, 10).await.unwrap().items, members());

@@ -1,5 +1,5 @@
-//! The CQL store on a real Cassandra. `fixtures/cql/schema.cql` contains the statements that created the tables of
-//! schema 1, and `fixtures/cql/rows.cql` rows of every table, with the timestamps that decide which state is newer.
+//! The CQL store on a real Cassandra. Each release's `cql/schema.cql` contains the statements that created its tables,
+//! and `cql/rows.cql` rows of every table, with the timestamps that decide which state is newer.
 
 use std::{
     collections::{BTreeMap, BTreeSet},
@@ -8,7 +8,7 @@ use std::{
 
 use rookery_store::{
     Accounts,
-    scylla::{MigrationReport, SCHEMA_VERSION, ScyllaOptions, ScyllaStore, migrate},
+    scylla::{MigrationReport, Replication, SCHEMA_VERSION, ScyllaOptions, ScyllaStore, migrate},
 };
 use scylla::{
     client::session::Session,
@@ -16,11 +16,9 @@ use scylla::{
 };
 
 use crate::{
-    assert_same_rows, contents,
-    support::keyspaces::{Keyspace, session},
+    Release, assert_same_rows,
+    support::keyspaces::{options, session},
 };
-
-const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/cql");
 
 /// Larger timestamps come from the database's clock. Smaller ones are sequence numbers, counts and times given by the
 /// store.
@@ -28,26 +26,32 @@ const CLOCK: i64 = 1_790_000_000_000_000;
 /// Contains the lease of a cluster and the lock for migrations, which expire by themselves.
 const LOCK: &str = "schema_lock";
 
-/// The row that counts additions since the first release, which ignores it.
+const DATA_CENTRE: &str = "datacenter1";
+/// The id of an account in the fixtures.
+const ADA: &str = "0xada00000000000000000000000000001";
+
+/// The row that counts additions. A release accepts a higher number than its own.
 const ADDITIONS: &str = "INSERT INTO schema_version (slot, version) VALUES (1, ";
 
-/// Whether a row was added since the first release, in a partition that it does not read: the number of additions, display
-/// names and topics.
-fn is_addition(row: &str) -> bool {
+/// Whether a row was added since a release, which ignores it: the number of additions; for `d61934f` also display names
+/// and topics, in partitions that it does not read.
+fn is_addition(release: Release, row: &str) -> bool {
     let is_topic = || {
         let slot = row.split_once("VALUES (").and_then(|(_, values)| values.split(", ").nth(1));
         slot.and_then(|slot| slot.parse::<u32>().ok()).is_some_and(|slot| slot >= 16)
     };
-    row.starts_with(ADDITIONS)
-        || row.starts_with("INSERT INTO account_name ") && row.contains('\n')
-        || row.starts_with("INSERT INTO room_directory ") && is_topic()
+    let is_for_search = row.starts_with("INSERT INTO account_name ") && row.contains('\n')
+        || row.starts_with("INSERT INTO room_directory ") && is_topic();
+    row.starts_with(ADDITIONS) || release == Release::D61934f && is_for_search
 }
 
 /// Tables, with the type and kind of each column.
 type Columns = BTreeMap<String, BTreeMap<String, (String, String)>>;
 
-fn fixture(name: &str) -> String {
-    fs::read_to_string(format!("{FIXTURES}/{name}")).unwrap()
+/// The statements in a file of a release. Texts in them may have line breaks.
+fn statements(release: Release, name: &str) -> Vec<String> {
+    let text = fs::read_to_string(release.fixture("cql").join(name)).unwrap();
+    text.split_inclusive(";\n").map(|statement| statement.trim().to_owned()).collect()
 }
 
 async fn run(session: &Session, statement: &str) {
@@ -56,17 +60,15 @@ async fn run(session: &Session, statement: &str) {
     }
 }
 
-/// Creates a keyspace as the first release left it.
-async fn released(options: &ScyllaOptions) {
-    let (session, keyspace) = (session(options).await, &options.keyspace);
-    run(&session, &format!("DROP KEYSPACE IF EXISTS {keyspace}")).await;
-    let replication = "{'class': 'SimpleStrategy', 'replication_factor': 1}";
-    run(&session, &format!("CREATE KEYSPACE {keyspace} WITH replication = {replication}")).await;
-    for statement in fixture("schema.cql").split_terminator(";\n") {
-        run(&session, &statement.replace("CREATE TABLE ", &format!("CREATE TABLE {keyspace}."))).await;
+/// Creates a keyspace as a release left it.
+async fn load(release: Release, session: &Session, keyspace: &str) {
+    let replication = format!("{{'class': 'NetworkTopologyStrategy', '{DATA_CENTRE}': 1}}");
+    run(session, &format!("CREATE KEYSPACE {keyspace} WITH replication = {replication}")).await;
+    for statement in statements(release, "schema.cql") {
+        run(session, &statement.replacen(" TABLE ", &format!(" TABLE {keyspace}."), 1)).await;
     }
-    for row in fixture("rows.cql").lines() {
-        run(&session, &row.replacen("INSERT INTO ", &format!("INSERT INTO {keyspace}."), 1)).await;
+    for row in statements(release, "rows.cql") {
+        run(session, &row.replacen("INSERT INTO ", &format!("INSERT INTO {keyspace}."), 1)).await;
     }
 }
 
@@ -93,6 +95,15 @@ fn literal(value: &CqlValue) -> String {
     }
 }
 
+/// The timestamp of a row that has only a key, for which the database tells none. It decides which deletions remove the row.
+fn timestamp_without_values(table: &str, key: &[Option<CqlValue>]) -> i64 {
+    match (table, key) {
+        ("file_use" | "file_in_bucket", _) => 1,
+        ("mention", [_room, Some(CqlValue::BigInt(seq)), _user]) => *seq,
+        _ => CLOCK,
+    }
+}
+
 /// All rows of these columns as INSERT statements, one for all values with the same timestamp.
 async fn rows(session: &Session, keyspace: &str, columns: &Columns) -> BTreeSet<String> {
     let mut rows = BTreeSet::new();
@@ -115,8 +126,8 @@ async fn rows(session: &Session, keyspace: &str, columns: &Columns) -> BTreeSet<
                     write.push((name, literal(cell)));
                 }
             }
-            if values.is_empty() {
-                writes.insert((false, CLOCK), Vec::new());
+            if values.iter().all(|(_, (_, kind))| kind == "static") {
+                writes.insert((false, timestamp_without_values(table, key)), Vec::new());
             }
             for ((is_static, time), cells) in writes {
                 let keys =
@@ -137,61 +148,72 @@ async fn rows(session: &Session, keyspace: &str, columns: &Columns) -> BTreeSet<
     rows
 }
 
-/// Options for another keyspace on the same database.
-fn beside(today: &Keyspace, name: &str) -> ScyllaOptions {
-    ScyllaOptions { keyspace: name.to_owned(), ..today.options().clone() }
+/// Options for a keyspace that no other test uses.
+fn keyspace(release: Release, purpose: &str) -> ScyllaOptions {
+    let replication = Replication::Network(vec![(DATA_CENTRE.to_owned(), 1)]);
+    ScyllaOptions { replication, ..options(format!("{purpose}_{}", release.name())) }
 }
 
-#[tokio::test]
-async fn a_keyspace_of_the_first_release_is_read_and_goes_on() {
-    let today = Keyspace::take().await;
-    let options = beside(&today, "released_read");
-    released(&options).await;
-    assert_eq!(SCHEMA_VERSION, 1, "servers of the first release take no other number");
-    assert_eq!(migrate(&options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 1, to: 1 }));
-    let store = ScyllaStore::open(&options).await.unwrap();
-    contents::assert_read(&store).await;
-    contents::go_on(&store).await;
-}
-
-#[tokio::test]
-async fn people_of_the_first_release_are_found_by_their_display_name_after_the_migration() {
-    let today = Keyspace::take().await;
-    let options = beside(&today, "released_people");
-    released(&options).await;
-    let rename = "UPDATE released_people.account SET display_name = 'Dr. Zoë Ada' \
-                  WHERE user = 0xada00000000000000000000000000001";
-    run(&session(&options).await, rename).await;
-    migrate(&options, 1, &mut |_| {}).await.unwrap();
-    let store = ScyllaStore::open(&options).await.unwrap();
-    let found = store.users_by_prefix("ZOE", None, 10).await.unwrap().items;
-    assert_eq!(found.iter().map(|user| user.display_name.as_str()).collect::<Vec<_>>(), ["Dr. Zoë Ada"]);
-}
-
-#[tokio::test]
-async fn every_table_and_column_of_the_first_release_is_there_and_gets_what_it_wrote() {
-    let today = Keyspace::take().await;
-    let options = beside(&today, "released_rows");
-    released(&options).await;
-    let session = session(&options).await;
-    let (before, now) =
-        (columns(&session, &options.keyspace).await, columns(&session, &today.options().keyspace).await);
-    let fixture: BTreeSet<String> = fixture("rows.cql").lines().map(str::to_owned).collect();
+/// Every table and column of the release is still there, and gets the rows that the release wrote.
+async fn assert_written_alike(release: Release, session: &Session, released: &ScyllaOptions) {
+    let today = keyspace(release, "today");
+    migrate(&today, 1, &mut |_| {}).await.unwrap();
+    let (before, now) = (columns(session, &released.keyspace).await, columns(session, &today.keyspace).await);
+    let fixture: BTreeSet<String> = statements(release, "rows.cql").into_iter().collect();
     for (table, columns) in &before {
         for (column, of) in columns {
             assert_eq!(now.get(table).and_then(|columns| columns.get(column)), Some(of), "{table}.{column}");
         }
     }
-    let store = ScyllaStore::open(today.options()).await.unwrap();
-    contents::write(&store).await;
-    assert_same_rows(&rows(&session, &options.keyspace, &before).await, &fixture, "loaded.cql");
-    let mut written = rows(&session, &today.options().keyspace, &before).await;
-    written.retain(|row| !is_addition(row));
-    assert_same_rows(&written, &fixture, "rows.cql");
+    release.write(&ScyllaStore::open(&today).await.unwrap()).await;
+    let mut written = rows(session, &today.keyspace, &before).await;
+    let mut expected = fixture.clone();
+    for rows in [&mut written, &mut expected] {
+        rows.retain(|row| !is_addition(release, row));
+    }
+    assert_same_rows(&written, &expected, &format!("{}.cql", release.name()));
+    let loaded = rows(session, &released.keyspace, &before).await;
+    assert_same_rows(&loaded, &fixture, &format!("{}-loaded.cql", release.name()));
     for table in before.keys().filter(|table| *table != LOCK) {
         assert!(
             fixture.iter().any(|row| row.starts_with(&format!("INSERT INTO {table} "))),
             "no row in {table}"
         );
     }
+}
+
+async fn migrated(options: &ScyllaOptions) -> ScyllaStore {
+    assert_eq!(SCHEMA_VERSION, 1, "released servers take no other number");
+    assert_eq!(migrate(options, 1, &mut |_| {}).await, Ok(MigrationReport { from: 1, to: 1 }));
+    ScyllaStore::open(options).await.unwrap()
+}
+
+#[tokio::test]
+async fn rows_without_additions_are_read_and_written_as_in_their_release() {
+    let release = Release::D61934f;
+    let options = keyspace(release, "released");
+    let session = session(&options).await;
+    load(release, &session, &options.keyspace).await;
+    assert_written_alike(release, &session, &options).await;
+
+    let rename =
+        |name| format!("UPDATE {}.account SET display_name = '{name}' WHERE user = {ADA}", options.keyspace);
+    run(&session, &rename("Dr. Zoë Ada")).await;
+    let store = migrated(&options).await;
+    let found = store.users_by_prefix("ZOE", None, 10).await.unwrap().items;
+    let found: Vec<_> = found.iter().map(|user| user.display_name.as_str()).collect();
+    assert_eq!(found, ["Dr. Zoë Ada"], "after the migration, people are found by their display name");
+    run(&session, &rename("Ada")).await;
+
+    release.read_and_go_on(&store).await;
+}
+
+#[tokio::test]
+async fn rows_with_9_additions_are_read_and_written_as_in_their_release() {
+    let release = Release::A36f68c;
+    let options = keyspace(release, "released");
+    let session = session(&options).await;
+    load(release, &session, &options.keyspace).await;
+    assert_written_alike(release, &session, &options).await;
+    release.read_and_go_on(&migrated(&options).await).await;
 }

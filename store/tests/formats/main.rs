@@ -1,11 +1,12 @@
 //! Released versions' data stays readable, and today's code writes the same data as they did.
 //!
-//! * [`contents`]: some of everything that a store contains;
+//! * [`contents`], [`additions`]: some of everything that each [`Release`] stores;
 //! * [`sqlite`], [`cql`]: compare it, row by row, with the fixtures in `store/fixtures`;
-//! * [`released`]: a whole data folder.
+//! * [`released`]: whole data folders.
 
 #![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
 
+mod additions;
 mod contents;
 mod cql;
 mod released;
@@ -13,7 +14,48 @@ mod sqlite;
 #[path = "../support/mod.rs"]
 mod support;
 
-use std::{collections::BTreeSet, path::Path};
+use std::{
+    collections::BTreeSet,
+    path::{Path, PathBuf},
+};
+
+use rookery_store::Store;
+
+/// A released version, by its commit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Release {
+    D61934f,
+    A36f68c,
+}
+
+impl Release {
+    fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
+    }
+
+    /// A file that it has written.
+    fn fixture(self, name: &str) -> PathBuf {
+        Path::new(env!("CARGO_MANIFEST_DIR")).join("fixtures").join(self.name()).join(name)
+    }
+
+    /// Writes what its fixtures contain into an empty store.
+    async fn write(self, store: &dyn Store) {
+        contents::write(store).await;
+        if self >= Self::A36f68c {
+            additions::write(store).await;
+        }
+    }
+
+    /// Checks all of that, and continues with it.
+    async fn read_and_go_on(self, store: &dyn Store) {
+        contents::assert_read(store).await;
+        contents::go_on(store).await;
+        if self >= Self::A36f68c {
+            additions::assert_read(store).await;
+            additions::go_on(store).await;
+        }
+    }
+}
 
 /// Fails with the first row that differs, and writes all rows to a file for comparison.
 fn assert_same_rows(found: &BTreeSet<String>, fixture: &BTreeSet<String>, name: &str) {

@@ -1,4 +1,4 @@
-//! The data folder in `fixtures/released`, which a server of the first release has written and closed.
+//! The data folders that released servers have written and closed.
 
 use std::{fs, path::Path};
 
@@ -9,9 +9,7 @@ use rookery_store::{
 };
 use rusqlite::Connection;
 
-use crate::support::owner_of;
-
-const FILE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/released/rookery.db");
+use crate::{Release, support::owner_of};
 
 /// The schema version, and the statements that created the tables.
 fn schema(file: &Path) -> (u32, Vec<String>) {
@@ -22,26 +20,36 @@ fn schema(file: &Path) -> (u32, Vec<String>) {
     (version, statements)
 }
 
-#[tokio::test]
-async fn a_data_folder_of_the_first_release_is_migrated_and_used() {
+/// `heads` are the last entries of the rooms, by their ids.
+async fn assert_migrated_and_used(release: Release, version: u32, heads: &[Seq]) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("rookery.db");
-    fs::copy(FILE, &file).unwrap();
-    assert_eq!(schema(&file).0, 2);
+    fs::copy(release.fixture("data/rookery.db"), &file).unwrap();
+    assert_eq!(schema(&file).0, version);
 
     let store = SqliteStore::open(folder.path(), SqliteOptions::default()).unwrap();
     assert_eq!(store.all_users(None, 10).await.unwrap().items.len(), 3);
     let rooms = store.all_rooms(None, 10).await.unwrap().items;
-    assert_eq!(rooms.len(), 3);
-    for room in rooms.iter().map(|record| record.room) {
-        let head = store.heads(&[room]).await.unwrap()[0];
+    let rooms: Vec<_> = rooms.iter().map(|record| record.room).collect();
+    assert_eq!(store.heads(&rooms).await.unwrap(), heads);
+    for (room, head) in rooms.into_iter().zip(heads.iter().copied()) {
         // This also verifies the rows' checksums.
         let rows = store.rows_after(room, 0, Seq::MAX, 1_000).await.unwrap();
-        assert!(head > 100 && rows.iter().map(|row| row.seq).eq(1..=head), "{room}");
+        assert!(rows.iter().map(|row| row.seq).eq(1..=head), "{room}");
         assert_eq!(owner_of(&store, room).await.head(), head);
     }
     store.close();
     let new = tempfile::tempdir().unwrap();
     SqliteStore::open(new.path(), SqliteOptions::default()).unwrap().close();
     assert_eq!(schema(&file), schema(&new.path().join("rookery.db")), "the tables of a new database");
+}
+
+#[tokio::test]
+async fn a_data_folder_with_schema_2_is_migrated_and_used() {
+    assert_migrated_and_used(Release::D61934f, 2, &[123, 122, 109]).await;
+}
+
+#[tokio::test]
+async fn a_data_folder_with_schema_4_is_migrated_and_used() {
+    assert_migrated_and_used(Release::A36f68c, 4, &[110, 14, 124, 123]).await;
 }

@@ -1,13 +1,11 @@
-//! The embedded store. `fixtures/sqlite.sql` contains schema 2 with rows in every table.
+//! The embedded store. Each release's `sqlite.sql` contains its schema with rows in every table.
 
 use std::{collections::BTreeSet, fs, path::Path};
 
 use rookery_store::sqlite::{SqliteOptions, SqliteStore};
 use rusqlite::Connection;
 
-use crate::{assert_same_rows, contents};
-
-const FIXTURE: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/fixtures/sqlite.sql");
+use crate::{Release, assert_same_rows, contents};
 
 fn open(folder: &Path) -> SqliteStore {
     SqliteStore::open(folder, SqliteOptions::default()).unwrap()
@@ -15,13 +13,6 @@ fn open(folder: &Path) -> SqliteStore {
 
 fn file(folder: &Path) -> Connection {
     Connection::open(folder.join("rookery.db")).unwrap()
-}
-
-/// Creates a data folder from the fixture.
-fn released() -> tempfile::TempDir {
-    let folder = tempfile::tempdir().unwrap();
-    file(folder.path()).execute_batch(&fs::read_to_string(FIXTURE).unwrap()).unwrap();
-    folder
 }
 
 /// All tables with their columns.
@@ -53,12 +44,12 @@ fn rows(db: &Connection, columns: &[(String, Vec<String>)]) -> BTreeSet<String> 
     rows
 }
 
-/// All rows that today's store writes.
-async fn written(columns: &[(String, Vec<String>)]) -> BTreeSet<String> {
+/// All rows that today's store writes for the contents of a release.
+async fn written(release: Release, columns: &[(String, Vec<String>)]) -> BTreeSet<String> {
     loop {
         let folder = tempfile::tempdir().unwrap();
         let store = open(folder.path());
-        contents::write(&store).await;
+        release.write(&store).await;
         // Moves all rows to their rooms' logs.
         store.close();
         drop(store);
@@ -74,27 +65,32 @@ async fn written(columns: &[(String, Vec<String>)]) -> BTreeSet<String> {
     }
 }
 
-#[tokio::test]
-async fn a_database_of_the_first_release_is_read_and_goes_on() {
-    let folder = released();
-    let store = open(folder.path());
-    contents::assert_read(&store).await;
-    contents::assert_recent(&store).await;
-    contents::go_on(&store).await;
-}
-
-#[tokio::test]
-async fn every_table_gets_the_rows_that_the_first_release_wrote() {
-    let folder = released();
+async fn assert_read_and_written_alike(release: Release) {
+    let folder = tempfile::tempdir().unwrap();
     let db = file(folder.path());
+    db.execute_batch(&fs::read_to_string(release.fixture("sqlite.sql")).unwrap()).unwrap();
     let mut columns = columns(&db);
     columns.retain(|(table, _)| table != "schema_version");
     let fixture = rows(&db, &columns);
-    assert_same_rows(&written(&columns).await, &fixture, "sqlite.sql");
+    drop(db);
+    assert_same_rows(&written(release, &columns).await, &fixture, &format!("{}.sql", release.name()));
     for (table, _) in &columns {
         assert!(
             fixture.iter().any(|row| row.starts_with(&format!("INSERT INTO {table} "))),
             "no row in {table}"
         );
     }
+    let store = open(folder.path());
+    release.read_and_go_on(&store).await;
+    contents::assert_recent(&store).await;
+}
+
+#[tokio::test]
+async fn rows_of_schema_2_are_read_and_written_as_in_their_release() {
+    assert_read_and_written_alike(Release::D61934f).await;
+}
+
+#[tokio::test]
+async fn rows_of_schema_4_are_read_and_written_as_in_their_release() {
+    assert_read_and_written_alike(Release::A36f68c).await;
 }

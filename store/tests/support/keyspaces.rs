@@ -18,22 +18,13 @@ pub(crate) struct Keyspace {
 }
 
 impl Keyspace {
-    /// Takes an unused keyspace. The first call in a process starts the database.
+    /// Takes an unused keyspace.
     pub(crate) async fn take() -> Self {
-        let cluster = shared().expect("a database");
         let (used, number) = {
             let mut free = FREE.lock().unwrap_or_else(PoisonError::into_inner);
             let used = free.0.pop();
             free.1 += usize::from(used.is_none());
             (used, free.1)
-        };
-        let options = |keyspace| ScyllaOptions {
-            contact_points: vec![cluster.node(0).address().to_string()],
-            keyspace,
-            // Tests also run on busy machines.
-            conditional_timeout: Duration::from_secs(20),
-            request_timeout: Duration::from_secs(10),
-            ..ScyllaOptions::default()
         };
         match used {
             Some(name) => {
@@ -57,6 +48,18 @@ impl Keyspace {
 impl Drop for Keyspace {
     fn drop(&mut self) {
         FREE.lock().unwrap_or_else(PoisonError::into_inner).0.push(self.options.keyspace.clone());
+    }
+}
+
+/// Options for a keyspace of the shared database. The first call in a process starts the database.
+pub(crate) fn options(keyspace: String) -> ScyllaOptions {
+    ScyllaOptions {
+        contact_points: vec![shared().expect("a database").node(0).address().to_string()],
+        keyspace,
+        // Tests also run on busy machines.
+        conditional_timeout: Duration::from_secs(20),
+        request_timeout: Duration::from_secs(10),
+        ..ScyllaOptions::default()
     }
 }
 
