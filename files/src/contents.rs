@@ -112,3 +112,15 @@ pub(crate) async fn copy(from: &Backend, key: ContentKey, to: &Backend) -> Resul
     }
     Ok(())
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn files_and_thumbnails_are_where_release_a36f68c_has_stored_them() {
+        let key = "7db48a43383aca7dfa21fd3cabb0512f";
+        let names = Variant::ALL.map(|variant| name(key.parse().unwrap(), variant));
+        assert_eq!(names, ["", ".large", ".small"].map(|end| format!("contents/7d/{key}{end}")));
+    }
+}

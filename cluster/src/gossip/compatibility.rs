@@ -1,4 +1,4 @@
-//! Gossip is compatible with the first release: its messages are decoded, and encoded to the same bytes.
+//! Gossip is compatible with released nodes: their messages are decoded, and encoded to the same bytes.
 
 use std::net::SocketAddr;
 
@@ -33,7 +33,7 @@ fn state_name(state: NodeState) -> &'static str {
 }
 
 fn meta_means(meta: &NodeMetadata) -> Value {
-    json!({
+    let mut means = json!({
         "protocol": meta.protocol,
         "build": meta.build,
         "roles": meta.roles.iter().copied().map(role_name).collect::<Vec<_>>(),
@@ -41,7 +41,11 @@ fn meta_means(meta: &NodeMetadata) -> Value {
         "public_url": meta.public,
         "socket_url": meta.socket,
         "zone": meta.zone,
-    })
+    });
+    if meta.messages > 0 {
+        means["known_messages"] = meta.messages.into();
+    }
+    means
 }
 
 fn load_means(load: &NodeLoad) -> Value {
@@ -65,12 +69,12 @@ fn read_value(key: &str, value: &str) -> (Value, String) {
             (json!(state_name(announcement.state)), announcement.state.as_str().to_owned())
         }
         announcement::LOAD => (load_means(&announcement.load), announcement::text(&announcement.load)),
-        _ => panic!("{key}: no key of the first release"),
+        _ => panic!("{key}: no key of a release"),
     }
 }
 
 #[test]
-fn announcements_of_the_first_release_are_decoded_and_encoded_alike() {
+fn announcements_of_released_nodes_are_decoded_and_encoded_alike() {
     for fixture in fixtures("node_keys") {
         let value = std::str::from_utf8(&fixture.bytes).unwrap();
         let (means, encoded) = read_value(fixture.means["key"].as_str().unwrap(), value);

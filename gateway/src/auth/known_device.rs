@@ -41,6 +41,7 @@ mod tests {
         let key = |seed| vec![Arc::new(Key::new(SigningKey::from_bytes(&[seed; 32])))];
         let device = DeviceId::from_u128(7);
         let proof = prove(&key(1)[0], device, "ann");
+        assert_eq!(proof, include_str!("../../fixtures/device-proof.txt").trim(), "as in release a36f68c");
         assert_eq!(check(&key(1), &proof, "ann"), Some(device));
         assert_eq!(check(&key(1), &proof, "bob"), None);
         assert_eq!(check(&key(2), &proof, "ann"), None);

@@ -147,6 +147,14 @@ mod tests {
         }
     }
 
+    /// During an update, one server makes an address and a server of another version gets the request.
+    #[test]
+    fn an_address_is_the_same_as_in_release_a36f68c() {
+        let addresses = Addresses::new([1; 32]);
+        let paths = Size::ALL.map(|size| addresses.path(FILE, size, "a", ADA, NOW).0);
+        assert!(include_str!("../../fixtures/file-addresses.txt").lines().eq(&paths), "{paths:?}");
+    }
+
     #[test]
     fn made_up_tokens_lead_nowhere() {
         let addresses = Addresses::new([1; 32]);

@@ -104,3 +104,30 @@ fn account_state(user: &UserRecord) -> [u8; 32] {
     }
     *hasher.finalize().as_bytes()
 }
+
+#[cfg(test)]
+mod tests {
+    use data_encoding::HEXLOWER;
+    use protocol::UserId;
+
+    use super::*;
+
+    /// Otherwise links that were mailed before an update would be invalid after it.
+    #[test]
+    fn the_state_of_an_account_is_the_same_as_in_release_a36f68c() {
+        let user = UserRecord {
+            user: UserId::from_u128(1),
+            name: "ada".to_owned(),
+            display_name: "Ada".to_owned(),
+            full_name: None,
+            email: Some("ada@example.org".to_owned()),
+            colour: "#123456".to_owned(),
+            password_hash: "$argon2id$".to_owned(),
+            disabled: false,
+            created_at: 2,
+            avatar: None,
+        };
+        let released = include_str!("../../fixtures/mail-link-account-state.hex").trim();
+        assert_eq!(HEXLOWER.encode(&account_state(&user)), released);
+    }
+}

@@ -24,7 +24,7 @@ use telemetry::TraceContext;
 use crate::{
     head_update::HeadUpdate,
     messages::{NewEntry, NewRoom, RetentionOutcome, RoomCommand},
-    peers::PeerId,
+    peers::{self, PeerId},
     remote::{
         rpc::{CallOutcome, RoomRequest, RoomResponse},
         wire::{
@@ -294,6 +294,10 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("sign out", PeerMessage::SignOut { user, device: Some(device), all_but: true, code: 4_001 }),
         ("sign out, bare", PeerMessage::SignOut { user, device: None, all_but: false, code: 4_001 }),
         ("thread", PeerMessage::Thread { room, root: 1, head: Some(804), read: None, users: vec![user] }),
+        (
+            "thread, read",
+            PeerMessage::Thread { room, root: 1, head: None, read: Some(807), users: vec![user] },
+        ),
         ("counted heads", PeerMessage::CountedHeads { heads: vec![WireHead::new(ROOM, &update)] }),
         ("request hand over", PeerMessage::RequestHandOver { room }),
     ]
@@ -331,6 +335,13 @@ fn every_message_between_nodes_has_a_fixture() {
     shown.dedup();
     assert!(known.len() >= 30, "{known:?}");
     assert_eq!(shown, known);
+}
+
+/// Released nodes compare these numbers with their own, to decide what they may send.
+#[test]
+fn the_numbers_by_which_nodes_announce_their_messages_are_those_of_the_release() {
+    let numbers = [peers::COUNTED_HEADS, peers::THREADS, peers::FILES, peers::HANDOVER_REQUESTS];
+    assert_eq!(numbers, [1, 2, 3, 4]);
 }
 
 fn room_record() -> RoomRecord {
