@@ -1,5 +1,7 @@
 //! Files of a cluster, which are in an S3 store.
 
+use std::sync::OnceLock;
+
 use rookery_test_s3::{ACCESS_KEY, BUCKET, SECRET_KEY};
 
 use crate::{
@@ -10,18 +12,23 @@ use crate::{
 const MIB: usize = 1024 * 1024;
 const LENGTH: usize = 200 * MIB;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_upload_of_200_mb_survives_broken_connections_and_a_lost_server() {
-    let endpoint = tokio::task::block_in_place(|| rookery_test_s3::shared().unwrap().endpoint());
-    let mut nodes = Nodes::three_with(&[
+/// These variables, and those with which nodes keep files in the shared S3 server.
+pub(crate) fn with_bucket<'a>(own: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a str)> {
+    static ENDPOINT: OnceLock<String> = OnceLock::new();
+    let start = || rookery_test_s3::shared().unwrap().endpoint();
+    let bucket = [
         ("FILES__STORE", "s3"),
-        ("FILES__MAX_FILE_MIB", "200"),
-        ("S3__ENDPOINT", &endpoint),
+        ("S3__ENDPOINT", tokio::task::block_in_place(|| ENDPOINT.get_or_init(start))),
         ("S3__BUCKET", BUCKET),
         ("S3__ACCESS_KEY", ACCESS_KEY),
         ("S3__SECRET_KEY", SECRET_KEY),
-    ])
-    .await;
+    ];
+    [&bucket, own].concat()
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_upload_of_200_mb_survives_broken_connections_and_a_lost_server() {
+    let mut nodes = Nodes::three_with(&with_bucket(&[("FILES__MAX_FILE_MIB", "200")])).await;
     let alice = nodes.servers[1].user("alice").await;
     let room = alice.create_room("files").await.unwrap();
     let bytes: Vec<u8> = (0..LENGTH).map(|place| (place * 31 % 251) as u8).collect();

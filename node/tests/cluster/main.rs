@@ -6,7 +6,7 @@
 //! * [`partitions`]: two nodes can't reach each other;
 //! * [`pauses`]: nodes are paused and asked meanwhile;
 //! * [`restarts`]: operators restart and add nodes, under [`rest_traffic`], too;
-//! * [`upgrade`]: operators update from the last release to this build and back;
+//! * [`upgrade`]: operators update from a release to this build and back;
 //! * [`files`]: people upload files while a node fails;
 //! * [`connect_advice`]: clients are told which node to connect to;
 //! * [`traces`]: the spans of a message on all nodes;

@@ -3,7 +3,7 @@
 //! * [`server`]: a server process with a folder of its own, and what operators ask of it;
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets;
 //! * [`uploads`]: files over connections that break;
-//! * [`release`]: the server that was released last.
+//! * [`release`]: released servers.
 
 mod clients;
 mod release;
@@ -19,7 +19,7 @@ use std::{
 use protocol::WriterId;
 
 pub(crate) use clients::{check, connect, end, frame, frame_that, on, socket};
-pub(crate) use release::released_program;
+pub(crate) use release::Release;
 pub(crate) use server::Server;
 
 /// Longest wait for anything: only a failure takes this long.

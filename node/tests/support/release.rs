@@ -1,11 +1,29 @@
-//! The server that was released last.
+//! Released servers.
 
 use std::{path::PathBuf, process::Command};
 
-/// Builds the released server unless that was done before, which takes minutes; gives its path.
-pub(crate) fn released_program() -> PathBuf {
-    let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/released");
-    let built = tokio::task::block_in_place(|| Command::new("sh").arg(script).output().unwrap());
-    assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
-    PathBuf::from(String::from_utf8(built.stdout).unwrap().trim_end())
+/// A released version, by its commit.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) enum Release {
+    D61934f,
+    A36f68c,
+}
+
+impl Release {
+    /// Builds its server unless that was done before, which takes minutes; gives its path.
+    pub(crate) fn program(self) -> PathBuf {
+        let mut script = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/released"));
+        let commit = format!("{self:?}").to_lowercase();
+        let built = tokio::task::block_in_place(|| script.arg(commit).output().unwrap());
+        assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
+        PathBuf::from(String::from_utf8(built.stdout).unwrap().trim_end())
+    }
+
+    /// The version of its SQLite tables.
+    pub(crate) fn sqlite_schema(self) -> u32 {
+        match self {
+            Self::D61934f => 2,
+            Self::A36f68c => 4,
+        }
+    }
 }

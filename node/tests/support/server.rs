@@ -17,7 +17,7 @@ use tempfile::TempDir;
 
 use super::{CANARY, PASSWORD, PATIENCE, within};
 
-/// Keys that the last release does not know. Tests don't wait for load balancers.
+/// Keys that the first release does not know. Tests don't wait for load balancers.
 const NEW_KEYS: &[(&str, &str)] = &[("ROOKERY__LISTEN__STOP_DELAY_S", "0")];
 
 /// A server process with its folder and log. Killed when dropped.
