@@ -312,7 +312,7 @@ export class Auth extends Emitter<AuthEvents> {
       }
       return this.#adopt(this.#timed(answer), true);
     } catch (error) {
-      if (error instanceof Refusal && (error.status === 401 || error.status === 403) && this.#session === current) this.#ended("ended", true);
+      if (error instanceof Refusal && (error.status === 401 || error.status === 403) && this.#session === current) this.ended();
       throw error;
     }
   }

@@ -12,7 +12,7 @@ beforeEach(() => {
 });
 
 /** A client whose requests are recorded. `answer` replaces the answers of the fake server. */
-function client(answer: (path: string) => Response | undefined = () => undefined, options: { deviceProof?: string } = {}): Rookery {
+function client(answer: (path: string) => Response | Promise<Response> | undefined = () => undefined, options: { deviceProof?: string } = {}): Rookery {
   const platform = world.platform();
   const fetch = platform.fetch!;
   platform.fetch = async (url, init) => {
@@ -43,6 +43,23 @@ describe("accounts", () => {
       { path: "/v1/password-reset", body: { name: "ann" } },
       { path: "/v1/password-reset", body: { token: "secret", new_password: "a long password" } },
     ]);
+  });
+
+  test("a request that is refused while the user signs out does not look as if the session had ended by itself", async () => {
+    let answerSignOut!: (answer: Response) => void;
+    const signedOut = new Promise<Response>((resolve) => (answerSignOut = resolve));
+    const rookery = client((path) => {
+      if (path === "/v1/sessions/current") return signedOut;
+      return path === "/v1/sessions" ? undefined : new Response('{"code":"unauthenticated"}', { status: 401 });
+    });
+    await rookery.signIn("alice", "password");
+    const reasons: string[] = [];
+    rookery.on("signed_out", ({ reason }) => reasons.push(reason));
+    const leaving = rookery.signOut();
+    await expect(rookery.rest.followedThreads()).rejects.toMatchObject({ status: 401 });
+    answerSignOut(new Response(null, { status: 204 }));
+    await leaving;
+    expect(reasons).toEqual(["asked"]);
   });
 
   test("a device shows at the next sign-in that it was signed in before", async () => {

@@ -15,6 +15,9 @@ export class Threads {
 
   constructor(private readonly rookery: Rookery) {
     rookery.on("state", ({ state }) => {
+      // Perhaps the user is signing out. Otherwise the next connection loads them.
+      clearTimeout(this.#timer);
+      this.#timer = undefined;
       if (state === "ready") this.#loadSoon();
     });
     rookery.on("threads", (heads) => {
