@@ -2,10 +2,10 @@
 # make cluster      runs three servers as a cluster on ports 8081 to 8083, with a database
 # make lint         checks formatting, lints and types
 # make test-fast    lints and unit tests; needs no browser, Java or Prometheus
-# make check        lints, documentation, dependencies, and compatibility with the last release
+# make check        lints, documentation, dependencies, and compatibility with all releases
 # make test         all tests except the longest
-# make test-long    tests that take minutes: updates, failing database nodes, the web client with a CQL database
-# make test-update  of these, updates from the last release and back
+# make test-long    tests that take minutes: updates from all releases, failing database nodes, the web client with a CQL database
+# make test-update  of these, updates from the newest release and back
 # make chaos        lets servers and their database fail for about 10 minutes, checks what clients saw, and runs the simulation
 # make chaos-smoke  the same in 3 minutes, with the most important faults
 # make chaos-bugs   lets servers with deliberate bugs fail, and expects that the checks find each
@@ -31,8 +31,8 @@ SHELL := /bin/sh
 NODE_LEAST := 18
 DATA ?= data
 
-.PHONY: run cluster image dist test-fast test test-long test-update deploy-check deploy-test proxy-test firefox-test chaos
-.PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation lint check
+.PHONY: run cluster image dist test-fast test test-programs test-long test-update deploy-check deploy-test proxy-test firefox-test chaos
+.PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation lint check check-sources
 .PHONY: surface bench bench-peers clean
 .PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faults strace shellcheck web
 
@@ -59,13 +59,16 @@ test: rust web chromium cassandra opensearch prometheus s3 clamd
 	cargo test --workspace --locked --no-fail-fast
 	cd client-web && npm test && npm run test:integration && npm run test:browser
 
-test-long: rust web chromium cassandra
+test-programs: rust web
+	cargo test --workspace --locked --no-run
+
+test-long: rust web chromium cassandra s3
 	cargo test --workspace --locked --test scylla_cluster --test scylla_data_centres --test cluster -- --ignored --test-threads 1
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
 
-test-update: rust web cassandra
-	cargo test --workspace --locked --test cluster -- --ignored --test-threads 1 upgrade
+test-update: rust web cassandra s3
+	cargo test --workspace --locked --test cluster -- --ignored --test-threads 1 upgrade::from_the_newest_release
 
 # Options of rookery-chaos, such as CHAOS="--minutes 60 --seed 7 --faults kill,pause".
 CHAOS ?=
@@ -146,10 +149,13 @@ lint: rust web shellcheck
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	cd client-web && npm run check
 
-check: lint
+check: check-sources
+	$(SURFACE)
+
+# What `make test` does not check, too.
+check-sources: lint
 	scripts/deny
 	$(DOC)
-	$(SURFACE)
 
 # With examples, dependencies have the same features as for Clippy, and are not compiled again.
 DOC := RUSTDOCFLAGS="-D warnings -A rustdoc::private_intra_doc_links" \

@@ -338,49 +338,62 @@ impl Scene {
     }
 }
 
-async fn check(route: &Route, kind: Kind) -> Vec<String> {
+/// What is wrong with the answer to a request.
+async fn check(scene: &Scene, route: &Route, caller: Caller, kind: Kind) -> Vec<String> {
     let mut wrong = Vec::new();
-    for caller in Caller::ALL {
-        let scene = scene(caller, kind).await;
-        let reply = scene.ask(route).await;
-        if kind == Kind::Private && is_stranger(caller) && is_about_a_room(&route) {
-            let nothing = scene.ask_for_nothing(route).await;
-            if (reply.status, &reply.text) != (nothing.status, &nothing.text) {
-                wrong.push(format!(
-                    "{} {} by {caller:?}: {} for a private room, {} for none",
-                    route.method, route.path, reply.text, nothing.text
-                ));
-            }
-        }
-        let expected: Outcome = match route.permission {
-            // Whom one has blocked can't open a conversation.
-            _ if matches!(route.path, "/v1/direct/{user}" | "/v1/groups") && caller == Caller::Blocked => {
-                Err(&["blocked"])
-            }
-            Permission::Proof => expected_of_proof(route, caller),
-            permission => expected(permission, caller, kind),
-        };
-        let as_expected = match expected {
-            Ok(()) => reply.status.is_success(),
-            // Its answer has no body.
-            Err(_) if route.method == Method::HEAD => reply.status.is_client_error(),
-            Err(codes) => reply.status.is_client_error() && codes.contains(&reply.code().as_str()),
-        };
-        if !as_expected {
+    let reply = scene.ask(route).await;
+    if kind == Kind::Private && is_stranger(caller) && is_about_a_room(&route) {
+        let nothing = scene.ask_for_nothing(route).await;
+        if (reply.status, &reply.text) != (nothing.status, &nothing.text) {
             wrong.push(format!(
-                "{} {} by {caller:?} in a {kind:?} room: expected {expected:?}, got {} {}",
-                route.method, route.path, reply.status, reply.text
+                "{} {} by {caller:?}: {} for a private room, {} for none",
+                route.method, route.path, reply.text, nothing.text
             ));
         }
-        scene.server.actors.stop(Duration::ZERO).await;
+    }
+    let expected = expected_of(route, caller, kind);
+    let as_expected = match expected {
+        Ok(()) => reply.status.is_success(),
+        // Its answer has no body.
+        Err(_) if route.method == Method::HEAD => reply.status.is_client_error(),
+        Err(codes) => reply.status.is_client_error() && codes.contains(&reply.code().as_str()),
+    };
+    if !as_expected {
+        wrong.push(format!(
+            "{} {} by {caller:?} in a {kind:?} room: expected {expected:?}, got {} {}",
+            route.method, route.path, reply.status, reply.text
+        ));
     }
     wrong
 }
 
-async fn check_all<'a>(routes: impl Iterator<Item = &'a Route>, kind: Kind) {
+fn expected_of(route: &Route, caller: Caller, kind: Kind) -> Outcome {
+    match route.permission {
+        // Whom one has blocked can't open a conversation.
+        _ if matches!(route.path, "/v1/direct/{user}" | "/v1/groups") && caller == Caller::Blocked => {
+            Err(&["blocked"])
+        }
+        Permission::Proof => expected_of_proof(route, caller),
+        permission => expected(permission, caller, kind),
+    }
+}
+
+/// Requests that may change something get a scene each. The others of a caller share one.
+async fn check_all<'a>(routes: impl Iterator<Item = &'a Route> + Clone, kind: Kind) {
     let mut wrong = Vec::new();
-    for route in routes {
-        wrong.extend(check(route, kind).await);
+    for caller in Caller::ALL {
+        let (changing, others): (Vec<_>, Vec<_>) = routes.clone().partition(|route| {
+            // A wrong proof is counted, or ends a sign-in.
+            let is_proof = matches!(route.permission, Permission::Proof);
+            route.method != Method::GET && (is_proof || expected_of(route, caller, kind).is_ok())
+        });
+        for routes in changing.chunks(1).chain([&others[..]]) {
+            let scene = scene(caller, kind).await;
+            for route in routes {
+                wrong.extend(check(&scene, route, caller, kind).await);
+            }
+            scene.server.actors.stop(Duration::ZERO).await;
+        }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
@@ -410,16 +423,15 @@ async fn every_route_of_a_public_room_keeps_to_its_permission() {
 
 #[tokio::test]
 async fn a_direct_room_of_others_is_like_one_that_never_existed() {
+    let mut scene = scene(Caller::NonMember, Kind::Private).await;
+    let owner = scene.server.sign_in("owner").await;
+    let path = format!("/v1/direct/{}", scene.subject.id);
+    let direct = scene.server.put(&path).by(&owner).send().await.expect(200).json();
+    scene.room = direct["id"].as_str().unwrap().parse().unwrap();
+    scene.server.send_message(&owner, scene.room, "between us").await;
     for route in ROUTES.iter().filter(is_about_a_room) {
-        let mut scene = scene(Caller::NonMember, Kind::Private).await;
-        let owner = scene.server.sign_in("owner").await;
-        let path = format!("/v1/direct/{}", scene.subject.id);
-        let direct = scene.server.put(&path).by(&owner).send().await.expect(200).json();
-        scene.room = direct["id"].as_str().unwrap().parse().unwrap();
-        scene.server.send_message(&owner, scene.room, "between us").await;
         let (found, nothing) = (scene.ask(route).await, scene.ask_for_nothing(route).await);
         assert_eq!((found.status, found.text), (nothing.status, nothing.text), "{route:?}");
-        scene.server.actors.stop(Duration::ZERO).await;
     }
 }
 
