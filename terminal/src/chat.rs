@@ -148,11 +148,10 @@ async fn show(screen: &mut Screen, session: Session, accounts: &Accounts) -> Res
     Ok(next)
 }
 
-/// The time of day.
-#[expect(clippy::disallowed_methods, reason = "the one place where the client reads the clock")]
+/// A monotonic clock. It begins at an hour, so that 0 is long ago.
 fn now() -> Millis {
-    let since = std::time::SystemTime::now().duration_since(std::time::UNIX_EPOCH);
-    since.map_or(0, |since| since.as_millis() as Millis)
+    static STARTED: std::sync::LazyLock<Instant> = std::sync::LazyLock::new(Instant::now);
+    3_600_000 + STARTED.elapsed().as_millis() as Millis
 }
 
 #[cfg(test)]

@@ -29,5 +29,5 @@ export type {
   TextPart, ThreadPage, ThreadSummary,
 } from "./rest.js";
 export type { ListedRoom } from "./roomlist.js";
-export { LocalLocks, type Channel, type Clock, type Locks, type Platform, type Socket } from "./platform.js";
+export { LocalLocks, steadyClock, type Channel, type Clock, type Locks, type Platform, type Socket } from "./platform.js";
 export { MemoryStore, type Store } from "./storage/store.js";

@@ -17,7 +17,8 @@ const TYPING: Millis = 5_000;
 impl ChatState {
     pub(crate) fn received(&mut self, frame: &ServerFrame, now: Millis) {
         match frame {
-            ServerFrame::Welcome(_) => {
+            ServerFrame::Welcome(welcome) => {
+                self.server_offset = welcome.server_time.wrapping_sub(now);
                 self.is_online = true;
                 if !self.has_rooms {
                     self.out(Output::Request(Request::Rooms));
@@ -109,7 +110,7 @@ impl ChatState {
         room.unread += 1;
         room.mentions += u64::from(is_mentioned);
         // Old messages that a reconnect brings are no news.
-        let is_recent = now.saturating_sub(entry.at) < 60_000;
+        let is_recent = now.wrapping_add(self.server_offset).saturating_sub(entry.at) < 60_000;
         if (is_mentioned || room.is_conversation()) && !has_focus && is_recent {
             let text = text_of(&body.parse::<Value>().unwrap_or_default());
             let (title, name) = (room.title(), self.name_of(entry.from).to_owned());

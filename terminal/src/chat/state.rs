@@ -149,6 +149,8 @@ pub(crate) struct ChatState {
     /// Entries behind this one were unread when the room was opened.
     pub(crate) unread_after: Option<Seq>,
     pub(crate) is_online: bool,
+    /// Added to `now` for the time by the server's clock.
+    pub(crate) server_offset: Millis,
     pub(crate) status: PresenceStatus,
     is_away: bool,
     used_at: Millis,
@@ -195,6 +197,7 @@ impl ChatState {
             layout: Layout::default(),
             unread_after: None,
             is_online: false,
+            server_offset: 0,
             status: PresenceStatus::Online,
             is_away: false,
             used_at: 0,
@@ -209,7 +212,7 @@ impl ChatState {
         }
     }
 
-    /// Handles an input at this time of day; returns what to do, in order.
+    /// Handles an input at this time of a monotonic clock; returns what to do, in order.
     pub(crate) fn handle(&mut self, input: Input, now: Millis) -> Vec<Output> {
         match input {
             Input::Terminal(event) => {

@@ -7,6 +7,7 @@ import { problemOf, sizeName } from "./files.js";
 import { language, t } from "./language.svelte.js";
 import { ownName } from "./place.js";
 import { previews } from "./previews.svelte.js";
+import { steadyNow } from "./steady.js";
 
 export interface Attachment {
   id: string;
@@ -100,10 +101,10 @@ class Attachments {
   /** Null if the room takes no files. */
   async #limitsOf(room: Id): Promise<UploadLimits | null> {
     const known = this.#limits.get(room);
-    if (known && Date.now() - known.at < LIMITS_MS) return known.limits;
+    if (known && steadyNow() - known.at < LIMITS_MS) return known.limits;
     try {
       const limits = await chat.rookery.rest.uploadLimits(room);
-      this.#limits.set(room, { at: Date.now(), limits });
+      this.#limits.set(room, { at: steadyNow(), limits });
       this.#allow(true);
       return limits;
     } catch (error) {

@@ -3,6 +3,7 @@ import type { PresenceStatus } from "@rookery/sdk";
 import { chat } from "./chat.svelte.js";
 import { Idle } from "./idle.js";
 import { ownName } from "./place.js";
+import { steadyNow } from "./steady.js";
 
 const CHANNEL = ownName("rookery.presence");
 /** Set while the user is away by itself: a tab that opens then inherits the status, and must not take it for a choice. */
@@ -17,7 +18,7 @@ interface Told {
 }
 
 class Presence {
-  #idle = new Idle(Date.now(), localStorage.getItem(AWAY) !== null);
+  #idle = new Idle(steadyNow(), localStorage.getItem(AWAY) !== null);
   #channel = new BroadcastChannel(CHANNEL);
   #toldAt = 0;
 
@@ -25,7 +26,7 @@ class Presence {
     for (const type of ["pointerdown", "pointermove", "keydown", "wheel"]) addEventListener(type, () => this.#used(), { capture: true, passive: true });
     this.#channel.onmessage = ({ data: { chosen } }: MessageEvent<Told>) => {
       if (chosen) this.#take(chosen);
-      else this.#idle.input(Date.now());
+      else this.#idle.input(steadyNow());
       this.#check();
     };
     setInterval(() => this.#check(), CHECK_EVERY_MS);
@@ -44,13 +45,13 @@ class Presence {
   }
 
   #take(status: PresenceStatus): void {
-    this.#idle.chosen(Date.now());
+    this.#idle.chosen(steadyNow());
     localStorage.removeItem(AWAY);
     chat.rookery.setStatus(status);
   }
 
   #used(): void {
-    const now = Date.now();
+    const now = steadyNow();
     this.#idle.input(now);
     if (this.#idle.isAway || now - this.#toldAt >= TELL_EVERY_MS) {
       this.#toldAt = now;
@@ -60,7 +61,7 @@ class Presence {
   }
 
   #check(): void {
-    const status = chat.link.state === "ready" ? this.#idle.next(chat.status, Date.now()) : null;
+    const status = chat.link.state === "ready" ? this.#idle.next(chat.status, steadyNow()) : null;
     if (!status) return;
     if (status === "away") localStorage.setItem(AWAY, "yes");
     else localStorage.removeItem(AWAY);

@@ -1,3 +1,5 @@
+import { steadyNow } from "./steady.js";
+
 /** Keeps the application in the browser, so that it opens offline, and offers a new version without forcing it. */
 class Update {
   /** The server has a new version. It begins with the next reload. */
@@ -17,10 +19,10 @@ class Update {
       const replaces = registration.active !== null;
       installing?.addEventListener("statechange", () => (this.ready ||= replaces && installing.state === "activated"));
     });
-    let asked = Date.now();
+    let asked = steadyNow();
     document.addEventListener("visibilitychange", () => {
-      if (document.visibilityState !== "visible" || Date.now() - asked < Update.#EVERY_MS) return;
-      asked = Date.now();
+      if (document.visibilityState !== "visible" || steadyNow() - asked < Update.#EVERY_MS) return;
+      asked = steadyNow();
       void registration.update().catch(() => {});
     });
   }
