@@ -34,7 +34,7 @@ DATA ?= data
 .PHONY: run cluster image dist test-fast test test-programs test-long test-update deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation lint check check-sources
 .PHONY: surface bench bench-peers clean
-.PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faults strace shellcheck web
+.PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web
 
 run: rust web
 	cargo build --release --locked
@@ -55,7 +55,7 @@ test-fast: lint
 	cargo test --workspace --locked --lib --bins
 	cd client-web && npm test
 
-test: rust web chromium cassandra opensearch prometheus s3 clamd
+test: rust web chromium cassandra opensearch prometheus s3 clamd faketime
 	cargo test --workspace --locked --no-fail-fast
 	cd client-web && npm test && npm run test:integration && npm run test:browser
 
@@ -80,8 +80,7 @@ deploy-check: rust
 	$(BUILD_CHAOS)
 	scripts/deploy-check $(BUILT)/rookery
 
-deploy-test: rust
-	@scripts/need faketime faketime
+deploy-test: rust faketime
 	@scripts/need openssl openssl
 	$(BUILD_CHAOS)
 	scripts/deploy-test $(IMAGE)
@@ -218,10 +217,12 @@ s3:
 clamd:
 	@scripts/clamd >/dev/null
 
-faults:
+faketime:
+	@scripts/need faketime faketime
+
+faults: faketime
 	@scripts/need ip iproute2
 	@scripts/need nft nftables
-	@scripts/need faketime faketime
 	@scripts/need mkfs.ext4 e2fsprogs
 	@scripts/need xfs_io xfsprogs
 

@@ -1,10 +1,10 @@
 //! What the benchmark of a room's state calls.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use protocol::{
-    Body, DeviceId, Encoding, Kind, Millis, RoomId, SessionId, UserId, WriterId,
+    Body, DeviceId, Encoding, Kind, RoomId, SessionId, UserId, WriterId,
     entry::{Durability, HistoryAccess, Role, Visibility},
 };
 use store::{
@@ -15,6 +15,7 @@ use store::{
 use telemetry::TraceContext;
 
 use crate::{
+    environment::Now,
     messages::{NewEntry, ReplyTo, SendRequest},
     room::state::{
         Recovery, RoomState,
@@ -23,7 +24,7 @@ use crate::{
     session::{FrameClass, Notice, Outbox, PushOutcome, Session},
 };
 
-const NOW: Millis = 1_700_000_000_000;
+const NOW: Now = Now { wall: 1_700_000_000_000, uptime: Duration::ZERO };
 /// Users who send in turn, each with a writer.
 const SPEAKERS: usize = 16;
 const ROOM: RoomId = RoomId::from_u128(1);
@@ -121,7 +122,7 @@ fn room(members: usize) -> RoomState {
         name: "bench".to_owned(),
         topic: String::new(),
         slow_mode_s: 0,
-        created_at: NOW,
+        created_at: NOW.wall,
         created_by: user(0),
         joined: members as u64,
         deleted: false,

@@ -1,6 +1,6 @@
 //! What the actors get from outside: time, randomness, the store and the encoder of frames.
 
-use std::sync::Arc;
+use std::{sync::Arc, time::Duration};
 
 use protocol::Millis;
 use store::{Store, retention::RetentionPolicy};
@@ -8,10 +8,42 @@ use telemetry::Tracer;
 
 use crate::{peers::Peers, session::FrameEncoder};
 
-/// The wall clock.
+/// The time. The wall clock can be set to anything at any moment, so each purpose has its own method:
+///
+/// | to | use |
+/// |---|---|
+/// | store a date, show it, or compare it with one from another process | [`Self::now`] |
+/// | wait, limit a rate, or let something in memory expire | [`Self::uptime`] |
+/// | delete something because of its age | [`Self::trusted_now`] |
+///
+/// The defaults are for clocks that nobody sets, as in most tests.
 pub trait Clock: Send + Sync + 'static {
-    /// Milliseconds since 1970.
+    /// The wall clock: milliseconds since 1970.
     fn now(&self) -> Millis;
+
+    /// The monotonic clock. Only differences between readings of one process have a meaning.
+    fn uptime(&self) -> Duration {
+        Duration::from_millis(self.now())
+    }
+
+    /// The wall clock, unless it may be far ahead: then deletions for age have to wait.
+    fn trusted_now(&self) -> Option<Millis> {
+        Some(self.now())
+    }
+
+    /// Both clocks for the cost of one reading.
+    fn read(&self) -> Now {
+        Now { wall: self.now(), uptime: self.uptime() }
+    }
+}
+
+/// One moment on both clocks.
+#[derive(Debug, Clone, Copy)]
+pub struct Now {
+    /// See [`Clock::now`].
+    pub wall: Millis,
+    /// See [`Clock::uptime`].
+    pub uptime: Duration,
 }
 
 /// Random numbers that nobody can guess.
@@ -23,7 +55,7 @@ pub trait SecureRandom: Send + Sync + 'static {
 /// Everything that an actor gets from outside. Cheap to clone.
 #[derive(Clone)]
 pub struct Environment {
-    /// The wall clock.
+    /// The time.
     pub clock: Arc<dyn Clock>,
     /// The source of randomness.
     pub random: Arc<dyn SecureRandom>,

@@ -58,7 +58,7 @@ mod tests;
 pub mod users;
 
 pub use changed_rooms::ChangedRooms;
-pub use environment::{Clock, Environment, SecureRandom};
+pub use environment::{Clock, Environment, Now, SecureRandom};
 pub use flush_scheduler::{FlushScheduler, PausedSocket};
 pub use inbound::Inbound;
 pub use peers::{PeerId, Peers};

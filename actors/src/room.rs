@@ -325,7 +325,7 @@ impl RoomActor {
     fn decide(&self, myself: &ActorRef<RoomMessage>, actor: &mut RoomActorState, input: RoomInput) {
         let Phase::Serving { state, .. } = &mut actor.phase else { return };
         let mut outputs = Vec::with_capacity(OUTPUTS);
-        state.handle(input, self.context.environment.clock.now(), &mut outputs);
+        state.handle(input, self.context.environment.clock.read(), &mut outputs);
         for output in outputs {
             self.perform(myself, actor, output);
         }

@@ -65,8 +65,8 @@ struct AssignedClients {
 }
 
 impl Advisor {
-    /// Chooses the endpoint for one more client; `None` if there are none. `random` must be fresh random bits for each
-    /// call.
+    /// Chooses the endpoint for one more client; `None` if there are none. `now` is by a monotonic clock.
+    /// `random` must be fresh random bits for each call.
     pub fn choose<'a>(
         &mut self,
         endpoints: &'a [GatewayEndpoint],
@@ -85,8 +85,7 @@ impl Advisor {
     }
 
     fn expire(&mut self, now: Millis) {
-        // If the clock was set back, everything is forgotten.
-        let periods = now.checked_sub(self.period_start).map_or(2, |passed| passed / COUNTING_PERIOD);
+        let periods = now.saturating_sub(self.period_start) / COUNTING_PERIOD;
         if periods == 0 {
             return;
         }

@@ -17,7 +17,7 @@ use std::{
 use actors::{Clock, SecureRandom};
 use tokio::{sync::mpsc, task::JoinHandle, time::Instant};
 
-use self::event_loop::{EventLoop, LINK_EVENTS, LinkEventForwarder};
+use self::event_loop::{EventLoop, LINK_EVENTS, LinkEventForwarder, MonotonicClock};
 pub use self::{counters::PresenceCounters, event_loop::LoadSource};
 use crate::{
     ClusterHandler, ClusterPeers, NodeName,
@@ -123,7 +123,7 @@ impl Cluster {
         let (events, gossip_events) = mpsc::channel(gossip::EVENTS);
         let interval = settings.interval;
         let directory = Directory::new(&settings.name, settings.random.bits() as u64);
-        let clock = Arc::clone(&settings.clock);
+        let clock = MonotonicClock(Arc::clone(&settings.clock));
         let gossip = Gossip::start(gossip_settings(settings, links.local_addr()), events)?;
         peers.set_links(Some(links));
         let presence = Arc::new(PresenceCounters::default());

@@ -21,8 +21,8 @@
 //!   wins, by the clocks of the nodes that wrote them. If both are equally new, the more noticeable status wins: do not
 //!   disturb, online, away, invisible. When one record is removed, the other applies. A wrong clock can therefore show
 //!   a wrong status only while a user moves.
-//! * All times are in milliseconds since 1970. `now` must never go back: use the wall clock at startup plus a monotonic
-//!   clock.
+//! * Times of records are in milliseconds since 1970. `now` is in milliseconds of a monotonic clock, which
+//!   [`Directory::set_wall_clock`] relates to them.
 //!
 //! In reading order: `record` (a user's status in 24 bytes), `wire` (formats and their limits), [`PresencePublisher`],
 //! `table` (the users of all nodes), `replica` (how much of one node's users is known), [`Directory`].

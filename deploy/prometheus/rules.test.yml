@@ -141,6 +141,19 @@ tests:
           - { labels: '{alertname="RookeryCertificateExpires",instance="bad"}', value: 1 }
           - { labels: '{alertname="RookeryServersDisagree"}', value: 1 }
 
+  # On `good`, the operator confirms the time soon after the first start.
+  - name: a clock is not trusted
+    interval: 1m
+    input_series:
+      - { series: 'rookery_clock_trusted{instance="good"}', values: "0x10 1x20" }
+      - { series: 'rookery_clock_trusted{instance="bad"}', values: "0x30" }
+    promql_expr_test:
+      - { expr: 'ALERTS{alertstate="firing"}', eval_time: 10m, exp_samples: [] }
+      - expr: count(ALERTS{alertstate="firing"}) by (alertname, instance)
+        eval_time: 20m
+        exp_samples:
+          - { labels: '{alertname="RookeryClockNotTrusted",instance="bad"}', value: 1 }
+
   # A rolling restart raises no alert.
   - name: a rolling restart
     interval: 1m

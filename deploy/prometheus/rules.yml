@@ -39,6 +39,8 @@ groups:
         expr: rookery_cluster_isolated
       - record: instance:rookery_certificate_left:seconds
         expr: rookery_certificate_expiry_timestamp_seconds - time()
+      - record: instance:rookery_clock_trusted:now
+        expr: rookery_clock_trusted
       - record: instance:rookery_link_up:now
         expr: min by (instance, peer) (rookery_link_up)
       - record: job:rookery_cluster_ready:spread
@@ -167,6 +169,13 @@ groups:
         annotations:
           summary: "The certificate of {{ $labels.instance }} for {{ $labels.purpose }} expires in {{ $value | humanizeDuration }}"
           action: "Replace its files; servers notice it. docs/cluster.md has the steps for the links between servers."
+      - alert: RookeryClockNotTrusted
+        expr: instance:rookery_clock_trusted:now == 0
+        for: 15m
+        labels: { severity: ticket }
+        annotations:
+          summary: "{{ $labels.instance }} does not trust its clock, and deletes nothing for age"
+          action: "Check the date on its machine. Correct it, or run `rookery admin confirm-time` if it is right: see docs/running.md."
       - alert: RookeryServersDisagree
         expr: job:rookery_cluster_ready:spread > 0
         for: 5m

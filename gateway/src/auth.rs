@@ -225,9 +225,8 @@ impl Identifier for Auth {
 
 fn error_code(error: TokenError) -> ErrorCode {
     match error {
-        TokenError::Expired => ErrorCode::Expired,
-        TokenError::Malformed | TokenError::Signature | TokenError::WrongIssuer | TokenError::NotYetValid => {
-            ErrorCode::Unauthenticated
-        }
+        // A token from the future was issued before the clock was set back. Clients refresh it, and stay signed in.
+        TokenError::Expired | TokenError::NotYetValid => ErrorCode::Expired,
+        TokenError::Malformed | TokenError::Signature | TokenError::WrongIssuer => ErrorCode::Unauthenticated,
     }
 }

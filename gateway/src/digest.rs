@@ -96,7 +96,10 @@ impl Digests {
     /// When the store can't say whose mails are due, or a claim fails.
     pub async fn send_due(&self) -> Result<(), StoreError> {
         loop {
-            let due = self.store.due_digests(self.clock.now(), BATCH).await?;
+            let now = self.clock.now();
+            // Later times come from a clock that was ahead.
+            let latest = now + self.interval + 2 * CHECK_INTERVAL;
+            let due = self.store.due_digests(now, latest, BATCH).await?;
             for digest in &due {
                 self.send(digest).await?;
             }
@@ -182,7 +185,9 @@ impl Digests {
         candidate: &Candidate,
         blocked: &[UserId],
     ) -> Result<Vec<Unread>, StoreError> {
-        let latest = self.clock.now().saturating_sub(MIN_AGE);
+        let now = self.clock.now();
+        // The age of a message from the future is unknown.
+        let is_old = |at: Millis| at.abs_diff(now) >= MIN_AGE;
         let (mut after, mut found) = (candidate.mark, Vec::<Unread>::new());
         for _ in 0..MAX_PAGES {
             let (store, from) = (Arc::clone(&self.store), Some(HistoryFrom::After(after)));
@@ -204,7 +209,7 @@ impl Digests {
                     if let (Some(message), Some(text)) = (found.iter_mut().find(edited), text_of(entry)) {
                         message.text = text;
                     }
-                } else if entry.at <= latest
+                } else if is_old(entry.at)
                     && !blocked.contains(&entry.from)
                     && is_for(user, entry, candidate.only_mentions)
                 {

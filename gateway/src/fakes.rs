@@ -1,7 +1,10 @@
 //! Time and randomness that tests control: those in this crate, and those in `tests`, which include this file.
 #![allow(dead_code, unreachable_pub, reason = "each test uses its part")]
 
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::{
+    sync::atomic::{AtomicI64, AtomicU64, Ordering},
+    time::Duration,
+};
 
 use actors::{Clock, SecureRandom};
 use protocol::Millis;
@@ -10,23 +13,34 @@ use protocol::Millis;
 pub const START: Millis = 1_800_000_000_000;
 
 /// A clock that stands still until a test advances it.
-pub struct FakeClock(AtomicU64);
-
-impl Default for FakeClock {
-    fn default() -> Self {
-        Self(AtomicU64::new(START))
-    }
+#[derive(Default)]
+pub struct FakeClock {
+    uptime: AtomicU64,
+    error: AtomicI64,
 }
 
 impl FakeClock {
     pub fn advance(&self, millis: Millis) {
-        self.0.fetch_add(millis, Ordering::SeqCst);
+        self.uptime.fetch_add(millis, Ordering::SeqCst);
+    }
+
+    /// Sets the wall clock ahead of the right time, or behind it. A clock that is ahead is not trusted.
+    pub fn set_error(&self, millis: i64) {
+        self.error.store(millis, Ordering::SeqCst);
     }
 }
 
 impl Clock for FakeClock {
     fn now(&self) -> Millis {
-        self.0.load(Ordering::SeqCst)
+        (START + self.uptime.load(Ordering::SeqCst)).saturating_add_signed(self.error.load(Ordering::SeqCst))
+    }
+
+    fn uptime(&self) -> Duration {
+        Duration::from_millis(self.uptime.load(Ordering::SeqCst))
+    }
+
+    fn trusted_now(&self) -> Option<Millis> {
+        (self.error.load(Ordering::SeqCst) <= 0).then(|| self.now())
     }
 }
 

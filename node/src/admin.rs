@@ -15,7 +15,7 @@
 //!                 ◀─ JSON lines, the last one {"done":true} or {"error":…} ─┘
 //! ```
 
-pub(crate) mod activity;
+mod activity;
 mod backup;
 pub(crate) mod caller;
 mod copying;

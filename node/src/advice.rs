@@ -54,7 +54,8 @@ impl ConnectAdvisor {
             endpoints.retain(|endpoint| endpoint.node != *me);
         }
         let mut advisor = self.advisor.lock().unwrap_or_else(PoisonError::into_inner);
-        let chosen = advisor.choose(&endpoints, self.clock.now(), self.random.bits())?;
+        let chosen =
+            advisor.choose(&endpoints, self.clock.uptime().as_millis() as u64, self.random.bits())?;
         Some(Advice { url: chosen.url.clone(), nodes: endpoints.len() })
     }
 }

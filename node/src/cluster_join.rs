@@ -37,13 +37,13 @@ pub(crate) struct ClusterJoin {
 
 impl ClusterJoin {
     /// `None` for a server that belongs to no cluster.
-    pub(crate) fn new(config: &config::ClusterConfig, clock: &dyn Clock) -> Result<Option<Self>> {
+    pub(crate) fn new(config: &config::ClusterConfig, started_at: protocol::Millis) -> Result<Option<Self>> {
         if !config.enabled {
             return Ok(None);
         }
         let id = node_name(config)?;
         // The start time makes each start a new generation of this node; other nodes tell them apart by it.
-        let name = NodeName::new(&id, clock.now() * 1_000).context("cluster.node")?;
+        let name = NodeName::new(&id, started_at * 1_000).context("cluster.node")?;
         let peering = ClusterPeers::new(&name);
         Ok(Some(Self { name, peering }))
     }

@@ -7,13 +7,16 @@
 //! * `serve`: starts and stops a server, `stores`: opens its database, and `service_manager`: tells systemd;
 //! * `cluster_join`: joins the cluster, `cluster_view`: its state for operators and metrics, and `advice`: which server clients should use;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
-//! * `environment`: the clock and the source of random numbers;
+//! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
+//! * `cleanup`: deletes old records;
 //! * `admin`: commands and HTTP endpoints for operators;
 //! * `metrics`: all metrics, for Prometheus and OpenTelemetry.
 
 mod admin;
 mod advice;
+mod cleanup;
 mod cli;
+mod clock_check;
 mod cluster_join;
 mod cluster_view;
 mod config;

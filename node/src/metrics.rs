@@ -46,6 +46,7 @@ type Source = Box<dyn Fn() -> Vec<Family> + Send + Sync>;
 /// The parts of the server that have metrics.
 pub(crate) struct MetricSources {
     pub(crate) gateway: Meter,
+    pub(crate) clock: Arc<dyn Clock>,
     pub(crate) auth: Arc<Auth>,
     pub(crate) mail: Arc<MailCounters>,
     pub(crate) files: FileAccess,
@@ -69,6 +70,7 @@ impl Metrics {
     pub(crate) fn new(parts: MetricSources) -> Self {
         let MetricSources {
             gateway: meter,
+            clock,
             auth,
             mail,
             files: file_access,
@@ -83,6 +85,7 @@ impl Metrics {
         let runtime = Handle::current().metrics();
         Self(vec![
             Box::new(|| vec![process::build()]),
+            Box::new(move || vec![process::clock(clock.trusted_now().is_some())]),
             Box::new(move || gateway::read(&meter.counters, meter.unsent())),
             Box::new(move || vec![gateway::proofs(auth.events())]),
             Box::new(move || mail::read(&mail)),

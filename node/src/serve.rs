@@ -23,9 +23,11 @@ use tokio::{
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
-    admin::{activity, server::AdminServer, service::AdminService, support::SupportSources},
+    admin::{server::AdminServer, service::AdminService, support::SupportSources},
     advice::ConnectAdvisor,
+    cleanup,
     cli::say,
+    clock_check::ClockCheck,
     cluster_join::{self, ClusterJoin},
     cluster_view::ClusterView,
     config::{self, Config},
@@ -68,7 +70,10 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     cluster_join::claim_keyspace(&config.cluster, &opened, &tasks, &stop).await?;
     tasks.spawn(stop.clone().run_until_cancelled_owned(opened.clone().watch_risks()));
     let (clock, random) = (Arc::new(SteadyClock::start()), Arc::new(SystemRandom));
-    let join = ClusterJoin::new(&config.cluster, &*clock)?;
+    let clock_check = ClockCheck::new(store.clone(), clock.clone(), &config.cluster).await?;
+    clock_check.check().await;
+    tasks.spawn(stop.clone().run_until_cancelled_owned(clock_check.clone().run()));
+    let join = ClusterJoin::new(&config.cluster, clock_check.started_at())?;
     let environment = Environment {
         clock: clock.clone(),
         random: random.clone(),
@@ -145,6 +150,7 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     }
     let parts = MetricSources {
         gateway: gateway.meter(),
+        clock: clock.clone(),
         auth: auth.clone(),
         files: files.clone(),
         mail: mailer.map(|mailer| mailer.counters().clone()).unwrap_or_default(),
@@ -168,6 +174,8 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
         store: store.clone(),
         auth,
         clock: clock.clone(),
+        clock_check,
+        retention: settings::actors(&config).retention,
         random,
         rooms: rooms.clone(),
         files: files.clone(),
@@ -185,10 +193,8 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
         AdminServer { service, metrics, health: health.clone(), tasks: tasks.clone(), stop: stop.clone() };
     open_admin(&admin, &config).await?;
     tasks.spawn(log_repeats(repeats.clone(), stop.clone()));
-    if config.retention.activity_days > 0 {
-        let days = config.retention.activity_days.into();
-        tasks.spawn(activity::delete_old_entries(store.clone(), clock.clone(), days, stop.clone()));
-    }
+    let cleanup = cleanup::run(store.clone(), clock.clone(), config.retention.activity_days.into());
+    tasks.spawn(stop.clone().run_until_cancelled_owned(cleanup));
     log_registration(config.auth.registration);
     health.set_started(true);
     // A server that can't join its cluster never gets ready, and still stops on a signal.

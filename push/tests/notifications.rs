@@ -157,6 +157,22 @@ async fn a_subscription_ends_when_the_push_service_says_so_and_a_busy_one_is_tri
 }
 
 #[tokio::test]
+async fn a_sign_in_that_has_expired_by_a_clock_far_ahead_keeps_its_subscription() {
+    let scene = scene().await;
+    let (ann, bob, cyd) =
+        (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await, scene.sign_up(3, "/cyd").await);
+    let room = scene.create_room(&[ann, bob, cyd]).await;
+    // Cyd's sign-in goes on, and shows when the message has been handled.
+    let sign_in = scene.store.sign_ins(cyd).await.unwrap().remove(0);
+    scene.store.rotate_tokens(sign_in.device, sign_in.tokens.current, sign_in.tokens, 3 * NOW).await.unwrap();
+    scene.clock.is_ahead.store(true, std::sync::atomic::Ordering::Relaxed);
+    scene.send(room, ann, "Hello", &[bob, cyd]).await;
+    scene.received("/cyd", 1).await;
+    assert_eq!(scene.all_received().await.len(), 1);
+    assert_eq!(scene.store.push_subscriptions(bob).await.unwrap().len(), 1);
+}
+
+#[tokio::test]
 async fn nobody_takes_the_place_of_everybody_elses_notifications() {
     let scene = scene_with(1, always()).await;
     let (ann, bob, cyd) =

@@ -239,6 +239,11 @@ pub trait Accounts: Send + Sync {
     /// `now`.
     async fn take_ticket(&self, hash: [u8; 32], now: Millis) -> Result<Option<Ticket>, StoreError>;
 
+    /// Deletes tickets and links in mails that have expired at `now`, and reports after
+    /// [`REPORT_DAYS`](crate::people::REPORT_DAYS). Returns `true` if there may be more: call it again. ScyllaDB and
+    /// Cassandra do this themselves, by their own clocks.
+    async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError>;
+
     /// The signing keys, newest first.
     async fn signing_keys(&self) -> Result<Vec<SigningKey>, StoreError>;
 

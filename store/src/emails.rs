@@ -91,6 +91,11 @@ impl std::fmt::Debug for Digest {
     }
 }
 
+/// See [`Emails::due_digests`].
+pub(crate) fn is_due(next_at: Millis, now: Millis, latest: Millis) -> bool {
+    next_at <= now || (latest < next_at && next_at < DIGEST_NEVER)
+}
+
 /// The account's address, if the user has confirmed it.
 ///
 /// # Errors
@@ -129,8 +134,9 @@ pub trait Emails: Send + Sync {
     /// Stores what a user has chosen.
     async fn put_digest(&self, digest: &Digest) -> Result<(), StoreError>;
 
-    /// Some of those whose `next_at` has come.
-    async fn due_digests(&self, now: Millis, limit: usize) -> Result<Vec<Digest>, StoreError>;
+    /// Some of those whose `next_at` has come, or is after `latest` without being [`DIGEST_NEVER`].
+    async fn due_digests(&self, now: Millis, latest: Millis, limit: usize)
+    -> Result<Vec<Digest>, StoreError>;
 
     /// Changes `next_at` if it is still `expected`. Of several servers at once, one succeeds.
     async fn claim_digest(&self, user: UserId, expected: Millis, next_at: Millis)

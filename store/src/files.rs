@@ -279,6 +279,9 @@ pub trait Files: Send + Sync {
     /// Checks that are due, in no particular order.
     async fn due_file_checks(&self, now: Millis, limit: usize) -> Result<Vec<FileCheck>, StoreError>;
 
+    /// Checks that are due after this time, in no particular order.
+    async fn file_checks_after(&self, at: Millis, limit: usize) -> Result<Vec<FileCheck>, StoreError>;
+
     /// A check is done.
     async fn delete_file_check(&self, check: FileCheck) -> Result<(), StoreError>;
 }

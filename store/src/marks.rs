@@ -8,6 +8,9 @@ use crate::StoreError;
 /// Most mentions that are read of one user.
 pub const MAX_MENTIONS: usize = 1_000;
 
+/// A last-seen time that is this far ahead of a new one comes from a wrong clock, in milliseconds.
+pub(crate) const WRONG_CLOCK: Millis = 24 * 60 * 60 * 1_000;
+
 /// Read marks, mentions and last-seen times.
 #[async_trait]
 pub trait Marks: Send + Sync {
@@ -24,7 +27,8 @@ pub trait Marks: Send + Sync {
     /// Removes a user's mentions in a room up to this entry.
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError>;
 
-    /// Records when a user was last online. An earlier time than the stored one is ignored.
+    /// Records when a user was last online. An earlier time than the stored one is ignored, unless that is more
+    /// than a day ahead.
     async fn put_last_seen(&self, user: UserId, at: Millis) -> Result<(), StoreError>;
 
     /// When these users were last online, in the order of `users`.

@@ -150,7 +150,9 @@ impl Marks for MemoryStore {
     async fn put_last_seen(&self, user: UserId, at: Millis) -> Result<(), StoreError> {
         let mut state = self.state();
         let seen = state.seen.entry(user).or_insert(at);
-        *seen = at.max(*seen);
+        if at > *seen || *seen - at > crate::marks::WRONG_CLOCK {
+            *seen = at;
+        }
         Ok(())
     }
 

@@ -38,11 +38,9 @@ pub struct Report {
     pub text: String,
 }
 
-impl Report {
-    /// The time before which reports are deleted when this one is added.
-    pub(crate) fn oldest_kept(&self) -> Millis {
-        self.at.saturating_sub(REPORT_DAYS * 24 * 60 * 60 * 1_000)
-    }
+/// The time before which reports are deleted.
+pub(crate) fn oldest_report(now: Millis) -> Millis {
+    now.saturating_sub(REPORT_DAYS * 24 * 60 * 60 * 1_000)
 }
 
 /// Status texts and reports.

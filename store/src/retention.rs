@@ -12,6 +12,8 @@
 //!                             hidden from readers now      until emptied = oldest, in this run or a later one
 //! ```
 //!
+//! The limit of age applies only while the clock is trusted. An entry from the future is as old as the next one that is not.
+//!
 //! Files that only removed entries have shown are removed, too: see [`crate::files`].
 //!
 //! A removable bucket stays removable: nothing is appended to it any more, and tables and marks only move forward. So a
@@ -21,7 +23,7 @@ use protocol::{FileId, Millis, RoomId, Seq};
 
 use crate::{
     Store, StoreError,
-    log::{BUCKET_ROWS, BucketHeader, RetentionState, bucket_of, newest_bucket},
+    log::{BUCKET_ROWS, BucketHeader, RetentionState, newest_bucket},
 };
 
 const DAY_MS: Millis = 24 * 60 * 60 * 1000;
@@ -47,6 +49,15 @@ impl RetentionPolicy {
     fn exceeds_age(&self, at: Millis, now: Millis) -> bool {
         self.max_age_days.is_some_and(|days| at.saturating_add(Millis::from(days) * DAY_MS) < now)
     }
+}
+
+/// The time of a run.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum RunTime {
+    /// Both limits apply.
+    Trusted(Millis),
+    /// The clock may be far ahead: only the limit of entries applies.
+    Untrusted(Millis),
 }
 
 /// The result of a run.
@@ -76,10 +87,14 @@ pub async fn run(
     store: &dyn Store,
     room: RoomId,
     default: RetentionPolicy,
-    now: Millis,
+    time: RunTime,
     most: u64,
 ) -> Result<RemovedEntries, StoreError> {
     let policy = store.retention_policy(room).await?.unwrap_or(default);
+    let (policy, now) = match time {
+        RunTime::Trusted(now) => (policy, now),
+        RunTime::Untrusted(now) => (RetentionPolicy { max_age_days: None, ..policy }, now),
+    };
     let mut kept = store.retention_state(room).await?;
     let mut examined = 0;
     if !policy.is_unlimited()
@@ -141,12 +156,42 @@ impl RetentionCheck {
         if self.policy.max_age_days.is_none() {
             return Ok(false);
         }
-        let rows = store.rows_after(room, last - 1, last, 1).await?;
-        let newest = rows.first().filter(|row| bucket_of(row.seq) == bucket);
-        let newest =
-            newest.ok_or_else(|| StoreError::Corrupt(format!("room {room}: row {last} is missing")))?;
-        Ok(self.policy.exceeds_age(newest.at, self.now))
+        let at = self.written_by(store, room, last).await?;
+        Ok(at.is_some_and(|at| self.policy.exceeds_age(at, self.now)))
     }
+
+    /// The time of an entry. If that is in the future, the time of the next entry that is not; `None` without one.
+    async fn written_by(
+        &self,
+        store: &dyn Store,
+        room: RoomId,
+        seq: Seq,
+    ) -> Result<Option<Millis>, StoreError> {
+        // Doubles the step until it has passed the entries from the future, and then bisects.
+        let (mut future, mut next) = (seq, seq);
+        let mut at = time_of(store, room, next).await?;
+        while at > self.now {
+            if next >= self.header.last_seq {
+                return Ok(None);
+            }
+            (future, next) = (next, (2 * next - seq + 1).min(self.header.last_seq));
+            at = time_of(store, room, next).await?;
+        }
+        while next - future > 1 {
+            let middle = future.midpoint(next);
+            match time_of(store, room, middle).await? {
+                found if found > self.now => future = middle,
+                found => (next, at) = (middle, found),
+            }
+        }
+        Ok(Some(at))
+    }
+}
+
+async fn time_of(store: &dyn Store, room: RoomId, seq: Seq) -> Result<Millis, StoreError> {
+    let rows = store.rows_after(room, seq - 1, seq, 1).await?;
+    let at = rows.first().filter(|row| row.seq == seq).map(|row| row.at);
+    at.ok_or_else(|| StoreError::Corrupt(format!("room {room}: row {seq} is missing")))
 }
 
 /// The first sequence number that can be read in a room with this head. Saves the query if the first bucket is not full

@@ -14,7 +14,10 @@ pub(crate) mod io;
 pub(crate) mod retention;
 pub(crate) mod send;
 
-use std::collections::{HashMap, HashSet, VecDeque};
+use std::{
+    collections::{HashMap, HashSet, VecDeque},
+    time::Duration,
+};
 
 use protocol::{
     Entry, ErrorCode, Incarnation, InviteId, Kind, Millis, RoomId, Seq, UserId, WriterId,
@@ -37,6 +40,7 @@ use self::{
 };
 use super::{dedup::Writers, pending::PendingEntry, permissions};
 use crate::{
+    environment::Now,
     messages::{AdmittedSession, OpenAttempt, RecentRequest, SendRequest},
     recent::RecentEntries,
     session::Refusal,
@@ -100,8 +104,10 @@ pub(crate) struct RoomState {
     writers: Writers,
     parked: HashMap<WriterId, ParkedSends>,
     invite_uses: HashMap<InviteId, u32>,
-    /// When members last sent something; used in slow mode only.
-    last_sent: HashMap<UserId, Millis>,
+    /// The uptime at which members last sent something; used in slow mode only.
+    last_sent: HashMap<UserId, Duration>,
+    /// The monotonic clock at the input that is being handled.
+    uptime: Duration,
     /// Whether this node may still append. `false` once another owner was seen.
     is_owner: bool,
     /// Whether the next append was requested and is not yet permitted.
@@ -161,12 +167,15 @@ impl RoomState {
             parked: HashMap::new(),
             invite_uses: HashMap::new(),
             last_sent: HashMap::new(),
+            uptime: Duration::ZERO,
             is_owner: true,
             is_permit_requested: false,
         }
     }
 
-    pub(crate) fn handle(&mut self, input: RoomInput, now: Millis, out: &mut Vec<RoomOutput>) {
+    pub(crate) fn handle(&mut self, input: RoomInput, now: Now, out: &mut Vec<RoomOutput>) {
+        self.uptime = now.uptime;
+        let now = now.wall;
         match input {
             RoomInput::Open(opening) => self.open(opening, out),
             RoomInput::Send(send) => self.send(send, now, out),

@@ -11,7 +11,7 @@ use store::{
     erasure,
     log::AppendPermit,
     owner::{AppendBatch, AppendResult},
-    retention,
+    retention::{self, RunTime},
 };
 use telemetry::TraceContext;
 
@@ -134,7 +134,8 @@ impl RoomActor {
     pub(super) fn retain(&self, myself: &ActorRef<RoomMessage>) {
         let (environment, id, myself) = (self.context.environment.clone(), self.id, myself.clone());
         tokio::spawn(async move {
-            let (default, now) = (environment.settings.retention, environment.clock.now());
+            let (default, clock) = (environment.settings.retention, &environment.clock);
+            let now = clock.trusted_now().map_or_else(|| RunTime::Untrusted(clock.now()), RunTime::Trusted);
             let part = retention::run(&*environment.store, id, default, now, BUCKETS_AT_ONCE).await;
             match &part {
                 Ok(removed) if removed.buckets > 0 => {

@@ -103,6 +103,15 @@ impl LinkHandler for LinkEventForwarder {
     }
 }
 
+/// The time for everything that the event loop waits for.
+pub(super) struct MonotonicClock(pub(super) Arc<dyn Clock>);
+
+impl MonotonicClock {
+    fn now(&self) -> u64 {
+        self.0.uptime().as_millis() as u64
+    }
+}
+
 /// The state of the event loop.
 pub(super) struct EventLoop {
     pub(super) gossip: Gossip,
@@ -110,7 +119,7 @@ pub(super) struct EventLoop {
     pub(super) handler: Arc<dyn ClusterHandler>,
     pub(super) forwarder: Arc<LinkEventForwarder>,
     pub(super) link_settings: LinkSettings,
-    pub(super) clock: Arc<dyn Clock>,
+    pub(super) clock: MonotonicClock,
     pub(super) directory: Directory,
     /// The latest presence values of each node by key. Kept, because they may arrive before the node becomes a member.
     pub(super) values: HashMap<NodeName, HashMap<Box<str>, Box<str>>>,
@@ -363,7 +372,10 @@ impl EventLoop {
     }
 
     fn poll_directory(&mut self) {
-        let polled = self.directory.poll(self.clock.now());
+        let now = self.clock.0.read();
+        let uptime = now.uptime.as_millis() as u64;
+        self.directory.set_wall_clock(now.wall, uptime);
+        let polled = self.directory.poll(uptime);
         for output in polled.outputs {
             match output {
                 DirectoryOutput::StatusChanged { user, status, at } => {

@@ -95,6 +95,8 @@ pub struct Directory {
     isolated: bool,
     /// When the next users of dead nodes may be removed.
     next_drop: Millis,
+    /// Added to `now` for the time at which users went offline.
+    wall_offset: Millis,
     random: SeededRandom,
     counters: SyncCounters,
 }
@@ -111,6 +113,7 @@ impl Directory {
             changes: ChangeQueue::default(),
             isolated: false,
             next_drop: 0,
+            wall_offset: 0,
             random: SeededRandom::new(random),
             counters: SyncCounters::default(),
         };
@@ -123,6 +126,11 @@ impl Directory {
     pub fn restart(&mut self, own: &NodeName) {
         self.own = own.clone();
         self.add(own);
+    }
+
+    /// Tells the directory what the wall clock shows at `now`.
+    pub fn set_wall_clock(&mut self, wall: Millis, now: Millis) {
+        self.wall_offset = wall.wrapping_sub(now);
     }
 
     /// The visible status of a user, as far as it is known here.
@@ -334,7 +342,8 @@ impl Directory {
         answer.records.iter().for_each(|record| self.put(replica, *record));
         if answer.is_full {
             for user in self.table.stale_users(replica.id, replica.mark) {
-                self.put(replica, UserRecord { user, state: TimedStatus::new(PresenceStatus::Offline, now) });
+                let state = TimedStatus::new(PresenceStatus::Offline, now.wrapping_add(self.wall_offset));
+                self.put(replica, UserRecord { user, state });
             }
         }
         self.counters.mismatches += u64::from(replica.verify(answer, now, &mut self.random));
@@ -385,7 +394,7 @@ impl Directory {
         let Some(mut replica) = self.replicas.remove(node) else { return 0 };
         let NodeLiveness::Dropping { cursor, since } = &mut replica.liveness else { return 0 };
         let users = self.table.users_of(replica.id, cursor, limit);
-        let at = *since;
+        let at = since.wrapping_add(self.wall_offset);
         let state = TimedStatus::new(PresenceStatus::Offline, at);
         users.iter().for_each(|user| self.put(&mut replica, UserRecord { user: *user, state }));
         let offline = users.iter().filter(|user| self.table.winner(**user).is_none()).map(|user| user.id());

@@ -9,6 +9,8 @@
 //!
 //! The second limit is looser than the first: it only slows down those who guess from many networks.
 
+use std::time::Duration;
+
 use protocol::{DeviceId, Millis};
 
 use crate::auth::{
@@ -57,10 +59,10 @@ impl Guesses {
 
     /// Starts an attempt for the account with this name, which counts as a failure until [`Self::succeeded`] or
     /// [`Self::not_checked`]. An error is the wait in milliseconds.
-    pub(crate) fn begin(&self, who: Guesser, name: &str, now: Millis) -> Result<(), Millis> {
+    pub(crate) fn begin(&self, who: Guesser, name: &str, uptime: Duration) -> Result<(), Millis> {
         let counts = self.counts(who, name);
         for (place, (throttle, key)) in counts.iter().enumerate() {
-            if let Err(wait) = throttle.attempt(key, now) {
+            if let Err(wait) = throttle.attempt(key, uptime) {
                 counts[..place].iter().for_each(|(throttle, key)| throttle.take_back(key));
                 return Err(wait);
             }
@@ -84,8 +86,8 @@ impl Guesses {
 
     /// Starts to check a refresh token that is not accepted, as [`Self::begin`] does. It concerns no account: only the
     /// network counts.
-    pub(crate) fn begin_token(&self, network: u128, now: Millis) -> Result<(), Millis> {
-        self.networks.attempt(&CountedBy::Network(network), now)
+    pub(crate) fn begin_token(&self, network: u128, uptime: Duration) -> Result<(), Millis> {
+        self.networks.attempt(&CountedBy::Network(network), uptime)
     }
 
     /// The token was not made up, or could not be checked.
@@ -123,7 +125,7 @@ mod tests {
 
     /// How many attempts are admitted at once.
     fn admitted(guesses: &Guesses, who: Guesser, name: &str) -> usize {
-        (0..100).take_while(|_| guesses.begin(who, name, 0).is_ok()).count()
+        (0..100).take_while(|_| guesses.begin(who, name, Duration::ZERO).is_ok()).count()
     }
 
     #[test]
@@ -149,7 +151,7 @@ mod tests {
         let guesses = guesses();
         assert_eq!(admitted(&guesses, Guesser::Stranger(1), "ann"), 3);
         for _ in 0..50 {
-            assert!(guesses.begin(Guesser::Stranger(1), "ann", 0).is_err());
+            assert!(guesses.begin(Guesser::Stranger(1), "ann", Duration::ZERO).is_err());
         }
         assert_eq!(admitted(&guesses, Guesser::Stranger(1), "bob"), 3, "the network has 3 failures of 6");
     }
@@ -158,10 +160,10 @@ mod tests {
     fn a_right_password_clears_the_failures_of_its_own_network_only() {
         let guesses = guesses();
         for network in [1, 2] {
-            guesses.begin(Guesser::Stranger(network), "ann", 0).unwrap();
-            guesses.begin(Guesser::Stranger(network), "ann", 0).unwrap();
+            guesses.begin(Guesser::Stranger(network), "ann", Duration::ZERO).unwrap();
+            guesses.begin(Guesser::Stranger(network), "ann", Duration::ZERO).unwrap();
         }
-        guesses.begin(Guesser::Stranger(1), "ann", 0).unwrap();
+        guesses.begin(Guesser::Stranger(1), "ann", Duration::ZERO).unwrap();
         guesses.succeeded(Guesser::Stranger(1), "ann");
         assert_eq!(admitted(&guesses, Guesser::Stranger(1), "ann"), 3);
         assert_eq!(admitted(&guesses, Guesser::Stranger(2), "ann"), 1);

@@ -25,10 +25,8 @@ pub(super) mod server_key;
 use std::{
     collections::BTreeSet,
     path::PathBuf,
-    sync::{
-        Arc, Mutex, PoisonError, RwLock,
-        atomic::{AtomicU64, Ordering},
-    },
+    sync::{Arc, Mutex, PoisonError, RwLock},
+    time::Duration,
 };
 
 use actors::{Clock, SecureRandom};
@@ -46,8 +44,8 @@ pub use self::{
     server_key::ServerKeyError,
 };
 
-/// Shortest time between two reloads for unknown key ids, in milliseconds: anybody can invent ids.
-const RELOAD_MS: Millis = 1_000;
+/// Shortest time between two reloads for unknown key ids: anybody can invent ids.
+const RELOAD_PAUSE: Duration = Duration::from_secs(1);
 /// How much longer than its last token a key is kept, in milliseconds, because clocks differ.
 const KEEP_MS: Millis = 60 * 60_000;
 
@@ -79,7 +77,7 @@ pub(crate) enum KeySource {
     Files(Vec<PathBuf>),
 }
 
-/// All keys; the first one signs.
+/// All keys, the newest first.
 type KeyRing = Arc<Vec<Arc<Key>>>;
 
 pub(crate) struct Keys {
@@ -90,7 +88,8 @@ pub(crate) struct Keys {
     source: KeySource,
     /// Never empty after [`Self::load`].
     ring: RwLock<KeyRing>,
-    reloaded_at: AtomicU64,
+    /// The uptime at the last reload.
+    reloaded_at: Mutex<Option<Duration>>,
     /// Keys or files that could not be read at the last reload.
     unreadable: ReportedProblems,
     /// So that this node creates one new key, however many requests need it.
@@ -113,7 +112,7 @@ impl Keys {
             lifetimes,
             source,
             ring: RwLock::default(),
-            reloaded_at: AtomicU64::new(0),
+            reloaded_at: Mutex::default(),
             unreadable: ReportedProblems::default(),
             rotation: tokio::sync::Mutex::default(),
         };
@@ -154,9 +153,8 @@ impl Keys {
         if let Some(key) = self.find(id) {
             return Ok(Some(key));
         }
-        let now = self.clock.now();
-        let last = self.reloaded_at.load(Ordering::Relaxed);
-        if now.saturating_sub(last) < RELOAD_MS && now >= last {
+        let last = *self.reloaded_at.lock().unwrap_or_else(PoisonError::into_inner);
+        if last.is_some_and(|last| self.clock.uptime() < last + RELOAD_PAUSE) {
             return Ok(None);
         }
         self.reload().await?;
@@ -169,7 +167,7 @@ impl Keys {
 
     /// Loads the keys again.
     pub(crate) async fn reload(&self) -> Result<(), StoreError> {
-        self.reloaded_at.store(self.clock.now(), Ordering::Relaxed);
+        *self.reloaded_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(self.clock.uptime());
         match &self.source {
             KeySource::Store(seal) => self.reload_store(seal.as_ref()).await,
             KeySource::Files(paths) => {
@@ -238,9 +236,13 @@ impl Keys {
     }
 
     fn fresh(&self) -> Option<Arc<Key>> {
-        let newest = self.all().first().cloned()?;
-        let age = self.clock.now().saturating_sub(newest.created_at);
-        (age < self.lifetimes.key_ms).then_some(newest)
+        let (keys, now) = (self.all(), self.clock.now());
+        if matches!(self.source, KeySource::Files(_)) {
+            return keys.first().cloned();
+        }
+        // A key from a clock that was ahead would sign until that time has come.
+        let newest = keys.iter().find(|key| key.created_at <= now + KEEP_MS)?;
+        (now.saturating_sub(newest.created_at) < self.lifetimes.key_ms).then(|| Arc::clone(newest))
     }
 
     fn find(&self, id: &str) -> Option<VerifyingKey> {
@@ -259,7 +261,9 @@ impl Keys {
         let kept = accounts::SigningKey { key_id: new.id, private, created_at: now };
         self.store.put_signing_key(&kept).await?;
         tracing::info!(key_id = kept.key_id, "created a new key to sign access tokens");
-        self.store.delete_signing_keys_before(self.expired_before(now)).await?;
+        if let Some(now) = self.clock.trusted_now() {
+            self.store.delete_signing_keys_before(self.expired_before(now)).await?;
+        }
         self.reload().await?;
         let new = self.all().iter().find(|key| key.id == kept.key_id).cloned();
         new.ok_or_else(|| StoreError::Unavailable("the new signing key can't be read back yet".into()))

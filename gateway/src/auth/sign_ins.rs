@@ -129,7 +129,7 @@ impl Auth {
         label: &str,
         who: Guesser,
     ) -> Result<SignInTokens, Refusal> {
-        self.guesses.begin(who, login, self.clock.now()).map_err(too_many_failures)?;
+        self.guesses.begin(who, login, self.clock.uptime()).map_err(too_many_failures)?;
         let found = self.find_user(login).await;
         let user = found.inspect_err(|_| self.guesses.not_checked(who, login))?;
         let hash = user.as_ref().map(|user| user.password_hash.as_str());
@@ -162,7 +162,7 @@ impl Auth {
         device: DeviceId,
     ) -> Result<(), Refusal> {
         let who = Guesser::SignedIn(device);
-        self.guesses.begin(who, &user.name, self.clock.now()).map_err(too_many_failures)?;
+        self.guesses.begin(who, &user.name, self.clock.uptime()).map_err(too_many_failures)?;
         let verified = self.passwords.verify(password, Some(&user.password_hash)).await;
         let verified = verified.inspect_err(|_| self.guesses.not_checked(who, &user.name))?;
         if verified == PasswordMatch::Wrong {
@@ -293,14 +293,13 @@ impl Auth {
         sign_in: &SignIn,
         address: IpAddr,
     ) -> Result<Decision, Refusal> {
-        let now = self.clock.now();
-        let decision = family::decide(&sign_in.tokens, token.secret.hash(), now);
+        let decision = family::decide(&sign_in.tokens, token.secret.hash(), self.clock.now());
         if decision != Decision::Unrecognised {
             return Ok(decision);
         }
         // Made-up tokens cost as much work as wrong passwords, so they are limited in the same way.
         let network = network(address);
-        self.guesses.begin_token(network, now).map_err(too_many_failures)?;
+        self.guesses.begin_token(network, self.clock.uptime()).map_err(too_many_failures)?;
         let (secret, family, keys) = (token.secret, sign_in.tokens, self.keys.all());
         let issued = self.passwords.work(move |_| lineage::is_ancestor(secret, &family, &keys)).await;
         if !issued.inspect_err(|_| self.guesses.token_was_issued(network))? {

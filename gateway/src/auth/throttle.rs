@@ -8,6 +8,7 @@ use std::{
     collections::HashMap,
     hash::{BuildHasher, Hash, RandomState},
     sync::{Mutex, PoisonError},
+    time::Duration,
 };
 
 use protocol::Millis;
@@ -55,7 +56,7 @@ impl ThrottlePolicy {
 #[derive(Debug, Clone, Copy)]
 struct Failures {
     count: u32,
-    last: Millis,
+    last: Duration,
 }
 
 /// Counts failures by key.
@@ -71,19 +72,19 @@ impl Throttle {
     }
 
     /// Starts an attempt, which counts as a failure for now. An error is the wait in milliseconds.
-    pub(crate) fn attempt(&self, key: &impl Hash, now: Millis) -> Result<(), Millis> {
+    pub(crate) fn attempt(&self, key: &impl Hash, uptime: Duration) -> Result<(), Millis> {
         let mut counters = self.counters.lock().unwrap_or_else(PoisonError::into_inner);
-        let failures = counters.entry(self.counter(key)).or_insert(Failures { count: 0, last: now });
-        if now.saturating_sub(failures.last) >= self.policy.forget_ms {
+        let failures = counters.entry(self.counter(key)).or_insert(Failures { count: 0, last: uptime });
+        let passed = uptime.saturating_sub(failures.last).as_millis() as Millis;
+        if passed >= self.policy.forget_ms {
             failures.count = 0;
         }
-        let passed = now.saturating_sub(failures.last);
         let wait = self.policy.wait(failures.count);
         if passed < wait {
             return Err(wait - passed);
         }
         failures.count = failures.count.saturating_add(1);
-        failures.last = now;
+        failures.last = uptime;
         Ok(())
     }
 
@@ -112,27 +113,31 @@ mod tests {
     const LENIENT: ThrottlePolicy =
         ThrottlePolicy { free: 2, first_ms: 1_000, longest_ms: 3_000, forget_ms: 60_000 };
 
+    fn ms(millis: u64) -> Duration {
+        Duration::from_millis(millis)
+    }
+
     #[test]
     fn the_wait_doubles_up_to_the_longest() {
         let throttle = Throttle::new(LENIENT);
-        assert_eq!(throttle.attempt(&"ann", 0), Ok(()));
-        assert_eq!(throttle.attempt(&"ann", 0), Ok(()));
-        assert_eq!(throttle.attempt(&"ann", 0), Ok(()), "as many waits as failures beyond the free ones");
-        assert_eq!(throttle.attempt(&"ann", 400), Err(600));
-        assert_eq!(throttle.attempt(&"ann", 1_000), Ok(()));
-        assert_eq!(throttle.attempt(&"ann", 1_000), Err(2_000));
-        assert_eq!(throttle.attempt(&"ann", 3_000), Ok(()));
-        assert_eq!(throttle.attempt(&"ann", 3_000), Err(3_000), "never longer than the longest");
+        assert_eq!(throttle.attempt(&"ann", ms(0)), Ok(()));
+        assert_eq!(throttle.attempt(&"ann", ms(0)), Ok(()));
+        assert_eq!(throttle.attempt(&"ann", ms(0)), Ok(()), "as many waits as failures beyond the free ones");
+        assert_eq!(throttle.attempt(&"ann", ms(400)), Err(600));
+        assert_eq!(throttle.attempt(&"ann", ms(1_000)), Ok(()));
+        assert_eq!(throttle.attempt(&"ann", ms(1_000)), Err(2_000));
+        assert_eq!(throttle.attempt(&"ann", ms(3_000)), Ok(()));
+        assert_eq!(throttle.attempt(&"ann", ms(3_000)), Err(3_000), "never longer than the longest");
     }
 
     #[test]
     fn a_refused_attempt_does_not_lengthen_the_wait() {
         let throttle = Throttle::new(LENIENT);
         for _ in 0..3 {
-            assert_eq!(throttle.attempt(&"ann", 0), Ok(()));
+            assert_eq!(throttle.attempt(&"ann", ms(0)), Ok(()));
         }
         for _ in 0..10 {
-            assert_eq!(throttle.attempt(&"ann", 0), Err(1_000));
+            assert_eq!(throttle.attempt(&"ann", ms(0)), Err(1_000));
         }
     }
 
@@ -140,15 +145,15 @@ mod tests {
     fn success_and_time_clear_the_failures() {
         let throttle = Throttle::new(LENIENT);
         for _ in 0..3 {
-            throttle.attempt(&"ann", 0).unwrap();
+            throttle.attempt(&"ann", ms(0)).unwrap();
         }
         throttle.reset(&"ann");
-        assert_eq!(throttle.attempt(&"ann", 0), Ok(()));
+        assert_eq!(throttle.attempt(&"ann", ms(0)), Ok(()));
         for at in [0, 0, 1_000, 3_000] {
-            throttle.attempt(&"ann", at).unwrap();
+            throttle.attempt(&"ann", ms(at)).unwrap();
         }
         for _ in 0..3 {
-            assert_eq!(throttle.attempt(&"ann", 63_000), Ok(()), "forgotten after a minute of quiet");
+            assert_eq!(throttle.attempt(&"ann", ms(63_000)), Ok(()), "forgotten after a minute of quiet");
         }
     }
 
@@ -156,9 +161,9 @@ mod tests {
     fn accounts_do_not_share_failures() {
         let throttle = Throttle::new(LENIENT);
         for _ in 0..3 {
-            throttle.attempt(&"ann", 0).unwrap();
+            throttle.attempt(&"ann", ms(0)).unwrap();
         }
-        assert!(throttle.attempt(&"ann", 0).is_err());
-        assert!((0..20).any(|other| throttle.attempt(&other, 0).is_ok()));
+        assert!(throttle.attempt(&"ann", ms(0)).is_err());
+        assert!((0..20).any(|other| throttle.attempt(&other, ms(0)).is_ok()));
     }
 }

@@ -1,25 +1,30 @@
 //! Removes files that nothing shows any more: see [`store::files`].
 //!
 //! Each server removes what is placed on it. If two take the same file while placement changes, no harm is done.
+//!
+//! The check that a file gets at its upload removes it for its age. It is put off a day at a time while the clock is not
+//! trusted, so it is always due at the time of day of the upload. All other checks follow a deletion, and never wait.
 
 use std::{
     sync::Arc,
     time::{Duration, UNIX_EPOCH},
 };
 
-use protocol::{FileId, RoomId, UserId};
+use protocol::{FileId, Millis, RoomId, UserId};
 use store::{
     Listing,
     files::{FileCheck, FileOwner, FileRecord, FileState, UNUSED, is_shown},
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{FileService, FileWorkError, key_of, upload_of};
+use super::{FileService, FileWorkError, key_of, upload_of, uploads::is_claimed};
 
 /// Between two looks for files to check.
 const INTERVAL: Duration = Duration::from_secs(10);
-/// How often uploads are searched whose bytes came after they were removed: every hour.
+/// How often uploads are searched whose bytes came after they were removed, and checks from the future: every hour.
 const ROUNDS_BETWEEN_LEFTOVERS: u32 = 360;
+/// Checks that are due later than this come from a clock that was ahead, in milliseconds.
+const MAX_AHEAD: Millis = 3 * UNUSED;
 /// Checks that are read from the store at once.
 const BATCH: usize = 1_000;
 /// Files of a room or user that are read at once.
@@ -32,8 +37,11 @@ impl FileService {
         while stop.run_until_cancelled(tokio::time::sleep(INTERVAL)).await.is_some() {
             let work = async {
                 if rounds.is_multiple_of(ROUNDS_BETWEEN_LEFTOVERS) {
-                    let before = self.clock.now().saturating_sub(2 * UNUSED);
-                    self.storage.discard_idle(UNIX_EPOCH + Duration::from_millis(before)).await?;
+                    self.reschedule_future_checks().await?;
+                    if let Some(now) = self.clock.trusted_now() {
+                        let before = now.saturating_sub(2 * UNUSED);
+                        self.storage.discard_idle(UNIX_EPOCH + Duration::from_millis(before)).await?;
+                    }
                 }
                 self.remove_due().await
             };
@@ -60,9 +68,52 @@ impl FileService {
         Ok(())
     }
 
+    /// Brings checks back that were asked for while the clock was ahead. An upload from then gets one more day.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn reschedule_future_checks(&self) -> Result<(), FileWorkError> {
+        let now = self.clock.now();
+        loop {
+            let checks = self.store.file_checks_after(now + MAX_AHEAD, BATCH).await?;
+            let own: Vec<_> = checks.iter().filter(|check| self.rooms.is_home(check.subject)).collect();
+            for check in &own {
+                let file = self.file(FileId::from_u128(check.subject)).await?;
+                let is_for_age = file.is_some_and(|file| is_for_age(check, &file));
+                self.reschedule(**check, if is_for_age { next_day(check, now + UNUSED) } else { now })
+                    .await?;
+            }
+            if checks.len() < BATCH || own.is_empty() {
+                return Ok(());
+            }
+        }
+    }
+
+    async fn reschedule(&self, check: FileCheck, at: Millis) -> Result<(), FileWorkError> {
+        if at != check.at {
+            self.store.put_file_checks(&[check.subject], at).await?;
+            self.store.delete_file_check(check).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether a file is certainly old enough for the check of its upload.
+    fn is_old(&self, check: &FileCheck, file: &FileRecord) -> bool {
+        let young = file.created_at..file.created_at + UNUSED;
+        self.clock.trusted_now().is_some_and(|now| check.at <= now && !young.contains(&now))
+    }
+
     async fn check(&self, check: FileCheck) -> Result<(), FileWorkError> {
         let FileCheck { subject, .. } = check;
         let next = match self.file(FileId::from_u128(subject)).await? {
+            Some(file) if is_for_age(&check, &file) => {
+                // By the date of the check: that of the file may be in the future.
+                let expired = FileRecord { created_at: 0, ..file.clone() };
+                if !self.is_old(&check, &file) || self.remove_unless_used(expired).await? == Next::Later {
+                    return self.reschedule(check, next_day(&check, self.clock.now())).await;
+                }
+                Next::Done
+            }
             Some(file) => self.remove_unless_used(file).await?,
             None => self.check_owner(subject).await?,
         };
@@ -102,7 +153,7 @@ impl FileService {
 
     async fn remove_unless_used(&self, file: FileRecord) -> Result<Next, FileWorkError> {
         let now = self.clock.now();
-        if file.busy_until > now {
+        if is_claimed(&file, now) {
             return Ok(Next::Later);
         }
         let is_used = match file.state {
@@ -136,6 +187,16 @@ impl FileService {
         self.counters.removed.add(1);
         Ok(Next::Done)
     }
+}
+
+/// Whether this is the check that the file got at its upload.
+fn is_for_age(check: &FileCheck, file: &FileRecord) -> bool {
+    check.at != file.created_at && check.at % UNUSED == file.created_at % UNUSED
+}
+
+/// The first time after `after` with the time of day of the check.
+fn next_day(check: &FileCheck, after: Millis) -> Millis {
+    after + UNUSED - (after + UNUSED - check.at % UNUSED) % UNUSED
 }
 
 /// What follows a check.

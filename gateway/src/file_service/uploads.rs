@@ -154,7 +154,7 @@ impl FileService {
             if upload.state != FileState::Receiving || Instant::now() >= deadline {
                 return Ok(Some(upload));
             }
-            if upload.busy_until <= self.clock.now() {
+            if !is_claimed(&upload, self.clock.now()) {
                 if self.offset(&upload).await? < upload.size {
                     return Ok(Some(upload));
                 }
@@ -203,19 +203,18 @@ impl FileService {
         let is_ready = matches!(state, FileState::Ready(_));
         if is_ready { &self.counters.accepted } else { &self.counters.refused }.add(1);
         let ended = self.changed(FileRecord { size, state, busy_until: 0, ..upload.clone() }).await?;
-        if !is_ready || ended.is_none() {
+        // A jump of the clock ends a claim early. The bytes then belong to whoever has claimed the upload next.
+        let Some(file) = ended else { return self.clean_up_after(upload.file).await };
+        if !is_ready {
             self.storage.delete(key_of(upload.file)).await?;
         }
         self.storage.discard(upload_of(upload.file)).await?;
-        match ended {
-            Some(file) => self.share(&file).await,
-            None => Ok(()),
-        }
+        self.share(&file).await
     }
 
     /// Removes the bytes of an upload that was cancelled while it was processed.
     async fn clean_up_after(&self, file: FileId) -> Result<(), FileWorkError> {
-        if self.file(file).await?.is_none() {
+        if self.file(file).await?.is_none_or(|file| file.state == FileState::Removed(None)) {
             self.storage.delete(key_of(file)).await?;
             self.storage.discard(upload_of(file)).await?;
         }
@@ -292,6 +291,11 @@ impl FileService {
         };
         self.settings.types.as_ref().is_none_or(|types| types.iter().any(is_accepted))
     }
+}
+
+/// Whether a server works on the file. A claim that ends later than any can is from a clock that was set back since.
+pub(super) fn is_claimed(file: &FileRecord, now: Millis) -> bool {
+    (now + 1..=now + 2 * CLAIM).contains(&file.busy_until)
 }
 
 /// The size and state of a file that can't be used.

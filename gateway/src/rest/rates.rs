@@ -40,22 +40,22 @@ const fn at_least_one(number: u32) -> NonZeroU32 {
     }
 }
 
-/// Lets governor use the server's clock.
+/// Lets governor use the server's monotonic clock.
 #[derive(Clone)]
-struct WallClock(Arc<dyn Clock>);
+struct MonotonicClock(Arc<dyn Clock>);
 
-impl clock::Clock for WallClock {
+impl clock::Clock for MonotonicClock {
     type Instant = Duration;
 
     fn now(&self) -> Duration {
-        Duration::from_millis(self.0.now())
+        self.0.uptime()
     }
 }
 
 /// A token bucket for each key.
 pub(crate) struct KeyedRateLimiter {
-    buckets: RateLimiter<u64, HashMapStateStore<u64>, WallClock, NoOpMiddleware<Duration>>,
-    clock: WallClock,
+    buckets: RateLimiter<u64, HashMapStateStore<u64>, MonotonicClock, NoOpMiddleware<Duration>>,
+    clock: MonotonicClock,
     hasher: RandomState,
 }
 
@@ -71,7 +71,7 @@ impl KeyedRateLimiter {
     }
 
     fn with_quota(quota: Quota, clock: Arc<dyn Clock>) -> Self {
-        let clock = WallClock(clock);
+        let clock = MonotonicClock(clock);
         let buckets = RateLimiter::new(quota, HashMapStateStore::default(), clock.clone());
         Self { buckets, clock, hasher: RandomState::new() }
     }

@@ -2,24 +2,15 @@
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
+pub(super) use actors::Now;
 use actors::{Notice, session::Refusal, users::Allowance};
 use protocol::{
-    ClientFrame, CloseCode, DecodeError, ErrorCode, Incarnation, Millis, RoomId, Seq, ServerFrame, UserId,
-    WriterId,
+    ClientFrame, CloseCode, DecodeError, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, UserId, WriterId,
     client::{History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
     server::{self, Closed, Page, Refused},
 };
 
 use crate::auth::Identity;
-
-/// The present time on both clocks.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Now {
-    /// Since the gateway started: never goes back.
-    pub(super) uptime: Duration,
-    /// Since 1970: what clients and tokens use.
-    pub(super) wall: Millis,
-}
 
 /// What happens to a session.
 #[derive(Debug)]

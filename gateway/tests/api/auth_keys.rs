@@ -369,3 +369,17 @@ async fn a_key_file_of_another_program_can_be_read() {
     let node = cluster.node_with(&[write(folder.path(), "key.pem", &made)]).await;
     takes(&node, &cluster.token(&node).await).await.unwrap();
 }
+
+#[tokio::test]
+async fn a_clock_far_ahead_deletes_no_key_and_its_key_stops_no_rotation() {
+    let cluster = Cluster::new().await;
+    let before = cluster.token(&cluster.node(None).await).await;
+    cluster.clock.set_error(400 * 86_400_000);
+    cluster.node(None).await;
+    cluster.clock.set_error(0);
+    let node = cluster.node(None).await;
+    assert_eq!((takes(&node, &before).await, published(&node)), (Ok(()), 2));
+    cluster.advance(KEY_MS);
+    cluster.token(&node).await;
+    assert_eq!(published(&node), 3);
+}

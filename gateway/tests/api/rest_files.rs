@@ -219,6 +219,34 @@ async fn a_file_is_forwarded_without_its_bytes_and_outlives_the_original() {
 }
 
 #[tokio::test]
+async fn a_clock_far_ahead_removes_no_upload_and_keeps_none_for_ever() {
+    let (server, room, ann, _) = with_room("all").await;
+    let id = |file: Value| file["id"].as_str().unwrap().parse::<FileId>().unwrap();
+    let before = id(server.upload(&ann, room, "1", b"before").await);
+    server.clock.set_error(400 * DAY.cast_signed());
+    let ann = server.sign_in("ann").await;
+    let during = id(server.upload(&ann, room, "2", b"during").await);
+    let left = async || {
+        server.files.reschedule_future_checks().await.unwrap();
+        server.files.remove_due().await.unwrap();
+        server.store.files(&[before, during]).await.unwrap().into_iter().flatten().count()
+    };
+    assert_eq!(left().await, 2);
+
+    // What follows from a deletion does not wait.
+    let other = server.create_room(&ann, json!({ "name": "Other", "visibility": "private" })).await;
+    let deleted = id(server.upload(&ann, other, "3", b"deleted").await);
+    server.delete(&format!("/v1/rooms/{other}")).by(&ann).send().await.expect(204);
+    assert_eq!(left().await, 2);
+    assert_eq!(server.store.files(&[deleted]).await.unwrap(), [None]);
+
+    server.clock.set_error(0);
+    assert_eq!(left().await, 2);
+    server.clock.advance(2 * DAY);
+    assert_eq!(left().await, 0);
+}
+
+#[tokio::test]
 async fn limits_are_kept_and_explained() {
     let (server, room, ann, _) = with_room("all").await;
     server.begin_upload(&ann, room, "a", 3_000_001).await.expect(413).refused("too_large");

@@ -1,24 +1,18 @@
-//! Shows the activity log, and deletes old entries from it.
+//! Shows the activity log.
 
-use std::{sync::Arc, time::Duration};
-
-use actors::Clock;
 use anyhow::{Result, bail};
 use clap::Args;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use store::{
-    Listing, Store,
+    Listing,
     audit::{AuditQuery, AuditRecord, audit_names_of},
 };
-use tokio_util::sync::CancellationToken;
 
 use super::service::{AdminService, OutputSender, PAGE, send_item};
 
 const MINUTE: u64 = 60_000;
 const DAY: u64 = 24 * 60 * MINUTE;
-/// Between two searches for old entries.
-const CLEANUP_INTERVAL: Duration = Duration::from_secs(60 * 60);
 
 /// Selects entries of the activity log.
 #[derive(Debug, Clone, Args, Serialize, Deserialize)]
@@ -84,31 +78,6 @@ impl AdminService {
             }
         }
         send_item(output, json!({ "next": cursor })).await
-    }
-}
-
-/// Every hour, deletes entries that are older than so many days.
-pub(crate) async fn delete_old_entries(
-    store: Arc<dyn Store>,
-    clock: Arc<dyn Clock>,
-    days: u64,
-    stop: CancellationToken,
-) {
-    loop {
-        let before = clock.now().saturating_sub(days.saturating_mul(DAY));
-        loop {
-            match store.delete_audit_before(before).await {
-                Ok(true) => {}
-                Ok(false) => break,
-                Err(error) => {
-                    tracing::warn!(%error, "can't delete old entries of the activity log now: trying again in an hour");
-                    break;
-                }
-            }
-        }
-        if stop.run_until_cancelled(tokio::time::sleep(CLEANUP_INTERVAL)).await.is_none() {
-            return;
-        }
     }
 }
 

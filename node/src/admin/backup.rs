@@ -15,7 +15,7 @@ use store::sqlite::backup::{self, CopyProgress};
 use super::{caller::print, files::copy_contents};
 use crate::{
     config::{Config, FileStore, StoreKind},
-    environment::SystemClock,
+    environment::SteadyClock,
 };
 
 /// Between two lines about the progress.
@@ -25,7 +25,9 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) async fn back_up(config: &Config, file: &Path, files: Option<&Path>) -> Result<()> {
     ensure_embedded(config)?;
     let mut printer = ProgressPrinter::new();
-    backup::back_up(&config.store.folder, file, SystemClock.now(), &mut |progress| printer.report(progress))?;
+    backup::back_up(&config.store.folder, file, SteadyClock::start().now(), &mut |progress| {
+        printer.report(progress)
+    })?;
     printer.end()?;
     // After the database: so the copy has all files that it names, but those that were deleted meanwhile.
     let files = match config.file_store() {
@@ -58,7 +60,8 @@ pub(super) async fn restore(config: &Config, file: &Path, files: Option<&Path>) 
     ensure_embedded(config)?;
     let mut printer = ProgressPrinter::new();
     let folder = &config.store.folder;
-    let made_at = backup::restore(file, folder, SystemClock.now(), &mut |progress| printer.report(progress))?;
+    let made_at =
+        backup::restore(file, folder, SteadyClock::start().now(), &mut |progress| printer.report(progress))?;
     printer.end()?;
     let source = folder_of(file, files);
     let files = match config.file_store() {

@@ -24,8 +24,9 @@ use super::{
     service::{AdminService, OUTPUT_QUEUE},
 };
 use crate::{
+    clock_check::ClockCheck,
     config::Config,
-    environment::{SystemClock, SystemRandom},
+    environment::{SteadyClock, SystemRandom},
     file_storage::FileEnvironment,
     message_search, settings,
     stores::OpenStore,
@@ -82,7 +83,9 @@ fn ask_password() -> Result<String> {
 async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(AdminService, Actors)> {
     let opened = OpenStore::open(config).await?;
     let store = opened.store();
-    let (clock, random) = (Arc::new(SystemClock), Arc::new(SystemRandom));
+    let (clock, random) = (Arc::new(SteadyClock::start()), Arc::new(SystemRandom));
+    let clock_check = ClockCheck::new(store.clone(), clock.clone(), &config.cluster).await?;
+    clock_check.check_only().await?;
     let auth = Auth::start(store.clone(), clock.clone(), random.clone(), settings::auth(config)?).await?;
     let environment = Environment {
         clock: clock.clone(),
@@ -115,6 +118,8 @@ async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(Adm
         store,
         auth: Arc::new(auth),
         clock,
+        clock_check,
+        retention: settings::actors(config).retention,
         random,
         rooms: actors.rooms.clone(),
         files,

@@ -5,7 +5,7 @@ use std::{
     time::{Duration, UNIX_EPOCH},
 };
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 use files::{ContentKey, FileStorage};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::FileId;
@@ -59,7 +59,9 @@ impl AdminService {
     pub(super) async fn clean_files(&self, output: &OutputSender) -> Result<()> {
         let files = self.files.get().context("this server has no files, or can't reach them now")?;
         let storage = files.storage();
-        let before = UNIX_EPOCH + Duration::from_millis(self.clock.now().saturating_sub(SETTLED));
+        let trusted_now = self.clock.trusted_now();
+        let now = trusted_now.unwrap_or_else(|| self.clock.now());
+        let before = UNIX_EPOCH + Duration::from_millis(now.saturating_sub(SETTLED));
         let (mut settled, mut stored, mut after) = (Vec::new(), HashSet::new(), None);
         loop {
             let page = storage.contents(after, PAGE).await?;
@@ -72,6 +74,10 @@ impl AdminService {
         let used = self.used_contents(&stored, output).await?;
         let (mut removed, mut bytes) = (0_u64, 0);
         for content in settled.into_iter().filter(|content| !used.contains(&content.key)) {
+            ensure!(
+                trusted_now.is_some(),
+                "the clock is not trusted, so unused bytes may belong to new uploads: run `rookery admin confirm-time` first"
+            );
             storage.delete(content.key).await?;
             (removed, bytes) = (removed + 1, bytes + content.size);
         }

@@ -97,6 +97,12 @@ pub(crate) enum AdminRequest {
         /// Id of the room.
         room: Option<RoomId>,
     },
+    /// Confirm that the server's clock is right. Deletions for age wait for this, or for a week, after the first start and after the
+    /// clock has moved ahead by more than a day.
+    ConfirmTime {
+        /// Today's date, such as 2026-12-24. The command fails if the server's clock shows another one.
+        today: String,
+    },
     /// Erase a user: disable the account, clear the profile and delete the content of all their messages. Can't be undone.
     EraseUser {
         /// Name or id of the user.

@@ -32,6 +32,12 @@ impl AdminService {
         send_item(output, json!({ "room": room, "retention": chosen })).await
     }
 
+    pub(super) async fn confirm_time(&self, today: &str, output: &OutputSender) -> Result<()> {
+        self.clock_check.confirm(today).await?;
+        self.note("time.confirmed", today).await?;
+        send_item(output, json!({ "confirmed": self.clock.now() })).await
+    }
+
     /// Applies retention now. Reports each room in which something was deleted or that failed, and at last the totals.
     pub(super) async fn retain(&self, room: Option<RoomId>, output: &OutputSender) -> Result<()> {
         let mut totals = RetentionTotals::default();
@@ -42,10 +48,14 @@ impl AdminService {
             }
             None => self.retain_all(&mut totals, output).await?,
         }
-        let RetentionTotals { rooms, removed, failures } = totals;
+        let RetentionTotals { rooms, removed, failures, waiting } = totals;
         self.note("rooms.retained", room.map_or_else(|| "all rooms".to_owned(), |room| room.to_string()))
             .await?;
-        send_item(output, json!({ "rooms": rooms, "removed": removed, "failures": failures })).await?;
+        let mut told = json!({ "rooms": rooms, "removed": removed, "failures": failures });
+        if waiting > 0 {
+            told["waiting_for_clock"] = waiting.into();
+        }
+        send_item(output, told).await?;
         if failures > 0 {
             bail!("{failures} of {rooms} rooms failed: run the command again to finish them");
         }
@@ -76,6 +86,10 @@ impl AdminService {
         output: &OutputSender,
     ) -> Result<()> {
         totals.rooms += 1;
+        if self.clock.trusted_now().is_none() {
+            let policy = self.store.retention_policy(room).await?.unwrap_or(self.retention);
+            totals.waiting += u64::from(policy.max_age_days.is_some());
+        }
         match self.rooms.retain(room).await {
             Ok(done) => {
                 totals.removed += done.removed;
@@ -188,4 +202,6 @@ struct RetentionTotals {
     rooms: u64,
     removed: u64,
     failures: u64,
+    /// Rooms whose limit of age was not applied, because the clock is not trusted.
+    waiting: u64,
 }

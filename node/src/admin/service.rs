@@ -12,6 +12,7 @@ use store::{
     Listing, Store,
     accounts::{NewUser, UserRecord},
     audit::AuditRecord,
+    retention::RetentionPolicy,
 };
 use tokio::sync::mpsc;
 
@@ -19,7 +20,7 @@ use super::{
     request::{AdminRequest, OutputLine},
     support::SupportSources,
 };
-use crate::{cluster_view::ClusterView, settings};
+use crate::{clock_check::ClockCheck, cluster_view::ClusterView, settings};
 
 /// Output lines queued for the client. When the queue is full, reading from the database waits.
 pub(crate) const OUTPUT_QUEUE: usize = 64;
@@ -35,6 +36,9 @@ pub(crate) struct AdminService {
     pub(crate) store: Arc<dyn Store>,
     pub(crate) auth: Arc<Auth>,
     pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) clock_check: Arc<ClockCheck>,
+    /// For rooms without a policy of their own.
+    pub(crate) retention: RetentionPolicy,
     pub(crate) random: Arc<dyn SecureRandom>,
     /// Only the owner of a room may change its log, so such commands go through it.
     pub(crate) rooms: Rooms,
@@ -84,6 +88,7 @@ impl AdminService {
                 self.set_retention(room, policy, output).await
             }
             AdminRequest::Retain { room } => self.retain(room, output).await,
+            AdminRequest::ConfirmTime { today } => self.confirm_time(&today, output).await,
             AdminRequest::EraseUser { user, yes } => self.erase_user(&user, yes, output).await,
             AdminRequest::CopyStore { .. } | AdminRequest::Backup { .. } | AdminRequest::Restore { .. } => {
                 bail!("this command opens the database itself: run it with `rookery admin`")

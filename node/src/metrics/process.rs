@@ -69,6 +69,11 @@ pub(super) fn errors(counts: &[ProblemCounter]) -> Family {
     )
 }
 
+pub(super) fn clock(is_trusted: bool) -> Family {
+    let help = "1 if the clock is trusted, 0 while deletions for age wait";
+    Family::gauge("rookery_clock_trusted", help, u64::from(is_trusted))
+}
+
 /// Exported and dropped spans.
 pub(super) fn spans(SpanExportCounts { sent, dropped }: SpanExportCounts) -> Family {
     let values = [("sent", sent), ("dropped", dropped)].map(|(outcome, count)| (outcome.to_owned(), count));

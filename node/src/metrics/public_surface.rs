@@ -28,7 +28,7 @@ fn all() -> Vec<Family> {
     [
         vec![certificates::read(&[CertificateFile { purpose: "clients", path }])],
         vec![process::build(), process::errors(&[]), process::problems(vec![problem])],
-        vec![process::spans(SpanExportCounts::default())],
+        vec![process::spans(SpanExportCounts::default()), process::clock(true)],
         process::read(),
         process::runtime(&runtime.metrics()),
         sockets::read(&Counters::default(), UnsentFrames::default()),

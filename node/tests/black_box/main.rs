@@ -18,12 +18,14 @@
 //! * [`traces`]: the spans of a message, from its sender to its receivers;
 //! * [`admin`]: admin commands;
 //! * [`retention`]: deleting old messages and erasing users;
+//! * [`clocks`]: a clock that is set back, or far ahead;
 //! * [`support`]: what these tests share with those of clusters.
 
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod admin;
 mod backup;
+mod clocks;
 mod copy_store;
 mod crash;
 mod files;

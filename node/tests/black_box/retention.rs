@@ -26,7 +26,7 @@ fn start_without_limits() -> Server {
     ])
 }
 
-async fn send(client: &Client, room: RoomId, words: &str, count: u64) {
+pub(crate) async fn send(client: &Client, room: RoomId, words: &str, count: u64) {
     for number in 0..count {
         let body = Body::text(&format!("{CANARY} {words} {number}")).unwrap();
         within("a place to say something", async {

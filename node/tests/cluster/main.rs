@@ -4,6 +4,7 @@
 //! * [`ordering`]: nothing fails;
 //! * [`failover`]: a node is killed or suspended;
 //! * [`partitions`]: two nodes can't reach each other;
+//! * [`clocks`]: the clock of a node is far ahead;
 //! * [`pauses`]: nodes are paused and asked meanwhile;
 //! * [`restarts`]: operators restart and add nodes, under [`rest_traffic`], too;
 //! * [`upgrade`]: operators update from a release to this build and back;
@@ -26,6 +27,7 @@ mod addresses;
 #[allow(dead_code, reason = "presence is tested with the rest")]
 mod switch;
 
+mod clocks;
 mod connect_advice;
 mod failover;
 mod files;

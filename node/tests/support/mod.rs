@@ -1,6 +1,6 @@
 //! What the tests of the real program share.
 //!
-//! * [`server`]: a server process with a folder of its own, and what operators ask of it;
+//! * [`server`]: a server process with a folder of its own, and what operators ask of it; [`wall_clock`]: its clock;
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets;
 //! * [`uploads`]: files over connections that break;
 //! * [`release`]: released servers.
@@ -9,6 +9,7 @@ mod clients;
 mod release;
 mod server;
 pub(crate) mod uploads;
+mod wall_clock;
 
 use std::{
     net::{Ipv4Addr, TcpListener, UdpSocket},

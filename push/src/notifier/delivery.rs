@@ -122,9 +122,10 @@ impl Notifier {
         let mut valid = Vec::new();
         for subscription in self.store.push_subscriptions(user).await?.into_iter().take(MAX_BROWSERS) {
             let sign_in = self.store.sign_in(subscription.device).await?;
-            if sign_in.is_some_and(|sign_in| sign_in.user == user && sign_in.expires_at > self.clock.now()) {
+            let expires_at = sign_in.filter(|sign_in| sign_in.user == user).map(|sign_in| sign_in.expires_at);
+            if expires_at.is_some_and(|at| at > self.clock.now()) {
                 valid.push(subscription);
-            } else {
+            } else if expires_at.is_none_or(|at| self.clock.trusted_now().is_some_and(|now| at <= now)) {
                 self.delete(&subscription).await;
             }
         }

@@ -4,7 +4,7 @@ use std::{
     net::IpAddr,
     sync::{
         Arc, Mutex,
-        atomic::{AtomicU64, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
     time::Duration,
 };
@@ -49,11 +49,19 @@ const CONTACT: &str = "mailto:admin@chat.example";
 /// Longest wait for a notification: a test that reaches it fails.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-struct FixedClock;
+/// Stands still, and is trusted until a test says otherwise.
+#[derive(Default)]
+pub(crate) struct FixedClock {
+    pub(crate) is_ahead: AtomicBool,
+}
 
 impl Clock for FixedClock {
     fn now(&self) -> Millis {
-        NOW
+        if self.is_ahead.load(Relaxed) { 2 * NOW } else { NOW }
+    }
+
+    fn trusted_now(&self) -> Option<Millis> {
+        (!self.is_ahead.load(Relaxed)).then_some(NOW)
     }
 }
 
@@ -103,6 +111,8 @@ pub(crate) struct Received {
 /// Everything that a test needs.
 pub(crate) struct Scene {
     pub(crate) store: Arc<dyn Store>,
+    /// That of the notifier.
+    pub(crate) clock: Arc<FixedClock>,
     pub(crate) actors: Actors,
     pub(crate) public_key: String,
     pub(crate) notifier: Arc<Notifier>,
@@ -211,7 +221,7 @@ pub(crate) async fn scene_with(per_user: usize, answers: CancellationToken) -> S
     let asked = memory.shared(Arc::new(move || Box::pin(answers.clone().cancelled_owned())));
     let store: Arc<dyn Store> = Arc::new(memory);
     let environment = Environment {
-        clock: Arc::new(FixedClock),
+        clock: Arc::new(FixedClock::default()),
         random: Arc::<Counting>::default(),
         store: Arc::clone(&store),
         encode: Arc::new(NullEncoder),
@@ -235,12 +245,13 @@ pub(crate) async fn scene_with(per_user: usize, answers: CancellationToken) -> S
         per_user,
     };
     let users = actors.users.clone();
-    let notifier = Notifier::new(Arc::new(asked), users, Arc::new(FixedClock), push, settings);
+    let clock = Arc::new(FixedClock::default());
+    let notifier = Notifier::new(Arc::new(asked), users, clock.clone(), push, settings);
     let stop = CancellationToken::new();
     tokio::spawn(Arc::clone(&notifier).run(actors.rooms.clone(), stop.clone()));
     // Until the notifier has taken its queue, rooms pass nothing on.
     tokio::task::yield_now().await;
-    Scene { store, actors, public_key, notifier, server, received, sends: AtomicU64::new(0), stop }
+    Scene { store, clock, actors, public_key, notifier, server, received, sends: AtomicU64::new(0), stop }
 }
 
 pub(crate) fn user(number: u128) -> UserId {

@@ -196,10 +196,15 @@ impl Accounts for MemoryStore {
     }
 
     async fn take_ticket(&self, hash: [u8; 32], now: Millis) -> Result<Option<Ticket>, StoreError> {
+        Ok(self.state().tickets.remove(&hash).filter(|ticket| ticket.expires_at > now))
+    }
+
+    async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError> {
         let mut state = self.state();
-        let taken = state.tickets.remove(&hash).filter(|ticket| ticket.expires_at > now);
         state.tickets.retain(|_, ticket| ticket.expires_at > now);
-        Ok(taken)
+        state.mail_links.retain(|_, link| link.expires_at > now);
+        state.reports.retain(|_, report| report.at >= crate::people::oldest_report(now));
+        Ok(false)
     }
 
     async fn signing_keys(&self) -> Result<Vec<SigningKey>, StoreError> {

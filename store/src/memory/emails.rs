@@ -54,9 +54,7 @@ impl Emails for MemoryStore {
     }
 
     async fn mail_link(&self, hash: [u8; 32], now: Millis) -> Result<Option<MailLink>, StoreError> {
-        let mut state = self.state();
-        state.mail_links.retain(|_, link| link.expires_at > now);
-        Ok(state.mail_links.get(&hash).cloned())
+        Ok(self.state().mail_links.get(&hash).filter(|link| link.expires_at > now).cloned())
     }
 
     async fn take_mail_link(&self, hash: [u8; 32]) -> Result<bool, StoreError> {
@@ -72,9 +70,15 @@ impl Emails for MemoryStore {
         Ok(())
     }
 
-    async fn due_digests(&self, now: Millis, limit: usize) -> Result<Vec<Digest>, StoreError> {
+    async fn due_digests(
+        &self,
+        now: Millis,
+        latest: Millis,
+        limit: usize,
+    ) -> Result<Vec<Digest>, StoreError> {
         let state = self.state();
-        Ok(state.digests.values().filter(|digest| digest.next_at <= now).take(limit).cloned().collect())
+        let due = state.digests.values().filter(|digest| crate::emails::is_due(digest.next_at, now, latest));
+        Ok(due.take(limit).cloned().collect())
     }
 
     async fn claim_digest(

@@ -135,6 +135,12 @@ impl Files for MemoryStore {
         Ok(due.map(|(at, subject)| FileCheck { at: *at, subject: *subject }).collect())
     }
 
+    async fn file_checks_after(&self, at: Millis, limit: usize) -> Result<Vec<FileCheck>, StoreError> {
+        let state = self.state();
+        let later = state.file_checks.range((at + 1, 0)..).take(limit);
+        Ok(later.map(|(at, subject)| FileCheck { at: *at, subject: *subject }).collect())
+    }
+
     async fn delete_file_check(&self, check: FileCheck) -> Result<(), StoreError> {
         self.state().file_checks.remove(&(check.at, check.subject));
         Ok(())

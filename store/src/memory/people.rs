@@ -27,7 +27,6 @@ impl People for MemoryStore {
 
     async fn put_report(&self, to: RoomId, report: &Report) -> Result<(), StoreError> {
         let mut state = self.state();
-        state.reports.retain(|_, old| old.at >= report.oldest_kept());
         state.reports.insert((to, report.room, report.seq, report.reporter), report.clone());
         Ok(())
     }

@@ -514,6 +514,11 @@ impl Accounts for ScyllaStore {
         self.core.take_ticket(hash, now).await
     }
 
+    /// The tables have a time to live.
+    async fn delete_expired(&self, _: Millis) -> Result<bool, StoreError> {
+        Ok(false)
+    }
+
     async fn signing_keys(&self) -> Result<Vec<SigningKey>, StoreError> {
         self.core.signing_keys().await
     }

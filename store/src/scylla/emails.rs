@@ -153,13 +153,18 @@ impl Emails for ScyllaStore {
         Err(StoreError::Unavailable("too many concurrent changes of this account's mails".to_owned()))
     }
 
-    async fn due_digests(&self, now: Millis, limit: usize) -> Result<Vec<Digest>, StoreError> {
+    async fn due_digests(
+        &self,
+        now: Millis,
+        latest: Millis,
+        limit: usize,
+    ) -> Result<Vec<Digest>, StoreError> {
         type Columns = (Vec<u8>, String, Vec<u8>, i64);
         let mut due = Vec::new();
         for slot in 0..DIGEST_SLOTS {
             let found: Vec<Columns> = self.core.rows(&self.core.statements.digests_of_slot, (slot,)).await?;
             for (user, choice, secret, next_at) in found {
-                if next_at <= int(now) {
+                if crate::emails::is_due(next_at.cast_unsigned(), now, latest) {
                     due.push(digest_of(UserId::from_u128(bits(&user)?), (choice, secret, next_at))?);
                 }
             }

@@ -92,6 +92,26 @@ impl Content {
 }
 
 impl Core {
+    async fn file_checks(
+        &self,
+        query: &PreparedStatement,
+        at: Millis,
+        most: usize,
+    ) -> Result<Vec<FileCheck>, StoreError> {
+        let mut checks = Vec::new();
+        for slot in 0..CHECK_SLOTS {
+            let found: Vec<(i64, Vec<u8>)> =
+                self.rows(query, (slot, position(at), limit(most - checks.len()))).await?;
+            for (at, subject) in found {
+                checks.push(FileCheck { at: at.cast_unsigned(), subject: bits(&subject)? });
+            }
+            if checks.len() >= most {
+                break;
+            }
+        }
+        Ok(checks)
+    }
+
     async fn file(&self, file: FileId) -> Result<Option<FileRecord>, StoreError> {
         let found: Option<FileRow> = self.first(&self.statements.file, (file.to_bytes(),)).await?;
         found.map(FileRow::record).transpose()
@@ -312,19 +332,11 @@ impl Files for ScyllaStore {
     }
 
     async fn due_file_checks(&self, now: Millis, most: usize) -> Result<Vec<FileCheck>, StoreError> {
-        let mut due = Vec::new();
-        for slot in 0..CHECK_SLOTS {
-            let values = (slot, position(now), limit(most - due.len()));
-            let found: Vec<(i64, Vec<u8>)> =
-                self.core.rows(&self.core.statements.file_checks, values).await?;
-            for (at, subject) in found {
-                due.push(FileCheck { at: at.cast_unsigned(), subject: bits(&subject)? });
-            }
-            if due.len() >= most {
-                break;
-            }
-        }
-        Ok(due)
+        self.core.file_checks(&self.core.statements.file_checks, now, most).await
+    }
+
+    async fn file_checks_after(&self, at: Millis, most: usize) -> Result<Vec<FileCheck>, StoreError> {
+        self.core.file_checks(&self.core.statements.file_checks_after, at, most).await
     }
 
     async fn delete_file_check(&self, check: FileCheck) -> Result<(), StoreError> {

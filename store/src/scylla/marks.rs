@@ -8,7 +8,12 @@ use super::{
     Core, FAN_OUT, ScyllaStore,
     codec::{Id, bits, int, limit, position},
 };
-use crate::{Audit, Listing, Marks, StoreError, audit::AuditRecord, listing, marks::MAX_MENTIONS};
+use crate::{
+    Audit, Listing, Marks, StoreError,
+    audit::AuditRecord,
+    listing,
+    marks::{MAX_MENTIONS, WRONG_CLOCK},
+};
 
 const DAY: Millis = 24 * 60 * 60 * 1000;
 
@@ -79,8 +84,15 @@ impl Marks for ScyllaStore {
     }
 
     async fn put_last_seen(&self, user: UserId, at: Millis) -> Result<(), StoreError> {
-        let at = position(at);
-        self.core.upsert(&self.core.statements.put_last_seen, (at, at, user.to_bytes())).await
+        let (core, at) = (&self.core, position(at));
+        let found: Option<(i64, i64)> =
+            core.first(&core.statements.last_seen_written, (user.to_bytes(),)).await?;
+        let (seen, written) = found.unwrap_or_default();
+        if (at..=at.saturating_add(int(WRONG_CLOCK))).contains(&seen) {
+            return Ok(());
+        }
+        // The time is its own timestamp, unless a clock that was ahead has used a higher one.
+        core.upsert(&core.statements.put_last_seen, (at.max(written + 1), at, user.to_bytes())).await
     }
 
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError> {

@@ -252,6 +252,8 @@ statements! {
     threads_of: Read = "SELECT room, root, following, read FROM {ks}.followed_thread WHERE user = ? LIMIT ?";
     thread_of: Read =
         "SELECT following, read FROM {ks}.followed_thread WHERE user = ? AND room = ? AND root = ?";
+    following_written: Read =
+        "SELECT writetime(following) FROM {ks}.followed_thread WHERE user = ? AND room = ? AND root = ?";
     put_followed_thread: Upsert =
         "UPDATE {ks}.followed_thread USING TIMESTAMP ? SET following = ? WHERE user = ? AND room = ? AND root = ?";
     put_thread_mark: Upsert =
@@ -289,6 +291,7 @@ statements! {
     drop_files_in_bucket: Upsert =
         "DELETE FROM {ks}.file_in_bucket USING TIMESTAMP 2 WHERE room = ? AND bucket = ?";
     file_checks: Read = "SELECT at, subject FROM {ks}.file_check WHERE slot = ? AND at <= ? LIMIT ?";
+    file_checks_after: Read = "SELECT at, subject FROM {ks}.file_check WHERE slot = ? AND at > ? LIMIT ?";
     put_file_check: Upsert = "INSERT INTO {ks}.file_check (slot, at, subject) VALUES (?, ?, ?)";
     drop_file_check: Upsert = "DELETE FROM {ks}.file_check WHERE slot = ? AND at = ? AND subject = ?";
 
@@ -300,6 +303,7 @@ statements! {
         "DELETE FROM {ks}.mention USING TIMESTAMP ? WHERE user = ? AND room = ? AND seq <= ?";
     put_read_mark: Upsert = "UPDATE {ks}.read_mark USING TIMESTAMP ? SET seq = ? WHERE user = ? AND room = ?";
     last_seen: Read = "SELECT at FROM {ks}.last_seen WHERE user = ?";
+    last_seen_written: Read = "SELECT at, writetime(at) FROM {ks}.last_seen WHERE user = ?";
     put_last_seen: Upsert = "UPDATE {ks}.last_seen USING TIMESTAMP ? SET at = ? WHERE user = ?";
     put_audit: Upsert =
         "INSERT INTO {ks}.audit (day, at, id, actor, action, subject, address, detail) VALUES (?, ?, ?, ?, ?, ?, ?, ?)";

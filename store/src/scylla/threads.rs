@@ -88,7 +88,12 @@ impl Threads for ScyllaStore {
         following: bool,
         at: Millis,
     ) -> Result<(), StoreError> {
-        self.core.set_following(user, (room, root), following, position(at).max(BY_TAKING_PART + 1)).await
+        let core = &self.core;
+        // A choice replaces the one before, also if that was made while a clock was ahead.
+        let key = (user.to_bytes(), room.to_bytes(), int(root));
+        let written: Option<(Option<i64>,)> = core.first(&core.statements.following_written, key).await?;
+        let before = written.and_then(|(written,)| written).unwrap_or(BY_TAKING_PART);
+        core.set_following(user, (room, root), following, position(at).max(before + 1)).await
     }
 
     async fn thread_followers(&self, room: RoomId, root: Seq) -> Result<Vec<UserId>, StoreError> {

@@ -8,12 +8,14 @@ use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
     emails::drop_email,
+    marks::DELETE_ROWS,
     notifications::delete_subscriptions,
 };
 use crate::{
     Accounts, Listing, StoreError,
     accounts::{ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
     listing,
+    people::oldest_report,
     search::{self, UserPlace, UserSearch},
 };
 
@@ -265,8 +267,23 @@ impl Accounts for SqliteStore {
                 let (user, device) = (codec::user_id(row, 0)?, codec::device_id(row, 1)?);
                 Ok(Ticket { user, device, expires_at: row.number(2)? })
             })?;
-            db.prepare_cached("DELETE FROM ticket WHERE expires_at <= ?1")?.execute([int(now)])?;
             Ok(taken.filter(|ticket| ticket.expires_at > now))
+        })
+        .await
+    }
+
+    async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError> {
+        self.write(move |db| {
+            db.prepare_cached("DELETE FROM report WHERE at < ?1")?.execute([int(oldest_report(now))])?;
+            let mut has_more = false;
+            for table in ["ticket", "mail_link"] {
+                let sql = format!(
+                    "DELETE FROM {table} WHERE hash IN (SELECT hash FROM {table} WHERE expires_at <= ?1 LIMIT ?2)"
+                );
+                let deleted = db.prepare_cached(&sql)?.execute([int(now), codec::rows(DELETE_ROWS)])?;
+                has_more |= deleted == DELETE_ROWS;
+            }
+            Ok(has_more)
         })
         .await
     }

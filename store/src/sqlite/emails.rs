@@ -76,12 +76,12 @@ impl Emails for SqliteStore {
     }
 
     async fn mail_link(&self, hash: [u8; 32], now: Millis) -> Result<Option<MailLink>, StoreError> {
-        self.write(move |db| {
-            db.prepare_cached("DELETE FROM mail_link WHERE expires_at <= ?1")?.execute([int(now)])?;
+        self.read(move |db| {
             let mut query = db.prepare_cached(
-                "SELECT user, purpose, email, account_state, expires_at FROM mail_link WHERE hash = ?1",
+                "SELECT user, purpose, email, account_state, expires_at FROM mail_link
+                 WHERE hash = ?1 AND expires_at > ?2",
             )?;
-            codec::first(query.query([hash])?, |row| {
+            codec::first(query.query(params![hash, int(now)])?, |row| {
                 Ok(MailLink {
                     user: codec::user_id(row, 0)?,
                     purpose: row.named(1)?,
@@ -119,10 +119,17 @@ impl Emails for SqliteStore {
         .await
     }
 
-    async fn due_digests(&self, now: Millis, limit: usize) -> Result<Vec<Digest>, StoreError> {
+    async fn due_digests(
+        &self,
+        now: Millis,
+        latest: Millis,
+        limit: usize,
+    ) -> Result<Vec<Digest>, StoreError> {
         self.read(move |db| {
-            let sql = "SELECT user, choice, secret, next_at FROM digest WHERE next_at <= ?1 LIMIT ?2";
-            codec::collect(db.prepare_cached(sql)?.query([int(now), codec::rows(limit)])?, digest_of)
+            let sql = "SELECT user, choice, secret, next_at FROM digest
+                       WHERE next_at <= ?1 OR (next_at > ?2 AND next_at < ?3) LIMIT ?4";
+            let values = [int(now), int(latest), int(crate::emails::DIGEST_NEVER), codec::rows(limit)];
+            codec::collect(db.prepare_cached(sql)?.query(values)?, digest_of)
         })
         .await
     }

@@ -206,14 +206,12 @@ impl Files for SqliteStore {
     }
 
     async fn due_file_checks(&self, now: Millis, limit: usize) -> Result<Vec<FileCheck>, StoreError> {
-        self.read(move |db| {
-            let sql = "SELECT at, subject FROM file_check WHERE at <= ?1 ORDER BY at, subject LIMIT ?2";
-            let mut query = db.prepare_cached(sql)?;
-            codec::collect(query.query(params![int(now), codec::rows(limit)])?, |row| {
-                Ok(FileCheck { at: row.number(0)?, subject: row.bits(1)? })
-            })
-        })
-        .await
+        let sql = "SELECT at, subject FROM file_check WHERE at <= ?1 ORDER BY at, subject LIMIT ?2";
+        self.file_checks(sql, now, limit).await
+    }
+
+    async fn file_checks_after(&self, at: Millis, limit: usize) -> Result<Vec<FileCheck>, StoreError> {
+        self.file_checks("SELECT at, subject FROM file_check WHERE at > ?1 LIMIT ?2", at, limit).await
     }
 
     async fn delete_file_check(&self, check: FileCheck) -> Result<(), StoreError> {
@@ -238,4 +236,20 @@ fn put_checks(db: &Connection, subjects: &[u128], at: Millis) -> Result<(), Sqli
         insert.execute(params![int(at), subject.to_be_bytes()])?;
     }
     Ok(())
+}
+
+impl SqliteStore {
+    async fn file_checks(
+        &self,
+        sql: &'static str,
+        at: Millis,
+        limit: usize,
+    ) -> Result<Vec<FileCheck>, StoreError> {
+        self.read(move |db| {
+            codec::collect(db.prepare_cached(sql)?.query([int(at), codec::rows(limit)])?, |row| {
+                Ok(FileCheck { at: row.number(0)?, subject: row.bits(1)? })
+            })
+        })
+        .await
+    }
 }

@@ -61,9 +61,9 @@ impl Marks for SqliteStore {
         self.write(move |db| {
             let mut upsert = db.prepare_cached(
                 "INSERT INTO last_seen (user, at) VALUES (?1, ?2)
-                 ON CONFLICT DO UPDATE SET at = excluded.at WHERE excluded.at > at",
+                 ON CONFLICT DO UPDATE SET at = excluded.at WHERE excluded.at > at OR at - excluded.at > ?3",
             )?;
-            upsert.execute(params![user.to_bytes(), int(at)])?;
+            upsert.execute(params![user.to_bytes(), int(at), int(crate::marks::WRONG_CLOCK)])?;
             Ok(())
         })
         .await
@@ -80,8 +80,8 @@ impl Marks for SqliteStore {
     }
 }
 
-/// Audit records deleted per transaction. This blocks appends for a few milliseconds.
-const DELETE_ROWS: i64 = 1_000;
+/// Old rows deleted per transaction. This blocks appends for a few milliseconds.
+pub(super) const DELETE_ROWS: usize = 1_000;
 
 #[async_trait]
 impl Audit for SqliteStore {
@@ -128,12 +128,24 @@ impl Audit for SqliteStore {
     }
 
     async fn delete_audit_before(&self, at: Millis) -> Result<bool, StoreError> {
+        // Records from a clock that was ahead may come first, so a reader searches the whole table: appends don't wait
+        // for that.
+        let old: Vec<i64> = self
+            .read(move |db| {
+                let mut query =
+                    db.prepare_cached("SELECT id FROM audit WHERE at < ?1 ORDER BY id LIMIT ?2")?;
+                codec::collect(query.query([int(at), codec::rows(DELETE_ROWS)])?, |row| row.value(0))
+            })
+            .await?;
+        if old.is_empty() {
+            return Ok(false);
+        }
         self.write(move |db| {
-            let mut delete = db.prepare_cached(
-                "DELETE FROM audit WHERE at < ?1 AND id IN (SELECT id FROM audit ORDER BY id LIMIT ?2)",
-            )?;
-            let removed = delete.execute(params![int(at), DELETE_ROWS])?;
-            Ok(i64::try_from(removed).is_ok_and(|removed| removed == DELETE_ROWS))
+            let mut delete = db.prepare_cached("DELETE FROM audit WHERE id = ?1 AND at < ?2")?;
+            for id in &old {
+                delete.execute([*id, int(at)])?;
+            }
+            Ok(old.len() == DELETE_ROWS)
         })
         .await
     }

@@ -51,7 +51,6 @@ impl People for SqliteStore {
     async fn put_report(&self, to: RoomId, report: &Report) -> Result<(), StoreError> {
         let report = report.clone();
         self.write(move |db| {
-            db.prepare_cached("DELETE FROM report WHERE at < ?1")?.execute([int(report.oldest_kept())])?;
             let mut insert = db.prepare_cached(
                 "INSERT OR REPLACE INTO report (recipient, room, seq, reporter, author, at, reason, text)
                  VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8)",

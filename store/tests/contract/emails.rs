@@ -79,11 +79,12 @@ pub(crate) async fn a_link_is_taken_once_and_in_time(store: Arc<dyn Store>) {
     assert!(!store.take_mail_link([1; 32]).await.unwrap());
     assert_eq!(store.mail_link([1; 32], 99).await.unwrap(), None);
     assert_eq!(store.mail_link([2; 32], 100).await.unwrap(), None, "expired");
+    assert!(store.mail_link([2; 32], 99).await.unwrap().is_some(), "a wrong clock has deleted nothing");
 }
 
 pub(crate) async fn a_digest_is_claimed_once_when_it_is_due(store: Arc<dyn Store>) {
     let digest = |user, next_at| Digest { user, choice: DigestChoice::Rooms, secret: [7; 16], next_at };
-    let due = async |now| store.due_digests(now, 10).await.unwrap();
+    let due = async |now| store.due_digests(now, 1_000, 10).await.unwrap();
     for (user, name) in [(ALICE, "alice"), (BOB, "bob")] {
         store.create_user(&account(user, name)).await.unwrap();
         assert_eq!(store.digest(user).await.unwrap(), None);
@@ -91,7 +92,7 @@ pub(crate) async fn a_digest_is_claimed_once_when_it_is_due(store: Arc<dyn Store
     }
     assert_eq!(due(99).await, []);
     assert_eq!(due(100).await.len(), 2);
-    assert_eq!(store.due_digests(100, 1).await.unwrap().len(), 1);
+    assert_eq!(store.due_digests(100, 1_000, 1).await.unwrap().len(), 1);
     assert!(store.claim_digest(ALICE, 100, 200).await.unwrap());
     assert!(!store.claim_digest(ALICE, 100, 300).await.unwrap());
     assert_eq!(due(199).await, [digest(BOB, 100)]);
@@ -100,6 +101,11 @@ pub(crate) async fn a_digest_is_claimed_once_when_it_is_due(store: Arc<dyn Store
     store.put_digest(&off).await.unwrap();
     assert_eq!(store.digest(BOB).await.unwrap(), Some(off));
     assert_eq!(due(200).await, [digest(ALICE, 200)]);
+    assert_eq!(
+        store.due_digests(50, 199, 10).await.unwrap(),
+        [digest(ALICE, 200)],
+        "from a clock that was ahead"
+    );
     assert!(store.remove_email(ALICE).await.unwrap() && store.erase_profile(BOB).await.unwrap());
     for user in [ALICE, BOB] {
         assert_eq!(store.digest(user).await.unwrap(), None);

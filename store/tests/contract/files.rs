@@ -195,7 +195,9 @@ pub(crate) async fn files_of_removed_entries_are_named(store: Arc<dyn Store>) {
     }
     assert!(is_shown(&*store, &file(PLAN, ALICE)).await.unwrap());
     let policy = RetentionPolicy { max_entries: Some(1), max_age_days: None };
-    while retention::run(&*store, ROOM, policy, 77, 8).await.unwrap().buckets == 0 {
+    while retention::run(&*store, ROOM, policy, retention::RunTime::Trusted(77), 8).await.unwrap().buckets
+        == 0
+    {
         tokio::time::sleep(Duration::from_millis(10)).await;
     }
     let asked = FileCheck { at: 77, subject: PLAN.as_u128() };
@@ -220,6 +222,7 @@ pub(crate) async fn checks_come_when_they_are_due(store: Arc<dyn Store>) {
     assert_eq!(due(20, 10).await, [(20, room), (20, photo)]);
     assert_eq!(due(89, 10).await.len(), 3);
     assert_eq!(due(89, 2).await.len(), 2);
+    assert_eq!(store.file_checks_after(30, 10).await.unwrap(), [FileCheck { at: 90, subject: plan }]);
     store.delete_file_check(FileCheck { at: 30, subject: plan }).await.unwrap();
     store.delete_file_check(FileCheck { at: 20, subject: room }).await.unwrap();
     assert_eq!(due(90, 10).await, [(20, photo), (90, plan)]);

@@ -111,6 +111,7 @@ pass_on! { Accounts:
     fn end_sign_ins(user: UserId, except: Option<DeviceId>) -> Vec<DeviceId>;
     fn put_ticket(hash: [u8; 32], ticket: Ticket) -> ();
     fn take_ticket(hash: [u8; 32], now: Millis) -> Option<Ticket>;
+    fn delete_expired(now: Millis) -> bool;
     fn signing_keys() -> Vec<SigningKey>;
     fn put_signing_key(key: &SigningKey) -> ();
     fn delete_signing_keys_before(before: Millis) -> ();
@@ -147,6 +148,7 @@ pass_on! { Files:
     fn files_in_bucket(room: RoomId, bucket: u64) -> Vec<FileId>;
     fn put_file_checks(subjects: &[u128], at: Millis) -> ();
     fn due_file_checks(now: Millis, limit: usize) -> Vec<FileCheck>;
+    fn file_checks_after(at: Millis, limit: usize) -> Vec<FileCheck>;
     fn delete_file_check(check: FileCheck) -> ();
 }
 
@@ -159,7 +161,7 @@ pass_on! { Emails:
     fn take_mail_link(hash: [u8; 32]) -> bool;
     fn digest(user: UserId) -> Option<Digest>;
     fn put_digest(digest: &Digest) -> ();
-    fn due_digests(now: Millis, limit: usize) -> Vec<Digest>;
+    fn due_digests(now: Millis, latest: Millis, limit: usize) -> Vec<Digest>;
     fn claim_digest(user: UserId, expected: Millis, next_at: Millis) -> bool;
 }
 

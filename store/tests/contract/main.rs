@@ -86,6 +86,8 @@ macro_rules! suite {
                 an_emptied_bucket_keeps_its_header,
                 a_room_with_empty_buckets_is_claimed_and_goes_on,
                 whole_buckets_go_by_age_or_number,
+                without_a_trusted_clock_only_the_number_of_entries_counts,
+                entries_from_the_future_are_as_old_as_the_next_one,
                 a_room_may_have_a_policy_of_its_own,
                 a_run_that_was_cut_short_is_resumed,
                 nothing_goes_that_the_members_table_does_not_reflect,
@@ -181,6 +183,7 @@ macro_rules! suite {
                 the_audit_log_comes_newest_first_in_parts,
                 acts_are_found_by_what_they_are_and_whom_they_concern,
                 old_acts_are_forgotten_and_younger_ones_stay,
+                records_from_the_future_keep_no_old_ones,
             }
             notifications {
                 the_latest_choice_counts,

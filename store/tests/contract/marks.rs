@@ -24,6 +24,10 @@ pub(crate) async fn last_seen_only_moves_forward(store: Arc<dyn Store>) {
         store.put_last_seen(ALICE, at).await.unwrap();
     }
     assert_eq!(store.last_seen(&[BOB, ALICE]).await.unwrap(), [None, Some(60)]);
+    for at in [400 * DAY, 70, 80, 75] {
+        store.put_last_seen(ALICE, at).await.unwrap();
+    }
+    assert_eq!(store.last_seen(&[ALICE]).await.unwrap(), [Some(80)], "but back from the future");
 }
 
 pub(crate) async fn the_audit_log_comes_newest_first_in_parts(store: Arc<dyn Store>) {
@@ -103,4 +107,22 @@ pub(crate) async fn old_acts_are_forgotten_and_younger_ones_stay(store: Arc<dyn 
     let left = store.audit(None, 100).await.unwrap().items;
     assert_eq!(left.iter().map(|act| act.at / DAY).collect::<Vec<_>>(), (60..70).rev().collect::<Vec<_>>());
     assert!(!store.delete_audit_before(60 * DAY).await.unwrap(), "nothing is left to do");
+}
+
+pub(crate) async fn records_from_the_future_keep_no_old_ones(store: Arc<dyn Store>) {
+    // More than one step of a deletion.
+    let future = act(400 * DAY, "session.ended", "somebody", "");
+    futures_util::future::try_join_all((0..11).map(async |_| {
+        for _ in 0..100 {
+            store.record(&future).await?;
+        }
+        Ok::<(), rookery_store::StoreError>(())
+    }))
+    .await
+    .unwrap();
+    store.record(&act(DAY, "session.created", "somebody", "")).await.unwrap();
+    while store.delete_audit_before(60 * DAY).await.unwrap() {}
+    let old = AuditQuery { until: 60 * DAY, ..AuditQuery::default() };
+    assert_eq!(old.find(&*store, None, 1_000).await.unwrap().items, []);
+    assert_eq!(store.audit(None, 1).await.unwrap().items, [future]);
 }

@@ -46,6 +46,7 @@ pub(crate) async fn reports_are_kept_for_each_recipient_until_they_are_closed(st
     assert_eq!(store.reports(RoomId::from_u128(99), 10).await.unwrap(), []);
     store.delete_reports(ROOM, ROOM, 4).await.unwrap();
     assert_eq!(store.reports(ROOM, 10).await.unwrap(), []);
-    assert_eq!(store.reports(SERVER_REPORTS, 10).await.unwrap(), [first]);
+    store.put_report(ROOM, &report(5, ALICE, 2_000 * day)).await.unwrap();
+    assert_eq!(store.reports(SERVER_REPORTS, 10).await.unwrap(), [first], "one from the future deletes none");
     assert_eq!(REPORT_DAYS * 24 * 60 * 60, 7_776_000, "the tables of the databases say so, too");
 }

@@ -13,7 +13,11 @@ use rookery_store::{
     members::{DerivedUpdates, MemberRecord, RoomRecord},
     owner::AppendBatch,
     reader::{self, ReadAs},
-    retention::{RemovedEntries, RetentionPolicy, run},
+    retention::{
+        RemovedEntries, RetentionPolicy,
+        RunTime::{Trusted, Untrusted},
+        run,
+    },
 };
 
 use crate::{
@@ -96,7 +100,7 @@ pub(crate) async fn a_room_with_empty_buckets_is_claimed_and_goes_on(store: Arc<
     let next = BucketHeader { marks_upto: full.last_seq, ..full };
     assert_eq!(store.create_bucket(ROOM, 2, next).await, Ok(CasOutcome::Applied(())));
     let now = 2 * DAY_MS;
-    assert_eq!(run(&*store, ROOM, days(1), now, 9).await, Ok(removed(2 * BUCKET_ROWS + 1, 2)));
+    assert_eq!(run(&*store, ROOM, days(1), Trusted(now), 9).await, Ok(removed(2 * BUCKET_ROWS + 1, 2)));
     assert_eq!(first_row(&*store).await, 0);
     let found = claimed(&*store, ROOM, &mut random).await;
     assert_eq!((found.ownership.head(), found.rows.len()), (2 * BUCKET_ROWS, 0));
@@ -110,7 +114,7 @@ pub(crate) async fn whole_buckets_go_by_age_or_number(store: Arc<dyn Store>) {
     filled(&*store, 3 * BUCKET_ROWS + 10).await;
     // The newest row of bucket b has the time 1,000 + (b + 1) · 4,096 ms.
     let old = |bucket: u64| 1_000 + (bucket + 1) * BUCKET_ROWS + DAY_MS;
-    let go = async |policy, now| run(&*store, ROOM, policy, now, 9).await.unwrap();
+    let go = async |policy, now| run(&*store, ROOM, policy, Trusted(now), 9).await.unwrap();
     assert_eq!(go(EVERYTHING, Seq::MAX >> 1).await, removed(1, 0));
     assert_eq!(go(newest(3 * BUCKET_ROWS), old(0)).await, removed(1, 0), "as many are kept at least");
     assert_eq!(go(days(1), old(0)).await, removed(1, 0), "its newest entry is just young enough");
@@ -125,33 +129,56 @@ pub(crate) async fn whole_buckets_go_by_age_or_number(store: Arc<dyn Store>) {
     assert_eq!(all_rows(&*store, ROOM).await.len(), 10);
 }
 
+pub(crate) async fn without_a_trusted_clock_only_the_number_of_entries_counts(store: Arc<dyn Store>) {
+    filled(&*store, 2 * BUCKET_ROWS + 10).await;
+    let both = RetentionPolicy { max_age_days: Some(1), max_entries: Some(BUCKET_ROWS) };
+    assert_eq!(run(&*store, ROOM, both, Untrusted(9 * DAY_MS), 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
+}
+
+pub(crate) async fn entries_from_the_future_are_as_old_as_the_next_one(store: Arc<dyn Store>) {
+    let mut random = SeededRandom(33);
+    let owner = claimed(&*store, ROOM, &mut random).await.ownership;
+    let mut owner = fill(&*store, owner, BUCKET_ROWS - 1, &mut random).await;
+    // The last entry of the bucket, and 20 more. Then one entry on each day, from the second on.
+    let days_written = [1_000; 21].into_iter().chain(2..40);
+    for day in days_written {
+        let mut rows = messages(&owner, owner.head(), 1);
+        rows[0].at = day * DAY_MS;
+        owner = committed(owner.append(&*store, batch(rows, &mut random)).await);
+    }
+    reflect_marks(&*store, &mut random).await;
+    let go = async |now| run(&*store, ROOM, days(40), Trusted(now), 9).await.unwrap();
+    assert_eq!(go(42 * DAY_MS).await, removed(1, 0));
+    assert_eq!(go(42 * DAY_MS + 1).await, removed(BUCKET_ROWS + 1, 1));
+}
+
 pub(crate) async fn a_room_may_have_a_policy_of_its_own(store: Arc<dyn Store>) {
     filled(&*store, 2 * BUCKET_ROWS + 10).await;
     assert_eq!(store.retention_policy(ROOM).await.unwrap(), None);
     store.set_retention_policy(ROOM, Some(EVERYTHING)).await.unwrap();
     assert_eq!(store.retention_policy(ROOM).await.unwrap(), Some(EVERYTHING));
-    assert_eq!(run(&*store, ROOM, newest(1), 0, 9).await, Ok(removed(1, 0)));
+    assert_eq!(run(&*store, ROOM, newest(1), Trusted(0), 9).await, Ok(removed(1, 0)));
     let own = RetentionPolicy { max_age_days: Some(30), max_entries: Some(BUCKET_ROWS) };
     store.set_retention_policy(ROOM, Some(own)).await.unwrap();
     assert_eq!(store.retention_policy(ROOM).await.unwrap(), Some(own));
-    assert_eq!(run(&*store, ROOM, EVERYTHING, 0, 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
+    assert_eq!(run(&*store, ROOM, EVERYTHING, Trusted(0), 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
     store.set_retention_policy(ROOM, None).await.unwrap();
     assert_eq!(store.retention_policy(ROOM).await.unwrap(), None);
 }
 
 pub(crate) async fn a_run_that_was_cut_short_is_resumed(store: Arc<dyn Store>) {
     filled(&*store, 3 * BUCKET_ROWS + 10).await;
-    let part = run(&*store, ROOM, newest(1), 0, 1).await.unwrap();
+    let part = run(&*store, ROOM, newest(1), Trusted(0), 1).await.unwrap();
     assert_eq!(part, RemovedEntries { first: BUCKET_ROWS + 1, buckets: 1, more: true });
     // The server crashes after it has released two more buckets and before it empties them.
     store.set_oldest_bucket(ROOM, 3).await.unwrap();
-    let part = run(&*store, ROOM, EVERYTHING, 0, 1).await.unwrap();
+    let part = run(&*store, ROOM, EVERYTHING, Trusted(0), 1).await.unwrap();
     assert_eq!(
         part,
         RemovedEntries { first: 3 * BUCKET_ROWS + 1, buckets: 1, more: true },
         "whatever the policy is"
     );
-    assert_eq!(run(&*store, ROOM, EVERYTHING, 0, 9).await, Ok(removed(3 * BUCKET_ROWS + 1, 1)));
+    assert_eq!(run(&*store, ROOM, EVERYTHING, Trusted(0), 9).await, Ok(removed(3 * BUCKET_ROWS + 1, 1)));
     assert_eq!(store.retention_state(ROOM).await.unwrap(), RetentionState { oldest: 3, emptied: 3 });
     let rows = all_rows(&*store, ROOM).await;
     assert_eq!((rows[0].seq, rows.len()), (3 * BUCKET_ROWS + 1, 10), "what is above is all there");
@@ -170,7 +197,7 @@ pub(crate) async fn nothing_goes_that_the_members_table_does_not_reflect(store: 
     fill(&*store, owner, BUCKET_ROWS, &mut random).await;
     reflect_marks(&*store, &mut random).await;
     assert_eq!(
-        run(&*store, ROOM, newest(1), 0, 9).await,
+        run(&*store, ROOM, newest(1), Trusted(0), 9).await,
         Ok(removed(1, 0)),
         "nobody else knows of the joining"
     );
@@ -180,7 +207,7 @@ pub(crate) async fn nothing_goes_that_the_members_table_does_not_reflect(store: 
     let room = RoomRecord { applied_seq: 1, ..record(ROOM, "here") };
     let derived = DerivedUpdates { room: Some(room), members: vec![alice], ..DerivedUpdates::default() };
     store.put_derived(ROOM, &derived).await.unwrap();
-    assert_eq!(run(&*store, ROOM, newest(1), 0, 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
+    assert_eq!(run(&*store, ROOM, newest(1), Trusted(0), 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
     let page =
         reader::page(&*store, ALICE, ReadAs::Member, ROOM, Some(HistoryFrom::After(0)), 2).await.unwrap();
     let seqs: Vec<Seq> = page.entries.iter().map(|entry| entry.seq).collect();
@@ -213,7 +240,7 @@ pub(crate) async fn nothing_goes_that_the_writers_marks_do_not_reflect(store: Ar
     }
     store.create_bucket(ROOM, 1, header(BUCKET_ROWS, BUCKET_ROWS - 1)).await.unwrap();
     append(BUCKET_ROWS, 1, BUCKET_ROWS - 1).await;
-    assert_eq!(run(&*store, ROOM, newest(1), 0, 9).await, Ok(removed(1, 0)));
+    assert_eq!(run(&*store, ROOM, newest(1), Trusted(0), 9).await, Ok(removed(1, 0)));
     append(BUCKET_ROWS + 1, 1, BUCKET_ROWS).await;
-    assert_eq!(run(&*store, ROOM, newest(1), 0, 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
+    assert_eq!(run(&*store, ROOM, newest(1), Trusted(0), 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
 }

@@ -53,6 +53,8 @@ pub(crate) async fn who_stops_following_a_thread_is_not_added_again(store: Arc<d
     store.follow_thread(BOB, ROOM, 7, false, 1_000).await.unwrap();
     store.join_thread(ROOM, 7, &[BOB]).await.unwrap();
     assert_eq!(store.thread_followers(ROOM, 7).await.unwrap(), [ALICE]);
+    // A choice from the future is not the last one.
+    store.follow_thread(BOB, ROOM, 7, false, 9_000).await.unwrap();
     store.follow_thread(BOB, ROOM, 7, true, 1_001).await.unwrap();
     assert_eq!(store.thread_followers(ROOM, 7).await.unwrap(), [ALICE, BOB]);
 

@@ -6,5 +6,6 @@ mod support;
 
 mod arrivals;
 mod backup;
+mod expiry;
 mod faults;
 mod migration;

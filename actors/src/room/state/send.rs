@@ -142,7 +142,7 @@ impl RoomState {
                     self.before_direct_entry(&send.entry, now);
                 }
                 if self.record.as_ref().is_some_and(|record| record.slow_mode_s > 0) {
-                    self.last_sent.insert(send.entry.user, now);
+                    self.last_sent.insert(send.entry.user, self.uptime);
                 }
                 self.enqueue(send, now);
             }
@@ -178,7 +178,7 @@ impl RoomState {
             ));
         }
         check_mentions(entry, record, &member)?;
-        self.check_slow_mode(record, &member, now)?;
+        self.check_slow_mode(record, &member)?;
         let Some(target) = entry.target else { return Ok(SendCheck::Allowed) };
         let first = self.first_readable(record, &member);
         if target < first || target > self.head {
@@ -226,19 +226,15 @@ impl RoomState {
                 .any(|entry| entry.kind == Kind::Deletion && entry.target == Some(target))
     }
 
-    fn check_slow_mode(
-        &self,
-        record: &RoomRecord,
-        member: &MemberRecord,
-        now: Millis,
-    ) -> Result<(), Refusal> {
+    fn check_slow_mode(&self, record: &RoomRecord, member: &MemberRecord) -> Result<(), Refusal> {
         let pause = Millis::from(record.slow_mode_s) * 1_000;
         if pause == 0 || member.role >= Role::Admin {
             return Ok(());
         }
-        let next = self.last_sent.get(&member.user).map_or(0, |last| last + pause);
-        if next > now {
-            return Err(Refusal::new(ErrorCode::RateLimited, "slow mode").retry_after(next - now));
+        let Some(last) = self.last_sent.get(&member.user) else { return Ok(()) };
+        let passed = self.uptime.saturating_sub(*last).as_millis() as Millis;
+        if passed < pause {
+            return Err(Refusal::new(ErrorCode::RateLimited, "slow mode").retry_after(pause - passed));
         }
         Ok(())
     }
@@ -417,7 +413,7 @@ mod tests {
             let mut inputs = VecDeque::from([input]);
             while let Some(input) = inputs.pop_front() {
                 let mut out = Vec::new();
-                self.state.handle(input, 1_000, &mut out);
+                self.state.handle(input, crate::Now { wall: 1_000, uptime: Default::default() }, &mut out);
                 for output in out {
                     match output {
                         RoomOutput::RequestAppendPermit => inputs.push_back(RoomInput::AppendPermitted),

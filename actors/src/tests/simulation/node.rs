@@ -433,7 +433,8 @@ impl Node {
     fn room_turn(&mut self) {
         let Some(input) = self.to_room.pop_front() else { return };
         let mut outputs = Vec::new();
-        self.room.handle(input, self.now, &mut outputs);
+        let now = crate::Now { wall: self.now, uptime: std::time::Duration::from_millis(self.now) };
+        self.room.handle(input, now, &mut outputs);
         outputs.into_iter().for_each(|output| self.perform(output));
     }
 

@@ -1,0 +1,35 @@
+//! Deletes old entries of the activity log, old reports, and expired tickets and links in mails.
+
+use std::{sync::Arc, time::Duration};
+
+use actors::Clock;
+use protocol::Millis;
+use store::{Store, StoreError};
+use tokio::time::sleep;
+
+const DAY: Millis = 24 * 60 * 60_000;
+/// Between two runs.
+const INTERVAL: Duration = Duration::from_secs(60 * 60);
+/// Between two looks at a clock that is not trusted.
+const POLL: Duration = Duration::from_secs(1);
+
+/// Runs every hour while the clock is trusted. With `activity_days` 0, the activity log is kept.
+pub(crate) async fn run(store: Arc<dyn Store>, clock: Arc<dyn Clock>, activity_days: u64) {
+    loop {
+        let Some(now) = clock.trusted_now() else {
+            sleep(POLL).await;
+            continue;
+        };
+        if let Err(error) = delete_old(&*store, now, activity_days).await {
+            tracing::warn!(%error, "can't delete old records now: trying again in an hour");
+        }
+        sleep(INTERVAL).await;
+    }
+}
+
+async fn delete_old(store: &dyn Store, now: Millis, activity_days: u64) -> Result<(), StoreError> {
+    let before = now.saturating_sub(activity_days.saturating_mul(DAY));
+    while activity_days > 0 && store.delete_audit_before(before).await? {}
+    while store.delete_expired(now).await? {}
+    Ok(())
+}
