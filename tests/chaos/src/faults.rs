@@ -1,5 +1,7 @@
 //! What goes wrong during a run. Each fault also finds out whether it had an effect: one that did not fire proves nothing.
 
+mod clock_ahead;
+
 use std::{fs, io::Write, net::Ipv4Addr, process::Command, time::Duration};
 
 use anyhow::{Context, Result, ensure};
@@ -47,6 +49,8 @@ pub enum Fault {
     SlowNetwork,
     /// A server's clock jumps by 20 s.
     Clock,
+    /// A server starts once with a clock that is far ahead, and with retention on.
+    ClockAhead,
     /// A server can open no more files and connections.
     Descriptors,
     /// All servers are stopped and started again, one after the other.
@@ -159,6 +163,7 @@ impl Planned {
             Fault::Kill => return kill(&mut server, duration).await,
             Fault::Pause => return pause(&server, duration).await,
             Fault::Clock => return clock(&server, duration).await,
+            Fault::ClockAhead => return clock_ahead::run(&mut server, duration).await,
             Fault::Descriptors => return descriptors(&server, duration).await,
             Fault::DiskFull => return disk_full(&server, duration).await,
             Fault::Versions => {

@@ -231,7 +231,8 @@ fn plan(options: RunOptions) -> Result<Plan> {
     let program = program.canonicalize().with_context(|| format!("{} does not exist", program.display()))?;
     let network = if isolated { Network::Namespaces } else { Network::Loopback };
     let wanted = if faults.is_empty() { Fault::value_variants().to_vec() } else { faults };
-    let clocks = wanted.contains(&Fault::Clock) && std::path::Path::new(FAKETIME).exists();
+    let clocks = wanted.iter().any(|fault| matches!(fault, Fault::Clock | Fault::ClockAhead))
+        && std::path::Path::new(FAKETIME).exists();
     let power = isolated && servers > 1 && wanted.contains(&Fault::DatabasePower) && Disk::is_possible();
     let cluster = Options {
         network,

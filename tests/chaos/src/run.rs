@@ -214,7 +214,7 @@ pub fn possible(wanted: &[Fault], options: &Options) -> (Vec<Fault>, Vec<String>
             Some("file systems can't be mounted here")
         } else if fault == Fault::DatabasePower && !options.power {
             Some("xfs_io, mkfs.ext4 or loop devices are missing")
-        } else if fault == Fault::Clock && !options.clocks {
+        } else if matches!(fault, Fault::Clock | Fault::ClockAhead) && !options.clocks {
             Some("libfaketime is not installed")
         } else {
             None

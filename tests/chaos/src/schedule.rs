@@ -96,7 +96,7 @@ fn plan(fault: Fault, round: usize, servers: usize, random: &mut Random) -> Plan
 /// About how long a fault takes besides its duration, because processes have to start.
 fn cost(fault: Fault) -> Duration {
     Duration::from_secs(match fault {
-        Fault::Restart => 20,
+        Fault::Restart | Fault::ClockAhead => 20,
         Fault::Versions | Fault::Join | Fault::DatabaseKill | Fault::DatabasePower => 12,
         Fault::Kill => 3,
         _ => 0,

@@ -211,6 +211,16 @@ impl Server {
         Ok(())
     }
 
+    /// Starts the process, and does not wait until it is ready.
+    pub(crate) fn spawn_again(&mut self) -> Result<()> {
+        self.spawn(&self.common.program.clone())
+    }
+
+    /// `rookery admin` for this server.
+    pub(crate) fn admin_command(&self) -> std::process::Command {
+        self.command(&self.common.program, "admin")
+    }
+
     fn spawn(&mut self, program: &Path) -> Result<()> {
         let mut child =
             self.command(program, "serve").stdout(Stdio::null()).stderr(Stdio::piped()).spawn()?;

@@ -1,0 +1,78 @@
+//! One start with a clock that is far ahead, while retention is on. Nothing may be deleted for its age.
+
+use std::{fs, process::Command, time::Duration};
+
+use anyhow::{Context, Result, ensure};
+use serde_json::Value;
+use tokio::time::{Instant, sleep};
+
+use crate::servers::Server;
+
+/// Beyond the limits of age, and within the lifetime of the certificates for links.
+const DAYS_AHEAD: u32 = 20;
+/// Longest time until the server answers admin commands.
+const START: Duration = Duration::from_secs(90);
+const POLL: Duration = Duration::from_millis(200);
+
+pub(super) async fn run(server: &mut Server, duration: Duration) -> Result<Option<String>> {
+    // Otherwise the server would wait anyway, as after every first start.
+    let today = Command::new("date").args(["-u", "+%F"]).output()?.stdout;
+    admin(server, &["confirm-time", String::from_utf8(today)?.trim()]).await?;
+    let accounts = created_accounts(server).await?;
+
+    let clock = server.folder().join("clock");
+    // Clients don't find it there: by its clock, their tokens have expired.
+    let elsewhere = format!("{}:0", server.address().ip());
+    let settings = [
+        ("RETENTION__MAX_AGE_DAYS", "1".to_owned(), "0".to_owned()),
+        ("RETENTION__ACTIVITY_DAYS", "1".to_owned(), "90".to_owned()),
+        ("LISTEN__ADDRESS", elsewhere, server.address().to_string()),
+    ];
+    server.stop().await?;
+    fs::write(&clock, format!("+{DAYS_AHEAD}d"))?;
+    settings.iter().for_each(|(key, during, _)| server.set(key, during));
+    let deadline = Instant::now() + START;
+    server.spawn_again()?;
+    while let Err(error) = created_accounts(server).await {
+        ensure!(Instant::now() < deadline, "{} does not start: {error}", server.name);
+        sleep(POLL).await;
+    }
+    // It may fail for rooms that the server can't reach. What it has removed counts all the same.
+    let (retained, _) = output(server, &["retain"]).await?;
+    let totals = retained.last().context("retain has printed nothing")?.clone();
+    sleep(duration).await;
+
+    server.stop().await?;
+    fs::write(&clock, "+0")?;
+    settings.iter().for_each(|(key, _, after)| server.set(key, after));
+    server.start().await?;
+    ensure!(totals["removed"] == 0, "messages were deleted: {totals}");
+    ensure!(created_accounts(server).await? >= accounts, "the activity log was deleted");
+    let log = fs::read_to_string(server.folder().join("server.log"))?;
+    Ok((accounts > 0 && log.contains("the clock is far ahead")).then(|| {
+        format!(
+            "it was {DAYS_AHEAD} days ahead, and kept the activity log and {} long rooms",
+            totals["rooms"]
+        )
+    }))
+}
+
+/// The oldest entries of the activity log.
+async fn created_accounts(server: &Server) -> Result<usize> {
+    Ok(admin(server, &["audit", "--action", "account.created"]).await?.len())
+}
+
+async fn admin(server: &Server, arguments: &[&str]) -> Result<Vec<Value>> {
+    let (lines, error) = output(server, arguments).await?;
+    ensure!(error.is_none(), "rookery admin {arguments:?}: {}", error.unwrap_or_default());
+    Ok(lines)
+}
+
+/// What an admin command prints, and its error if it fails.
+async fn output(server: &Server, arguments: &[&str]) -> Result<(Vec<Value>, Option<String>)> {
+    let mut command = server.admin_command();
+    command.args(arguments);
+    let output = tokio::task::spawn_blocking(move || command.output()).await??;
+    let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<_, _>>()?;
+    Ok((lines, (!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned())))
+}
