@@ -34,7 +34,8 @@ impl RecentEntries {
 
     /// Removes the bodies of `target`, its edits and the reactions to it.
     pub(crate) fn mask(&mut self, target: Seq) {
-        for entry in self.entries.iter_mut().filter(|entry| is_hidden_by_deletion(entry, target)) {
+        let mut is_hidden = hidden_by_deletion(target);
+        for entry in self.entries.iter_mut().filter(|entry| is_hidden(entry)) {
             self.bytes -= size(entry);
             entry.body = None;
             entry.masked = Some(Mask::Deleted);
@@ -93,10 +94,18 @@ impl RecentEntries {
     }
 }
 
-/// Whether a deletion of `target` removes the body of this entry, too: it is the target, an edit of it or a reaction
-/// to it.
-pub(crate) fn is_hidden_by_deletion(entry: &Entry, target: Seq) -> bool {
-    entry.seq == target || (matches!(entry.kind, Kind::Edit | Kind::Reaction) && entry.target == Some(target))
+/// Tells for entries in rising order whether a deletion of `target` removes their body: that of the target, of edits of it
+/// and reactions to it, and of theirs.
+pub(crate) fn hidden_by_deletion(target: Seq) -> impl FnMut(&Entry) -> bool {
+    let mut hidden = vec![target];
+    move |entry| {
+        let amends = matches!(entry.kind, Kind::Edit | Kind::Reaction)
+            && entry.target.is_some_and(|target| hidden.binary_search(&target).is_ok());
+        if amends {
+            hidden.push(entry.seq);
+        }
+        amends || entry.seq == target
+    }
 }
 
 /// Whether an erasure of this user's content removes the body of this entry.
@@ -175,6 +184,18 @@ mod tests {
         entries.erase(UserId::from_u128(1));
         entries.drop_below(9);
         assert_eq!(entries.bytes, 0, "each body is counted once");
+    }
+
+    #[test]
+    fn a_reaction_to_an_edit_goes_with_the_message() {
+        let mut entries = RecentEntries::new(100);
+        entries.push(entry(1, "secret"));
+        entries.push(Entry { kind: Kind::Edit, target: Some(1), ..entry(2, "secret") });
+        entries.push(Entry { kind: Kind::Reaction, target: Some(2), ..entry(3, "secret") });
+        entries.push(Entry { kind: Kind::Reply, target: Some(2), ..entry(4, "an answer") });
+        entries.mask(1);
+        let masks: Vec<_> = entries.iter().map(|entry| entry.masked).collect();
+        assert_eq!(masks, [Some(Mask::Deleted), Some(Mask::Deleted), Some(Mask::Deleted), None]);
     }
 
     #[test]

@@ -5,7 +5,7 @@
 //! grants access, and deletions before it shows a body.
 
 use std::{
-    collections::{BTreeMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashSet},
     sync::Arc,
 };
 
@@ -29,9 +29,11 @@ use crate::{
 /// Rows or members per query while replaying.
 const REPLAY_ROWS: usize = 1000;
 
-/// How long a chain of edits is followed that change each other. Earlier versions accepted them. The content of a longer
-/// one is withheld.
-const MAX_EDITS_OF_EDITS: usize = 8;
+/// How far a chain of edits and reactions that refer to each other is followed before a page. The content of a longer one
+/// is withheld.
+const MAX_AMENDMENT_DEPTH: usize = 8;
+/// Targets of edits and reactions within this many entries are read with one query.
+const TARGET_RANGE: u64 = 32;
 
 /// Why a user can't read a room's history.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -398,7 +400,7 @@ impl ReadableRange {
 }
 
 /// Which of `rows`, which are consecutive, are deleted by entries up to `head`. Combines the table of deletions with
-/// the newer entries of the log. Edits of and reactions to a deleted entry count as deleted, too.
+/// the newer entries of the log. Edits of and reactions to a deleted entry count as deleted, too, and so do theirs.
 ///
 /// # Errors
 /// When the store fails.
@@ -460,50 +462,50 @@ async fn with_stored_deletions(
     let (Some(first), Some(last)) = (rows.first(), rows.last()) else { return Ok(deleted) };
     let target = |deletion: DeletionRecord| deletion.target;
     deleted.extend(store.deletions(room, first.seq, last.seq).await?.into_iter().map(target));
-    // What edits and reactions on the page refer to may lie before it.
-    let older = rows.iter().filter(|row| row.is_amendment()).filter_map(|row| row.target);
-    let mut older: Vec<Seq> = older.filter(|target| *target < first.seq).collect();
-    older.sort_unstable();
-    older.dedup();
-    for targets in older.chunk_by(|one, next| bucket_of(*one) == bucket_of(*next)) {
-        if let (Some(first), Some(last)) = (targets.first(), targets.last()) {
-            deleted.extend(store.deletions(room, *first, *last).await?.into_iter().map(target));
+    let mut amendments: BTreeMap<Seq, Seq> = rows.iter().filter_map(amendment).collect();
+    // What they refer to may lie before the page, and may be an edit or a reaction itself.
+    let mut older: BTreeSet<Seq> = amendments.values().copied().filter(|seq| *seq < first.seq).collect();
+    let mut seen = older.clone();
+    for _ in 0..MAX_AMENDMENT_DEPTH {
+        let targets: Vec<Seq> = older.iter().copied().collect();
+        for targets in targets.chunk_by(|one, next| bucket_of(*one) == bucket_of(*next)) {
+            if let (Some(first), Some(last)) = (targets.first(), targets.last()) {
+                deleted.extend(store.deletions(room, *first, *last).await?.into_iter().map(target));
+            }
         }
+        older.retain(|seq| !deleted.contains(seq));
+        let found = amendments_among(store, room, &older).await?;
+        older = found.iter().map(|(_, target)| *target).filter(|target| seen.insert(*target)).collect();
+        amendments.extend(found);
     }
-    for target in rows.iter().filter(|row| row.kind == Kind::Edit).filter_map(|row| row.target) {
-        let is_known = target >= first.seq || deleted.contains(&target);
-        if !is_known && edits_deleted(store, room, target, &deleted).await? {
-            deleted.insert(target);
-        }
-    }
-    // In rising order, because earlier versions accepted edits of edits.
-    for row in rows.iter().filter(|row| row.is_amendment()) {
-        if row.target.is_some_and(|target| deleted.contains(&target)) {
-            deleted.insert(row.seq);
+    deleted.extend(older);
+    // In rising order, so that each target is decided before what refers to it.
+    for (seq, target) in amendments {
+        if deleted.contains(&target) {
+            deleted.insert(seq);
         }
     }
     Ok(deleted)
 }
 
-/// Whether an edited entry is itself an edit of a deleted one.
-async fn edits_deleted(
+/// The sequence numbers of an edit or a reaction, and of its target.
+fn amendment(row: &Row) -> Option<(Seq, Seq)> {
+    row.target.filter(|_| row.is_amendment()).map(|target| (row.seq, target))
+}
+
+/// Those of these entries that are edits or reactions, with their targets.
+async fn amendments_among(
     store: &dyn Store,
     room: RoomId,
-    mut edited: Seq,
-    deleted: &HashSet<Seq>,
-) -> Result<bool, StoreError> {
-    for _ in 0..MAX_EDITS_OF_EDITS {
-        let rows = store.rows_after(room, edited - 1, edited, 1).await?;
-        let Some(target) = rows.first().filter(|row| row.kind == Kind::Edit).and_then(|row| row.target)
-        else {
-            return Ok(false);
-        };
-        if deleted.contains(&target) || !store.deletions(room, target, target).await?.is_empty() {
-            return Ok(true);
-        }
-        edited = target;
+    seqs: &BTreeSet<Seq>,
+) -> Result<Vec<(Seq, Seq)>, StoreError> {
+    let (mut found, mut after) = (Vec::new(), 0);
+    while let Some(first) = seqs.range(after + 1..).next().copied() {
+        after = seqs.range(first..first + TARGET_RANGE).next_back().copied().unwrap_or(first);
+        let rows = store.rows_after(room, first - 1, after, TARGET_RANGE as usize).await?;
+        found.extend(rows.iter().filter(|row| seqs.contains(&row.seq)).filter_map(amendment));
     }
-    Ok(true)
+    Ok(found)
 }
 
 /// Removes the body of a deleted entry.

@@ -4,7 +4,7 @@ use bytes::Bytes;
 use protocol::{Encoding, Entry, Seq, UserId};
 
 use super::batch::{EncodedFrame, FrameBuilder};
-use crate::recent::{RecentEntries, is_hidden_by_deletion};
+use crate::recent::{RecentEntries, hidden_by_deletion};
 
 /// Entries that are held: more than a resuming session gets, because some are flushed while it reads.
 const MAX_ENTRIES: usize = 128;
@@ -28,7 +28,8 @@ impl ReplayBuffer {
 
     /// Drops everything up to `target` and its edits, whose content must not be shown any more.
     pub(crate) fn drop_deleted(&mut self, target: Seq) {
-        let newest = self.entries.iter().filter(|entry| is_hidden_by_deletion(entry, target)).last();
+        let mut is_hidden = hidden_by_deletion(target);
+        let newest = self.entries.iter().filter(|entry| is_hidden(entry)).last();
         let upto = newest.map_or(0, |entry| entry.seq);
         self.drop_below(upto + 1);
     }

@@ -23,7 +23,7 @@ use super::{
 };
 use crate::{
     messages::{AdmittedSession, Delivery, ReplyTo, RoomSnapshot},
-    recent::{erase, is_content_of, is_hidden_by_deletion, size},
+    recent::{erase, hidden_by_deletion, is_content_of, size},
     session::{FrameClass, FrameEncoder, Notice, PushOutcome, Session},
 };
 
@@ -121,7 +121,8 @@ impl AudienceState {
         self.pending.push_back(delivery);
         for target in targets {
             let pending = self.pending.iter_mut().flat_map(|waiting| &mut waiting.entries);
-            for entry in pending.filter(|entry| is_hidden_by_deletion(entry, target)) {
+            let mut is_hidden = hidden_by_deletion(target);
+            for entry in pending.filter(|entry| is_hidden(entry)) {
                 entry.body = None;
                 entry.masked = Some(Mask::Deleted);
             }

@@ -116,6 +116,7 @@ macro_rules! suite {
                 a_deleted_room_is_not_found,
                 deleted_bodies_are_withheld,
                 what_belongs_to_a_deleted_message_goes_with_it,
+                a_reaction_to_an_edit_of_a_deleted_message_is_deleted_on_every_page,
                 deletions_above_the_tables_are_applied,
                 memberships_above_the_tables_are_applied,
                 room_members_include_entries_above_the_tables,

@@ -299,6 +299,30 @@ pub(crate) async fn what_belongs_to_a_deleted_message_goes_with_it(store: Arc<dy
     assert!(page.entries.iter().all(|entry| entry.masked != Some(Mask::Erased)), "deleted, not erased");
 }
 
+pub(crate) async fn a_reaction_to_an_edit_of_a_deleted_message_is_deleted_on_every_page(
+    store: Arc<dyn Store>,
+) {
+    let mut room = Writing::begin(&store, private(), true).await;
+    let body = || serde_json::json!({ "text": "something" });
+    let (told, other) = (room.say(1).await, room.say(2).await);
+    let edit = room.write(Kind::Edit, Some(told), body(), 3).await;
+    let other_edit = room.write(Kind::Edit, Some(other), body(), 4).await;
+    let reaction = room.write(Kind::Reaction, Some(edit), body(), 5).await;
+    room.write(Kind::Reaction, Some(other_edit), body(), 6).await;
+    let second = room.write(Kind::Reaction, Some(reaction), body(), 7).await;
+    let head = room.delete(told, 8).await;
+    let hidden = [told, edit, reaction, second];
+    for emptied in [4, 0] {
+        for (after, limit) in (0..head).flat_map(|after| [(after, 1), (after, 3), (after, 50)]) {
+            for entry in room.page(ALICE, Some(HistoryFrom::After(after)), limit).await.unwrap().entries {
+                let expected = hidden.contains(&entry.seq).then_some(Mask::Deleted);
+                assert_eq!(entry.masked, expected, "entry {} among {limit} after {after}", entry.seq);
+            }
+        }
+        assert_eq!(run_deleted(&*store, ROOM, &[told], head, 50).await, Ok(emptied));
+    }
+}
+
 pub(crate) async fn deletions_above_the_tables_are_applied(store: Arc<dyn Store>) {
     let mut room = Writing::begin(&store, private(), true).await;
     let target = room.say(1).await;
