@@ -100,8 +100,8 @@ groups:
         expr: instance:rookery_store_risk:now == 1
         labels: { severity: ticket }
         annotations:
-          summary: "The database of {{ $labels.instance }} can lose acknowledged messages because of {{ $labels.property }}"
-          action: "docs/databases.md describes the required settings and the home data centre. The server's log names the database nodes."
+          summary: "The database of {{ $labels.instance }} can lose acknowledged writes because of {{ $labels.property }}"
+          action: "At risk are messages; with commitlog_sync on ScyllaDB instead members, deletions and the detection of repeated messages. docs/databases.md describes the required settings and the home data centre. The server's log names the database nodes."
       - alert: RookeryLogBroken
         expr: instance:rookery_appends_broken:increase15m > 0
         labels: { severity: page }

@@ -2,6 +2,7 @@
 
 import contextlib
 import http.client
+import ipaddress
 import json
 import os
 import re
@@ -42,15 +43,17 @@ def render_with(base, *components):
 
 
 RENDERED = {name: render(DEPLOY / "k8s/overlays" / name) for name in OVERLAYS}
-OPTIONS = [
-    *render_with("overlays/production", "cert-manager", "prometheus-operator"),
-    *render_with("base", "gateway"),
-    *render(DEPLOY / "k8s/scylla"),
-]
+RENDERED_OPTIONS = {
+    "operators": render_with("overlays/production", "cert-manager", "prometheus-operator"),
+    "gateway": render_with("base", "gateway"),
+    "scylla": render(DEPLOY / "k8s/scylla"),
+    "scylla-racks": render(DEPLOY / "k8s/scylla-racks"),
+}
+OPTIONS = sum(RENDERED_OPTIONS.values(), [])
 
 
 def of_kind(overlay, kind, name=None):
-    found = [one for one in RENDERED[overlay] if one["kind"] == kind and name in (None, one["metadata"]["name"])]
+    found = [one for one in (RENDERED | RENDERED_OPTIONS)[overlay] if one["kind"] == kind and name in (None, one["metadata"]["name"])]
     assert found, f"{overlay} has no {kind} {name or ''}"
     return found
 
@@ -90,6 +93,43 @@ def check_configuration(text, environment):
         file.flush()
         done = subprocess.run([PROGRAM, "check-config", file.name], env=environment, capture_output=True, text=True)
         return "" if done.returncode == 0 else done.stderr
+
+
+def defaults():
+    """The program's default configuration."""
+    return tomllib.loads(subprocess.run([PROGRAM, "config"], check=True, capture_output=True, text=True).stdout)
+
+
+def selects(selector, labels):
+    assert selector.keys() <= {"matchLabels"}, selector
+    return selector.get("matchLabels", {}).items() <= labels.items()
+
+
+def is_peer(peer, other):
+    """Whether a peer in a network policy includes an address outside of the cluster, or any pod of a namespace."""
+    try:
+        address = ipaddress.ip_address(other)
+    except ValueError:
+        namespace = {"kubernetes.io/metadata.name": other}
+        return peer.keys() == {"namespaceSelector"} and selects(peer["namespaceSelector"], namespace)
+    if "ipBlock" not in peer:
+        return False
+    network, *exceptions = map(ipaddress.ip_network, [peer["ipBlock"]["cidr"], *peer["ipBlock"].get("except", [])])
+    return address in network and not any(address in exception for exception in exceptions)
+
+
+def allows(overlay, direction, other, port):
+    """Whether the network policies allow TCP between a server and another party. Decided as Kubernetes does, without connecting."""
+    labels = one(overlay, "StatefulSet")["spec"]["template"]["metadata"]["labels"]
+    policies = [policy["spec"] for policy in of_kind(overlay, "NetworkPolicy")]
+    policies = [spec for spec in policies if direction.title() in spec["policyTypes"] and selects(spec["podSelector"], labels)]
+    side = {"egress": "to", "ingress": "from"}[direction]
+    return not policies or any(
+        ("ports" not in rule or {"protocol": "TCP", "port": port} in rule["ports"])
+        and (side not in rule or any(is_peer(peer, other) for peer in rule[side]))
+        for spec in policies
+        for rule in spec.get(direction, [])
+    )
 
 
 class Manifests(unittest.TestCase):
@@ -169,6 +209,74 @@ class Manifests(unittest.TestCase):
         self.assertEqual({image for image in images if image.startswith("rookery")}, {f"rookery:{version}"})
 
 
+class Network(unittest.TestCase):
+    PRIVATE, PUBLIC = "10.1.2.3", "203.0.113.7"
+
+    def test_servers_reach_the_services_that_they_can_be_configured_for(self):
+        anywhere = {"mail": defaults()["mail"]["port"], "mail with TLS": 465, "OpenSearch": 9200, "OTLP": 4317, "OTLP/HTTP": 4318}
+        nearby = {"mail relay": 25, "clamd": 3310, "object store": 9000}
+        for overlay in OVERLAYS:
+            for service, port in (anywhere | nearby).items():
+                with self.subTest(overlay=overlay, service=service):
+                    self.assertTrue(allows(overlay, "egress", "another-namespace", port))
+                    self.assertTrue(allows(overlay, "egress", self.PRIVATE, port))
+                    self.assertEqual(allows(overlay, "egress", self.PUBLIC, port), service in anywhere)
+
+    def test_the_rest_of_the_private_network_stays_closed(self):
+        for overlay in OVERLAYS:
+            for other in ("another-namespace", self.PRIVATE):
+                for port in (22, 80, 443, 6443):
+                    self.assertFalse(allows(overlay, "egress", other, port), (overlay, other, port))
+
+    def test_the_proxies_of_a_gateway_reach_the_servers(self):
+        [gateway] = one("gateway", "HTTPRoute")["spec"]["parentRefs"]
+        for namespace, is_open in [(gateway["namespace"], True), ("envoy-gateway-system", True), ("another-namespace", False)]:
+            self.assertEqual(allows("gateway", "ingress", namespace, "http"), is_open, namespace)
+
+    def test_envoy_ends_no_response_for_its_length(self):
+        for rule in one("gateway", "HTTPRoute")["spec"]["rules"]:
+            self.assertEqual(rule.get("timeouts"), {"request": "0s", "backendRequest": "0s"}, rule["matches"])
+        ingress = one("production", "Ingress")
+        [path] = ingress["spec"]["rules"][0]["http"]["paths"]
+        self.assertEqual(ingress["metadata"]["annotations"]["projectcontour.io/response-timeout"], "infinity")
+        self.assertEqual(ingress["metadata"]["annotations"]["projectcontour.io/websocket-routes"], path["path"])
+
+
+class Scylla(unittest.TestCase):
+    OLD, NEW = (one(folder, "ScyllaCluster", "scylla") for folder in ("scylla", "scylla-racks"))
+
+    def test_both_manifests_are_the_database_that_production_expects(self):
+        config = tomllib.loads(configuration("production"))["scylla"]
+        for cluster in (self.OLD, self.NEW):
+            centre = cluster["spec"]["datacenter"]
+            self.assertEqual(config["contact_points"], ["{name}-client.{namespace}:9042".format(**cluster["metadata"])])
+            self.assertEqual(config["replication"], f"{centre['name']}:{sum(rack['members'] for rack in centre['racks'])}")
+            self.assertIn("--commitlog-sync=batch", cluster["spec"]["scyllaArgs"].split())
+
+    def test_repairs_are_less_than_ten_days_apart_even_if_one_fails(self):
+        for cluster in (self.OLD, self.NEW):
+            [repair] = cluster["spec"]["repairs"]
+            self.assertNotIn("keyspace", repair)
+            weekdays = re.fullmatch(r"\d+ \d+ \* \* ([0-6,]+)", repair["cron"])[1].split(",")
+            days = sorted(7 * week + int(day) for week in range(3) for day in weekdays)
+            self.assertLess(max(later - day for day, later in zip(days, days[2:])), 10)
+
+    def test_a_new_cluster_has_each_replica_in_a_rack_on_machines_of_its_own(self):
+        racks = self.NEW["spec"]["datacenter"]["racks"]
+        names = {rack["name"] for rack in racks}
+        self.assertEqual(len(names), 3)
+        for rack in racks:
+            [term] = rack["placement"]["podAntiAffinity"]["requiredDuringSchedulingIgnoredDuringExecution"]
+            others = {"key": "scylla/rack", "operator": "In", "values": sorted(names - {rack["name"]})}
+            self.assertEqual(term, {"topologyKey": "kubernetes.io/hostname", "labelSelector": {"matchExpressions": [others]}})
+
+    def test_neither_manifest_takes_nodes_from_an_existing_cluster(self):
+        # The operator refuses to change a rack's storage, and to remove a rack that has members.
+        [rack] = self.OLD["spec"]["datacenter"]["racks"]
+        self.assertEqual((rack["name"], rack["members"], rack["storage"]), ("rack1", 3, {"capacity": "100Gi"}))
+        self.assertNotIn("rack1", [rack["name"] for rack in self.NEW["spec"]["datacenter"]["racks"]])
+
+
 class Program(unittest.TestCase):
     """What the manifests say about the program is so."""
 
@@ -225,9 +333,8 @@ class Program(unittest.TestCase):
         # Traces have another second.
         self.assertEqual(seconds["STOP_TIMEOUT"] + 1, STOP_BESIDES_DELAY)
         self.assertEqual(seconds["ROOMS_STOP_TIMEOUT"] + seconds["STOP_TIMEOUT"] + 1, STOP_LEAST)
-        defaults = subprocess.run([PROGRAM, "config"], check=True, capture_output=True, text=True).stdout
         for overlay in OVERLAYS:
-            delay = {**tomllib.loads(defaults)["listen"], **tomllib.loads(configuration(overlay))["listen"]}["stop_delay_s"]
+            delay = {**defaults()["listen"], **tomllib.loads(configuration(overlay))["listen"]}["stop_delay_s"]
             pod = one(overlay, "StatefulSet")["spec"]["template"]["spec"]
             hook = pod["containers"][0].get("lifecycle", {}).get("preStop", {}).get("sleep", {}).get("seconds", 0)
             needed = hook + max(STOP_LEAST, delay + STOP_BESIDES_DELAY)

@@ -176,7 +176,7 @@ impl ScyllaStore {
         Schema { session: &session, profiles: &profiles, options, dialect: &dialect }.check().await?;
         tracing::info!(?dialect, keyspace = options.keyspace, data_centre, "connected to the database");
         let risks = KnownRisks::default();
-        risks.update(Findings::collect(&session, &dialect, options, &placement).await?);
+        risks.update(Findings::collect(&session, &dialect, options, &placement).await?, &dialect);
         let statements = Box::pin(Statements::prepare(&session, &profiles, &options.keyspace)).await?;
         let core = Arc::new(Core {
             connection: Connection::new(session),
@@ -227,7 +227,7 @@ impl ScyllaStore {
 ///
 /// # Errors
 /// * [`StoreError::InUse`]: another migration is running, or servers use the keyspace and its home is to change;
-/// * [`StoreError::Invalid`]: the keyspace is new, and the database can lose acknowledged messages;
+/// * [`StoreError::Invalid`]: the keyspace is new, and the database can lose acknowledged writes;
 /// * [`StoreError::NewerSchema`]: a newer version of the program has migrated the tables;
 /// * those of [`ScyllaStore::open`]. A failed migration can be repeated.
 pub async fn migrate(

@@ -22,6 +22,9 @@ spec:
           podSelector:
             matchLabels:
               k8s-app: kube-dns
+        # The usual address of NodeLocal DNSCache.
+        - ipBlock:
+            cidr: 169.254.20.10/32
       ports:
         - protocol: UDP
           port: 53

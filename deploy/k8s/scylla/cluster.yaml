@@ -5,8 +5,13 @@ metadata:
   name: scylla
 spec:
   version: 2025.4.3
-  # Without this, a power failure loses the last acknowledged messages.
+  # Without this, a power failure can lose changes of members, deletions, and the counters that detect repeated messages.
   scyllaArgs: --commitlog-sync=batch
+  # Deleted and expired rows leave the disks only after a repair. Needs ScyllaDB Manager: without it, this is ignored.
+  # Twice a week, so that one failed run leaves less than 10 days between two.
+  repairs:
+    - name: twice-weekly
+      cron: "0 3 * * 0,3"
   datacenter:
     name: dc1
     racks:

@@ -39,7 +39,7 @@ impl Dialect {
         }
     }
 
-    /// The settings on which the durability of conditional writes depends.
+    /// The settings on which the durability of writes depends.
     pub(super) fn settings(&self) -> &'static [Setting] {
         match self {
             Self::Cassandra(_) => &[COMMITLOG_SYNC, PAXOS_VARIANT],

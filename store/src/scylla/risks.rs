@@ -1,4 +1,4 @@
-//! Properties of the database with which acknowledged messages can be lost. `rookery migrate` refuses to create a
+//! Properties of the database with which acknowledged writes can be lost. `rookery migrate` refuses to create a
 //! keyspace on such a database; servers on an existing one log an error and report it in their metrics.
 
 use std::{
@@ -20,7 +20,7 @@ use crate::StoreError;
 /// Database nodes that a message names; the others are counted.
 const NAMED_NODES: usize = 5;
 
-/// A way to lose acknowledged messages.
+/// A way to lose acknowledged writes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Risk {
     /// A node acknowledges writes before they are on its disk.
@@ -49,8 +49,15 @@ impl Risk {
     }
 
     /// What can be lost, and what to do.
-    fn consequence(self) -> &'static str {
+    fn consequence(self, dialect: &Dialect) -> &'static str {
         match self {
+            // ScyllaDB syncs conditional writes in every mode. So the log survives, and records that the derived tables are
+            // complete: nothing that they have lost is derived again.
+            Self::CommitLogSync if matches!(dialect, Dialect::Scylla(_)) => {
+                "a power failure keeps the messages, but can lose the last seconds' changes of members, deletions, and the \
+                 counters that detect repeats: removed members return, deleted messages are shown, and messages are stored \
+                 twice. Set `commitlog_sync: batch`"
+            }
             Self::CommitLogSync => {
                 "a power failure loses the messages that were acknowledged in the last seconds. Set `commitlog_sync: batch`"
             }
@@ -137,8 +144,8 @@ impl Findings {
     }
 
     /// A sentence for each risk.
-    pub(super) fn sentences(&self) -> impl Iterator<Item = String> {
-        self.risks.iter().map(|(risk, found)| format!("{}: {}", shortened(found), risk.consequence()))
+    pub(super) fn sentences(&self, dialect: &Dialect) -> impl Iterator<Item = String> {
+        self.risks.iter().map(|(risk, found)| format!("{}: {}", shortened(found), risk.consequence(dialect)))
     }
 
     /// The nodes whose settings could not be read; `None` if all could.
@@ -195,13 +202,13 @@ impl KnownRisks {
     }
 
     /// Replaces the findings, and logs them if they have changed.
-    pub(super) fn update(&self, findings: Findings) {
+    pub(super) fn update(&self, findings: Findings, dialect: &Dialect) {
         let mut known = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         if *known == findings {
             return;
         }
-        for sentence in findings.sentences() {
-            tracing::error!("the database can lose acknowledged messages: {sentence}");
+        for sentence in findings.sentences(dialect) {
+            tracing::error!("the database can lose acknowledged writes: {sentence}");
         }
         if let Some(nodes) = findings.unread() {
             tracing::warn!(nodes, "can't check whether the settings of these database nodes are safe");
@@ -224,7 +231,33 @@ impl ScyllaStore {
         if let Err(error) = self.core.check_route(&placement) {
             findings.add(Risk::DataCentres, error.to_string());
         }
-        risks.update(findings);
+        risks.update(findings, dialect);
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn both_databases_need_a_synced_commit_log_and_each_is_told_what_it_risks() {
+        let sentences = |dialect: Dialect, mode: &str| {
+            let mut findings = Findings::default();
+            findings.check_settings(
+                &dialect,
+                "node",
+                &[("commitlog_sync".to_owned(), mode.to_owned())].into(),
+            );
+            findings.sentences(&dialect).collect::<String>()
+        };
+        let (scylla, cassandra) =
+            (Dialect::Scylla("2025.4.3".to_owned()), Dialect::Cassandra("5.0.5".to_owned()));
+        assert_eq!(sentences(scylla.clone(), "batch"), "");
+        let told = sentences(scylla, "periodic");
+        for said in ["keeps the messages", "members", "deletions", "stored twice", "commitlog_sync: batch"] {
+            assert!(told.contains(said), "{said} is not in {told}");
+        }
+        assert!(sentences(cassandra, "periodic").contains("loses the messages"));
     }
 }

@@ -132,7 +132,7 @@ impl Schema<'_> {
         done.map(|()| MigrationReport { from, to: VERSION })
     }
 
-    /// Refuses to create a keyspace on a database that can lose acknowledged messages, unless the operator accepts that.
+    /// Refuses to create a keyspace on a database that can lose acknowledged writes, unless the operator accepts that.
     async fn check_risks(
         &self,
         placement: &Placement,
@@ -146,16 +146,16 @@ impl Schema<'_> {
         if let Some(nodes) = findings.unread() {
             progress(&format!("warning: can't check whether the settings of these nodes are safe: {nodes}"));
         }
-        let risks: Vec<String> = findings.sentences().collect();
+        let risks: Vec<String> = findings.sentences(self.dialect).collect();
         if is_new && !risks.is_empty() && !self.options.migration.accept_risks {
             return Err(StoreError::Invalid(format!(
-                "the database can lose acknowledged messages.\n{}\nTo create the keyspace anyway, repeat the command with \
+                "the database can lose acknowledged writes.\n{}\nTo create the keyspace anyway, repeat the command with \
                  --accept-risks",
                 risks.join("\n")
             )));
         }
         for risk in risks {
-            progress(&format!("warning: the database can lose acknowledged messages: {risk}"));
+            progress(&format!("warning: the database can lose acknowledged writes: {risk}"));
         }
         Ok(())
     }

@@ -14,6 +14,10 @@ spec:
         - namespaceSelector:
             matchLabels:
               kubernetes.io/metadata.name: gateways
+        # Envoy Gateway runs the proxies of all Gateways in its own namespace.
+        - namespaceSelector:
+            matchLabels:
+              kubernetes.io/metadata.name: envoy-gateway-system
       ports:
         - protocol: TCP
           port: http

@@ -9,21 +9,15 @@ spec:
       namespace: gateways
   hostnames: [chat.example]
   rules:
-    # A WebSocket is one request that lasts for days.
-    - matches:
-        - path:
-            type: Exact
-            value: /v1/socket
-      timeouts:
-        request: 0s
-        backendRequest: 0s
-      backendRefs:
-        - name: rookery
-          port: 80
     - matches:
         - path:
             type: PathPrefix
             value: /
+      # A WebSocket is one request that lasts for days, and a file takes as long as the client's network needs. Without this,
+      # Envoy ends each response after 15 s.
+      timeouts:
+        request: 0s
+        backendRequest: 0s
       backendRefs:
         - name: rookery
           port: 80

@@ -12,6 +12,9 @@ metadata:
     nginx.org/proxy-send-timeout: 1h
     haproxy.org/timeout-tunnel: 1h
     haproxy-ingress.github.io/timeout-tunnel: 1h
+    projectcontour.io/websocket-routes: /
+    # Contour's Envoy would end each download after 15 s.
+    projectcontour.io/response-timeout: infinity
     # Rookery limits the size of files itself, and keeps what has arrived when a connection breaks.
     nginx.ingress.kubernetes.io/proxy-body-size: "0"
     nginx.ingress.kubernetes.io/proxy-request-buffering: "off"

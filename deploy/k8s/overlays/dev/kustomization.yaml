@@ -9,6 +9,7 @@ resources:
   - network-policies.yaml
 components:
   - ../../cluster
+  - ../../components/services
 configMapGenerator:
   - name: rookery
     files: [rookery.toml]

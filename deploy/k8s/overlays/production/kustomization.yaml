@@ -10,6 +10,7 @@ components:
   # What brings clients in: ingress, or gateway for the Gateway API. Change the host name there and in rookery.toml.
   - ../../components/ingress
   - ../../components/push
+  - ../../components/services
   # - ../../components/cert-manager
   # - ../../components/prometheus-operator
 configMapGenerator:

@@ -8,6 +8,7 @@ components:
   # What brings clients in: ingress, or gateway for the Gateway API. Change the host name there and in rookery.toml.
   - ../../components/ingress
   - ../../components/push
+  - ../../components/services
   # - ../../components/prometheus-operator
 configMapGenerator:
   - name: rookery
