@@ -307,11 +307,8 @@ async fn write_square(store: &dyn Store) {
         members: members(),
         deletions: vec![DeletionRecord { target: 5, by: 8 }],
         invites: vec![(LINK, 2)],
-        mentions: Vec::new(),
-        thread_entries: Vec::new(),
-        file_uses: Vec::new(),
-        openings: Vec::new(),
         marks: marks(),
+        ..DerivedUpdates::default()
     };
     store.put_derived(SQUARE, &derived).await.unwrap();
     assert_eq!(store.revoke_invite(SQUARE, WITHDRAWN).await, Ok(true));
