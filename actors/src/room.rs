@@ -106,8 +106,8 @@ pub(crate) enum RoomMessage {
     Erase { user: UserId, reply: Responder<Erased> },
     /// The store has finished a part of the erasure.
     ErasurePartDone(Result<Erased, EraseError>),
-    /// A run over deleted content has ended.
-    DeletedErased,
+    /// A run over deleted content has ended. It has to be repeated for these entries.
+    DeletedErased { left: Vec<Seq> },
     /// The store has looked up whether this is still the owner: the newest entry in the log, or `None` if not.
     EpochRead(Result<Option<Seq>, StoreError>),
     /// Answers have waited too long for an append.
@@ -287,7 +287,9 @@ impl Actor for RoomActor {
             RoomMessage::RetentionPartDone(part) => self.take(&myself, actor, RoomInput::Retained(part)),
             RoomMessage::Erase { user, reply } => self.take(&myself, actor, RoomInput::Erase { user, reply }),
             RoomMessage::ErasurePartDone(part) => self.take(&myself, actor, RoomInput::Erased(part)),
-            RoomMessage::DeletedErased => self.take(&myself, actor, RoomInput::DeletedErased),
+            RoomMessage::DeletedErased { left } => {
+                self.take(&myself, actor, RoomInput::DeletedErased { left })
+            }
             RoomMessage::EpochRead(newest) => self.epoch_read(&myself, actor, newest),
             RoomMessage::AppendOverdue => self.append_overdue(&myself, actor),
             RoomMessage::Subscribe { peer, heard } => self.node_subscribed(&myself, actor, peer, heard),
@@ -422,7 +424,7 @@ impl RoomActor {
             | RoomInput::Retained(_)
             | RoomInput::Erased(_)
             | RoomInput::Appended { .. }
-            | RoomInput::DeletedErased
+            | RoomInput::DeletedErased { .. }
             | RoomInput::AppendRefused(_) => {}
         }
     }

@@ -157,11 +157,11 @@ impl Digests {
         let marks = self.store.read_marks(user, &ids).await?.into_iter().zip(&rooms);
         let marks: Vec<_> =
             marks.map(|(mark, item)| (item.room.room, mark.max(item.unread_after()))).collect();
-        let logs = self.store.log_counts(&marks).await?;
+        let logs = store::marks::count_unread(&*self.store, user, &marks).await?;
         let by_name = self.store.mentions(user).await?;
         let settings = self.store.notification_settings(user).await?;
         let mut found = Vec::new();
-        for ((item, (id, mark)), log) in rooms.into_iter().zip(marks).zip(logs) {
+        for ((item, (id, _)), (mark, log)) in rooms.into_iter().zip(marks).zip(logs) {
             let unread = log.unread();
             let is_conversation = item.room.visibility == Visibility::Direct || is_group(id);
             let chosen = settings.of_room(id);

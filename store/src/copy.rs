@@ -17,6 +17,7 @@ use crate::{
         Append, BUCKET_ROWS, BucketHeader, CasOutcome, MAX_APPEND_BYTES, MAX_APPEND_ROWS, Row, newest_bucket,
     },
     members::DerivedUpdates,
+    owner::derive_again,
     pins,
     reader::room_members_for_owner,
     threads::ThreadEntry,
@@ -106,6 +107,7 @@ impl RoomCopy<'_> {
         let Some((newest, header)) = newest_bucket(from, room).await? else { return Ok(()) };
         // A server that was killed may not have updated the derived tables.
         room_members_for_owner(from, room, header.member_seq).await?;
+        derive_again(from, room, &header).await?;
         let kept = from.retention_state(room).await?;
         for bucket in 0..=newest {
             let source = from.bucket_header(room, bucket).await?;

@@ -15,6 +15,7 @@ use protocol::{
 
 use crate::{
     StoreError,
+    marks::AuthorMark,
     members::{DeletionRecord, DerivedUpdates},
 };
 
@@ -106,6 +107,8 @@ pub struct LogCounts {
     pub total: MessageCounts,
     /// The messages up to the earlier entry, and those that are not stored any more.
     pub read: MessageCounts,
+    /// The author of the newest entry, if that moves their read mark.
+    pub last_author: Option<UserId>,
 }
 
 impl LogCounts {
@@ -114,7 +117,7 @@ impl LogCounts {
         let Some(newest) = newest else { return Self::default() };
         let total = newest.counts();
         let read = first.filter(|_| mark < newest.seq).map_or(total, |row| row.counts_upto(mark));
-        Self { head: newest.seq, total, read }
+        Self { head: newest.seq, total, read, last_author: newest.author_mark().map(|mark| mark.user) }
     }
 
     /// The messages behind the earlier entry.
@@ -189,6 +192,13 @@ impl Row {
     /// The writer mark after this row; `None` for entries created by the server.
     pub fn mark(&self) -> Option<WriterMark> {
         (self.n > 0).then_some(WriterMark { writer: self.writer, n: self.n, seq: self.seq })
+    }
+
+    /// The read mark of its author, if it is a message in the room. Version 0.1.0 moved no marks, and its rows stay as unread as
+    /// they were. A reply without its body may have been in a thread.
+    pub fn author_mark(&self) -> Option<AuthorMark> {
+        let is_known = self.counts.is_some() && (self.body.is_some() || self.kind == Kind::Message);
+        (is_known && self.is_room_message()).then_some(AuthorMark { user: self.from, seq: self.seq })
     }
 
     /// The deletion that this row describes, if it is one.
@@ -283,6 +293,11 @@ impl Append {
     /// The last row.
     pub fn last(&self) -> Seq {
         self.expected_last + self.rows.len() as u64
+    }
+
+    /// Whether this is the last append that has taken effect in the bucket with this header.
+    pub(crate) fn is_last_in(&self, header: &BucketHeader) -> bool {
+        (header.epoch, header.write_id, header.last_seq) == (self.epoch, self.write_id, self.last())
     }
 
     /// Checks that the rows have no gaps, are in one bucket, belong to the epoch, and fit into one append. Every store
@@ -452,7 +467,8 @@ pub trait RoomLog: Send + Sync {
         AppendPermit::default()
     }
 
-    /// Appends if epoch and last sequence number match.
+    /// Appends if epoch and last sequence number match. Once the rows are in the log, the store writes [`Append::derived`] without
+    /// another call, also if it learns of them only by refusing a repeat.
     async fn append(&self, append: &Append) -> Result<CasOutcome<Appended>, StoreError>;
 
     /// The lowest `limit` rows above `after` and up to `upto`, in rising order, across buckets. Rows below the oldest

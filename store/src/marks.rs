@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
 
-use crate::StoreError;
+use crate::{Store, StoreError, log::LogCounts};
 
 /// Most mentions that are read of one user.
 pub const MAX_MENTIONS: usize = 1_000;
@@ -11,13 +11,22 @@ pub const MAX_MENTIONS: usize = 1_000;
 /// A last-seen time that is this far ahead of a new one comes from a wrong clock, in milliseconds.
 pub(crate) const WRONG_CLOCK: Millis = 24 * 60 * 60 * 1_000;
 
+/// The newest message of a user in a room. Whoever sends a message has read the room up to it.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct AuthorMark {
+    /// The author.
+    pub user: UserId,
+    /// The message.
+    pub seq: Seq,
+}
+
 /// Read marks, mentions and last-seen times.
 #[async_trait]
 pub trait Marks: Send + Sync {
     /// Moves a read mark forward and returns its new position. A position behind the current one is ignored.
     async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<Seq, StoreError>;
 
-    /// A user's read marks in the order of `rooms`; 0 if there is none.
+    /// A user's read marks in the order of `rooms`; 0 if there is none. An [`AuthorMark`] is stored soon after its message.
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError>;
 
     /// The newest messages that mention a user, at most [`MAX_MENTIONS`], by room and in order. Those that the user has read may
@@ -33,4 +42,29 @@ pub trait Marks: Send + Sync {
 
     /// When these users were last online, in the order of `users`.
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError>;
+}
+
+/// As [`crate::RoomLog::log_counts`] for the read marks of a user, each with the mark that it was counted from.
+///
+/// A room whose owner has crashed lacks the last [`AuthorMark`]s until it is used again. So if a log ends with a message of this
+/// user, the mark is moved here. It is stored before it is returned: nobody sees a mark that could go back.
+///
+/// # Errors
+/// When the store can't be read.
+pub async fn count_unread(
+    store: &dyn Store,
+    user: UserId,
+    marks: &[(RoomId, Seq)],
+) -> Result<Vec<(Seq, LogCounts)>, StoreError> {
+    let logs = store.log_counts(marks).await?;
+    let mut counted = Vec::with_capacity(logs.len());
+    for ((room, mark), log) in marks.iter().copied().zip(logs) {
+        let is_behind = log.last_author == Some(user) && mark < log.head;
+        if is_behind && store.put_read_mark(user, room, log.head).await.is_ok() {
+            counted.push((log.head, LogCounts { read: log.total, ..log }));
+        } else {
+            counted.push((mark, log));
+        }
+    }
+    Ok(counted)
 }

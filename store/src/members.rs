@@ -14,9 +14,11 @@ use crate::{
     Listing, StoreError,
     files::FileUse,
     log::{Row, WriterMark},
+    marks::AuthorMark,
     openings::Opening,
+    pins,
     retention::RetentionPolicy,
-    threads::ThreadEntry,
+    threads::{Participants, ThreadEntry},
 };
 
 /// A room.
@@ -177,6 +179,10 @@ pub struct DerivedUpdates {
     pub mentions: Vec<Mention>,
     /// Replies in threads.
     pub thread_entries: Vec<ThreadEntry>,
+    /// Who takes part in threads by these replies.
+    pub participants: Vec<Participants>,
+    /// The newest entry with a list of pinned messages.
+    pub pins: Option<Seq>,
     /// Entries that show files.
     pub file_uses: Vec<FileUse>,
     /// Entries that opened the room to more readers.
@@ -185,6 +191,8 @@ pub struct DerivedUpdates {
     pub invites: Vec<(InviteId, u32)>,
     /// New writer marks.
     pub marks: Vec<WriterMark>,
+    /// New read marks of authors.
+    pub author_marks: Vec<AuthorMark>,
 }
 
 impl DerivedUpdates {
@@ -197,13 +205,22 @@ impl DerivedUpdates {
         replace_by_key(&mut self.deletions, &later.deletions, |deletion| deletion.target);
         self.mentions.extend_from_slice(&later.mentions);
         self.thread_entries.extend_from_slice(&later.thread_entries);
+        self.participants.extend_from_slice(&later.participants);
+        self.pins = self.pins.max(later.pins);
         self.file_uses.extend_from_slice(&later.file_uses);
         replace_by_key(&mut self.openings, &later.openings, |opening| opening.seq);
         replace_by_key(&mut self.invites, &later.invites, |(invite, _)| *invite);
         replace_by_key(&mut self.marks, &later.marks, |mark| mark.writer);
+        replace_by_key(&mut self.author_marks, &later.author_marks, |mark| mark.user);
     }
 
-    /// Whether there are no updates but writer marks.
+    /// All read marks to move in this room: those of authors, and the one that records where the [`pins`] are.
+    pub(crate) fn read_marks(&self, room: RoomId) -> Vec<AuthorMark> {
+        let pins = self.pins.map(|seq| AuthorMark { user: pins::owner(room), seq });
+        self.author_marks.iter().copied().chain(pins).collect()
+    }
+
+    /// Whether there are no updates but the marks of writers and authors, which every message has.
     pub fn has_only_marks(&self) -> bool {
         let Self {
             room,
@@ -211,16 +228,21 @@ impl DerivedUpdates {
             deletions,
             mentions,
             thread_entries,
+            participants,
+            pins,
             file_uses,
             openings,
             invites,
             marks: _,
+            author_marks: _,
         } = self;
         room.is_none()
             && members.is_empty()
             && deletions.is_empty()
             && mentions.is_empty()
             && thread_entries.is_empty()
+            && participants.is_empty()
+            && pins.is_none()
             && file_uses.is_empty()
             && openings.is_empty()
             && invites.is_empty()
@@ -233,9 +255,12 @@ impl DerivedUpdates {
         self.deletions.retain(|deletion| deletion.by > upto);
         self.mentions.retain(|mention| mention.seq > upto);
         self.thread_entries.retain(|entry| entry.seq > upto);
+        self.participants.retain(|reply| reply.seq > upto);
+        self.pins.take_if(|seq| *seq <= upto);
         self.file_uses.retain(|used| used.seq > upto);
         self.openings.retain(|opening| opening.seq > upto);
         self.marks.retain(|mark| mark.seq > upto);
+        self.author_marks.retain(|mark| mark.seq > upto);
         if self.members.is_empty() {
             // An invitation's use count only changes when a member joins.
             self.invites.clear();

@@ -121,13 +121,18 @@ impl std::fmt::Debug for MemoryStore {
     }
 }
 
+impl State {
+    fn put_read_mark(&mut self, user: UserId, room: RoomId, seq: Seq) -> Seq {
+        let mark = self.read.entry((user, room)).or_default();
+        *mark = seq.max(*mark);
+        *mark
+    }
+}
+
 #[async_trait]
 impl Marks for MemoryStore {
     async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<Seq, StoreError> {
-        let mut state = self.state();
-        let mark = state.read.entry((user, room)).or_default();
-        *mark = seq.max(*mark);
-        Ok(*mark)
+        Ok(self.state().put_read_mark(user, room, seq))
     }
 
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError> {

@@ -19,7 +19,9 @@ mod claim;
 mod confirm;
 mod handover;
 
-use protocol::{RoomId, Seq, WriterId};
+use std::{collections::HashSet, hash::Hash};
+
+use protocol::{RoomId, Seq, moderation::PINS};
 
 use crate::{
     RoomLog, StoreError,
@@ -30,10 +32,11 @@ use crate::{
         MessageCounts, Row, WriterMark,
     },
     members::{DerivedUpdates, Mention},
-    threads::ThreadEntry,
+    threads::{Participants, ThreadEntry},
 };
 
 pub use claim::claim;
+pub(crate) use claim::derive_again;
 pub use confirm::confirm;
 pub use handover::{HandOver, take_over};
 
@@ -64,6 +67,8 @@ pub struct RecoveredRoom {
     pub rows: Vec<Row>,
     /// The newest mark of every writer in `rows`.
     pub marks: Vec<WriterMark>,
+    /// What the claim has derived again. The previous owner may have told nobody of it.
+    pub derived: DerivedUpdates,
 }
 
 /// Why a claim failed.
@@ -84,8 +89,8 @@ pub struct AppendBatch {
     pub rows: Vec<Row>,
     /// A random id.
     pub write_id: u128,
-    /// Updates of rooms, members and invitations in the derived tables. [`Ownership::append`] adds writer marks and
-    /// deletions, which follow from the rows alone.
+    /// Updates of rooms, members and invitations in the derived tables. [`Ownership::append`] adds those that
+    /// follow from the rows alone.
     pub derived: DerivedUpdates,
 }
 
@@ -300,8 +305,7 @@ impl Ownership {
             let committed = self.was_applied(log, append, found).await?;
             return Err(AppendFailure::Fenced { committed });
         }
-        let is_own = found.epoch == self.epoch && found.write_id == append.write_id;
-        if is_own && found.last_seq == append.last() {
+        if append.is_last_in(&found) {
             self.record_commit(append, append.marks_upto);
             return Ok(());
         }
@@ -362,16 +366,26 @@ async fn retry_append(
     }
 }
 
-/// The updates that follow from the rows alone: writer marks, deletions, mentions, threads and files.
+/// The updates that follow from the rows alone.
 fn derived_from_rows(rows: &[Row]) -> DerivedUpdates {
-    let mut marks: Vec<WriterMark> = Vec::new();
-    let mut seen: std::collections::HashSet<WriterId> = std::collections::HashSet::new();
-    marks.extend(rows.iter().rev().filter_map(Row::mark).filter(|mark| seen.insert(mark.writer)));
-    let deletions = rows.iter().filter_map(Row::deletion).collect();
-    let mentions = rows.iter().flat_map(Mention::of).collect();
-    let thread_entries = rows.iter().filter_map(ThreadEntry::of).collect();
-    let file_uses = rows.iter().flat_map(FileUse::of).collect();
-    DerivedUpdates { marks, deletions, mentions, thread_entries, file_uses, ..DerivedUpdates::default() }
+    DerivedUpdates {
+        marks: newest_of_each(rows, Row::mark, |mark| mark.writer),
+        author_marks: newest_of_each(rows, Row::author_mark, |mark| mark.user),
+        deletions: rows.iter().filter_map(Row::deletion).collect(),
+        mentions: rows.iter().flat_map(Mention::of).collect(),
+        thread_entries: rows.iter().filter_map(ThreadEntry::of).collect(),
+        participants: rows.iter().filter_map(Participants::of).collect(),
+        pins: rows.iter().rfind(|row| row.kind.as_str() == PINS).map(|row| row.seq),
+        file_uses: rows.iter().flat_map(FileUse::of).collect(),
+        ..DerivedUpdates::default()
+    }
+}
+
+/// The newest mark for each key, the newest first.
+fn newest_of_each<M, K: Eq + Hash>(rows: &[Row], mark: fn(&Row) -> Option<M>, key: fn(&M) -> K) -> Vec<M> {
+    // Most appends have one row, and need no set.
+    let mut seen = HashSet::new();
+    rows.iter().rev().filter_map(mark).filter(|mark| rows.len() == 1 || seen.insert(key(mark))).collect()
 }
 
 /// Decides whether to repeat a conditional write. After one unknown outcome, only a response to the condition is final:

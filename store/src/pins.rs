@@ -1,5 +1,6 @@
 //! The pinned messages of a room. Each change is an entry of the log with the whole list ([`Pins`]). A read mark that
-//! belongs to no user has the position of the newest one, so that it is found without reading the log.
+//! belongs to no user has the position of the newest one, so that it is found without reading the log. It is derived from
+//! the log, like the read marks of authors.
 //!
 //! Two servers may change the same list at the same time. Both then send their entry with the same [`writer`] and counter, of
 //! which the room accepts one.
@@ -17,7 +18,7 @@ const OWNER: u128 = u128::from_be_bytes(*b"pinned messages!");
 /// Entries that are read at once to find a list.
 const PAGE: usize = 200;
 
-fn owner(room: RoomId) -> UserId {
+pub(crate) fn owner(room: RoomId) -> UserId {
     UserId::from_u128(room.as_u128() ^ OWNER)
 }
 

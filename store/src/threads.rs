@@ -1,7 +1,7 @@
 //! Threads: which replies are in them, who follows them, and how far followers have read.
 
 use async_trait::async_trait;
-use protocol::{RoomId, Seq, UserId, limits::MAX_COUNTER};
+use protocol::{RoomId, Seq, UserId, limits::MAX_COUNTER, mentions::Mentions};
 
 use crate::{
     Store, StoreError,
@@ -29,6 +29,34 @@ impl ThreadEntry {
     }
 }
 
+/// Who takes part in a thread by one reply. These users and the author of the first message follow the thread, unless they have
+/// ended that before. The author of the reply has read it.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Participants {
+    /// The message that began the thread.
+    pub root: Seq,
+    /// The reply.
+    pub seq: Seq,
+    /// Its author.
+    pub author: UserId,
+    /// Those whom it mentions by name.
+    pub mentioned: Vec<UserId>,
+}
+
+impl Participants {
+    /// Those of a row, if it is a reply in a thread.
+    pub fn of(row: &Row) -> Option<Self> {
+        let ThreadEntry { root, seq } = ThreadEntry::of(row)?;
+        let mentioned = Mentions::of(&row.kind, row.body.as_ref()?).unwrap_or_default().users;
+        Some(Self { root, seq, author: row.from, mentioned })
+    }
+
+    /// The author and the mentioned users.
+    pub(crate) fn users(&self) -> impl Iterator<Item = UserId> + Send {
+        self.mentioned.iter().copied().chain([self.author])
+    }
+}
+
 /// A thread as a user sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct FollowedThread {
@@ -42,7 +70,7 @@ pub struct FollowedThread {
     pub read: Seq,
 }
 
-/// Threads. Their replies are written with the log, in [`crate::members::DerivedUpdates`].
+/// Threads. Their replies and [`Participants`] are written with the log, in [`crate::members::DerivedUpdates`].
 #[async_trait]
 pub trait Threads: Send + Sync {
     /// Replies in the threads that begin with messages from `first` to `last`, which are at most a bucket of the log apart.
@@ -54,9 +82,6 @@ pub trait Threads: Send + Sync {
         last: Seq,
         limit: usize,
     ) -> Result<Vec<ThreadEntry>, StoreError>;
-
-    /// Has users follow a thread, unless they have ended that before.
-    async fn join_thread(&self, room: RoomId, root: Seq, users: &[UserId]) -> Result<(), StoreError>;
 
     /// A user begins or stops following a thread. `at` orders choices.
     async fn follow_thread(

@@ -9,7 +9,7 @@ use std::{net::SocketAddr, sync::Arc};
 
 use bytes::{BufMut, Bytes, BytesMut};
 use rookery_store::{
-    RoomLog,
+    Marks, RoomLog,
     members::DerivedUpdates,
     owner::{AppendBatch, AppendResult, Ownership},
     scylla::{ScyllaOptions, ScyllaStore, migrate},
@@ -21,7 +21,7 @@ use scylla_proxy::{
     ResponseOpcode, ResponseReaction, ResponseRule, RunningProxy, ShardAwareness,
 };
 
-use support::{ROOM, message, owner_of};
+use support::{ALICE, ROOM, message, owner_of};
 
 const APPLIED: &str = "[applied]";
 const BOOLEAN: u16 = 0x04;
@@ -83,6 +83,12 @@ impl Database {
         let rows = self.store.rows_after(ROOM, 0, 1_000, 1_000).await.unwrap();
         let places: Vec<_> = rows.iter().map(|row| (row.seq, row.n)).collect();
         assert_eq!(places, (1..=count).map(|n| (n, n)).collect::<Vec<_>>());
+    }
+
+    /// Waits until the author's read mark is at this entry.
+    async fn until_read(&self, seq: u64) {
+        let read = async { while self.store.read_marks(ALICE, &[ROOM]).await.unwrap() != [seq] {} };
+        tokio::time::timeout(std::time::Duration::from_secs(20), read).await.expect("the mark is derived");
     }
 
     async fn finish(self) {
@@ -212,5 +218,29 @@ async fn errors_with_an_unknown_outcome_lead_to_a_retry() {
     }
     database.proxy.running_nodes[0].change_request_rules(None);
     database.assert_rows(3).await;
+    database.until_read(3).await;
+
+    // The append takes effect, and its answer is lost. No later append brings what follows from it.
+    let answers = Condition::ResponseOpcode(ResponseOpcode::Result)
+        .and(Condition::BodyContainsCaseSensitive(APPLIED.as_bytes().into()));
+    let overloaded =
+        |frame: ResponseFrame| ResponseFrame::forged_error(frame.params, DbError::Overloaded, None).unwrap();
+    let lost = ResponseReaction::transform_frame(Arc::new(overloaded));
+    let lost = ResponseRule(answers.and(Condition::TrueForLimitedTimes(1)), lost);
+    database.proxy.running_nodes[0].change_response_rules(Some(vec![lost]));
+    let before = database.store.stats().unknown;
+    owner = database.committed(owner).await;
+    assert_eq!(database.store.stats().unknown, before + 1);
+    database.until_read(4).await;
+
+    // The first writes of a derived table fail.
+    let writes = Condition::RequestOpcode(RequestOpcode::Execute)
+        .and(Condition::BodyContainsCaseSensitive(ALICE.to_bytes().into()))
+        .and(Condition::BodyContainsCaseSensitive([0, 0, 0, 8, 0, 0, 0, 0, 0, 0, 0, 5].into()));
+    let failing = RequestReaction::forge_with_error(DbError::ServerError);
+    let failing = RequestRule(writes.and(Condition::TrueForLimitedTimes(3)), failing);
+    database.proxy.running_nodes[0].change_request_rules(Some(vec![failing]));
+    database.committed(owner).await;
+    database.until_read(5).await;
     database.finish().await;
 }

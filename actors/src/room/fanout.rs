@@ -3,11 +3,9 @@
 use std::collections::HashMap;
 
 use bytes::Bytes;
-use protocol::{
-    Entry, Millis, Seq, UserId, entry::Durability, mentions::Mentions, server::Ack, threads::ThreadReply,
-};
+use protocol::{Entry, Millis, Seq, UserId, entry::Durability, server::Ack, threads::ThreadReply};
 use ractor::ActorRef;
-use store::members::MemberState;
+use store::members::{DerivedUpdates, MemberState};
 use tokio::time::Instant;
 
 use super::{
@@ -15,15 +13,14 @@ use super::{
     spans, state::RoomState,
 };
 use crate::{
-    head_update::HeadUpdate,
+    head_update::{HeadUpdate, MAX_MENTIONED},
     messages::{AdmittedSession, CommittedMessages, Delivery, ReplyTo, RoomSnapshot},
     peers::{PeerId, Priority},
     remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
-    users::authors::MARK_EVERY,
 };
 
-/// Longest time from the last entry of an owner to the next owner, in milliseconds. In older rooms the marks are as they were
-/// stored.
+/// Longest time from the last entry of an owner to the next owner, in milliseconds. Sessions have read older entries from the
+/// store.
 const OWNER_CHANGE: Millis = 10 * 60 * 1_000;
 
 impl RoomActor {
@@ -36,13 +33,18 @@ impl RoomActor {
         }
     }
 
-    /// Sends the state of the stream to everybody who receives the room: it has a new owner.
-    pub(super) fn announce_owner(&self, actor: &mut RoomActorState, state: &RoomState) {
+    /// Sends the state of the stream to everybody who receives the room: it has a new owner, whose claim has derived this again.
+    pub(super) fn announce_owner(
+        &self,
+        actor: &mut RoomActorState,
+        state: &RoomState,
+        derived: &DerivedUpdates,
+    ) {
         let context = &self.context;
         let last = state.recent().last().map_or(0, |entry| entry.at);
         if state.durability() == Durability::Durable && last + OWNER_CHANGE > context.environment.clock.now()
         {
-            self.announce_newest(state, last);
+            self.announce_newest(state, derived);
         }
         if let Some(link) = context.audiences.existing(self.id) {
             link.snapshot(self.snapshot(state));
@@ -53,14 +55,19 @@ impl RoomActor {
         }
     }
 
-    /// Announces the newest entries, the last of which is from `last`: the last owner may have ended before it did. Nobody is told twice.
-    fn announce_newest(&self, state: &RoomState, last: Millis) {
-        let delay = 2 * MARK_EVERY.as_millis() as Millis;
-        let newest: Vec<&Entry> = state.recent().filter(|entry| entry.at + delay > last).collect();
-        self.mark_authors(newest.iter().copied());
-        let mentioned = newest.iter().flat_map(|entry| mentioned_by_name(entry)).collect();
+    /// Announces what follows from the newest entries: the last owner may have ended before it did.
+    fn announce_newest(&self, state: &RoomState, derived: &DerivedUpdates) {
+        let unread = &self.context.unread;
+        for mark in &derived.author_marks {
+            unread.authors.sent(mark.user, self.id, mark.seq);
+        }
+        for reply in &derived.participants {
+            unread.replies.replied(self.id, reply.root, reply.seq, reply.author);
+        }
+        let mentioned = derived.mentions.iter().map(|mention| (mention.user, mention.seq));
+        let mentioned = mentioned.take(MAX_MENTIONED).collect();
         let update = HeadUpdate { head: state.head(), counts: Some(state.counts()), mentioned };
-        self.context.unread.head_changed(self.id, update);
+        unread.head_changed(self.id, update);
         self.context.changed_rooms.add(self.id);
     }
 
@@ -106,10 +113,14 @@ impl RoomActor {
         }
     }
 
-    /// Has the authors of these entries read the room up to their messages.
-    fn mark_authors<'a>(&self, entries: impl Iterator<Item = &'a Entry>) {
-        for entry in entries.filter(|entry| is_in_room(entry)) {
-            self.context.unread.authors.sent(entry.from, self.id, entry.seq);
+    /// Has authors told that they have read these entries, and followers of replies in their threads.
+    fn tell_users(&self, entries: &[Entry]) {
+        let unread = &self.context.unread;
+        for entry in entries {
+            if ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()) {
+                unread.authors.sent(entry.from, self.id, entry.seq);
+            }
+            unread.replies.sent(self.id, entry);
         }
     }
 
@@ -120,8 +131,7 @@ impl RoomActor {
         let mentioned = std::mem::take(&mut delivery.mentioned);
         let counts = Some(state.counts());
         if state.durability() == Durability::Durable {
-            self.mark_authors(delivery.entries.iter());
-            delivery.entries.iter().for_each(|entry| self.context.unread.replies.sent(self.id, entry));
+            self.tell_users(&delivery.entries);
             self.context.changed_rooms.add(self.id);
         }
         self.context.unread.head_changed(self.id, HeadUpdate { head: state.head(), counts, mentioned });
@@ -289,17 +299,6 @@ impl RoomActor {
         let (room, user, state) = (RawId(self.id), RawId(user), state.into());
         context.remote.broadcast(Priority::Required, &PeerMessage::Member { room, user, state, head });
     }
-}
-
-fn is_in_room(entry: &Entry) -> bool {
-    ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref())
-}
-
-fn mentioned_by_name(entry: &Entry) -> impl Iterator<Item = (UserId, Seq)> {
-    let mentions = entry.body.as_ref().filter(|_| is_in_room(entry));
-    let mentions = mentions.and_then(|body| Mentions::of(&entry.kind, body));
-    let users = mentions.into_iter().flat_map(|mentions| mentions.by_name(entry.from));
-    users.map(|user| (user, entry.seq))
 }
 
 /// Takes out the answers for sessions on other nodes.

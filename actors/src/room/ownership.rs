@@ -6,6 +6,7 @@ use protocol::{ErrorCode, RoomId, Seq};
 use ractor::ActorRef;
 use store::{
     Store, StoreError,
+    members::DerivedUpdates,
     owner::{self, ClaimError, HandOver, Ownership, RecoveredRoom},
     reader::{self, RoomMembers},
     retention,
@@ -34,6 +35,8 @@ const HANDOVER_TIMEOUT: Duration = Duration::from_millis(250);
 pub(crate) struct ClaimedRoom {
     ownership: Box<Ownership>,
     recovery: Recovery,
+    /// What the claim has derived again.
+    derived: DerivedUpdates,
 }
 
 /// Why a claim failed.
@@ -98,10 +101,10 @@ impl RoomActor {
             return;
         }
         match result {
-            Ok(ClaimedRoom { ownership, recovery }) => {
+            Ok(ClaimedRoom { ownership, recovery, derived }) => {
                 let state = Box::new(RoomState::new(self.id, recovery));
                 tracing::debug!(room.id = %self.id, epoch = state.epoch(), head = state.head(), "room claimed");
-                self.announce_owner(actor, &state);
+                self.announce_owner(actor, &state, &derived);
                 let looks_back = state::retention::may_have_old_buckets(ownership.head());
                 actor.phase = Phase::Serving { state, ownership: Some(ownership) };
                 if looks_back {
@@ -305,7 +308,8 @@ impl Claim {
         recovered: RecoveredRoom,
         rest: RoomTables,
     ) -> Result<ClaimedRoom, ClaimFailure> {
-        let (RecoveredRoom { ownership, rows, marks }, RoomTables { roster, first_kept }) = (recovered, rest);
+        let (RecoveredRoom { ownership, rows, marks, derived }, RoomTables { roster, first_kept }) =
+            (recovered, rest);
         if roster.is_none() && !self.creates {
             return Err(ClaimFailure::NotFound);
         }
@@ -323,7 +327,7 @@ impl Claim {
             deleted,
             first_kept,
         };
-        Ok(ClaimedRoom { ownership, recovery })
+        Ok(ClaimedRoom { ownership, recovery, derived })
     }
 }
 

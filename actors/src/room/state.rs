@@ -208,7 +208,7 @@ impl RoomState {
                     self.writers.trim(marked_upto);
                 }
             }
-            RoomInput::DeletedErased => self.deleted_content.run_done(),
+            RoomInput::DeletedErased { left } => self.deleted_content.run_done(left),
             RoomInput::AppendRefused(error) => return self.refuse_all(&error, out),
         }
         self.deleted_content.start(self.head, out);

@@ -1,7 +1,10 @@
 //! What a room asks of the store. Each request runs in a task that casts the answer to the actor, so the room never
 //! waits.
 
-use std::{sync::Arc, time::Instant};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use protocol::{RoomId, Seq, UserId, WriterId};
 use ractor::ActorRef;
@@ -22,6 +25,8 @@ use super::{
 
 /// Buckets that one step of a retention run handles. A stopping server may have to wait for one step.
 const BUCKETS_AT_ONCE: u64 = 8;
+/// The pause before deleted content is removed again after the store has failed.
+const ERASE_AGAIN_AFTER: Duration = Duration::from_secs(5);
 
 /// Requests to the store.
 impl RoomActor {
@@ -155,11 +160,18 @@ impl RoomActor {
         tokio::spawn(async move {
             let now = environment.clock.now();
             let run = erasure::run_deleted(&*environment.store, id, &targets, upto, now);
-            if let Err(error) = run.await {
+            let run = run.await.inspect_err(|error| {
                 tracing::warn!(room.id = %id, %error, "deleted content is hidden, but not yet removed from the database");
-            }
+            });
             // If the actor has ended, the next one looks for what is left.
-            let _ = myself.cast(RoomMessage::DeletedErased);
+            match run {
+                Ok(_) | Err(StoreError::Corrupt(_) | StoreError::Invalid(_)) => {
+                    let _ = myself.cast(RoomMessage::DeletedErased { left: Vec::new() });
+                }
+                Err(_) => drop(
+                    myself.send_after(ERASE_AGAIN_AFTER, || RoomMessage::DeletedErased { left: targets }),
+                ),
+            }
         });
     }
 

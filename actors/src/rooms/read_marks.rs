@@ -4,7 +4,7 @@
 //! mark is valid within one incarnation.
 
 use protocol::{ErrorCode, Incarnation, RoomId, Seq, UserId, entry::Durability, server::Page};
-use store::{log::LogCounts, members::UserRoom};
+use store::{marks, members::UserRoom};
 
 use super::Rooms;
 use crate::{
@@ -60,22 +60,23 @@ impl Rooms {
             let read = from_stored(incarnation, mark).min(head);
             return Ok(ReadPosition { head, read, unread: head - read, mentions: 0 });
         }
-        let read = mark.max(mine.unread_after());
-        let (unread, mentions) = self.count_unread(user, mine.room.room, read).await?;
-        Ok(ReadPosition { head, read, unread, mentions })
+        let position = self.count_unread(user, mine.room.room, mark.max(mine.unread_after())).await?;
+        Ok(ReadPosition { head, ..position })
     }
 
     /// The messages behind a read mark, and those of them that mention the user or everybody.
-    async fn count_unread(&self, user: UserId, room: RoomId, read: Seq) -> Result<(u64, u64), Refusal> {
+    async fn count_unread(&self, user: UserId, room: RoomId, mark: Seq) -> Result<ReadPosition, Refusal> {
         let store = &self.context.environment.store;
-        let log = store.log_counts(&[(room, read)]).await.map_err(|error| store_is_away(&error))?;
-        let unread = log.first().map(LogCounts::unread).unwrap_or_default();
+        let counted = marks::count_unread(&**store, user, &[(room, mark)]).await;
+        let (read, log) = counted.map_err(|error| store_is_away(&error))?.pop().unwrap_or_default();
+        let (head, unread) = (log.head, log.unread());
         if unread.messages == 0 {
-            return Ok((0, 0));
+            return Ok(ReadPosition { head, read, unread: 0, mentions: 0 });
         }
         let by_name = store.mentions(user).await.map_err(|error| store_is_away(&error))?;
         let by_name = by_name.iter().filter(|(of, seq)| *of == room && *seq > read).count() as u64;
-        Ok((unread.messages, (unread.room_mentions + by_name).min(unread.messages)))
+        let mentions = (unread.room_mentions + by_name).min(unread.messages);
+        Ok(ReadPosition { head, read, unread: unread.messages, mentions })
     }
 
     /// Marks everything up to `seq` as read, and sends the mark to the user's sessions. Beyond the newest entry, the

@@ -1,5 +1,6 @@
 //! The actors of one node with a store in memory: failures, idle actors, membership, presence.
 
+mod derived;
 mod erasure;
 mod retention;
 

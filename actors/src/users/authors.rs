@@ -1,59 +1,95 @@
-//! Whoever sends a message has read the room up to it: the owner of the room moves the read marks of the authors.
+//! Whoever sends a message has read the room up to it. The store derives these read marks from the log; the owner of the room tells
+//! the authors' sessions. It tells only of marks that are stored, so that no session sees one go back.
 
 use std::{sync::Arc, time::Duration};
 
 use dashmap::DashMap;
 use futures_util::{StreamExt, stream};
 use protocol::{RoomId, Seq, UserId};
+use store::StoreError;
 use tokio::time::{interval, timeout};
 
 use super::Users;
 
-/// How often the marks are stored: each author has at most one write for each room in this time.
-pub(crate) const MARK_EVERY: Duration = Duration::from_secs(1);
-/// Marks that are stored at the same time.
-const CONCURRENT_WRITES: usize = 32;
+/// How often sessions are told: each author costs at most one read for each room in this time.
+const TELL_EVERY: Duration = Duration::from_secs(1);
+/// Marks that are read at the same time.
+const CONCURRENT: usize = 32;
 
-/// The newest message of each author in the rooms of this node, until their read marks are stored.
+/// The messages of each author in the rooms of this node, until their sessions were told.
 #[derive(Clone, Default)]
-pub(crate) struct AuthorMarks(Arc<DashMap<(UserId, RoomId), Seq>>);
+pub(crate) struct AuthorMarks(Arc<DashMap<(UserId, RoomId), Untold>>);
+
+/// Messages of one author in one room.
+#[derive(Clone, Copy)]
+struct Untold {
+    oldest: Seq,
+    newest: Seq,
+    /// Whether the store has had the time to derive the oldest one's mark.
+    is_due: bool,
+}
 
 impl AuthorMarks {
     /// Notes a stored message.
     pub(crate) fn sent(&self, author: UserId, room: RoomId, seq: Seq) {
-        self.0.insert((author, room), seq);
+        self.add((author, room), Untold { oldest: seq, newest: seq, is_due: false });
     }
 
-    /// Stores the marks until the task is aborted.
+    fn add(&self, key: (UserId, RoomId), new: Untold) {
+        let mut known = self.0.entry(key).or_insert(new);
+        known.oldest = known.oldest.min(new.oldest);
+        known.newest = known.newest.max(new.newest);
+        known.is_due |= new.is_due;
+    }
+
+    /// Tells sessions until the task is aborted.
     pub(crate) async fn run(self, users: Users) {
-        let mut ticks = interval(MARK_EVERY);
+        let mut ticks = interval(TELL_EVERY);
         loop {
             ticks.tick().await;
-            self.store(&users).await;
+            self.tell_all(&users).await;
         }
     }
 
-    /// Stores the last marks before the node stops.
+    /// Tells of the last marks before the node stops, without waiting for the store to derive them.
     pub(crate) async fn finish(self, users: &Users, deadline: Duration) {
-        if timeout(deadline, self.store(users)).await.is_err() {
-            tracing::debug!("some authors find their last messages unread");
+        self.0.alter_all(|_, untold| Untold { oldest: untold.newest, is_due: true, ..untold });
+        if timeout(deadline, self.tell_all(users)).await.is_err() {
+            tracing::debug!("some authors find their last messages unread until they connect again");
         }
     }
 
-    async fn store(&self, users: &Users) {
-        let mut marks = Vec::new();
-        self.0.retain(|(author, room), seq| {
-            marks.push((*author, *room, *seq));
+    async fn tell_all(&self, users: &Users) {
+        let mut all = Vec::new();
+        self.0.retain(|key, untold| {
+            all.push((*key, *untold));
             false
         });
-        let store = |(author, room, seq)| async move {
-            match users.environment.store.put_read_mark(author, room, seq).await {
-                // The author may have read more meanwhile.
-                Ok(mark) if mark == seq => users.show_read_mark(author, room, seq),
-                Ok(_) => {}
-                Err(error) => tracing::debug!(%error, "an author finds an own message unread"),
+        let tell = |(key, untold): (_, Untold)| async move {
+            let told = users.tell_author(key, untold).await.unwrap_or_else(|error| {
+                tracing::debug!(%error, "can't read the mark of an author: trying again");
+                0
+            });
+            if told < untold.newest {
+                self.add(key, Untold { oldest: untold.oldest.max(told + 1), is_due: true, ..untold });
             }
         };
-        stream::iter(marks).for_each_concurrent(CONCURRENT_WRITES, store).await;
+        stream::iter(all).for_each_concurrent(CONCURRENT, tell).await;
+    }
+}
+
+impl Users {
+    /// Tells an author of their stored mark if it is one of these messages. Returns the mark.
+    async fn tell_author(&self, (author, room): (UserId, RoomId), untold: Untold) -> Result<Seq, StoreError> {
+        let store = &self.environment.store;
+        let mut mark = store.read_marks(author, &[room]).await?.first().copied().unwrap_or(0);
+        if mark < untold.oldest && untold.is_due {
+            mark = store.put_read_mark(author, room, untold.newest).await?;
+        }
+        // If the author has read more meanwhile, the sessions know.
+        if (untold.oldest..=untold.newest).contains(&mark) {
+            self.show_read_mark(author, room, mark);
+        }
+        Ok(mark)
     }
 }

@@ -1,15 +1,10 @@
-//! Tells the followers of threads of new replies. Who has written the first message or a reply, or is mentioned in one, follows
-//! the thread.
+//! Tells the followers of threads of new replies. The store derives from the log who follows: see [`store::threads::Participants`].
 
-use std::{
-    collections::{BTreeMap, BTreeSet},
-    sync::Arc,
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use dashmap::DashMap;
 use futures_util::{StreamExt, stream};
-use protocol::{Entry, RoomId, Seq, UserId, mentions::Mentions, server::ThreadHead, threads::ThreadReply};
+use protocol::{Entry, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply};
 use store::StoreError;
 use tokio::time::interval;
 
@@ -23,30 +18,32 @@ use crate::{
 const TELL_EVERY: Duration = Duration::from_millis(500);
 /// Threads that are worked on at the same time.
 const CONCURRENT: usize = 16;
+/// Attempts for one reply while the store fails or lags: five minutes or more. Then followers find it when they list their threads.
+const MAX_ATTEMPTS: u32 = 600;
 
-/// New replies in the rooms of this node, until their followers were told.
+/// The newest reply of threads in the rooms of this node, until their followers were told.
 #[derive(Clone, Default)]
-pub(crate) struct NewReplies(Arc<DashMap<(RoomId, Seq), Replies>>);
+pub(crate) struct NewReplies(Arc<DashMap<(RoomId, Seq), NewReply>>);
 
-#[derive(Default)]
-struct Replies {
-    newest: Seq,
-    /// The authors, with their newest reply.
-    authors: BTreeMap<UserId, Seq>,
-    mentioned: BTreeSet<UserId>,
+#[derive(Clone, Copy)]
+struct NewReply {
+    seq: Seq,
+    author: UserId,
+    attempts: u32,
 }
 
 impl NewReplies {
     /// Notes a stored entry, if it is a reply in a thread.
     pub(crate) fn sent(&self, room: RoomId, entry: &Entry) {
         let Some(body) = &entry.body else { return };
-        let Some(ThreadReply { root, .. }) = ThreadReply::of(&entry.kind, entry.target, body) else { return };
-        let mut replies = self.0.entry((room, root)).or_default();
-        replies.newest = entry.seq;
-        replies.authors.insert(entry.from, entry.seq);
-        replies
-            .mentioned
-            .extend(Mentions::of(&entry.kind, body).into_iter().flat_map(|mentions| mentions.users));
+        if let Some(ThreadReply { root, .. }) = ThreadReply::of(&entry.kind, entry.target, body) {
+            self.replied(room, root, entry.seq, entry.from);
+        }
+    }
+
+    /// Notes a stored reply in the thread of `root`.
+    pub(crate) fn replied(&self, room: RoomId, root: Seq, seq: Seq, author: UserId) {
+        self.0.insert((room, root), NewReply { seq, author, attempts: 0 });
     }
 
     /// Tells followers until the task is aborted.
@@ -56,9 +53,13 @@ impl NewReplies {
             ticks.tick().await;
             let threads: Vec<_> = self.0.iter().map(|thread| *thread.key()).collect();
             let threads = threads.into_iter().filter_map(|thread| self.0.remove(&thread));
-            let tell = async |((room, root), replies)| {
-                if let Err(error) = users.replied(room, root, replies).await {
-                    tracing::debug!(%error, "followers of a thread learn of a reply when they look");
+            let tell = async |(thread, reply): (_, NewReply)| {
+                let is_told = users.tell_followers(thread, reply).await.unwrap_or_else(|error| {
+                    tracing::debug!(%error, "can't read the followers of a thread: trying again");
+                    false
+                });
+                if !is_told && reply.attempts < MAX_ATTEMPTS {
+                    self.0.entry(thread).or_insert(NewReply { attempts: reply.attempts + 1, ..reply });
                 }
             };
             stream::iter(threads).for_each_concurrent(CONCURRENT, tell).await;
@@ -67,19 +68,15 @@ impl NewReplies {
 }
 
 impl Users {
-    async fn replied(&self, room: RoomId, root: Seq, replies: Replies) -> Result<(), StoreError> {
+    /// Returns `false` if the store has not derived the followers yet. It marks the reply as read by its author last.
+    async fn tell_followers(&self, (room, root): (RoomId, Seq), reply: NewReply) -> Result<bool, StoreError> {
         let store = &self.environment.store;
-        let Replies { newest, authors, mentioned } = replies;
-        let first = store.rows_after(room, root.saturating_sub(1), root, 1).await?;
-        let people: BTreeSet<UserId> =
-            first.iter().map(|row| row.from).chain(authors.keys().copied()).chain(mentioned).collect();
-        store.join_thread(room, root, &people.into_iter().collect::<Vec<_>>()).await?;
-        for (author, seq) in authors {
-            store.put_thread_mark(author, room, root, seq).await?;
+        if store.thread_of(reply.author, room, root).await?.read < reply.seq {
+            return Ok(false);
         }
         let followers = store.thread_followers(room, root).await?;
-        self.tell_of_thread(followers, ThreadHead { room, root, head: Some(newest), read: None });
-        Ok(())
+        self.tell_of_thread(followers, ThreadHead { room, root, head: Some(reply.seq), read: None });
+        Ok(true)
     }
 
     /// Tells all devices of a user how far they have read a thread.

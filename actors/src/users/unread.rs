@@ -416,9 +416,9 @@ async fn rooms_of(
         let marks = store.read_marks(user, &rooms).await?;
         let marks = marks.into_iter().zip(joined).map(|(mark, joined)| mark.max(joined));
         let marks: Vec<_> = rooms.into_iter().zip(marks).collect();
-        let logs = store.log_counts(&marks).await?;
+        let logs = store::marks::count_unread(store, user, &marks).await?;
         let found = marks.into_iter().zip(logs);
-        views.extend(found.map(|((room, mark), log)| UserRoom { room, mark, log, is_ephemeral: false }));
+        views.extend(found.map(|((room, _), (mark, log))| UserRoom { room, mark, log, is_ephemeral: false }));
         mentions = store.mentions(user).await?;
     }
     views.extend(ephemeral_rooms(ask_owner, user, ephemeral).await);

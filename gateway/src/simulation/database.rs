@@ -386,7 +386,6 @@ pass_on! { People:
 
 pass_on! { Threads:
     fn thread_entries(room: RoomId, first: Seq, last: Seq, limit: usize) -> Vec<ThreadEntry>;
-    fn join_thread(room: RoomId, root: Seq, users: &[UserId]) -> ();
     fn follow_thread(user: UserId, room: RoomId, root: Seq, following: bool, at: Millis) -> ();
     fn thread_followers(room: RoomId, root: Seq) -> Vec<UserId>;
     fn threads_of(user: UserId) -> Vec<FollowedThread>;

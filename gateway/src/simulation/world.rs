@@ -361,6 +361,16 @@ impl World {
             if !rows.is_sorted_by_key(|row| row.epoch) {
                 self.wrong.push("one-writer: an epoch goes back".to_owned());
             }
+            let newest: BTreeMap<_, _> =
+                rows.iter().filter_map(Row::author_mark).map(|mark| (mark.user, mark.seq)).collect();
+            for (user, seq) in newest {
+                if self.servers.database.memory.read_marks(user, &[room]).await.expect("the memory answers")
+                    [0]
+                    < seq
+                {
+                    self.wrong.push(format!("unread: {user} has not read their own message {seq}"));
+                }
+            }
             let absences = absences(&rows);
             for (record, stored) in self.records.iter().zip(&self.stored) {
                 let user = record.user;

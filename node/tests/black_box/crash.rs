@@ -7,9 +7,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use client::{Client, Rest, Settings, record::Outcome};
+use client::{Client, Rest, Settings, record::Outcome, rest::HttpMethod};
 use protocol::{Body, Encoding, Kind, RoomId, Seq, limits};
 use rookery_test_cassandra::shared;
+use serde_json::{Value, json};
 
 use crate::support::{CANARY, HIGH_LIMITS, PATIENCE, Server, TestRandom, check, within};
 
@@ -154,6 +155,17 @@ async fn nothing_acknowledged_is_lost_doubled_or_reordered_when_the_server_is_ki
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn nor_when_it_stores_in_cassandra() {
+    let mut server = with_cassandra().await;
+    kill_after_each_kind_of_entry(&mut server).await;
+    kill_again_and_again(server).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn followers_and_read_marks_survive_a_kill_right_after_the_acknowledgement() {
+    kill_after_each_kind_of_entry(&mut Server::start(HIGH_LIMITS)).await;
+}
+
+async fn with_cassandra() -> Server {
     let cluster = tokio::task::spawn_blocking(shared).await.unwrap().unwrap();
     let address = cluster.contact_points()[0].to_string();
     let database = [
@@ -165,7 +177,42 @@ async fn nor_when_it_stores_in_cassandra() {
     let migrated = tokio::task::block_in_place(|| server.output(&["migrate"], ""));
     assert!(migrated.status.success(), "{migrated:?}");
     tokio::task::block_in_place(|| server.run());
-    kill_again_and_again(server).await;
+    server
+}
+
+/// Nobody opens the room after a restart, so nothing has it claimed before users look.
+async fn kill_after_each_kind_of_entry(server: &mut Server) {
+    let (ann, bob, cyd) = (server.user("ann").await, server.user("bob").await, server.user("cyd").await);
+    let room = ann.create_room("threads").await.unwrap();
+    bob.join(room).await.unwrap();
+    cyd.join(room).await.unwrap();
+    let mut post_and_kill = async |user: &Rest, entry: Value| {
+        let posted = user.call(HttpMethod::POST, &format!("/v1/rooms/{room}/entries"), Some(entry)).await;
+        server.kill();
+        tokio::task::block_in_place(|| server.run());
+        posted.unwrap().parse::<Value>().unwrap()["seq"].clone()
+    };
+    let get = async |user: &Rest, path: &str| {
+        user.call(HttpMethod::GET, path, None).await.unwrap().parse::<Value>().unwrap()
+    };
+    let unread = async |user: &Rest| get(user, "/v1/rooms").await["items"][0]["unread"].as_u64();
+    let unread_replies = async |user: &Rest| get(user, "/v1/threads").await["items"][0]["unread"].as_u64();
+
+    let root = post_and_kill(&ann, json!({ "kind": "message", "body": { "text": "a question" } })).await;
+    assert_eq!((unread(&ann).await, unread(&bob).await), (Some(0), Some(1)));
+
+    let body = json!({ "text": "@cyd", "thread": true, "mentions": { "users": [cyd.session().user.id] } });
+    let reply = json!({ "kind": "reply", "target": root, "body": body });
+    post_and_kill(&bob, reply.clone()).await;
+    assert_eq!(
+        [unread_replies(&ann).await, unread_replies(&bob).await, unread_replies(&cyd).await],
+        [Some(1), Some(0), Some(1)]
+    );
+
+    let (thread, stop) = (format!("/v1/rooms/{room}/threads/{root}"), json!({ "following": false }));
+    assert_eq!(cyd.call(HttpMethod::PUT, &thread, Some(stop)).await.unwrap().status, 204);
+    post_and_kill(&bob, reply).await;
+    assert_eq!([unread_replies(&ann).await, unread_replies(&cyd).await], [Some(2), None]);
 }
 
 #[expect(clippy::print_stdout, reason = "shown when the test fails")]

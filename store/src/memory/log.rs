@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap, btree_map};
 
 use async_trait::async_trait;
-use protocol::{Millis, RoomId, Seq, WriterId};
+use protocol::{Millis, RoomId, Seq, UserId, WriterId};
 
 use super::{MemoryStore, State};
 use crate::{
@@ -27,6 +27,10 @@ pub(super) struct Log {
 impl Log {
     pub(super) fn head(&self) -> Seq {
         self.buckets.last_key_value().map_or(0, |(_, header)| header.last_seq)
+    }
+
+    pub(super) fn author(&self, seq: Seq) -> Option<UserId> {
+        self.rows.get(&seq).map(|row| row.from)
     }
 
     pub(super) fn put_marks(&mut self, marks: &[WriterMark]) {

@@ -6,6 +6,7 @@ use protocol::{InviteId, Millis, RoomId, Seq, UserId, entry::Visibility};
 use super::{MemoryStore, State, log::Log};
 use crate::{
     Listing, Members, StoreError, listing,
+    marks::AuthorMark,
     members::{
         DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
     },
@@ -34,6 +35,10 @@ impl State {
         }
         self.mentions.extend(derived.mentions.iter().map(|mention| (mention.user, room, mention.seq)));
         self.thread_entries.extend(derived.thread_entries.iter().map(|entry| (room, *entry)));
+        derived.participants.iter().for_each(|reply| self.put_participants(room, reply));
+        for AuthorMark { user, seq } in derived.read_marks(room) {
+            self.put_read_mark(user, room, seq);
+        }
         self.file_uses.extend(derived.file_uses.iter().map(|used| (room, *used)));
         for opening in &derived.openings {
             self.openings.insert((room, opening.seq), opening.to);

@@ -3,10 +3,10 @@
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
 
-use super::MemoryStore;
+use super::{MemoryStore, State};
 use crate::{
     StoreError, Threads,
-    threads::{FollowedThread, MAX_FOLLOWED, ThreadEntry},
+    threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
 };
 
 /// How a user sees a thread. `following` is `None` until they are in it.
@@ -14,6 +14,17 @@ use crate::{
 pub(super) struct ThreadView {
     following: Option<bool>,
     read: Seq,
+}
+
+impl State {
+    pub(super) fn put_participants(&mut self, room: RoomId, reply: &Participants) {
+        let first = self.logs.get(&room).and_then(|log| log.author(reply.root));
+        for user in reply.users().chain(first) {
+            self.threads.entry((user, room, reply.root)).or_default().following.get_or_insert(true);
+        }
+        let view = self.threads.entry((reply.author, room, reply.root)).or_default();
+        view.read = view.read.max(reply.seq);
+    }
 }
 
 #[async_trait]
@@ -29,14 +40,6 @@ impl Threads for MemoryStore {
         let range =
             (room, ThreadEntry { root: first, seq: 0 })..=(room, ThreadEntry { root: last, seq: Seq::MAX });
         Ok(state.thread_entries.range(range).take(limit).map(|(_, entry)| *entry).collect())
-    }
-
-    async fn join_thread(&self, room: RoomId, root: Seq, users: &[UserId]) -> Result<(), StoreError> {
-        let mut state = self.state();
-        for user in users {
-            state.threads.entry((*user, room, root)).or_default().following.get_or_insert(true);
-        }
-        Ok(())
     }
 
     async fn follow_thread(

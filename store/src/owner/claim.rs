@@ -1,19 +1,23 @@
 //! Claiming a room: raise the epoch, then read the state that the new owner needs.
 
-use protocol::{RoomId, Seq};
+use protocol::{Millis, RoomId, Seq};
 
-use super::{ClaimError, Ownership, RecoveredRoom, derived_from_rows};
+use super::{ClaimError, Ownership, RecoveredRoom, derived_from_rows, newest_of_each};
 use crate::{
     RoomLog, StoreError,
     backoff::Backoff,
     bugs::{self, Bug},
     log::{BUCKET_ROWS, BucketHeader, CasOutcome, MessageCounts, RECENT_ROWS, Row, newest_bucket},
+    members::DerivedUpdates,
 };
 
 /// How often a claim may lose to other servers before its caller has to ask again who should own the room.
 const MAX_LOSSES: u32 = 3;
 /// Maximum number of attempts, whatever the reason for repeating them.
 const MAX_ATTEMPTS: u32 = 12;
+/// Earlier versions wrote followers of threads and read marks of authors up to a second after an entry, whatever
+/// [`BucketHeader::marks_upto`] said. So the recent rows within this time of the newest one are derived again, too.
+const LATE_UPDATES: Millis = 2_000;
 
 /// Claims a room and reads the state that its owner needs. `nonces` returns random numbers.
 ///
@@ -28,9 +32,7 @@ pub async fn claim(
     let mut claimant =
         Claimant { log, room, nonces: Vec::new(), losses: 0, compares_last_seq: true, unknown: None };
     let (bucket, header) = claimant.run(nonces).await?;
-    let mut recovered = recover(log, room, bucket, header).await?;
-    recovered.ownership.flush_derived(log).await?;
-    Ok(recovered)
+    Ok(recover(log, room, bucket, header).await?)
 }
 
 /// A claim with all its attempts.
@@ -139,36 +141,69 @@ const fn initial_header(nonce: u128) -> BucketHeader {
     BucketHeader { epoch: 1, last_seq: 0, owner: nonce, write_id: nonce, marks_upto: 0, member_seq: 0 }
 }
 
-/// Reads the newest rows, and all rows that the writer marks don't include.
+/// Reads the newest rows, and completes the derived tables. That is harmless if the room turns out to be another's.
 pub(super) async fn recover(
     log: &dyn RoomLog,
     room: RoomId,
     bucket: u64,
     header: BucketHeader,
 ) -> Result<RecoveredRoom, StoreError> {
-    let BucketHeader { epoch, last_seq, marks_upto, member_seq, .. } = header;
-    let after = marks_upto.min(last_seq.saturating_sub(RECENT_ROWS as u64));
-    let limit = usize::try_from(last_seq.saturating_sub(after)).unwrap_or(usize::MAX);
-    let rows = if limit == 0 { Vec::new() } else { log.rows_after(room, after, last_seq, limit).await? };
+    let BucketHeader { epoch, last_seq, member_seq, .. } = header;
+    let (after, rows) = log_end(log, room, &header).await?;
     check_log_end(&rows, after, bucket, &header)
         .map_err(|what| StoreError::Corrupt(format!("room {room}: {what}")))?;
-
-    let pending_derived =
-        rows.iter().position(|row| row.seq > marks_upto).map_or(&[][..], |first| &rows[first..]);
-    let pending_derived = derived_from_rows(pending_derived);
-    let counts = counts_of(&rows, last_seq);
+    let derived = put_missing(log, room, &header, &rows).await?;
     let ownership = Box::new(Ownership {
         room,
         bucket,
         epoch,
         last_seq,
         member_seq,
-        counts,
-        marks_upto,
-        pending_derived,
+        counts: counts_of(&rows, last_seq),
+        marks_upto: last_seq,
+        pending_derived: DerivedUpdates::default(),
     });
-    let marks = derived_from_rows(&rows).marks;
-    Ok(RecoveredRoom { ownership, rows, marks })
+    let marks = newest_of_each(&rows, Row::mark, |mark| mark.writer);
+    Ok(RecoveredRoom { ownership, rows, marks, derived })
+}
+
+/// Completes the derived tables as a claim does, without claiming the room. `header` is that of the newest bucket.
+pub(crate) async fn derive_again(
+    log: &dyn RoomLog,
+    room: RoomId,
+    header: &BucketHeader,
+) -> Result<(), StoreError> {
+    let (_, rows) = log_end(log, room, header).await?;
+    put_missing(log, room, header, &rows).await.map(drop)
+}
+
+/// The newest rows and all that the derived tables don't include, with the entry before them.
+async fn log_end(
+    log: &dyn RoomLog,
+    room: RoomId,
+    header: &BucketHeader,
+) -> Result<(Seq, Vec<Row>), StoreError> {
+    let BucketHeader { last_seq, marks_upto, .. } = *header;
+    let after = marks_upto.min(last_seq.saturating_sub(RECENT_ROWS as u64));
+    let limit = usize::try_from(last_seq.saturating_sub(after)).unwrap_or(usize::MAX);
+    let rows = if limit == 0 { Vec::new() } else { log.rows_after(room, after, last_seq, limit).await? };
+    Ok((after, rows))
+}
+
+/// Writes and returns what the derived tables may lack of a log that ends with `rows`.
+async fn put_missing(
+    log: &dyn RoomLog,
+    room: RoomId,
+    header: &BucketHeader,
+    rows: &[Row],
+) -> Result<DerivedUpdates, StoreError> {
+    let late = rows.last().map_or(0, |row| row.at.saturating_sub(LATE_UPDATES));
+    let complete = rows.iter().take_while(|row| row.seq <= header.marks_upto && row.at < late).count();
+    let derived = derived_from_rows(&rows[complete..]);
+    if derived != DerivedUpdates::default() {
+        log.put_derived(room, &derived).await?;
+    }
+    Ok(derived)
 }
 
 /// The messages in a log that ends with these rows. An owner of version 0.1.0 may have written the last ones.

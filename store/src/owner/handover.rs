@@ -1,5 +1,5 @@
 //! Handover of a room: the previous owner passes on the state that a claim would have to read. The next owner claims
-//! the room with one conditional write and reads the recent rows at the same time.
+//! the room with one conditional write. At the same time it reads the recent rows and completes the derived tables.
 
 use protocol::{RoomId, Seq};
 

@@ -1,5 +1,5 @@
 //! Writes the derived tables after the log. An append is acknowledged before that, unless it changes the room or its
-//! members. Failed writes are repeated, and only the newest state of each room is kept in memory.
+//! members, or has a reply in a thread. Failed writes are repeated, and only the newest state of each room is kept in memory.
 
 use std::{
     collections::{HashMap, hash_map::Entry},
@@ -28,7 +28,7 @@ use crate::{
     backoff::Backoff,
     enum_names::NamedEnum,
     listing,
-    log::{MAX_MARK_LAG, WriterMark, bucket_of},
+    log::{Append, MAX_MARK_LAG, WriterMark, bucket_of},
     members::{DeletionRecord, DerivedUpdates, MemberRecord, Mention, RoomRecord},
     openings::Opening,
 };
@@ -39,7 +39,7 @@ const BATCH_ROWS: usize = 100;
 /// Rooms whose progress is kept in memory. Forgetting one costs a repeated upsert.
 const MAX_TRACKED_ROOMS: usize = 100_000;
 
-/// Writer marks are delayed until this many rows are missing in them, …
+/// The marks of writers and authors are delayed until this many rows are missing in them, …
 const MAX_DELAYED_ROWS: u64 = MAX_MARK_LAG / 4;
 
 /// … or for this time. Otherwise each message of a quiet room would cost a second write. A new owner reads the newest
@@ -75,11 +75,16 @@ enum TaskState {
 }
 
 impl RoomProgress {
-    /// Whether the updates can be delayed: only writer marks, for few rows.
+    /// Whether the updates can be delayed: only marks, for few rows.
     fn can_wait(&self) -> bool {
         self.next.as_ref().is_none_or(|(upto, derived)| {
             derived.has_only_marks() && upto.saturating_sub(self.upto) < MAX_DELAYED_ROWS
         })
+    }
+
+    /// Removes the read marks that are written. An owner learns of that one append later, and each costs a request.
+    fn discard_written(&self, derived: &mut DerivedUpdates) {
+        derived.author_marks.retain(|mark| mark.seq > self.upto);
     }
 }
 
@@ -88,17 +93,37 @@ impl DerivedWriter {
         Self { core, rooms: Arc::default() }
     }
 
-    /// As [`Self::write_later`], but waits for the first attempt.
-    pub(super) async fn write_now(&self, room: RoomId, upto: Seq, derived: &DerivedUpdates) -> Seq {
-        match self.core.put_derived(room, derived).await {
-            Ok(()) => upto,
-            Err(_) => self.write_later(room, 0, upto, derived),
+    /// Writes or schedules the updates of an append that is in the log. Returns the entry up to which the tables are known to be
+    /// complete.
+    pub(super) async fn write(&self, append: &Append) -> Seq {
+        let Append { room, marks_upto, ref derived, .. } = *append;
+        // A user who changes the room or its members usually reads the tables next. And a reply in a thread is not unread in the
+        // room: after a crash, nothing would lead its followers to open the room, which has it claimed.
+        let has_reply = derived.participants.last().is_some_and(|reply| reply.seq > append.expected_last);
+        if (derived.room.is_some() || has_reply)
+            && Box::pin(self.write_now(room, append.last(), derived.clone())).await
+        {
+            return append.last();
         }
+        self.write_later(room, marks_upto, append.last(), derived).max(marks_upto)
+    }
+
+    /// One attempt to write the updates up to `upto`. Returns whether it succeeded.
+    async fn write_now(&self, room: RoomId, upto: Seq, mut derived: DerivedUpdates) -> bool {
+        if let Some(progress) = lock(&self.rooms).get(&room) {
+            progress.discard_written(&mut derived);
+        }
+        let is_written = self.core.put_derived(room, &derived).await.is_ok();
+        if is_written && let Some(progress) = lock(&self.rooms).get_mut(&room) {
+            progress.upto = progress.upto.max(upto);
+            progress.next.take_if(|(scheduled, _)| *scheduled <= upto);
+        }
+        is_written
     }
 
     /// Schedules updates for the log after `since` up to `upto`. They must include all earlier updates that were not
     /// confirmed. Returns the entry up to which the tables are known to be complete.
-    pub(super) fn write_later(&self, room: RoomId, since: Seq, upto: Seq, derived: &DerivedUpdates) -> Seq {
+    fn write_later(&self, room: RoomId, since: Seq, upto: Seq, derived: &DerivedUpdates) -> Seq {
         let mut rooms = lock(&self.rooms);
         if rooms.len() >= MAX_TRACKED_ROOMS {
             rooms.retain(|_, room| !matches!(room.task, TaskState::None));
@@ -171,7 +196,10 @@ fn next(rooms: &Mutex<HashMap<RoomId, RoomProgress>>, room: RoomId) -> Option<(S
     match lock(rooms).entry(room) {
         Entry::Vacant(_) => None,
         Entry::Occupied(mut progress) => {
-            let next = progress.get_mut().next.take();
+            let mut next = progress.get_mut().next.take();
+            if let Some((_, derived)) = &mut next {
+                progress.get().discard_written(derived);
+            }
             progress.get_mut().task = if next.is_some() { TaskState::Writing } else { TaskState::None };
             next
         }
@@ -191,18 +219,27 @@ fn schedule_next(rooms: &Mutex<HashMap<RoomId, RoomProgress>>, room: RoomId, wok
 impl Core {
     /// Upserts that ignore older states, because their timestamps are sequence numbers.
     pub(super) async fn put_derived(&self, room: RoomId, derived: &DerivedUpdates) -> Result<(), StoreError> {
-        // The room's record comes last, because it shows up to which entry the other tables are complete.
         self.put_members(room, &derived.members).await?;
-        self.put_deletions(room, &derived.deletions).await?;
-        self.put_mentions(room, &derived.mentions).await?;
-        self.put_thread_entries(room, &derived.thread_entries).await?;
-        self.put_file_uses(room, &derived.file_uses).await?;
-        self.put_openings(room, &derived.openings).await?;
-        self.put_marks(room, &derived.marks).await?;
+        let independent = async {
+            tokio::try_join!(
+                self.put_deletions(room, &derived.deletions),
+                self.put_mentions(room, &derived.mentions),
+                self.put_thread_entries(room, &derived.thread_entries),
+                self.put_followers(room, &derived.participants),
+                self.put_file_uses(room, &derived.file_uses),
+                self.put_openings(room, &derived.openings),
+                self.put_marks(room, &derived.marks),
+                self.put_read_marks(room, derived.read_marks(room)),
+            )
+        };
+        Box::pin(independent).await?;
+        // After the replies and their followers: once an author has read a reply, these are complete.
+        self.put_thread_marks(room, &derived.participants).await?;
         for (invite, uses) in &derived.invites {
             let values = (i64::from(*uses), i64::from(*uses), room.to_bytes(), invite.to_bytes());
             self.upsert(&self.statements.put_invite_uses, values).await?;
         }
+        // The room's record comes last, because it shows up to which entry the other tables are complete.
         match &derived.room {
             Some(record) => self.put_room(record).await,
             None => Ok(()),

@@ -66,7 +66,7 @@ impl Core {
         self.counts.metrics.write(began, self.record_cas(done))
     }
 
-    async fn rows_of_bucket(
+    pub(super) async fn rows_of_bucket(
         &self,
         room: RoomId,
         bucket: u64,
@@ -272,16 +272,17 @@ impl RoomLog for ScyllaStore {
         let begun = Instant::now();
         let applied = self.core.append(append).await;
         self.limiter.record_response(begun.elapsed());
-        if !applied? {
-            return self.core.refused(append.room, append.bucket()).await;
+        if applied? {
+            return Ok(CasOutcome::Applied(Appended {
+                derived_upto: self.derived_writer.write(append).await,
+            }));
         }
-        let derived_upto = if append.derived.room.is_some() {
-            // A user who changes the room or its members usually reads the tables next.
-            self.derived_writer.write_now(append.room, append.last(), &append.derived).await
-        } else {
-            self.derived_writer.write_later(append.room, append.marks_upto, append.last(), &append.derived)
-        };
-        Ok(CasOutcome::Applied(Appended { derived_upto: derived_upto.max(append.marks_upto) }))
+        let outcome = self.core.refused(append.room, append.bucket()).await?;
+        if matches!(outcome, CasOutcome::Refused(Some(found)) if append.is_last_in(&found)) {
+            // The answer to an earlier attempt was lost.
+            self.derived_writer.write(append).await;
+        }
+        Ok(outcome)
     }
 
     async fn rows_after(

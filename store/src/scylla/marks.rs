@@ -12,7 +12,7 @@ use crate::{
     Audit, Listing, Marks, StoreError,
     audit::AuditRecord,
     listing,
-    marks::{MAX_MENTIONS, WRONG_CLOCK},
+    marks::{AuthorMark, MAX_MENTIONS, WRONG_CLOCK},
 };
 
 const DAY: Millis = 24 * 60 * 60 * 1000;
@@ -21,6 +21,23 @@ const DAY: Millis = 24 * 60 * 60 * 1000;
 const DAYS: i32 = 32;
 
 impl Core {
+    pub(super) async fn put_read_marks(
+        &self,
+        room: RoomId,
+        marks: Vec<AuthorMark>,
+    ) -> Result<(), StoreError> {
+        stream::iter(marks)
+            .map(|AuthorMark { user, seq }| self.put_read_mark(user, room, seq))
+            .buffer_unordered(FAN_OUT)
+            .try_collect()
+            .await
+    }
+
+    async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<(), StoreError> {
+        self.upsert(&self.statements.put_read_mark, (int(seq), int(seq), user.to_bytes(), room.to_bytes()))
+            .await
+    }
+
     async fn read_mark(&self, user: UserId, room: RoomId) -> Result<Seq, StoreError> {
         let found: Option<(i64,)> =
             self.first(&self.statements.read_mark, (user.to_bytes(), room.to_bytes())).await?;
@@ -56,8 +73,7 @@ impl Marks for ScyllaStore {
     async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<Seq, StoreError> {
         let core = &self.core;
         let seq = seq.min(position(seq).cast_unsigned());
-        let values = (int(seq), int(seq), user.to_bytes(), room.to_bytes());
-        core.upsert(&core.statements.put_read_mark, values).await?;
+        core.put_read_mark(user, room, seq).await?;
         Ok(core.read_mark(user, room).await?.max(seq))
     }
 

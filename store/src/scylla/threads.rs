@@ -1,6 +1,8 @@
 //! Threads. Who follows one is stored under the user and under the thread. That somebody follows by taking part has the oldest
 //! timestamp, so that it never overrides a choice.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use async_trait::async_trait;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{Millis, RoomId, Seq, UserId};
@@ -12,7 +14,7 @@ use super::{
 use crate::{
     StoreError, Threads,
     log::bucket_of,
-    threads::{FollowedThread, MAX_FOLLOWED, ThreadEntry},
+    threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
 };
 
 /// The timestamp of those who follow by taking part.
@@ -24,12 +26,66 @@ impl Core {
         room: RoomId,
         entries: &[ThreadEntry],
     ) -> Result<(), StoreError> {
-        for entry in entries {
-            let bucket = int(bucket_of(entry.root.max(1)));
-            let values = (room.to_bytes(), bucket, int(entry.root), int(entry.seq));
-            self.upsert(&self.statements.put_thread_entry, values).await?;
+        let put = |ThreadEntry { root, seq }| {
+            let values = (room.to_bytes(), int(bucket_of(root.max(1))), int(root), int(seq));
+            self.upsert(&self.statements.put_thread_entry, values)
+        };
+        stream::iter(entries.to_vec()).map(put).buffer_unordered(FAN_OUT).try_collect().await
+    }
+
+    /// Has those who take part in these replies follow their threads.
+    pub(super) async fn put_followers(
+        &self,
+        room: RoomId,
+        replies: &[Participants],
+    ) -> Result<(), StoreError> {
+        let mut followers = BTreeSet::new();
+        for reply in replies {
+            followers.extend(reply.users().map(|user| (reply.root, user)));
         }
-        Ok(())
+        let roots: BTreeSet<Seq> = replies.iter().map(|reply| reply.root).collect();
+        let firsts = stream::iter(roots).map(|root| self.first_author(room, root)).buffer_unordered(FAN_OUT);
+        followers.extend(firsts.try_collect::<Vec<_>>().await?.into_iter().flatten());
+        stream::iter(followers)
+            .map(|(root, user)| self.set_following(user, (room, root), true, BY_TAKING_PART))
+            .buffer_unordered(FAN_OUT)
+            .try_collect()
+            .await
+    }
+
+    /// A thread with the user who has begun it; `None` if the message is removed or damaged, which must not stop the room.
+    async fn first_author(&self, room: RoomId, root: Seq) -> Result<Option<(Seq, UserId)>, StoreError> {
+        let before = root.saturating_sub(1);
+        match self.rows_of_bucket(room, bucket_of(before + 1), before, root, 1).await {
+            Ok(rows) => Ok(rows.first().map(|row| (root, row.from))),
+            Err(StoreError::Corrupt(_)) => Ok(None),
+            Err(error) => Err(error),
+        }
+    }
+
+    /// Marks these replies as read by their authors.
+    pub(super) async fn put_thread_marks(
+        &self,
+        room: RoomId,
+        replies: &[Participants],
+    ) -> Result<(), StoreError> {
+        let newest: BTreeMap<_, _> =
+            replies.iter().map(|reply| ((reply.root, reply.author), reply.seq)).collect();
+        stream::iter(newest)
+            .map(|((root, user), seq)| self.put_thread_mark(user, (room, root), seq))
+            .buffer_unordered(FAN_OUT)
+            .try_collect()
+            .await
+    }
+
+    async fn put_thread_mark(
+        &self,
+        user: UserId,
+        (room, root): (RoomId, Seq),
+        seq: Seq,
+    ) -> Result<(), StoreError> {
+        let values = (int(seq), int(seq), user.to_bytes(), room.to_bytes(), int(root));
+        self.upsert(&self.statements.put_thread_mark, values).await
     }
 
     async fn set_following(
@@ -40,9 +96,11 @@ impl Core {
         timestamp: i64,
     ) -> Result<(), StoreError> {
         let (user, room, root) = (user.to_bytes(), room.to_bytes(), int(root));
-        let values = (timestamp, following, room, root, user);
-        self.upsert(&self.statements.put_thread_follower, values).await?;
-        self.upsert(&self.statements.put_followed_thread, (timestamp, following, user, room, root)).await
+        tokio::try_join!(
+            self.upsert(&self.statements.put_thread_follower, (timestamp, following, room, root, user)),
+            self.upsert(&self.statements.put_followed_thread, (timestamp, following, user, room, root))
+        )
+        .map(drop)
     }
 }
 
@@ -70,14 +128,6 @@ impl Threads for ScyllaStore {
             entries.extend(found.into_iter().map(entry));
         }
         Ok(entries)
-    }
-
-    async fn join_thread(&self, room: RoomId, root: Seq, users: &[UserId]) -> Result<(), StoreError> {
-        stream::iter(users.to_vec())
-            .map(|user| self.core.set_following(user, (room, root), true, BY_TAKING_PART))
-            .buffer_unordered(FAN_OUT)
-            .try_collect()
-            .await
     }
 
     async fn follow_thread(
@@ -130,7 +180,6 @@ impl Threads for ScyllaStore {
         root: Seq,
         seq: Seq,
     ) -> Result<(), StoreError> {
-        let values = (int(seq), int(seq), user.to_bytes(), room.to_bytes(), int(root));
-        self.core.upsert(&self.core.statements.put_thread_mark, values).await
+        self.core.put_thread_mark(user, (room, root), seq).await
     }
 }

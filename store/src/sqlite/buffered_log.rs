@@ -2,7 +2,7 @@
 //! logs.
 //!
 //! ```text
-//!   small append ─▶ arrival ─ in parts, oldest room first ─▶ room_log, room_bucket, writer_mark
+//!   small append ─▶ arrival ─ in parts, oldest room first ─▶ room_log, room_bucket, writer_mark, read_mark
 //!   other append ─ after the room's buffered rows ─────────▶ the same, and the derived tables
 //! ```
 
@@ -14,12 +14,14 @@ use rusqlite::{Connection, OptionalExtension, params};
 use super::{
     codec::{self, LOG_COLUMNS, RowExt, SqliteError, int},
     log,
+    marks::put_read_marks,
     row_cache::RowCache,
     write_buffer::{BufferedRows, LastAppend, WriteBuffer},
 };
 use crate::{
     StoreError,
     log::{Append, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, WriterMark},
+    marks::AuthorMark,
 };
 
 /// Number of buffered rows above which each commit also moves some. Rows of one room are moved together, so a larger
@@ -102,12 +104,12 @@ impl BufferedLog {
         self.rooms_by_first_id.clear();
         let mut rooms = self.write_buffer.lock();
         rooms.clear();
-        for (id, room, last_append, mark) in found {
+        for (id, room, last_append, mark, author_mark) in found {
             let known = rooms.entry(room).or_insert_with(|| {
                 self.rooms_by_first_id.insert(id, room);
                 BufferedRows::new(last_append)
             });
-            known.extend(last_append, [id], mark.as_slice());
+            known.extend(last_append, [id], mark.as_slice(), author_mark.as_slice());
         }
         Ok(())
     }
@@ -170,7 +172,12 @@ impl BufferedLog {
         let Append { write_id, marks_upto, .. } = *append;
         let last_append = LastAppend { last_seq: append.last(), write_id, marks_upto };
         let mut buffered = BufferedRows::new(last_append);
-        buffered.extend(last_append, first..self.next_id, &append.derived.marks);
+        buffered.extend(
+            last_append,
+            first..self.next_id,
+            &append.derived.marks,
+            &append.derived.author_marks,
+        );
         self.uncommitted.buffered.push((append.room, buffered));
         Ok(())
     }
@@ -191,6 +198,7 @@ impl BufferedLog {
         let flushed =
             self.uncommitted.flushed.iter().rev().find(|(of, _)| *of == room).map_or(0, |(_, upto)| *upto);
         let (mut ids, mut last_append, mut marks) = (Vec::new(), None, Vec::new());
+        let mut author_marks = Vec::new();
         {
             let rooms = self.write_buffer.lock();
             let buffered =
@@ -198,6 +206,7 @@ impl BufferedLog {
             for part in rooms.get(&room).into_iter().chain(buffered) {
                 ids.extend(part.ids.iter().copied().filter(|id| *id > flushed));
                 marks.extend_from_slice(&part.marks);
+                author_marks.extend_from_slice(&part.author_marks);
                 last_append = Some(part.last_append);
             }
         }
@@ -217,6 +226,7 @@ impl BufferedLog {
         drop(insert);
         log::update_header(&self.db, room, LastAppend { last_seq, ..last_append }, None)?;
         log::put_marks(&self.db, room, &marks)?;
+        put_read_marks(&self.db, room, &author_marks)?;
         self.uncommitted.flushed.extend(ids.last().map(|last| (room, *last)));
         Ok((ids.len(), left == 0))
     }
@@ -330,7 +340,7 @@ impl BufferedLog {
                 self.rooms_by_first_id.extend(buffered.ids.first().map(|first| (*first, room)));
                 BufferedRows::new(buffered.last_append)
             });
-            known.extend(buffered.last_append, buffered.ids, &buffered.marks);
+            known.extend(buffered.last_append, buffered.ids, &buffered.marks, &buffered.author_marks);
         }
         for (room, upto) in flushed {
             let Some(known) = rooms.get_mut(&room) else { continue };
@@ -354,14 +364,16 @@ impl BufferedLog {
     }
 }
 
-/// A buffered row's id and room, its effect on the bucket header, and its writer mark.
-type UnflushedRow = (i64, RoomId, LastAppend, Option<WriterMark>);
+/// A buffered row's id and room, its effect on the bucket header, and the marks of its writer and its author.
+type UnflushedRow = (i64, RoomId, LastAppend, Option<WriterMark>, Option<AuthorMark>);
 
 /// Rows in the buffer's table that are not in their rooms' logs yet, in the order of their append.
 fn unflushed_rows(db: &Connection) -> Result<Vec<UnflushedRow>, SqliteError> {
     const _: () = assert!(BUCKET_ROWS == 4096, "the query has it in its text");
+    // Replies in threads are not buffered, so kind and counts are enough for what `Row::author_mark` decides.
     let mut query = db.prepare_cached(
-        "SELECT id, room, seq, write_id, dev_upto, writer, n FROM arrival WHERE seq >
+        "SELECT id, room, seq, write_id, dev_upto, writer, n, sender, kind IN ('message', 'reply') AND messages NOT NULL
+         FROM arrival WHERE seq >
              (SELECT last_seq FROM room_bucket AS known WHERE known.room = arrival.room AND bucket = (seq - 1) / 4096)
          ORDER BY id",
     )?;
@@ -373,11 +385,14 @@ fn unflushed_rows(db: &Connection) -> Result<Vec<UnflushedRow>, SqliteError> {
             n: row.number(6)?,
             seq: last_append.last_seq,
         };
-        Ok((row.value(0)?, codec::room_id(row, 1)?, last_append, Some(mark).filter(|mark| mark.n > 0)))
+        let is_message: bool = row.value(8)?;
+        let author_mark = is_message.then_some(AuthorMark { user: codec::user_id(row, 7)?, seq: mark.seq });
+        let mark = Some(mark).filter(|mark| mark.n > 0);
+        Ok((row.value(0)?, codec::room_id(row, 1)?, last_append, mark, author_mark))
     })
 }
 
-/// Whether to buffer an append: it is small, and changes nothing but the log and the writer marks.
+/// Whether to buffer an append: it is small, and changes nothing but the log and the marks of writers and authors.
 fn is_bufferable(append: &Append) -> bool {
     let bodies = append.rows.iter().filter_map(|row| row.body.as_ref());
     bodies.map(|body| Body::as_json(body).len()).sum::<usize>() < LARGE_APPEND_BYTES

@@ -239,7 +239,15 @@ impl RoomLog for SqliteStore {
 
     async fn put_derived(&self, room: RoomId, derived: &DerivedUpdates) -> Result<(), StoreError> {
         let derived = derived.clone();
-        self.write(move |db| put_derived(db, room, &derived)).await
+        self.write_log(move |buffered_log| {
+            buffered_log.ensure_savepoint()?;
+            if !derived.participants.is_empty() {
+                // The first messages of their threads are looked up in the log.
+                buffered_log.flush_room(room)?;
+            }
+            put_derived(buffered_log.db(), room, &derived)
+        })
+        .await
     }
 
     async fn erase(&self, room: RoomId, rows: &[Row]) -> Result<bool, StoreError> {

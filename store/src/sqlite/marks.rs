@@ -2,17 +2,34 @@
 
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
-use rusqlite::params;
+use rusqlite::{Connection, params};
 
 use super::{
     SqliteStore,
-    codec::{self, RowExt, int},
+    codec::{self, RowExt, SqliteError, int},
 };
-use crate::{Audit, Listing, Marks, StoreError, audit::AuditRecord, listing, marks::MAX_MENTIONS};
+use crate::{
+    Audit, Listing, Marks, StoreError,
+    audit::AuditRecord,
+    listing,
+    marks::{AuthorMark, MAX_MENTIONS},
+};
+
+pub(super) fn put_read_marks(db: &Connection, room: RoomId, marks: &[AuthorMark]) -> Result<(), SqliteError> {
+    let mut upsert = db.prepare_cached(
+        "INSERT INTO read_mark (user, room, seq) VALUES (?1, ?2, ?3)
+         ON CONFLICT DO UPDATE SET seq = excluded.seq WHERE excluded.seq > seq",
+    )?;
+    for mark in marks {
+        upsert.execute(params![mark.user.to_bytes(), room.to_bytes(), int(mark.seq)])?;
+    }
+    Ok(())
+}
 
 #[async_trait]
 impl Marks for SqliteStore {
     async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<Seq, StoreError> {
+        let seq = seq.max(self.write_buffer.read_mark(user, room));
         self.write(move |db| {
             let mut upsert = db.prepare_cached(
                 "INSERT INTO read_mark (user, room, seq) VALUES (?1, ?2, ?3)
@@ -25,13 +42,14 @@ impl Marks for SqliteStore {
     }
 
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError> {
-        let rooms = rooms.to_vec();
+        let rooms: Vec<_> =
+            rooms.iter().map(|room| (*room, self.write_buffer.read_mark(user, *room))).collect();
         self.read(move |db| {
             let mut query = db.prepare_cached("SELECT seq FROM read_mark WHERE user = ?1 AND room = ?2")?;
-            let mark = |room: RoomId| {
+            let mark = |(room, buffered): (RoomId, Seq)| {
                 let found =
                     codec::first(query.query([user.to_bytes(), room.to_bytes()])?, |row| row.number(0))?;
-                Ok(found.unwrap_or(0))
+                Ok(found.unwrap_or(0).max(buffered))
             };
             rooms.into_iter().map(mark).collect()
         })

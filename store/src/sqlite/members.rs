@@ -7,7 +7,7 @@ use rusqlite::{Connection, Row, params};
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
-    log, retention,
+    log, marks, retention, threads,
 };
 use crate::{
     Listing, Members, RoomLog, StoreError,
@@ -390,6 +390,10 @@ pub(super) fn put_derived(
         let sql = "INSERT INTO thread_entry (room, root, seq) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
         db.prepare_cached(sql)?.execute(params![room.to_bytes(), int(entry.root), int(entry.seq)])?;
     }
+    for reply in &derived.participants {
+        threads::put_participants(db, room, reply)?;
+    }
+    marks::put_read_marks(db, room, &derived.read_marks(room))?;
     for used in &derived.file_uses {
         let sql = "INSERT INTO file_use (room, seq, file) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
         db.prepare_cached(sql)?.execute(params![room.to_bytes(), int(used.seq), used.file.to_bytes()])?;

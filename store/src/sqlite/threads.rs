@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
-use rusqlite::{Row, params};
+use rusqlite::{Connection, Row, params};
 
 use super::{
     SqliteStore,
@@ -10,7 +10,7 @@ use super::{
 };
 use crate::{
     StoreError, Threads,
-    threads::{FollowedThread, MAX_FOLLOWED, ThreadEntry},
+    threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
 };
 
 const VIEW: &str = "SELECT room, root, following, read FROM thread_view";
@@ -19,6 +19,39 @@ fn view(row: &Row<'_>) -> Result<FollowedThread, SqliteError> {
     let (room, root, following, read) =
         (codec::room_id(row, 0)?, row.number(1)?, row.value(2)?, row.number(3)?);
     Ok(FollowedThread { room, root, following, read })
+}
+
+/// The room must have no buffered rows: the first message is looked up in its log.
+pub(super) fn put_participants(
+    db: &Connection,
+    room: RoomId,
+    reply: &Participants,
+) -> Result<(), SqliteError> {
+    let mut query = db.prepare_cached("SELECT sender FROM room_log WHERE room = ?1 AND seq = ?2")?;
+    let first = query.query(params![room.to_bytes(), int(reply.root)])?;
+    let first = codec::first(first, |row| codec::user_id(row, 0))?;
+    let mut upsert = db.prepare_cached(
+        "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, 1)
+         ON CONFLICT DO UPDATE SET following = 1 WHERE following IS NULL",
+    )?;
+    for user in reply.users().chain(first) {
+        upsert.execute(params![user.to_bytes(), room.to_bytes(), int(reply.root)])?;
+    }
+    put_thread_mark(db, reply.author, (room, reply.root), reply.seq)
+}
+
+fn put_thread_mark(
+    db: &Connection,
+    user: UserId,
+    (room, root): (RoomId, Seq),
+    seq: Seq,
+) -> Result<(), SqliteError> {
+    let mut upsert = db.prepare_cached(
+        "INSERT INTO thread_view (user, room, root, read) VALUES (?1, ?2, ?3, ?4)
+         ON CONFLICT DO UPDATE SET read = excluded.read WHERE excluded.read > read",
+    )?;
+    upsert.execute(params![user.to_bytes(), room.to_bytes(), int(root), int(seq)])?;
+    Ok(())
 }
 
 #[async_trait]
@@ -37,21 +70,6 @@ impl Threads for SqliteStore {
             )?;
             let found = query.query(params![room.to_bytes(), int(first), int(last), codec::rows(limit)])?;
             codec::collect(found, |row| Ok(ThreadEntry { root: row.number(0)?, seq: row.number(1)? }))
-        })
-        .await
-    }
-
-    async fn join_thread(&self, room: RoomId, root: Seq, users: &[UserId]) -> Result<(), StoreError> {
-        let users = users.to_vec();
-        self.write(move |db| {
-            let mut upsert = db.prepare_cached(
-                "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, 1)
-                 ON CONFLICT DO UPDATE SET following = 1 WHERE following IS NULL",
-            )?;
-            for user in users {
-                upsert.execute(params![user.to_bytes(), room.to_bytes(), int(root)])?;
-            }
-            Ok(())
         })
         .await
     }
@@ -112,14 +130,6 @@ impl Threads for SqliteStore {
         root: Seq,
         seq: Seq,
     ) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let mut upsert = db.prepare_cached(
-                "INSERT INTO thread_view (user, room, root, read) VALUES (?1, ?2, ?3, ?4)
-                 ON CONFLICT DO UPDATE SET read = max(read, excluded.read)",
-            )?;
-            upsert.execute(params![user.to_bytes(), room.to_bytes(), int(root), int(seq)])?;
-            Ok(())
-        })
-        .await
+        self.write(move |db| put_thread_mark(db, user, (room, root), seq)).await
     }
 }

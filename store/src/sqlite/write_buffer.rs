@@ -14,11 +14,14 @@ use std::{
     sync::{Mutex, MutexGuard, PoisonError},
 };
 
-use protocol::{RoomId, Seq, WriterId};
+use protocol::{RoomId, Seq, UserId, WriterId};
 use rusqlite::{Connection, params};
 
 use super::codec::{self, LOG_COLUMNS, SqliteError};
-use crate::log::{Row, WriterMark};
+use crate::{
+    log::{Row, WriterMark},
+    marks::AuthorMark,
+};
 
 /// The committed buffered rows by room.
 #[derive(Debug, Default)]
@@ -32,6 +35,8 @@ pub(super) struct BufferedRows {
     pub(super) ids: Vec<i64>,
     /// The newest mark of each writer.
     pub(super) marks: Vec<WriterMark>,
+    /// The newest mark of each author.
+    pub(super) author_marks: Vec<AuthorMark>,
 }
 
 /// The changes that the last buffered append makes to the bucket header.
@@ -44,7 +49,7 @@ pub(super) struct LastAppend {
 
 impl BufferedRows {
     pub(super) fn new(last_append: LastAppend) -> Self {
-        Self { last_append, ids: Vec::new(), marks: Vec::new() }
+        Self { last_append, ids: Vec::new(), marks: Vec::new(), author_marks: Vec::new() }
     }
 
     /// Adds rows of a later append.
@@ -53,6 +58,7 @@ impl BufferedRows {
         last_append: LastAppend,
         ids: impl IntoIterator<Item = i64>,
         marks: &[WriterMark],
+        author_marks: &[AuthorMark],
     ) {
         self.last_append = last_append;
         self.ids.extend(ids);
@@ -60,6 +66,12 @@ impl BufferedRows {
             match self.marks.iter_mut().find(|known| known.writer == mark.writer) {
                 Some(known) => *known = *mark,
                 None => self.marks.push(*mark),
+            }
+        }
+        for mark in author_marks {
+            match self.author_marks.iter_mut().find(|known| known.user == mark.user) {
+                Some(known) => *known = *mark,
+                None => self.author_marks.push(*mark),
             }
         }
     }
@@ -98,6 +110,13 @@ impl WriteBuffer {
     /// The mark of one writer.
     pub(super) fn mark(&self, room: RoomId, writer: WriterId) -> Option<WriterMark> {
         self.lock().get(&room)?.marks.iter().find(|mark| mark.writer == writer).copied()
+    }
+
+    /// The user's newest buffered message in a room; 0 if there is none.
+    pub(super) fn read_mark(&self, user: UserId, room: RoomId) -> Seq {
+        let rooms = self.lock();
+        let mark = rooms.get(&room).and_then(|room| room.author_marks.iter().find(|mark| mark.user == user));
+        mark.map_or(0, |mark| mark.seq)
     }
 
     /// The ids of up to `limit` buffered rows with these sequence numbers, from the lower or the upper end.

@@ -43,7 +43,12 @@ pub(crate) async fn messages_are_counted_up_to_any_entry(store: Arc<dyn Store>) 
         [(0, counts(0, 0)), (1, counts(1, 0)), (3, counts(2, 1)), (7, counts(5, 2)), (8, counts(6, 3))];
     let marks: Vec<_> = read.iter().map(|(mark, _)| (ROOM, *mark)).chain([(other, 0)]).collect();
     let found = store.log_counts(&marks).await.unwrap();
-    let expected = read.iter().map(|(_, read)| LogCounts { head: 8, total: counts(6, 3), read: *read });
+    let expected = read.iter().map(|(_, read)| LogCounts {
+        head: 8,
+        total: counts(6, 3),
+        read: *read,
+        last_author: Some(ALICE),
+    });
     assert_eq!(found, expected.chain([LogCounts::default()]).collect::<Vec<_>>());
 }
 

@@ -3,7 +3,7 @@
 //! * [`stores`]: creates the stores;
 //! * [`check`]: checks a log's invariants from its rows;
 //! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`threads`], [`files`], [`copying`],
-//!   [`counts`], [`marks`], [`notifications`]: the tests;
+//!   [`counts`], [`derived`], [`marks`], [`notifications`]: the tests;
 //! * [`rivals`]: two owners on a log with [`faults`].
 //!
 //! To add a database, write a function like [`stores::memory`] and add it at the end of this file.
@@ -14,6 +14,7 @@ mod accounts;
 mod check;
 mod copying;
 mod counts;
+mod derived;
 mod emails;
 mod erasure;
 mod faults;
@@ -80,6 +81,18 @@ macro_rules! suite {
                 messages_are_counted_up_to_any_entry,
                 rows_of_the_first_release_count_as_messages,
                 mentions_are_kept_until_they_are_read,
+            }
+            derived {
+                a_reply_in_a_thread_is_acknowledged_with_its_followers,
+                a_message_moves_the_read_mark_of_its_author,
+                a_claim_derives_what_a_crashed_owner_left_out,
+                so_does_the_next_owner_in_a_handover,
+                so_does_a_copy,
+                the_last_entries_of_an_earlier_version_are_derived_again,
+                deriving_again_undoes_nothing_that_users_have_done,
+                erased_replies_and_rows_of_the_first_release_move_no_mark,
+                an_own_last_message_is_read_before_the_room_is_claimed_again,
+                pins_that_are_not_recorded_yet_are_found_in_the_log,
             }
             retention {
                 rows_below_the_oldest_are_not_read,

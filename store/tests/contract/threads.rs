@@ -2,11 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use protocol::{Body, Kind, Seq};
+use protocol::{Body, Kind, Seq, UserId};
 use rookery_store::{
     Store,
     log::{BUCKET_ROWS, Row},
-    threads::{FollowedThread, ThreadEntry},
+    members::DerivedUpdates,
+    threads::{FollowedThread, Participants, ThreadEntry},
 };
 use serde_json::json;
 
@@ -48,10 +49,14 @@ pub(crate) async fn replies_in_threads_are_found_and_not_counted_in_the_room(sto
 }
 
 pub(crate) async fn who_stops_following_a_thread_is_not_added_again(store: Arc<dyn Store>) {
-    store.join_thread(ROOM, 7, &[ALICE, BOB]).await.unwrap();
+    let join = async |root, author, mentioned: &[UserId]| {
+        let participants = vec![Participants { root, seq: root + 1, author, mentioned: mentioned.to_vec() }];
+        store.put_derived(ROOM, &DerivedUpdates { participants, ..DerivedUpdates::default() }).await.unwrap();
+    };
+    join(7, ALICE, &[BOB]).await;
     assert_eq!(store.thread_followers(ROOM, 7).await.unwrap(), [ALICE, BOB]);
     store.follow_thread(BOB, ROOM, 7, false, 1_000).await.unwrap();
-    store.join_thread(ROOM, 7, &[BOB]).await.unwrap();
+    join(7, ALICE, &[BOB]).await;
     assert_eq!(store.thread_followers(ROOM, 7).await.unwrap(), [ALICE]);
     // A choice from the future is not the last one.
     store.follow_thread(BOB, ROOM, 7, false, 9_000).await.unwrap();
@@ -66,6 +71,6 @@ pub(crate) async fn who_stops_following_a_thread_is_not_added_again(store: Arc<d
     assert_eq!(store.threads_of(ALICE).await.unwrap(), [thread(7, Some(true), 9), thread(20, None, 21)]);
     assert_eq!(store.thread_of(BOB, ROOM, 7).await.unwrap(), thread(7, Some(true), 0));
     assert_eq!(store.thread_of(BOB, ROOM, 8).await.unwrap(), thread(8, None, 0));
-    store.join_thread(ROOM, 20, &[ALICE]).await.unwrap();
+    join(20, BOB, &[ALICE]).await;
     assert_eq!(store.thread_of(ALICE, ROOM, 20).await.unwrap(), thread(20, Some(true), 21));
 }

@@ -22,7 +22,7 @@ use rookery_store::{
     owner::{AppendBatch, AppendResult},
     people::{Report, SERVER_REPORTS, StatusText},
     pins,
-    threads::{FollowedThread, ThreadEntry},
+    threads::{FollowedThread, Participants, ThreadEntry},
 };
 
 use crate::{
@@ -113,6 +113,10 @@ fn room() -> RoomRecord {
 const OPENINGS: [Opening; 2] =
     [Opening { seq: 5, to: OpenedTo::Members }, Opening { seq: 6, to: OpenedTo::Public }];
 const REPLY: ThreadEntry = ThreadEntry { root: ROOT, seq: 3 };
+
+fn participants() -> Vec<Participants> {
+    vec![Participants { root: ROOT, seq: REPLY.seq, author: FAY, mentioned: vec![GUS] }]
+}
 
 fn fay() -> UserRecord {
     UserRecord {
@@ -256,13 +260,13 @@ async fn write_garden(store: &dyn Store) {
         room: Some(room()),
         mentions: vec![Mention { user: GUS, seq: ROOT }],
         thread_entries: vec![REPLY],
+        participants: participants(),
         file_uses: vec![FileUse { file: PHOTO, seq: 4 }],
         openings: OPENINGS.into(),
         ..DerivedUpdates::default()
     };
     store.put_derived(GARDEN, &derived).await.unwrap();
     pins::set_position(store, GARDEN, PINS).await.unwrap();
-    store.join_thread(GARDEN, ROOT, &[FAY, GUS]).await.unwrap();
     store.follow_thread(GUS, GARDEN, ROOT, false, NOW).await.unwrap();
     store.put_thread_mark(FAY, GARDEN, ROOT, REPLY.seq).await.unwrap();
     for to in [GARDEN, SERVER_REPORTS] {
@@ -362,7 +366,8 @@ pub(crate) async fn go_on(store: &dyn Store) {
 
     store.delete_mentions(GUS, GARDEN, ROOT).await.unwrap();
     assert_eq!(store.mentions(GUS).await, Ok(Vec::new()));
-    store.join_thread(GARDEN, ROOT, &[GUS]).await.unwrap();
+    let again = DerivedUpdates { participants: participants(), ..DerivedUpdates::default() };
+    store.put_derived(GARDEN, &again).await.unwrap();
     assert_eq!(store.thread_followers(GARDEN, ROOT).await.unwrap(), [FAY], "he has stopped following");
     store.follow_thread(GUS, GARDEN, ROOT, true, NOW + 1).await.unwrap();
     assert_eq!(store.thread_of(GUS, GARDEN, ROOT).await.unwrap().following, Some(true));

@@ -5,7 +5,7 @@ use std::{fs, path::Path, sync::Arc};
 
 use protocol::{Body, RoomId, Seq, WriterId};
 use rookery_store::{
-    RoomLog, StoreError,
+    Marks, RoomLog, StoreError,
     log::Row,
     members::DerivedUpdates,
     owner::{AppendBatch, AppendResult, Ownership},
@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 
 use crate::{
     migration,
-    support::{ROOM, message, owner_of},
+    support::{ALICE, ROOM, message, owner_of},
 };
 
 fn open(folder: &Path) -> Arc<SqliteStore> {
@@ -77,6 +77,7 @@ async fn assert_part(store: &SqliteStore, owner: &Ownership, after: Seq, limit: 
     assert_eq!(seqs(store.rows_after(room, after, upto, usize::MAX).await.unwrap()), expected);
     assert_eq!(seqs(store.rows_before(room, upto + 1, expected.len()).await.unwrap()), expected);
     assert_eq!(store.heads(&[room]).await.unwrap(), [head]);
+    assert_eq!(store.read_marks(ALICE, &[room]).await.unwrap(), [head], "the author has read it");
     let marks = store.writer_marks(room, None, 10).await.unwrap();
     assert_eq!(marks.iter().map(|mark| mark.seq).max(), Some(head));
     for mark in marks {

@@ -45,8 +45,26 @@ impl DeletedContent {
         }
     }
 
-    /// The run has ended.
-    pub(super) fn run_done(&mut self) {
+    /// The run has ended, and has to be repeated for the entries in `left`.
+    pub(super) fn run_done(&mut self, left: Vec<Seq>) {
         self.is_running = false;
+        left.into_iter().for_each(|target| self.push(target));
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_run_that_failed_is_repeated() {
+        let (mut deleted, mut out) = (DeletedContent::default(), Vec::new());
+        deleted.push(4);
+        deleted.start(5, &mut out);
+        deleted.run_done(vec![4]);
+        deleted.start(5, &mut out);
+        deleted.run_done(Vec::new());
+        deleted.start(5, &mut out);
+        assert!(matches!(&out[..], [_, RoomOutput::EraseDeleted { targets, upto: 5 }] if *targets == [4]));
     }
 }

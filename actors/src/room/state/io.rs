@@ -51,8 +51,8 @@ pub(crate) enum RoomInput {
     Erased(Result<Erased, EraseError>),
     /// The group is in the log. Up to `marked_upto` the store's marks of writers are complete.
     Appended { marked_upto: Seq },
-    /// A run over deleted content has ended, with or without success.
-    DeletedErased,
+    /// A run over deleted content has ended. It has to be repeated for these entries.
+    DeletedErased { left: Vec<Seq> },
     /// The group is not in the log and never will be.
     AppendRefused(StoreError),
 }
@@ -110,7 +110,7 @@ impl RoomInput {
             | Self::Retained(_)
             | Self::Erased(_)
             | Self::Appended { .. }
-            | Self::DeletedErased
+            | Self::DeletedErased { .. }
             | Self::AppendRefused(_) => false,
         }
     }

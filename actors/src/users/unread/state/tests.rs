@@ -37,7 +37,7 @@ fn counts(messages: u64) -> MessageCounts {
 
 /// Five entries, of which four are messages. Three entries are read.
 fn view() -> UserRooms {
-    let log = LogCounts { head: 5, total: counts(4), read: counts(2) };
+    let log = LogCounts { head: 5, total: counts(4), read: counts(2), last_author: None };
     let rooms = vec![UserRoom { room: ROOM, mark: 3, log, is_ephemeral: false }];
     UserRooms { rooms, are_all: true, mentions: Vec::new() }
 }
@@ -88,7 +88,7 @@ fn the_store_counts_behind_a_mark_within_the_log() {
     state.head_changed(ROOM, update(7, 5));
     let (told, uncounted) = state.take_news();
     assert!(told.is_empty());
-    let log = LogCounts { head: 7, total: counts(5), read: counts(3) };
+    let log = LogCounts { head: 7, total: counts(5), read: counts(3), last_author: None };
     let head = Head { room: ROOM, head: 7, unread: 2, mentions: 0 };
     assert_eq!(state.counted(uncounted[0], &log), Some(head));
     assert_eq!(state.still_uncounted(uncounted.clone()), uncounted);
@@ -203,7 +203,7 @@ fn all_members_learn_what_the_store_says_when_one_of_them_connects() {
     state.take_news();
     let other = UserId::from_u128(2);
     let ConnectAction::Read(request) = state.connect(session(other, 2).0) else { panic!("it is new") };
-    let log = LogCounts { head: 7, total: counts(6), read: counts(2) };
+    let log = LogCounts { head: 7, total: counts(6), read: counts(2), last_author: None };
     let rooms = vec![UserRoom { room: ROOM, mark: 3, log, is_ephemeral: false }];
     state.rooms_read(other, request, UserRooms { rooms, ..view() });
     let told = state.take_news().0;
