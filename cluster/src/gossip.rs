@@ -14,7 +14,8 @@
 //! * [`announcement`]: what a node announces about itself;
 //! * [`membership`]: which nodes are members; pure;
 //! * [`secrets`] and [`seal`]: authentication and encryption of datagrams; pure;
-//! * [`codec`] and [`transport`]: from chitchat to the network;
+//! * [`codec`] and [`transport`]: from chitchat to the network; [`unanswered`]: a node that hears nobody
+//!   appears silent;
 //! * [`local_keys`]: the keys that this node publishes, and their limits; pure;
 //! * [`thread`] and [`instance`]: the gossip thread, which restarts chitchat after a failure;
 //! * [`metrics`]: counters and gauges.
@@ -40,6 +41,7 @@ mod settings;
 mod state;
 mod thread;
 mod transport;
+mod unanswered;
 
 use std::{net::SocketAddr, sync::Arc, time::Duration};
 

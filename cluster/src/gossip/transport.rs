@@ -18,7 +18,7 @@ use actors::{Clock, SecureRandom};
 use anyhow::{Context, anyhow};
 use async_trait::async_trait;
 use chitchat::{
-    ChitchatEnvelope,
+    ChitchatEnvelope, ChitchatMessage,
     transport::{RecvOutcome, SendOutcome, Socket, Transport},
 };
 use tokio::sync::{mpsc, watch};
@@ -29,6 +29,7 @@ use super::{
     metrics::{GossipMetrics, add, count},
     seal::{MAX_DATAGRAM_BYTES, Opener, RejectReason, Sealer},
     secrets::GossipKeys,
+    unanswered::UnansweredSyns,
 };
 use crate::mix::halves;
 
@@ -47,6 +48,7 @@ const ERROR_PAUSE: Duration = Duration::from_millis(20);
 /// restart are still recognised as replayed.
 pub(crate) struct GossipSocket {
     socket: UdpSocket,
+    advertise: SocketAddr,
     opener: Mutex<Opener>,
     keys: watch::Receiver<Arc<GossipKeys>>,
     metrics: Arc<GossipMetrics>,
@@ -78,7 +80,7 @@ impl GossipSocket {
         clock: Arc<dyn Clock>,
         random: Arc<dyn SecureRandom>,
     ) -> Self {
-        Self { socket, opener: Mutex::new(Opener::new(advertise)), keys, metrics, clock, random }
+        Self { socket, advertise, opener: Mutex::new(Opener::new(advertise)), keys, metrics, clock, random }
     }
 
     fn keys(&self) -> Arc<GossipKeys> {
@@ -122,6 +124,7 @@ impl Transport for SealedTransport {
             gossip_socket: self.0.clone(),
             codec: Codec::open().await?,
             sealer: Sealer::new(incarnation),
+            unanswered: UnansweredSyns::default(),
             received,
             _receiver: AbortOnDropHandle::new(tokio::spawn(receiver.run())),
         }))
@@ -132,6 +135,7 @@ struct SealedSocket {
     gossip_socket: Arc<GossipSocket>,
     codec: Codec,
     sealer: Sealer,
+    unanswered: UnansweredSyns,
     received: mpsc::Receiver<RecvOutcome>,
     _receiver: AbortOnDropHandle<()>,
 }
@@ -152,16 +156,33 @@ impl Socket for SealedSocket {
 
     /// Cancel-safe: an undelivered message stays in the inbox.
     async fn recv(&mut self) -> anyhow::Result<RecvOutcome> {
-        self.received.recv().await.ok_or_else(|| anyhow!("the gossip receiver has ended"))
+        let received = self.received.recv().await.ok_or_else(|| anyhow!("the gossip receiver has ended"))?;
+        // A node sends to itself while it remembers an earlier generation at its address.
+        if received.from_addr != self.gossip_socket.advertise {
+            self.unanswered.received(received.from_addr);
+        }
+        Ok(received)
     }
 }
 
 impl SealedSocket {
     async fn try_send(&mut self, to: SocketAddr, envelope: ChitchatEnvelope) -> Option<usize> {
-        let bytes = self.codec.encode(envelope).await.ok()?;
+        let bytes = self.encode(to, envelope).await?;
         let datagrams =
             self.sealer.seal(&self.gossip_socket.keys(), to, self.gossip_socket.clock.now(), &bytes).ok()?;
         self.gossip_socket.send(&datagrams, to).then_some(bytes.len())
+    }
+
+    /// The bytes to send for a message: those of an earlier one if it is a SYN to a node that does not answer.
+    async fn encode(&mut self, to: SocketAddr, mut envelope: ChitchatEnvelope) -> Option<Arc<[u8]>> {
+        let ChitchatMessage::Syn { digest, .. } = &mut envelope.message else {
+            return Some(self.codec.encode(envelope).await.ok()?.into());
+        };
+        if self.unanswered.is_exhausted(to) {
+            *digest = Default::default();
+        }
+        let current = self.codec.encode(envelope).await.ok()?;
+        Some(self.unanswered.choose(to, current.into()))
     }
 }
 

@@ -124,6 +124,24 @@ fn a_node_that_drains_says_so_over_its_links() {
     assert!(others.iter().all(|node| state(node) == Some(NodeState::Ready)), "gossip has not told them");
 }
 
+#[test]
+fn nodes_that_are_heard_but_hear_nobody_else_lose_their_rooms_like_silent_ones() {
+    let cluster = TestCluster::start(5);
+    let members = |nodes: &[Node], count| nodes.iter().all(|node| node.cluster.view().members.len() == count);
+    // First a single node, then two that still hear each other.
+    for hearing in [NODES - 1, NODES - 2] {
+        let begun = Instant::now();
+        (0..hearing).for_each(|from| (hearing..NODES).for_each(|to| cluster.switch.block(from, to)));
+        until("the others have declared them dead", || members(&cluster.nodes[..hearing], hearing));
+        assert!(begun.elapsed() < 2 * DETECTION_LIMIT, "after {:?}", begun.elapsed());
+        until("they are not ready", || cluster.nodes[hearing..].iter().all(|node| !node.cluster.is_ready()));
+        cluster.switch.heal();
+        until("all are ready again", || {
+            members(&cluster.nodes, NODES) && cluster.nodes.iter().all(|node| node.cluster.is_ready())
+        });
+    }
+}
+
 /// Five nodes, each with its own users, who are all online.
 struct TestCluster {
     nodes: Vec<Node>,
