@@ -95,6 +95,12 @@ pub(crate) struct AudienceStatus {
     epoch: AtomicU64,
 }
 
+impl AudienceStatus {
+    fn position(&self, room: RoomId) -> (RoomId, Seq, u64) {
+        (room, self.head.load(Ordering::Relaxed), self.epoch.load(Ordering::Relaxed))
+    }
+}
+
 /// All audiences of this node. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct Audiences {
@@ -178,14 +184,12 @@ impl Audiences {
 
     /// All rooms with an audience here, each with the newest flushed entry and its epoch.
     pub(crate) fn heads(&self) -> Vec<(RoomId, Seq, u64)> {
-        let of = |status: &AudienceStatus| {
-            (status.head.load(Ordering::Relaxed), status.epoch.load(Ordering::Relaxed))
-        };
-        let audiences = self.map.all().into_iter();
-        audiences
-            .map(|(room, audience)| (room, of(&audience.extra)))
-            .map(|(room, (head, epoch))| (room, head, epoch))
-            .collect()
+        self.map.all().into_iter().map(|(room, audience)| audience.extra.position(room)).collect()
+    }
+
+    /// The same for one room.
+    pub(crate) fn head(&self, room: RoomId) -> Option<(RoomId, Seq, u64)> {
+        self.map.get(room).map(|audience| audience.extra.position(room))
     }
 
     /// The newest epoch of a room that was seen here.

@@ -15,6 +15,8 @@ pub struct RoomCounters {
     pub deliveries: Counter,
     /// Time from the first to the last session of a fan-out.
     pub fan_out_times: Histogram,
+    /// Time from a commit until the last subscribed node has confirmed the entries, for a sample.
+    pub propagation_times: Histogram,
     /// Time from asking the store for an append to its definite answer, retries included.
     pub append_times: Histogram,
     /// Entries in one append.
@@ -56,6 +58,7 @@ impl Default for RoomCounters {
             entries: Counter::default(),
             deliveries: Counter::default(),
             fan_out_times: Histogram::of_times(),
+            propagation_times: Histogram::of_times(),
             append_times: Histogram::of_times(),
             append_sizes: Histogram::of_sizes(),
             appends: Default::default(),

@@ -1,9 +1,11 @@
 //! Handles the messages of other nodes and the events of the cluster, and renews leases. Nothing here waits.
 //!
 //! * [`owner`]: as the owner of rooms;
-//! * [`subscriber`]: as a node whose sessions use rooms on other nodes.
+//! * [`subscriber`]: as a node whose sessions use rooms on other nodes;
+//! * [`renewal`]: renews subscriptions, and repairs those that were lost.
 
 mod owner;
+mod renewal;
 mod subscriber;
 
 use std::{sync::Arc, time::Duration};
@@ -17,10 +19,7 @@ use crate::{
     messages::OpenAttempt,
     peers::PeerId,
     remote::{
-        Location, RemoteNodes,
-        forwarder::ask_to_resend,
-        subscriptions::RENEW_EVERY,
-        wire::{PeerMessage, RawId},
+        Location, RemoteNodes, forwarder::ask_to_resend, subscriptions::RENEW_EVERY, wire::PeerMessage,
     },
     room::RoomMessage,
     rooms::{OPEN_BYTES, Rooms},
@@ -28,7 +27,7 @@ use crate::{
     users::{SignOutScope, Users, presence::PresenceMessage},
 };
 
-/// How often routes are checked whose room has not been located.
+/// How often routes are checked whose room has not been located, and subscriptions that were lost.
 const CHECK_EVERY: Duration = Duration::from_millis(25);
 
 /// Takes what the cluster delivers to this node. Cheap to clone.
@@ -62,18 +61,24 @@ impl Inbound {
 
     /// The link to a peer is up.
     pub fn link_up(&self, peer: PeerId) {
-        self.renew_subscriptions(|_, owner| owner == peer);
+        self.renew_subscriptions(|owner| owner == peer);
+        // The peer may have subscribed before this end could answer, or may not have noticed the interruption.
+        self.remote()
+            .subscriptions
+            .rooms_of(peer)
+            .into_iter()
+            .for_each(|room| self.resume_stream(room, peer));
         self.users.register_at_linked(peer);
         self.users.link_up(peer);
     }
 
-    /// The link to a peer is lost, with all messages on it.
+    /// The link to a peer is lost, with all messages on it. The peer keeps its leases.
     pub fn link_lost(&self, peer: PeerId) {
         let remote = self.remote();
         remote.forwarder.link_lost(peer, Instant::now());
         remote.calls.link_lost(peer);
         self.users.link_lost(peer);
-        for room in remote.subscriptions.remove(peer) {
+        for room in remote.subscriptions.rooms_of(peer) {
             self.cast_to_room(room, RoomMessage::Unsubscribe(peer));
         }
     }
@@ -81,6 +86,7 @@ impl Inbound {
     /// A peer is dead or was restarted: its sessions are gone.
     pub fn peer_gone(&self, peer: PeerId) {
         self.link_lost(peer);
+        self.remote().subscriptions.remove(peer);
         self.users.peer_gone(peer);
         self.users.map.forget_peer(peer);
     }
@@ -96,8 +102,17 @@ impl Inbound {
         self.check_routes(Instant::now(), true);
         self.rooms.hand_over_misplaced();
         self.rooms.all_may_have_changed();
-        self.renew_subscriptions(|_, _| true);
+        self.renew_subscriptions(|_| true);
+        self.claim_received_rooms();
         self.users.placement_changed();
+    }
+
+    /// This node is cut off from the database. Its rooms that are placed elsewhere end without waiting for it, so that
+    /// the sessions of this node use their next owners.
+    pub fn database_lost(&self) {
+        for (_, room) in self.rooms.context.rooms.all() {
+            let _ = room.actor.cast(RoomMessage::Abandon); // it has ended already
+        }
     }
 
     /// What others see of a user from now on.
@@ -124,6 +139,7 @@ impl Inbound {
                 tokio::time::sleep(CHECK_EVERY).await;
                 let now = Instant::now();
                 inbound.check_routes(now, false);
+                inbound.repair_subscriptions(now);
                 if now >= renewed_at + RENEW_EVERY {
                     renewed_at = now;
                     inbound.renew(now);
@@ -161,6 +177,7 @@ impl Inbound {
     /// otherwise the peer, since an owner that hands a room over knows of it first.
     fn moved(&self, peer: PeerId, room: RoomId, next: Option<PeerId>) {
         let (remote, now) = (self.remote(), Instant::now());
+        self.subscribe_again(room);
         let may_follow = remote.forwarder.moved(room, peer, now);
         if self.rooms.locate(room) != Location::Remote(peer) {
             return self.redirect(room, now);
@@ -190,32 +207,11 @@ impl Inbound {
         for (room, peer) in remote.subscriptions.expire(now) {
             self.cast_to_room(room, RoomMessage::Unsubscribe(peer));
         }
-        self.renew_subscriptions(|_, _| true);
+        remote.received_rooms.retain(|room| self.rooms.context.has_audience(*room));
+        self.renew_subscriptions(|_| true);
         self.users.renew();
     }
-
-    /// Renews the subscriptions to rooms on other nodes.
-    fn renew_subscriptions(&self, which: impl Fn(RoomId, PeerId) -> bool) {
-        let remote = self.remote();
-        let mut by_owner: std::collections::HashMap<PeerId, Vec<_>> = std::collections::HashMap::new();
-        for (room, head, epoch) in self.rooms.context.audiences.heads() {
-            if let Location::Remote(owner) = self.rooms.locate(room)
-                && which(room, owner)
-            {
-                by_owner.entry(owner).or_default().push((RawId(room), head, epoch));
-            }
-        }
-        for (owner, rooms) in by_owner {
-            for rooms in rooms.chunks(MAX_SUBSCRIPTIONS) {
-                // If it is lost, the next renewal makes up for it.
-                let _ = remote.send(owner, &PeerMessage::Subscribe { rooms: rooms.to_vec() });
-            }
-        }
-    }
 }
-
-/// Rooms in one message: some 40 KB.
-const MAX_SUBSCRIPTIONS: usize = 2_000;
 
 impl Inbound {
     fn remote(&self) -> &Arc<RemoteNodes> {
@@ -238,6 +234,7 @@ impl Inbound {
                 remote.subscriptions.unsubscribe(room.0, peer);
                 self.cast_to_room(room.0, RoomMessage::Unsubscribe(peer));
             }
+            PeerMessage::Receipt { room, seq } => self.cast_to_room(room.0, RoomMessage::Receipt(seq)),
             PeerMessage::HandOver(handed) => self.take_over(peer, handed),
             PeerMessage::RequestHandOver { room } => self.hand_over(peer, room.0),
             PeerMessage::Moved { room, next } => {
@@ -251,6 +248,8 @@ impl Inbound {
                 self.rooms.context.audiences.room_ended(room.0);
             }
             PeerMessage::RoomClosed { room, session, id, code } => {
+                // The request may have ended the subscription that another session has begun meanwhile.
+                self.subscribe_again(room.0);
                 self.shut(session.0, Notice::RoomClosed { room: room.0, id, code });
             }
             PeerMessage::Refused(told) => self.send_refused(told),
@@ -266,13 +265,16 @@ impl Inbound {
     fn dispatch_to_audience(&self, peer: PeerId, message: PeerMessage<'_>, trace: TraceContext) {
         let audiences = &self.rooms.context.audiences;
         match message {
-            PeerMessage::Snapshot(snapshot) => self.snapshot_received(snapshot),
+            PeerMessage::Snapshot(snapshot) => self.snapshot_received(peer, snapshot),
             PeerMessage::Admit(admitted) => self.session_admitted(peer, &admitted),
             PeerMessage::Group(batch) => self.deliver(peer, batch, trace),
             PeerMessage::Head { room, epoch, head } => match audiences.existing(room.0) {
                 Some(link) => link.head_is(epoch, head),
-                None => self.remote().send_best_effort(peer, &PeerMessage::Unsubscribe { room }),
+                None => self.unsubscribe(peer, room.0),
             },
+            PeerMessage::RequestReceipt { room, seq } => {
+                self.remote().send_best_effort(peer, &PeerMessage::Receipt { room, seq });
+            }
             PeerMessage::OthersTyping { room, user } => {
                 audiences.existing(room.0).iter().for_each(|link| link.typing(user.0));
             }

@@ -52,7 +52,7 @@ pub struct LinkUnavailable;
 
 /// The newest messages between nodes that this program knows, as it announces them to the others. Rises with each group of
 /// new messages; 0 is version 0.1.0.
-pub const KNOWN_MESSAGES: u32 = HANDOVER_REQUESTS;
+pub const KNOWN_MESSAGES: u32 = DATABASE_CHECKS;
 /// From this number on, a node knows the heads of rooms with message counts.
 pub(crate) const COUNTED_HEADS: u32 = 1;
 /// From this number on, a node knows threads.
@@ -61,6 +61,10 @@ pub(crate) const THREADS: u32 = 2;
 pub(crate) const FILES: u32 = 3;
 /// From this number on, a node hands rooms over on request, and learns over links that others are ready or draining.
 pub const HANDOVER_REQUESTS: u32 = 4;
+/// From this number on, a node sends and takes receipts for entries.
+pub(crate) const RECEIPTS: u32 = 5;
+/// From this number on, a node tells others on request that its database responds.
+pub const DATABASE_CHECKS: u32 = 6;
 
 /// The cluster as this node sees it. Never blocks.
 pub trait Peers: Send + Sync + 'static {

@@ -5,7 +5,8 @@
 //! * [`wire`]: the messages between nodes;
 //! * [`forwarder`]: sends and open requests of local sessions to rooms on other nodes, until they are answered;
 //! * [`rpc`]: requests to other nodes that a caller waits for;
-//! * [`subscriptions`]: which nodes receive which rooms of this node;
+//! * [`subscriptions`]: which nodes receive which rooms of this node; [`retries`]: those that are to be repaired;
+//! * [`receipts`]: how long entries take to reach other nodes;
 //! * [`proxy`]: a session of another node, as rooms and users of this node hold it.
 //!
 //! ```text
@@ -20,6 +21,8 @@
 
 pub(crate) mod forwarder;
 pub(crate) mod proxy;
+pub(crate) mod receipts;
+mod retries;
 pub(crate) mod rpc;
 pub(crate) mod subscriptions;
 pub(crate) mod wire;
@@ -27,11 +30,14 @@ pub(crate) mod wire;
 use std::sync::Arc;
 
 use bytes::Bytes;
+use dashmap::DashSet;
 use protocol::{RoomId, UserId};
 use telemetry::TraceContext;
 
 use self::{
     forwarder::Forwarder,
+    receipts::ReceiptSampler,
+    retries::Retries,
     rpc::PendingCalls,
     subscriptions::Subscriptions,
     wire::{PeerMessage, RawId},
@@ -59,18 +65,38 @@ pub(crate) struct RemoteNodes {
     pub(crate) forwarder: Forwarder,
     pub(crate) calls: PendingCalls,
     pub(crate) subscriptions: Subscriptions,
+    /// Rooms of this node that have stopped sending to a node with a lease.
+    pub(crate) interrupted_streams: Retries<(RoomId, PeerId)>,
+    /// Rooms that this node may have to subscribe to again.
+    pub(crate) lost_subscriptions: Retries<RoomId>,
+    /// Rooms whose audience here gets its stream from another node.
+    pub(crate) received_rooms: DashSet<RoomId>,
+    pub(crate) receipt_sampler: ReceiptSampler,
 }
 
 impl RemoteNodes {
     pub(crate) fn new(peers: Option<Arc<dyn Peers>>, sessions: LocalSessions) -> Arc<Self> {
-        let (forwarder, calls, subscriptions) =
-            (Forwarder::default(), PendingCalls::default(), Subscriptions::default());
-        Arc::new(Self { peers, sessions, forwarder, calls, subscriptions })
+        Arc::new(Self {
+            peers,
+            sessions,
+            forwarder: Forwarder::default(),
+            calls: PendingCalls::default(),
+            subscriptions: Subscriptions::default(),
+            interrupted_streams: Retries::default(),
+            lost_subscriptions: Retries::default(),
+            received_rooms: DashSet::new(),
+            receipt_sampler: ReceiptSampler::default(),
+        })
     }
 
     /// The cluster, unless this is a single node.
     pub(crate) fn peers(&self) -> Option<&Arc<dyn Peers>> {
         self.peers.as_ref()
+    }
+
+    /// Whether a peer knows this group of messages.
+    pub(crate) fn knows(&self, peer: PeerId, messages: u32) -> bool {
+        self.peers.as_ref().is_some_and(|peers| peers.known_messages(peer) >= messages)
     }
 
     /// Where a room is placed. A room that this node still owns stays until it was handed over.

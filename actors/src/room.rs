@@ -59,7 +59,7 @@ use crate::{
         RecentRequest, ReplyTo, Responder, RetentionOutcome, SendRequest,
     },
     peers::PeerId,
-    remote::RemoteNodes,
+    remote::{RemoteNodes, receipts::CommitTimes},
     session::{Notice, Refusal},
     users::{
         presence::{PresenceHandle, PresenceMessage},
@@ -114,14 +114,22 @@ pub(crate) enum RoomMessage {
     AppendOverdue,
     /// A node subscribes or renews its lease. It has the stream up to this entry, of this epoch.
     Subscribe { peer: PeerId, heard: (Seq, u64) },
+    /// A node that has a lease may not get the stream.
+    Resume(PeerId),
+    /// A subscribed node has received this entry.
+    Receipt(Seq),
     /// A node's subscription has ended.
     Unsubscribe(PeerId),
+    /// Sessions of this node receive the room, which is placed here now.
+    Claim,
     /// The last owner hands the room to this node.
     TakeOver(HandOver),
     /// The last owner does not have the room any more, or does not answer: claim it.
     NoHandover,
     /// Hand the room over if it is placed on another node. The permit limits how many do so at once.
     HandOver { permit: Option<OwnedSemaphorePermit> },
+    /// End without waiting for the store, if the room is placed on another node.
+    Abandon,
     /// Nobody has used the room for a while: end if nothing is under way.
     Retire,
     /// Fail, for tests of supervision.
@@ -210,6 +218,7 @@ pub(crate) struct RoomActorState {
     /// The right to make the next append, while the state decides what to append.
     turn: Option<AppendPermit>,
     remote_subscribers: RemoteSubscribers,
+    commit_times: CommitTimes,
     /// Set while the room is being handed over.
     handover: Option<Handover>,
     /// Another node owns the room. Set while the append that was under way has no outcome yet.
@@ -245,6 +254,7 @@ impl Actor for RoomActor {
             audience: None,
             turn: None,
             remote_subscribers: RemoteSubscribers::default(),
+            commit_times: CommitTimes::default(),
             handover: None,
             is_replaced: false,
             confirmations: Confirmations::default(),
@@ -293,6 +303,10 @@ impl Actor for RoomActor {
             RoomMessage::EpochRead(newest) => self.epoch_read(&myself, actor, newest),
             RoomMessage::AppendOverdue => self.append_overdue(&myself, actor),
             RoomMessage::Subscribe { peer, heard } => self.node_subscribed(&myself, actor, peer, heard),
+            RoomMessage::Resume(peer) => self.resume_stream(actor, peer),
+            RoomMessage::Receipt(seq) => self.receipt(actor, seq),
+            RoomMessage::Claim => self.claim_for_subscribers(&myself, actor),
+            RoomMessage::Abandon => self.abandon(&myself, actor),
             RoomMessage::Unsubscribe(peer) => actor.remote_subscribers.unsubscribe(peer),
             RoomMessage::TakeOver(from) => self.take_over(&myself, actor, from),
             RoomMessage::NoHandover => self.claim_without_handover(&myself, actor),
@@ -396,6 +410,9 @@ impl RoomActor {
         let phase = std::mem::replace(&mut actor.phase, Phase::Stopped);
         self.context.rooms.remove(self.id, myself.get_id());
         let _ = myself.drain();
+        if self.context.remote.next_owner(self.id).is_some() && self.context.has_audience(self.id) {
+            self.context.remote.lost_subscriptions.add(self.id);
+        }
         self.reroute_unconfirmed(myself, actor);
         if let Phase::Serving { mut state, .. } = phase {
             self.reroute_queued(myself, actor, &mut state);

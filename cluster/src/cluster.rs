@@ -15,13 +15,18 @@ use std::{
 };
 
 use actors::{Clock, SecureRandom};
-use tokio::{sync::mpsc, task::JoinHandle, time::Instant};
+use tokio::{
+    sync::{Notify, mpsc},
+    task::JoinHandle,
+    time::Instant,
+};
 
 use self::event_loop::{EventLoop, LINK_EVENTS, LinkEventForwarder, MonotonicClock};
 pub use self::{counters::PresenceCounters, event_loop::LoadSource};
 use crate::{
     ClusterHandler, ClusterPeers, NodeName,
     advice::{GatewayEndpoint, gateway_endpoints},
+    database_watch::DatabaseWatch,
     early_states::EarlyStates,
     gossip::{self, ClusterSecrets, Gossip, MembershipView, NodeMetadata, NodeRole, NodeState},
     link::{LinkSettings, Links, LinksStats, NodeTls},
@@ -86,6 +91,7 @@ pub struct Cluster {
     gossip: Gossip,
     peers: Arc<ClusterPeers>,
     presence: Arc<PresenceCounters>,
+    database_responses: Arc<Notify>,
     task: Arc<Task>,
 }
 
@@ -127,6 +133,7 @@ impl Cluster {
         let gossip = Gossip::start(gossip_settings(settings, links.local_addr()), events)?;
         peers.set_links(Some(links));
         let presence = Arc::new(PresenceCounters::default());
+        let database_responses = Arc::new(Notify::new());
         let event_loop = EventLoop {
             gossip: gossip.clone(),
             peers: Arc::clone(&peers),
@@ -142,10 +149,12 @@ impl Cluster {
             counters: Arc::clone(&presence),
             load,
             readiness: ReadinessPolicy::new(Duration::ZERO),
+            database: DatabaseWatch::default(),
+            database_responses: Arc::clone(&database_responses),
             started_at: Instant::now(),
         };
         let task = Arc::new(Task(tokio::spawn(event_loop.run(gossip_events, link_events, interval))));
-        Ok(Self { gossip, peers, presence, task })
+        Ok(Self { gossip, peers, presence, database_responses, task })
     }
 
     /// The bound address of gossip.
@@ -174,9 +183,20 @@ impl Cluster {
     }
 
     /// Whether this node may serve clients: it is linked to enough other nodes, has the presence of their users, is not
-    /// isolated from the majority, and its event loop runs.
+    /// isolated from the majority or cut off from the database, and its event loop runs.
     pub fn is_ready(&self) -> bool {
         self.presence.is_ready.load(Ordering::Relaxed) && !self.view().isolated && !self.task.0.is_finished()
+    }
+
+    /// The database has responded to this node. From the first call on, it has to be repeated about twice a second while
+    /// the database responds: otherwise this node gives up its rooms if others reach the database.
+    pub fn database_responded(&self) {
+        self.database_responses.notify_one();
+    }
+
+    /// Whether this node is not ready because it was cut off from the database while others reached it.
+    pub fn has_lost_database(&self) -> bool {
+        self.presence.has_lost_database.load(Ordering::Relaxed)
     }
 
     /// The node on which a key is placed. `None` while this node is isolated, or if no node is ready.

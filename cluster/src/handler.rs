@@ -19,6 +19,9 @@ pub trait ClusterHandler: Send + Sync + 'static {
     fn rejoined(&self);
     /// Rooms and users may be placed on other nodes now.
     fn placement_changed(&self);
+    /// This node is cut off from the database, and its rooms are placed on other nodes by now: they can't finish what
+    /// they have begun.
+    fn database_lost(&self) {}
     /// The status that other users see of this user since `at`, by the clock of the node that reports it.
     fn status_changed(&self, user: UserId, status: PresenceStatus, at: Millis);
     /// These users' node has been gone since `at`, and they are online on no other. At most a thousand per call.
@@ -49,6 +52,10 @@ impl ClusterHandler for Inbound {
 
     fn placement_changed(&self) {
         self.placement_changed();
+    }
+
+    fn database_lost(&self) {
+        self.database_lost();
     }
 
     fn status_changed(&self, user: UserId, status: PresenceStatus, at: Millis) {

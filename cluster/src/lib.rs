@@ -14,6 +14,7 @@
 
 pub mod advice;
 pub mod cluster;
+mod database_watch;
 mod early_states;
 pub mod gossip;
 pub mod handler;

@@ -1,13 +1,16 @@
 //! Decides whether this node is ready. A node that is linked to too few others can't be reached by them and can't reach
 //! their rooms.
 //!
-//! * **A joining node** becomes ready when it is linked to all ready nodes and has the presence of their users; after
-//!   15 s, links to half of them are enough. If no node is ready yet, it waits for the other joining nodes in the same
-//!   way. A node that sees no others becomes ready after 3 s. If no node is ready and less than half of the links work,
-//!   the first node by name becomes ready after 30 s.
+//! * **A joining node** becomes ready when it is linked to all other nodes and has the presence of their users. Gossip
+//!   reports them one by one, so it also waits until no new one has appeared for 0.6 s. It waits for nodes that are
+//!   joining themselves for 2 s, unless no node is ready yet. After 15 s, links to half of the nodes are enough. A node
+//!   that sees no others becomes ready after 3 s. If no node is ready and less than half of the links work, the first
+//!   node by name becomes ready after 30 s.
 //! * **A ready node** that is linked to less than half of the other ready nodes for 10 s steps down and joins again.
 //!   All links may fail at once, for example because of a certificate, but one node has to stay ready: the first by
 //!   name waits twice as long, and by then sees no other ready node.
+//! * **A node that is cut off from the database** steps down at once. No node becomes ready while its database is in
+//!   doubt, unless rooms have no other node: then it at least answers that they are unavailable.
 //!
 //! Pure decisions without side effects; time is an argument.
 
@@ -15,11 +18,17 @@ use std::time::Duration;
 
 use crate::{
     NodeName,
-    gossip::{MembershipView, NodeState},
+    database_watch::DatabaseAccess,
+    gossip::{MembershipView, NodeRole, NodeState},
 };
 
 /// How long a joining node that sees no others waits for them to appear.
 const SOLO_START_AFTER: Duration = Duration::from_secs(3);
+/// How long a joining node waits for further members after a new one has appeared: three rounds of gossip.
+const MEMBERS_SETTLE_AFTER: Duration = Duration::from_millis(600);
+/// How long after that appearance it waits for links to other joining nodes. They may get rooms or clients at any
+/// moment, but may also be unable to link at all.
+const JOINING_NODES_TIMEOUT: Duration = Duration::from_secs(2);
 /// How long a joining node waits for links to all others and for their presence. After that, links to half of them are
 /// enough.
 const JOIN_TIMEOUT: Duration = Duration::from_secs(15);
@@ -46,6 +55,8 @@ pub(crate) enum ReadinessChange {
     Ready,
     /// It is no longer ready, and joins again.
     SteppedDown,
+    /// The same, because it is cut off from the database.
+    LostDatabase,
 }
 
 /// The times that the decision depends on.
@@ -53,12 +64,15 @@ pub(crate) enum ReadinessChange {
 pub(crate) struct ReadinessPolicy {
     joining_since: Duration,
     underlinked_since: Option<Duration>,
+    /// The other members at the last check while joining, and when a new one last appeared.
+    members: Vec<NodeName>,
+    new_member_at: Duration,
 }
 
 impl ReadinessPolicy {
     /// The policy of a node that starts to join now.
     pub(crate) fn new(now: Duration) -> Self {
-        Self { joining_since: now, underlinked_since: None }
+        Self { joining_since: now, underlinked_since: None, members: Vec::new(), new_member_at: now }
     }
 
     /// Decides from the state of the other nodes. `now` is the time since any fixed moment, and `readiness` tells what
@@ -67,6 +81,7 @@ impl ReadinessPolicy {
         &mut self,
         now: Duration,
         view: &MembershipView,
+        database: DatabaseAccess,
         readiness: impl Fn(&NodeName) -> PeerReadiness,
     ) -> Option<ReadinessChange> {
         let others = |is_ready: bool| {
@@ -76,12 +91,24 @@ impl ReadinessPolicy {
         };
         let ready: Vec<_> = others(true).map(|member| readiness(&member.name)).collect();
         match view.state {
-            NodeState::Joining if ready.is_empty() => {
+            NodeState::Joining => {
+                self.note_members(now, view);
+                self.underlinked_since = None;
                 let joining: Vec<_> = others(false).map(|member| readiness(&member.name)).collect();
-                let is_first = !view.isolated && others(false).all(|member| view.me < member.name);
-                self.check_join(now, &joining, is_first)
+                let is_ready = if ready.is_empty() {
+                    let is_first = !view.isolated && others(false).all(|member| view.me < member.name);
+                    self.may_join(now, &joining, &[], is_first)
+                } else {
+                    self.may_join(now, &ready, &joining, false)
+                };
+                let is_needed = || view.placeable(NodeRole::Rooms).next().is_none() && !view.isolated;
+                (is_ready && (database == DatabaseAccess::Working || is_needed()))
+                    .then_some(ReadinessChange::Ready)
             }
-            NodeState::Joining => self.check_join(now, &ready, false),
+            NodeState::Ready if database == DatabaseAccess::CutOff => {
+                *self = Self::new(now);
+                Some(ReadinessChange::LostDatabase)
+            }
             // While this node is isolated, gossip is interrupted too: the cause is not the links, so they are not
             // judged.
             NodeState::Ready if view.isolated => {
@@ -97,22 +124,35 @@ impl ReadinessPolicy {
         }
     }
 
-    fn check_join(
-        &mut self,
+    fn note_members(&mut self, now: Duration, view: &MembershipView) {
+        let others = view.members.iter().map(|member| &member.name).filter(|name| **name != view.me);
+        if others.clone().any(|name| self.members.binary_search(name).is_err()) {
+            self.new_member_at = now;
+        }
+        self.members = others.cloned().collect();
+    }
+
+    /// `required` are the nodes that it has to be linked to; for `optional` ones it waits briefly.
+    fn may_join(
+        &self,
         now: Duration,
-        others: &[PeerReadiness],
+        required: &[PeerReadiness],
+        optional: &[PeerReadiness],
         is_first: bool,
-    ) -> Option<ReadinessChange> {
+    ) -> bool {
         let waited = now.saturating_sub(self.joining_since);
-        let is_ready = if others.is_empty() {
-            waited >= SOLO_START_AFTER
+        if required.is_empty() {
+            return waited >= SOLO_START_AFTER;
+        }
+        let settles_after = if optional.iter().all(|other| other.linked) {
+            MEMBERS_SETTLE_AFTER
         } else {
-            others.iter().all(|other| other.linked && other.users)
-                || (waited >= JOIN_TIMEOUT && has_half_linked(others))
-                || (waited >= FIRST_NODE_TIMEOUT && is_first)
+            JOINING_NODES_TIMEOUT
         };
-        self.underlinked_since = None;
-        is_ready.then_some(ReadinessChange::Ready)
+        let is_settled = now.saturating_sub(self.new_member_at) >= settles_after;
+        (is_settled && required.iter().all(|other| other.linked && other.users))
+            || (waited >= JOIN_TIMEOUT && has_half_linked(required))
+            || (waited >= FIRST_NODE_TIMEOUT && is_first)
     }
 
     fn check_step_down(
@@ -162,6 +202,7 @@ mod tests {
     struct Nodes {
         nodes: BTreeMap<&'static str, (ReadinessPolicy, NodeState)>,
         linked: fn(&str, &str) -> bool,
+        database: fn(&str) -> DatabaseAccess,
     }
 
     impl Nodes {
@@ -169,6 +210,7 @@ mod tests {
             Self {
                 nodes: ids.iter().map(|id| (*id, (ReadinessPolicy::new(seconds(0)), state))).collect(),
                 linked,
+                database: |_| DatabaseAccess::Working,
             }
         }
 
@@ -193,9 +235,11 @@ mod tests {
                         |other: &NodeName| (self.linked)(id, other.id()) && (self.linked)(other.id(), id);
                     let readiness =
                         |other: &NodeName| PeerReadiness { linked: linked(other), users: linked(other) };
-                    match policy.check(seconds(second), view, readiness) {
+                    match policy.check(seconds(second), view, (self.database)(id), readiness) {
                         Some(ReadinessChange::Ready) => *state = NodeState::Ready,
-                        Some(ReadinessChange::SteppedDown) => *state = NodeState::Joining,
+                        Some(ReadinessChange::SteppedDown | ReadinessChange::LostDatabase) => {
+                            *state = NodeState::Joining
+                        }
                         None => {}
                     }
                 }
@@ -221,14 +265,63 @@ mod tests {
     }
 
     #[test]
-    fn a_node_without_links_is_never_ready_and_does_not_delay_other_joining_nodes() {
+    fn a_node_without_links_is_never_ready_and_delays_other_joining_nodes_by_two_seconds() {
         let mut nodes = Nodes::new(&["a", "b"], NodeState::Ready, |one, _| one != "x");
         nodes.nodes.insert("x", (ReadinessPolicy::new(seconds(0)), NodeState::Joining));
         nodes.run(0, 60);
         assert_eq!(nodes.ready(), "ab");
         nodes.nodes.insert("c", (ReadinessPolicy::new(seconds(60)), NodeState::Joining));
-        nodes.run(60, 61);
+        nodes.run(60, 62);
+        assert_eq!(nodes.ready(), "ab");
+        nodes.run(62, 63);
         assert_eq!(nodes.ready(), "abc");
+    }
+
+    #[test]
+    fn a_joining_node_that_is_linked_to_the_first_member_it_sees_waits_for_further_ones() {
+        let mut nodes = Nodes::new(&["a"], NodeState::Ready, |one, other| (one, other) != ("b", "new"));
+        nodes.nodes.insert("new", (ReadinessPolicy::new(seconds(0)), NodeState::Joining));
+        nodes.run(0, 1);
+        nodes.nodes.insert("b", (ReadinessPolicy::new(seconds(0)), NodeState::Ready));
+        nodes.run(1, 10);
+        assert_eq!(nodes.ready(), "ab");
+        nodes.linked = |_, _| true;
+        nodes.run(10, 11);
+        assert_eq!(nodes.ready(), "abnew");
+    }
+
+    #[test]
+    fn a_node_that_is_cut_off_from_the_database_is_not_ready_until_that_works_again() {
+        for ids in [&["a", "b"][..], &["a", "b", "c"]] {
+            let mut nodes = Nodes::new(ids, NodeState::Ready, |_, _| true);
+            nodes.database = |_| DatabaseAccess::Doubtful;
+            nodes.run(0, 60);
+            assert_eq!(nodes.ready(), ids.concat(), "it is silent for all");
+            nodes.database = |id| if id == "a" { DatabaseAccess::CutOff } else { DatabaseAccess::Working };
+            nodes.run(60, 61);
+            assert_eq!(nodes.ready(), ids[1..].concat());
+            nodes.database = |_| DatabaseAccess::Doubtful;
+            nodes.run(61, 120);
+            assert_eq!(nodes.ready(), ids[1..].concat());
+            nodes.database = |_| DatabaseAccess::Working;
+            nodes.run(120, 121);
+            assert_eq!(nodes.ready(), ids.concat());
+        }
+    }
+
+    #[test]
+    fn the_last_node_is_ready_even_without_its_database() {
+        for last_state in [None, Some(NodeState::Draining)] {
+            let mut nodes = Nodes::new(&["a", "b"], NodeState::Ready, |_, _| true);
+            nodes.database = |id| if id == "a" { DatabaseAccess::CutOff } else { DatabaseAccess::Working };
+            nodes.run(0, 10);
+            assert_eq!(nodes.ready(), "b");
+            let (policy, _) = nodes.nodes.remove("b").unwrap();
+            nodes.nodes.extend(last_state.map(|state| ("b", (policy, state))));
+            nodes.database = |_| DatabaseAccess::Doubtful;
+            nodes.run(10, 11);
+            assert_eq!(nodes.ready(), "a");
+        }
     }
 
     #[test]

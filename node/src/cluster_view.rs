@@ -43,6 +43,7 @@ pub(crate) struct ClusterStatus {
     pub(crate) links: LinksStats,
     pub(crate) gossip: Arc<GossipMetrics>,
     pub(crate) presence: PresenceStats,
+    pub(crate) has_lost_database: bool,
 }
 
 /// How complete this server's knowledge of online users is.
@@ -127,7 +128,8 @@ impl ClusterStatus {
             mismatches: counters.mismatches.load(Ordering::Relaxed),
         };
         let links = cluster.links().unwrap_or_default();
-        Self { view: cluster.view(), links, gossip: cluster.gossip(), presence }
+        let has_lost_database = cluster.has_lost_database();
+        Self { view: cluster.view(), links, gossip: cluster.gossip(), presence, has_lost_database }
     }
 
     /// The links by the name of the other node. Of two generations of a node, the later one counts.
@@ -255,7 +257,13 @@ pub(crate) mod tests {
         };
         let links = LinksStats { peers: vec![link("b.10", 8), link("b.20", 9)], ..LinksStats::default() };
         let presence = PresenceStats { shown: 6, unknown: 0, gaps: 1, mismatches: 0 };
-        let others = ClusterStatus { view: Arc::new(view), links, gossip: Arc::default(), presence };
+        let others = ClusterStatus {
+            view: Arc::new(view),
+            links,
+            gossip: Arc::default(),
+            presence,
+            has_lost_database: false,
+        };
         ClusterSnapshot { others: Some(others), ..alone() }
     }
 

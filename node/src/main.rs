@@ -5,7 +5,8 @@
 //! * `cli`: the commands;
 //! * `config`: the configuration, and `settings`: the same as options of the other crates;
 //! * `serve`: starts and stops a server, `stores`: opens its database, and `service_manager`: tells systemd;
-//! * `cluster_join`: joins the cluster, `cluster_view`: its state for operators and metrics, and `advice`: which server clients should use;
+//! * `cluster_join`: joins the cluster, `cluster_database`: tells it whether the database responds, `cluster_view`: its state for
+//!   operators and metrics, and `advice`: which server clients should use;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
 //! * `cleanup`: deletes old records;
@@ -17,6 +18,7 @@ mod advice;
 mod cleanup;
 mod cli;
 mod clock_check;
+mod cluster_database;
 mod cluster_join;
 mod cluster_view;
 mod config;

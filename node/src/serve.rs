@@ -28,6 +28,7 @@ use crate::{
     cleanup,
     cli::say,
     clock_check::ClockCheck,
+    cluster_database,
     cluster_join::{self, ClusterJoin},
     cluster_view::ClusterView,
     config::{self, Config},
@@ -135,6 +136,10 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
         None => None,
     };
     cluster.iter().for_each(|cluster| advisor.open(cluster));
+    if let (Some(cluster), OpenStore::Scylla(store)) = (&cluster, &opened) {
+        let watch = cluster_database::watch(store.clone(), cluster.clone(), random.clone());
+        tasks.spawn(stop.clone().run_until_cancelled_owned(watch));
+    }
     let view = ClusterView {
         rooms: rooms.clone(),
         users,

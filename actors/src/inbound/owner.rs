@@ -69,7 +69,9 @@ impl Inbound {
         // Claims the room if nobody owns it: its last owner may have failed before everybody got what it had
         // committed.
         let listen = |_| RoomMessage::Subscribe { peer, heard };
-        let _ = self.rooms.cast(room, OPEN_BYTES, listen); // refused: the lease is renewed before long
+        if self.rooms.cast(room, OPEN_BYTES, listen).is_err() {
+            self.remote().interrupted_streams.add((room, peer));
+        }
     }
 
     pub(super) fn call(
@@ -115,6 +117,8 @@ impl Inbound {
         for listener in handed.listeners {
             if self.remote().peers().is_some_and(|peers| peers.me() != listener) {
                 self.remote().subscriptions.subscribe(room, listener, now);
+                // The room may have been claimed here without waiting for the handover.
+                self.resume_stream(room, listener);
             }
         }
         let from = store::owner::HandOver {

@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::Inbound;
 use crate::{
     messages::{AdmittedSession, Delivery, OpenRequest, ReplyTo, RoomSnapshot},
-    peers::PeerId,
+    peers::{PeerId, RECEIPTS},
     remote::wire::{self, PeerMessage, RawId, WireAck, WireAdmission, WireGroup, WireSnapshot},
     session::Notice,
 };
@@ -49,13 +49,20 @@ impl Inbound {
         })
     }
 
-    pub(super) fn snapshot_received(&self, snapshot: WireSnapshot<'_>) {
+    pub(super) fn snapshot_received(&self, peer: PeerId, snapshot: WireSnapshot<'_>) {
         let WireSnapshot { room, epoch, incarnation, head, recent } = snapshot;
         let Ok(recent) = wire::entries(&recent) else {
             return tracing::error!(room.id = %room.0, "the body of a peer's entry is not JSON");
         };
         let snapshot = RoomSnapshot { epoch, incarnation: Incarnation(incarnation), head, recent };
-        let audiences = &self.rooms.context.audiences;
+        let (remote, audiences) = (self.remote(), &self.rooms.context.audiences);
+        if let Some((_, known, _)) = audiences.head(room.0)
+            && known < head
+            && remote.knows(peer, RECEIPTS)
+        {
+            remote.send_best_effort(peer, &PeerMessage::Receipt { room, seq: known + 1 });
+        }
+        remote.received_rooms.insert(room.0);
         match audiences.existing(room.0) {
             Some(link) => link.snapshot(snapshot),
             // The state of the stream comes before the first admission.
@@ -105,7 +112,15 @@ impl Inbound {
         };
         if let Some(acks) = left {
             acks.into_iter().for_each(|(to, ack)| audiences.ack(to, ack));
-            remote.send_best_effort(peer, &PeerMessage::Unsubscribe { room: RawId(room) });
+            self.unsubscribe(peer, room);
+        }
+    }
+
+    /// Tells the owner that nobody receives the room here, unless a session is opening it: the message could arrive after
+    /// that session's admission, and end its subscription.
+    pub(super) fn unsubscribe(&self, owner: PeerId, room: RoomId) {
+        if !self.remote().forwarder.is_opening(room) {
+            self.remote().send_best_effort(owner, &PeerMessage::Unsubscribe { room: RawId(room) });
         }
     }
 }

@@ -154,6 +154,11 @@ impl Forwarder {
         Some((asked.open, asked.guard))
     }
 
+    /// Whether a session waits for the answer to an open request.
+    pub(crate) fn is_opening(&self, room: RoomId) -> bool {
+        self.0.get(&room).is_some_and(|route| !route.opens.is_empty())
+    }
+
     /// Repeats an open request after a pause: the owner has refused it for now.
     pub(crate) fn retry_open(&self, room: RoomId, session: SessionId, now: Instant) -> bool {
         let Some(mut route) = self.0.get_mut(&room) else { return false };

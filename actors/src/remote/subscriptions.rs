@@ -50,9 +50,15 @@ impl Subscriptions {
         leases.map(|all| all.iter().map(|lease| lease.peer).collect()).unwrap_or_default()
     }
 
-    /// Removes a node that is gone; returns the rooms that it was subscribed to.
-    pub(crate) fn remove(&self, peer: PeerId) -> Vec<RoomId> {
-        self.remove_where(|lease| lease.peer == peer).into_iter().map(|(room, _)| room).collect()
+    /// The rooms that a node is subscribed to.
+    pub(crate) fn rooms_of(&self, peer: PeerId) -> Vec<RoomId> {
+        let rooms = self.0.iter().filter(|leases| leases.iter().any(|lease| lease.peer == peer));
+        rooms.map(|leases| *leases.key()).collect()
+    }
+
+    /// Removes a node that is gone.
+    pub(crate) fn remove(&self, peer: PeerId) {
+        self.remove_where(|lease| lease.peer == peer);
     }
 
     /// Removes leases that have run out; returns them.
@@ -97,7 +103,8 @@ mod tests {
         let (one, two) = (PeerId::of("one", 1), PeerId::of("two", 1));
         subscriptions.subscribe(ROOM, one, now);
         subscriptions.subscribe(ROOM, two, now);
-        assert_eq!(subscriptions.remove(one), [ROOM]);
+        assert_eq!(subscriptions.rooms_of(one), [ROOM]);
+        subscriptions.remove(one);
         subscriptions.unsubscribe(ROOM, two);
         assert!(subscriptions.subscribers(ROOM).is_empty());
     }

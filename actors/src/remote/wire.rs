@@ -119,6 +119,11 @@ pub(crate) enum PeerMessage<'a> {
     /// From a room's next owner to the last one, if that knows [`crate::peers::HANDOVER_REQUESTS`]: hand the room over
     /// now, or answer `Moved` if it is not there.
     RequestHandOver { room: Room },
+    /// From the owner to a node that knows [`crate::peers::RECEIPTS`], behind the group that begins with this entry: answer
+    /// with `Receipt`.
+    RequestReceipt { room: Room, seq: Seq },
+    /// To an owner that knows [`crate::peers::RECEIPTS`]: this entry has reached the sending node now.
+    Receipt { room: Room, seq: Seq },
 }
 
 /// What has changed in a room since the nodes were last told.

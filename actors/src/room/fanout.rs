@@ -9,13 +9,13 @@ use store::members::{DerivedUpdates, MemberState};
 use tokio::time::Instant;
 
 use super::{
-    Phase, RoomActor, RoomActorState, RoomMessage, ownership::Claim, remote_subscribers::RemoteSubscribers,
-    spans, state::RoomState,
+    Phase, RoomActor, RoomActorState, RoomMessage, remote_subscribers::RemoteSubscribers, spans,
+    state::RoomState,
 };
 use crate::{
     head_update::{HeadUpdate, MAX_MENTIONED},
     messages::{AdmittedSession, CommittedMessages, Delivery, ReplyTo, RoomSnapshot},
-    peers::{PeerId, Priority},
+    peers::{PeerId, Priority, RECEIPTS},
     remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
 };
 
@@ -82,6 +82,44 @@ impl RoomActor {
         });
         if self.context.remote.send(peer, &snapshot).is_ok() {
             remote_subscribers.subscribe(peer);
+        } else {
+            self.interrupt_stream(remote_subscribers, peer);
+        }
+    }
+
+    /// The link to a node has refused a message. The node gets the state of the stream again soon, and reads what it has
+    /// missed in the log.
+    fn interrupt_stream(&self, remote_subscribers: &mut RemoteSubscribers, peer: PeerId) {
+        remote_subscribers.unsubscribe(peer);
+        self.context.remote.interrupted_streams.add((self.id, peer));
+    }
+
+    /// Sends the stream to a node that does not get it. A room that is being claimed does so afterwards.
+    pub(super) fn resume_stream(&self, actor: &mut RoomActorState, peer: PeerId) {
+        if let Phase::Serving { state, .. } = &actor.phase
+            && !actor.remote_subscribers.is_subscribed(peer)
+        {
+            self.send_snapshot(&mut actor.remote_subscribers, state, peer);
+        }
+    }
+
+    /// Notes when a group was committed, and asks the subscribed nodes for a receipt if it is a sample.
+    fn request_receipts(&self, actor: &mut RoomActorState, seq: Seq) {
+        let (remote, now) = (&self.context.remote, Instant::now());
+        let is_noted = actor.commit_times.committed(seq, now);
+        if !(is_noted && actor.remote_subscribers.has_any() && remote.receipt_sampler.take(now)) {
+            return;
+        }
+        let request = PeerMessage::RequestReceipt { room: RawId(self.id), seq };
+        let peers =
+            actor.remote_subscribers.subscribers().iter().filter(|peer| remote.knows(**peer, RECEIPTS));
+        let asked = peers.filter(|peer| remote.send(**peer, &request).is_ok()).count();
+        actor.commit_times.requested(seq, asked);
+    }
+
+    pub(super) fn receipt(&self, actor: &mut RoomActorState, seq: Seq) {
+        if let Some(took) = actor.commit_times.received(seq, Instant::now()) {
+            self.context.audiences.counters.propagation_times.record_time(took);
         }
     }
 
@@ -95,10 +133,7 @@ impl RoomActor {
     ) {
         let RoomActorState { phase, remote_subscribers, .. } = actor;
         match phase {
-            Phase::Unclaimed => {
-                self.claim(myself, Claim::new(false));
-                *phase = Phase::Claiming(Vec::new());
-            }
+            Phase::Unclaimed => self.claim_for_subscribers(myself, actor),
             // Another owner that the node has heard of. If a read is under way, the next renewal comes back to it.
             Phase::Serving { state, .. } if epoch > state.epoch() => self.read_epoch(myself, actor),
             Phase::Serving { state, .. } if !remote_subscribers.is_subscribed(peer) => {
@@ -140,6 +175,9 @@ impl RoomActor {
         let remote_acks = take_remote_acks(&mut delivery.acks);
         if actor.remote_subscribers.has_any() || !remote_acks.is_empty() {
             self.deliver_remote(actor, epoch, &delivery, remote_acks);
+        }
+        if let (Some(_), Some(first)) = (self.context.remote.peers(), delivery.entries.first()) {
+            self.request_receipts(actor, first.seq);
         }
         let undelivered = match &actor.audience {
             Some(link) => link.deliver(epoch, delivery).err(),
@@ -190,8 +228,7 @@ impl RoomActor {
                 if remote.send_bytes(peer, Priority::Required, bytes, delivery.trace).is_ok() {
                     acks.remove(&peer);
                 } else {
-                    // It subscribes again, and reads what it missed in the log.
-                    actor.remote_subscribers.unsubscribe(peer);
+                    self.interrupt_stream(&mut actor.remote_subscribers, peer);
                 }
             }
         }
@@ -283,11 +320,10 @@ impl RoomActor {
         self.send_to_subscribers(actor, &PeerMessage::DropBelow { room: RawId(self.id), below });
     }
 
-    /// A node that is not reached gets the whole state when it subscribes again.
     fn send_to_subscribers(&self, actor: &mut RoomActorState, message: &PeerMessage<'_>) {
         for peer in actor.remote_subscribers.subscribers().to_vec() {
             if self.context.remote.send(peer, message).is_err() {
-                actor.remote_subscribers.unsubscribe(peer);
+                self.interrupt_stream(&mut actor.remote_subscribers, peer);
             }
         }
     }

@@ -66,6 +66,14 @@ impl RoomActor {
         myself.send_after(HANDOVER_TIMEOUT, || RoomMessage::NoHandover);
     }
 
+    /// Claims the room although nothing was requested of it, because somebody receives it.
+    pub(super) fn claim_for_subscribers(&self, myself: &ActorRef<RoomMessage>, actor: &mut RoomActorState) {
+        if matches!(actor.phase, Phase::Unclaimed) {
+            self.request_room(myself, actor, Claim::new(false));
+            actor.phase = Phase::Claiming(Vec::new());
+        }
+    }
+
     pub(super) fn claim_without_handover(&self, myself: &ActorRef<RoomMessage>, actor: &mut RoomActorState) {
         if let Some(claim) = actor.waiting_claim.take() {
             self.claim(myself, claim);
@@ -92,7 +100,8 @@ impl RoomActor {
     ) {
         let waiting = match std::mem::replace(&mut actor.phase, Phase::Stopped) {
             Phase::Claiming(waiting) => waiting,
-            Phase::Unclaimed | Phase::Serving { .. } | Phase::Stopped => Vec::new(),
+            Phase::Unclaimed | Phase::Serving { .. } => Vec::new(),
+            Phase::Stopped => return, // it was abandoned meanwhile
         };
         if matches!(result, Err(ClaimFailure::NotFound)) && waiting.iter().any(RoomInput::creates) {
             // An open request came before the request that creates the room.
@@ -205,6 +214,24 @@ impl RoomActor {
         self.announce_end(actor);
         let held = actor.handover.take().map(|handover| handover.held).unwrap_or_default();
         self.reroute(held);
+    }
+
+    /// Hands the room over if nothing is under way, and otherwise ends as if this node had crashed: the next owner's claim
+    /// decides what becomes of an append without an outcome, and its senders ask there.
+    pub(super) fn abandon(&self, myself: &ActorRef<RoomMessage>, actor: &mut RoomActorState) {
+        self.start_handover(myself, actor, None);
+        if matches!(actor.phase, Phase::Stopped) || self.context.remote.next_owner(self.id).is_none() {
+            return;
+        }
+        let mut waiting = match &mut actor.phase {
+            Phase::Claiming(waiting) => std::mem::take(waiting),
+            Phase::Unclaimed | Phase::Serving { .. } | Phase::Stopped => Vec::new(),
+        };
+        waiting.extend(actor.handover.take().into_iter().flat_map(|handover| handover.held));
+        actor.waiting_claim = None;
+        self.retire(myself, actor);
+        self.announce_end(actor);
+        self.reroute(waiting);
     }
 
     /// The nodes that receive the room, including this one if it has an audience.

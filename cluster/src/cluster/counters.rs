@@ -19,6 +19,8 @@ pub struct PresenceCounters {
     pub snapshot_requests: AtomicU64,
     /// Whether this node has announced itself as ready.
     pub(super) is_ready: AtomicBool,
+    /// Whether this node is not ready because it was cut off from the database.
+    pub(super) has_lost_database: AtomicBool,
 }
 
 impl PresenceCounters {

@@ -9,20 +9,21 @@ use std::{
 
 use actors::{
     Clock, PeerId, Peers,
-    peers::{HANDOVER_REQUESTS, Priority},
+    peers::{DATABASE_CHECKS, HANDOVER_REQUESTS, Priority},
 };
 use bytes::Bytes;
 use telemetry::TraceContext;
 use tokio::{
-    sync::mpsc,
+    sync::{Notify, mpsc},
     time::{Instant, MissedTickBehavior, interval},
 };
 
 use super::counters::PresenceCounters;
 use crate::{
     ClusterHandler, ClusterPeers, NodeName,
+    database_watch::DatabaseWatch,
     early_states::EarlyStates,
-    gossip::{Gossip, GossipEvent, MembershipChange, MembershipView, NodeLoad, NodeState},
+    gossip::{Gossip, GossipEvent, MembershipChange, MembershipView, NodeLoad, NodeRole, NodeState},
     link::{LinkHandler, LinkSettings, Links},
     presence::{Directory, DirectoryOutput},
     readiness::{PeerReadiness, ReadinessChange, ReadinessPolicy},
@@ -45,6 +46,11 @@ const REQUEST: u8 = 0;
 const RESPONSE: u8 = 1;
 /// The name of the sending node's state. For nodes that know [`HANDOVER_REQUESTS`].
 const STATE: u8 = 2;
+/// Asks whether the database responds, with the sender's time in milliseconds: 8 bytes, big-endian. For nodes that know
+/// [`DATABASE_CHECKS`].
+const DATABASE_CHECK: u8 = 3;
+/// The answer if it does, with the same bytes. Otherwise there is none.
+const DATABASE_RESPONDS: u8 = 4;
 
 /// Measures the current load of this node.
 pub type LoadSource = Box<dyn Fn() -> NodeLoad + Send + Sync>;
@@ -130,6 +136,8 @@ pub(super) struct EventLoop {
     pub(super) counters: Arc<PresenceCounters>,
     pub(super) load: LoadSource,
     pub(super) readiness: ReadinessPolicy,
+    pub(super) database: DatabaseWatch,
+    pub(super) database_responses: Arc<Notify>,
     pub(super) started_at: Instant,
 }
 
@@ -156,6 +164,7 @@ impl EventLoop {
                     Err(_) => return,
                 },
                 Some(event) = link_events.recv() => self.handle_link_event(event),
+                () = self.database_responses.notified() => self.database.responded(self.started_at.elapsed()),
                 _ = flushes.tick() => self.tick(),
                 _ = load_reports.tick() => self.publish_load(),
             }
@@ -174,6 +183,9 @@ impl EventLoop {
         if view.state != self.told_state {
             self.told_state = view.state;
             self.tell_state();
+            if self.counters.has_lost_database.load(Ordering::Relaxed) {
+                self.handler.database_lost();
+            }
         }
     }
 
@@ -299,17 +311,35 @@ impl EventLoop {
             }
             self.directory.flushed(&flush);
         }
+        self.check_database();
         self.update_readiness();
     }
 
-    /// Announces this node as ready once the readiness policy allows it, and withdraws that if too many links are lost.
+    /// While the database is silent, asks the nodes that could take the rooms over whether it responds to them.
+    fn check_database(&self) {
+        let (now, view) = (self.started_at.elapsed(), self.gossip.view());
+        if view.state != NodeState::Ready || !self.database.is_silent(now) {
+            return;
+        }
+        for member in view.placeable(NodeRole::Rooms) {
+            if member.name != view.me && member.meta.messages >= DATABASE_CHECKS {
+                // If it is lost, the next tick asks again.
+                self.send(member.name.peer(), DATABASE_CHECK, &(now.as_millis() as u64).to_be_bytes());
+            }
+        }
+    }
+
+    /// Announces this node as ready once the readiness policy allows it, and withdraws that if too many links or
+    /// the database are lost.
     fn update_readiness(&mut self) {
         let (view, links) = (self.gossip.view(), self.peers.links());
         let readiness = |name: &NodeName| PeerReadiness {
             linked: links.as_ref().is_some_and(|links| links.is_ready(name.peer())),
             users: self.directory.knows(name),
         };
-        let change = self.readiness.check(self.started_at.elapsed(), &view, readiness);
+        let now = self.started_at.elapsed();
+        let can_take_over = |peer| view.placeable(NodeRole::Rooms).any(|member| member.name.peer() == peer);
+        let change = self.readiness.check(now, &view, self.database.access(now, can_take_over), readiness);
         let is_ready = self.counters.is_ready.load(Ordering::Relaxed);
         // A changed state appears in the view only after the next gossip round; until then, the policy may report the
         // same change again.
@@ -318,23 +348,37 @@ impl EventLoop {
                 tracing::info!("this node is ready");
                 self.gossip.set_state(NodeState::Ready);
                 self.counters.is_ready.store(true, Ordering::Relaxed);
+                self.counters.has_lost_database.store(false, Ordering::Relaxed);
             }
             Some(ReadinessChange::SteppedDown) if is_ready => {
                 tracing::error!(
                     "this node is no longer ready: it is linked to less than half of the other ready nodes"
                 );
-                self.gossip.set_state(NodeState::Joining);
-                self.counters.is_ready.store(false, Ordering::Relaxed);
+                self.step_down();
+            }
+            Some(ReadinessChange::LostDatabase) if is_ready => {
+                tracing::error!(
+                    "this node is no longer ready: the database responds to other nodes, but not to it"
+                );
+                self.database.stepped_down(now);
+                self.counters.has_lost_database.store(true, Ordering::Relaxed);
+                self.step_down();
             }
             Some(_) | None => {}
         }
+    }
+
+    /// Nodes of every version place nothing on a node that is joining.
+    fn step_down(&self) {
+        self.gossip.set_state(NodeState::Joining);
+        self.counters.is_ready.store(false, Ordering::Relaxed);
     }
 
     fn publish_load(&self) {
         self.gossip.set_load((self.load)());
     }
 
-    /// Handles a request for a snapshot of this node's users, or a page of another node's.
+    /// Handles a message that is not for the actors: about the users, the state or the database of a node.
     fn handle_presence_message(&mut self, peer: PeerId, kind: u8, bytes: &[u8]) {
         match kind {
             REQUEST => self.send_snapshot(peer, bytes),
@@ -347,6 +391,17 @@ impl EventLoop {
                 if let Some(state) = str::from_utf8(bytes).ok().and_then(NodeState::parse) {
                     self.early_states.add(peer, state, self.clock.now());
                     self.update_placement(&self.gossip.view());
+                }
+            }
+            DATABASE_CHECK => {
+                if self.database.is_responding(self.started_at.elapsed()) {
+                    self.send(peer, DATABASE_RESPONDS, bytes);
+                }
+            }
+            DATABASE_RESPONDS => {
+                if let Ok(asked_at) = bytes.try_into().map(u64::from_be_bytes) {
+                    let asked_at = Duration::from_millis(asked_at).min(self.started_at.elapsed());
+                    self.database.confirmed(peer, asked_at);
                 }
             }
             _ => tracing::warn!(%peer, kind, "ignoring a presence message of unknown kind"),

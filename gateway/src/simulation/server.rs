@@ -194,6 +194,14 @@ impl Server {
         self.peer.leave();
         let deadline = Instant::now() + DRAIN;
         while self.rooms.active() > 0 && Instant::now() < deadline {
+            // Every other server doesn't wait for its appends, like one that is cut off from the database.
+            if self.peer.process.number() % 2 == 1 {
+                self.actors
+                    .lock()
+                    .expect("no holder panics")
+                    .iter()
+                    .for_each(|actors| actors.inbound.database_lost());
+            }
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
         self.gateway.registry.stop(Duration::from_millis(100));

@@ -28,7 +28,7 @@ pub(super) fn read(snapshot: &ClusterSnapshot) -> Vec<Family> {
     families
 }
 
-fn members(others: &ClusterStatus) -> [Family; 2] {
+fn members(others: &ClusterStatus) -> [Family; 3] {
     let view = &others.view;
     let states =
         [NodeState::Joining, NodeState::Ready, NodeState::Draining, NodeState::Leaving].map(|state| {
@@ -40,6 +40,11 @@ fn members(others: &ClusterStatus) -> [Family; 2] {
             "rookery_cluster_isolated",
             "1 while this server can't tell which others are alive, and claims no rooms",
             u64::from(view.isolated),
+        ),
+        Family::gauge(
+            "rookery_cluster_database_lost",
+            "1 while this server has given up its rooms because the database responded only to others",
+            u64::from(others.has_lost_database),
         ),
         Family::gauges(
             "rookery_cluster_members",

@@ -29,6 +29,11 @@ pub(super) fn read(counts: &RoomCounters, waiting: MailboxDepth) -> Vec<Family> 
             "Time to deliver a batch to all sessions of a room on this server",
             &counts.fan_out_times,
         ),
+        Family::histogram(
+            "rookery_propagation_seconds",
+            "Time from a commit until the last server with subscribers has confirmed the entries, for a sample",
+            &counts.propagation_times,
+        ),
         Family::totals("rookery_appends", "Appends to room logs, by outcome", "outcome", appends),
         Family::histogram(
             "rookery_append_seconds",

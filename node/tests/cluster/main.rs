@@ -5,6 +5,7 @@
 //! * [`failover`]: a node is killed or suspended;
 //! * [`partitions`]: two nodes can't reach each other;
 //! * [`clocks`]: the clock of a node is far ahead;
+//! * [`database_cuts`]: one node or all can't reach the database;
 //! * [`pauses`]: nodes are paused and asked meanwhile;
 //! * [`restarts`]: operators restart and add nodes, under [`rest_traffic`], too;
 //! * [`upgrade`]: operators update from a release to this build and back;
@@ -29,6 +30,7 @@ mod switch;
 
 mod clocks;
 mod connect_advice;
+mod database_cuts;
 mod failover;
 mod files;
 mod monitoring;

@@ -96,12 +96,26 @@ impl Nodes {
         Self::run(addresses, own, |server| server.set_program(program)).await
     }
 
+    /// The same with an address of the database for each node.
+    pub(crate) async fn three_with_databases(databases: [SocketAddr; 3]) -> Self {
+        let addresses = std::iter::repeat_with(free_addresses).take(3).collect();
+        let mut databases = databases.iter().map(SocketAddr::to_string);
+        let adjust = |server: &mut Server| {
+            server.set_variable("ROOKERY__SCYLLA__CONTACT_POINTS", &databases.next().unwrap())
+        };
+        Self::run(addresses, &[], adjust).await
+    }
+
     async fn at(addresses: Vec<NodeAddresses>, own: &[(&str, &str)]) -> Self {
         Self::run(addresses, own, |_| {}).await
     }
 
     /// Starts a node on each of these addresses. `adjust` may change each server before it starts.
-    async fn run(addresses: Vec<NodeAddresses>, own: &[(&str, &str)], adjust: impl Fn(&mut Server)) -> Self {
+    async fn run(
+        addresses: Vec<NodeAddresses>,
+        own: &[(&str, &str)],
+        mut adjust: impl FnMut(&mut Server),
+    ) -> Self {
         let turn = TURNS.acquire().await.expect("a turn");
         let folder = tempfile::tempdir().unwrap();
         let keyspace = format!("cluster_{}", KEYSPACES.fetch_add(1, Ordering::Relaxed));

@@ -49,8 +49,15 @@ fn fixtures(file: &'static str) -> BTreeMap<&'static str, &'static str> {
     lines.map(|line| line.split_once(": ").expect("a line is `name: bytes`")).collect()
 }
 
+/// Messages that no release writes yet. The next one moves these lines to the fixtures.
+const UNRELEASED: &str = "\
+request receipt: 211001010000000000000000000000000002cd08
+receipt: 221001010000000000000000000000000002ce08";
+
 fn messages() -> BTreeMap<&'static str, &'static str> {
-    fixtures(include_str!("../../../fixtures/peer-messages.txt"))
+    let mut messages = fixtures(include_str!("../../../fixtures/peer-messages.txt"));
+    messages.extend(fixtures(UNRELEASED));
+    messages
 }
 
 fn calls() -> BTreeMap<&'static str, &'static str> {
@@ -300,6 +307,8 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ),
         ("counted heads", PeerMessage::CountedHeads { heads: vec![WireHead::new(ROOM, &update)] }),
         ("request hand over", PeerMessage::RequestHandOver { room }),
+        ("request receipt", PeerMessage::RequestReceipt { room, seq: 1_101 }),
+        ("receipt", PeerMessage::Receipt { room, seq: 1_102 }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))

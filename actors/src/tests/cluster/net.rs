@@ -55,6 +55,8 @@ pub(super) struct Net {
     pub(super) shown: Mutex<HashMap<(PeerId, UserId), PresenceStatus>>,
     /// Nodes that are paused: messages to and from them wait, and so do their requests to the store and its answers.
     paused: watch::Sender<HashSet<PeerId>>,
+    /// The node whose requests to the store wait, and its answers.
+    without_database: watch::Sender<Option<PeerId>>,
     /// Chooses how many milliseconds a request to the store takes, and the same for its answer.
     latency: Mutex<(SeededRandom, Range<u64>)>,
     /// How many requests and answers were delayed.
@@ -80,6 +82,7 @@ impl Net {
             last_views: RwLock::default(),
             shown: Mutex::default(),
             paused: watch::Sender::default(),
+            without_database: watch::Sender::default(),
             latency: Mutex::new((SeededRandom(0), 0..1)),
             delays: AtomicUsize::new(0),
         })
@@ -108,6 +111,10 @@ impl Net {
         self.paused.send_modify(|paused| _ = paused.remove(&peer));
     }
 
+    pub(super) fn cut_database(&self, peer: Option<PeerId>) {
+        self.without_database.send_replace(peer);
+    }
+
     async fn awake(&self, peer: PeerId) {
         let mut paused = self.paused.subscribe();
         let _ = paused.wait_for(|paused| !paused.contains(&peer)).await; // the sender lives as long as this
@@ -128,6 +135,7 @@ impl Net {
                     tokio::time::sleep(Duration::from_millis(millis)).await;
                 }
                 net.awake(me).await;
+                let _ = net.without_database.subscribe().wait_for(|peer| *peer != Some(me)).await;
             })
         }))
     }
@@ -184,6 +192,11 @@ impl Net {
                 self.inbound(me).iter().for_each(|inbound| inbound.link_lost(peer));
             }
         }
+    }
+
+    /// A link refuses messages in one direction, as a full one does. Neither end is told.
+    pub(super) fn refuse_silently(&self, from: PeerId, to: PeerId) {
+        self.cuts.lock().unwrap().insert((from, to, false));
     }
 
     pub(super) fn heal(&self, one: PeerId, other: PeerId) {

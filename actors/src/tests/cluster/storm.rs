@@ -204,7 +204,7 @@ impl Storm {
         }
     }
 
-    /// Changes the view of one node or of all.
+    /// Changes the view of one node or of all. Now and then a node abandons the rooms that it has to hand over.
     fn placement(&mut self) {
         let peers = self.cluster.peers();
         let mut view: Vec<PeerId> = peers.iter().copied().filter(|_| !self.random.one_in(3)).collect();
@@ -218,6 +218,9 @@ impl Storm {
         } else {
             self.seen.moved += 1;
             self.cluster.place(&view);
+        }
+        if self.random.one_in(3) {
+            self.cluster.nodes[self.random.below(peers.len())].1.inbound.database_lost();
         }
     }
 
