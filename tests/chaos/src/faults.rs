@@ -29,6 +29,10 @@ const CLOCK_JUMP: u64 = 20;
 const MAX_FILLER: usize = 1 << 30;
 /// Servers that come and go are numbered from here.
 const GUEST: u8 = 100;
+/// Servers that join in the fault `joins`.
+const GUESTS: u32 = 3;
+/// Delay between servers and their database meanwhile. Rooms then have appends under way when they move, as under load.
+const BUSY_DATABASE: Duration = Duration::from_millis(30);
 
 /// A kind of fault.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, ValueEnum)]
@@ -41,6 +45,8 @@ pub enum Fault {
     Isolate,
     /// A server can't send to another one, but hears it.
     OneWay,
+    /// A server hears none of the others, which still hear it.
+    Deaf,
     /// A server is cut off from everything.
     Unplug,
     /// A server loses every fifth packet to and from the others.
@@ -57,6 +63,8 @@ pub enum Fault {
     Restart,
     /// Another server joins, and leaves again.
     Join,
+    /// Three servers join, one after the other, while the database answers slowly; then they leave.
+    Joins,
     /// A server is replaced by the last release, and updated again.
     Versions,
     /// The disk of a server with SQLite is full.
@@ -94,7 +102,13 @@ impl Fault {
     pub fn needs_namespaces(self) -> bool {
         matches!(
             self,
-            Self::Isolate | Self::OneWay | Self::Unplug | Self::Loss | Self::SlowNetwork | Self::DiskFull
+            Self::Isolate
+                | Self::OneWay
+                | Self::Deaf
+                | Self::Unplug
+                | Self::Loss
+                | Self::SlowNetwork
+                | Self::DiskFull
         )
     }
 
@@ -108,6 +122,7 @@ impl Fault {
                 | Self::DatabaseKill
                 | Self::DatabasePower
                 | Self::Join
+                | Self::Joins
         )
     }
 
@@ -116,6 +131,7 @@ impl Fault {
         matches!(
             self,
             Self::Restart
+                | Self::Joins
                 | Self::DatabasePause
                 | Self::DatabaseKill
                 | Self::DatabasePower
@@ -139,6 +155,7 @@ impl Planned {
         match fault {
             Fault::Restart => return restart_all(cluster).await,
             Fault::Join => return join(cluster, duration).await,
+            Fault::Joins => return joins(cluster, duration).await,
             Fault::DatabaseCut
             | Fault::DatabaseSlow
             | Fault::DatabasePause
@@ -178,6 +195,7 @@ impl Planned {
             }
             Fault::Isolate => others.into_iter().map(Loss::Both).collect(),
             Fault::OneWay => others.into_iter().take(1).map(Loss::Outgoing).collect(),
+            Fault::Deaf => others.into_iter().map(Loss::Incoming).collect(),
             Fault::Loss => others.into_iter().map(|other| Loss::Some(other, LOST_PERCENT)).collect(),
             _ => vec![Loss::Everything],
         };
@@ -296,7 +314,8 @@ async fn restart_all(cluster: &Cluster) -> Result<Option<String>> {
     Ok((clean == cluster.servers.len()).then(|| format!("{clean} servers stopped without an error")))
 }
 
-async fn join(cluster: &Cluster, duration: Duration) -> Result<Option<String>> {
+/// Starts another server, and waits until it is ready.
+async fn start_guest(cluster: &Cluster) -> Result<Server> {
     use std::sync::atomic::{AtomicU8, Ordering};
     static NEXT: AtomicU8 = AtomicU8::new(GUEST);
     let number = NEXT.fetch_add(1, Ordering::Relaxed);
@@ -308,8 +327,29 @@ async fn join(cluster: &Cluster, duration: Duration) -> Result<Option<String>> {
         }
     }
     guest.start().await?;
+    Ok(guest)
+}
+
+async fn join(cluster: &Cluster, duration: Duration) -> Result<Option<String>> {
+    let mut guest = start_guest(cluster).await?;
     sleep(duration).await;
     Ok(guest.stop().await?.success().then(|| format!("{} was ready, and left without an error", guest.name)))
+}
+
+async fn joins(cluster: &Cluster, duration: Duration) -> Result<Option<String>> {
+    let relays = &cluster.database.as_ref().context("the servers share no database")?.relays;
+    relays.iter().for_each(|relay| relay.set(Gate { delay: BUSY_DATABASE, ..Gate::default() }));
+    let mut guests = Vec::new();
+    for _ in 0..GUESTS {
+        guests.push(start_guest(cluster).await?);
+        sleep(duration / GUESTS).await;
+    }
+    let mut clean = 0;
+    for guest in &mut guests {
+        clean += u32::from(guest.stop().await?.success());
+    }
+    relays.iter().for_each(|relay| relay.set(Gate::default()));
+    Ok((clean == GUESTS).then(|| format!("{GUESTS} servers were ready, and left without an error")))
 }
 
 async fn database_fault(

@@ -221,6 +221,8 @@ pub enum Operation {
     Claimed { room: usize, server: String, epoch: u64 },
     /// A server has noticed that another one owns the room: its appends were refused.
     Fenced { room: usize, server: String },
+    /// A server that still runs has given up its rooms, by its log.
+    SteppedDown { server: String },
     /// Memory in KiB, and CPU time in milliseconds since its start, of a process.
     Usage { process: String, memory_kib: u64, cpu_ms: u64 },
 }

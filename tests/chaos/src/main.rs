@@ -82,7 +82,7 @@ struct RunOptions {
     /// Never let two faults happen at the same time: measures what each costs.
     #[arg(long)]
     single: bool,
-    /// How many seconds each fault lasts. Default: drawn from the seed, up to 9.
+    /// How many seconds each fault lasts. Default: drawn from the seed, up to 12.
     #[arg(long)]
     fault_seconds: Option<u64>,
     /// Number of servers. One server uses SQLite, several share Cassandra.

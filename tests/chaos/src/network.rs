@@ -46,6 +46,8 @@ pub enum Loss {
     Both(Ipv4Addr),
     /// All that go to this address.
     Outgoing(Ipv4Addr),
+    /// All that come from this address.
+    Incoming(Ipv4Addr),
     /// So many of a hundred, in both directions.
     Some(Ipv4Addr, u8),
     /// Everything.
@@ -163,6 +165,7 @@ impl Plug {
             let rules = match loss {
                 Loss::Both(other) => vec![format!("in ip saddr {other}"), format!("out ip daddr {other}")],
                 Loss::Outgoing(other) => vec![format!("out ip daddr {other}")],
+                Loss::Incoming(other) => vec![format!("in ip saddr {other}")],
                 Loss::Some(other, percent) => {
                     let random = format!("numgen random mod 100 < {percent}");
                     vec![format!("in ip saddr {other} {random}"), format!("out ip daddr {other} {random}")]

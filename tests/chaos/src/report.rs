@@ -2,6 +2,7 @@
 //! programs.
 
 mod connection;
+mod deadlines;
 mod measurements;
 mod page;
 
@@ -59,9 +60,9 @@ impl Report {
         self.outcome.is_sound()
     }
 
-    /// Whether every promise was exercised and holds, and every fault had an effect.
+    /// Whether every promise was exercised and holds, no deadline was missed, and every fault had an effect.
     pub fn is_passed(&self) -> bool {
-        self.outcome.is_sound() && self.not_exercised().is_empty()
+        self.outcome.is_sound() && self.measurements.missed.is_empty() && self.not_exercised().is_empty()
     }
 
     /// How many errors clients saw, and connections that they lost without advice to reconnect.
@@ -105,7 +106,10 @@ impl Report {
     }
 
     fn verdict(&self) -> &'static str {
-        match (self.outcome.is_sound(), self.not_exercised().is_empty()) {
+        match (
+            self.outcome.is_sound() && self.measurements.missed.is_empty(),
+            self.not_exercised().is_empty(),
+        ) {
             (false, _) => "FAILED",
             (true, false) => "NOT EXERCISED",
             (true, true) => "PASSED",
@@ -151,6 +155,7 @@ impl Report {
             "claims": self.claims().count(),
             "fenced": self.fenced(),
             "not_exercised": self.not_exercised(),
+            "missed_deadlines": self.measurements.missed,
             "left_out": self.run.left_out,
             "promises": promises.collect::<Vec<_>>(),
             "faults": faults.collect::<Vec<_>>(),
@@ -158,6 +163,7 @@ impl Report {
             "moves": waits("rooms", moves),
             "recoveries": waits("rooms", recoveries),
             "reconnects": waits("clients", reconnects),
+            "delivery_delays": waits("deliveries", &self.measurements.delivery_delays),
             "noticed": noticed,
         })
     }
@@ -175,6 +181,9 @@ impl fmt::Display for Report {
             )?;
             verdict.stories.iter().take(3).try_for_each(|story| writeln!(f, "  {story}"))?;
         }
+        for missed in &self.measurements.missed {
+            writeln!(f, "missed deadline: {missed}")?;
+        }
         for missing in self.not_exercised() {
             writeln!(f, "not exercised: {missing}")?;
         }
@@ -184,6 +193,7 @@ impl fmt::Display for Report {
             ("rooms that got another owner did not answer", moves),
             ("after the fault, rooms with waiting messages did not answer", recoveries),
             ("clients whose connection a server had ended were not served", reconnects),
+            ("acknowledged messages were not delivered", &self.measurements.delivery_delays),
         ] {
             for (kind, Waits { count, p50, p99, max }) in kinds {
                 writeln!(

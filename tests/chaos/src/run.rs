@@ -204,7 +204,7 @@ pub fn possible(wanted: &[Fault], options: &Options) -> (Vec<Fault>, Vec<String>
             Some("network namespaces are not allowed here")
         } else if fault.needs_database() && options.servers == 1 {
             Some("one server has no shared database")
-        } else if matches!(fault, Fault::OneWay | Fault::Isolate) && options.servers == 1 {
+        } else if matches!(fault, Fault::OneWay | Fault::Isolate | Fault::Deaf) && options.servers == 1 {
             Some("there is one server")
         } else if fault == Fault::DiskFull && options.servers > 1 {
             Some("only a single server has a disk of its own")

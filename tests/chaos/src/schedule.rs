@@ -11,6 +11,8 @@ use crate::{
 const QUIET_MS: (u64, u64) = (2_000, 5_000);
 /// Duration of faults that others should notice, in milliseconds: a silent server is replaced after 3.5 s.
 const LONG_MS: (u64, u64) = (5_000, 9_000);
+/// The same for faults with a deadline by which rooms have to move: well beyond that.
+const FAILOVER_MS: (u64, u64) = (10_000, 12_000);
 /// Duration of those that should pass unnoticed.
 const SHORT_MS: (u64, u64) = (100, 2_500);
 
@@ -86,6 +88,7 @@ fn plan(fault: Fault, round: usize, servers: usize, random: &mut Random) -> Plan
         Fault::Kill => SHORT_MS,
         // A server reads the changed time once a second, and a free number for a file may turn up at first.
         Fault::Clock | Fault::Descriptors => (2_500, LONG_MS.1),
+        Fault::Deaf | Fault::DatabaseCut if is_long => FAILOVER_MS,
         _ if is_long => LONG_MS,
         _ => SHORT_MS,
     };
@@ -96,7 +99,7 @@ fn plan(fault: Fault, round: usize, servers: usize, random: &mut Random) -> Plan
 /// About how long a fault takes besides its duration, because processes have to start.
 fn cost(fault: Fault) -> Duration {
     Duration::from_secs(match fault {
-        Fault::Restart | Fault::ClockAhead => 20,
+        Fault::Restart | Fault::Joins | Fault::ClockAhead => 20,
         Fault::Versions | Fault::Join | Fault::DatabaseKill | Fault::DatabasePower => 12,
         Fault::Kill => 3,
         _ => 0,

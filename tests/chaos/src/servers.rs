@@ -305,6 +305,9 @@ fn read_log(log: impl std::io::Read, mut file: File, name: &str, common: &Common
 }
 
 fn operation(line: &str, server: &str, rooms: &Mutex<RoomIndexes>) -> Option<Operation> {
+    if line.contains("this node is no longer ready") {
+        return Some(Operation::SteppedDown { server: server.to_owned() });
+    }
     let is_claim = line.contains("room claimed");
     if !is_claim && !line.contains("another owner has the room") {
         return None;

@@ -86,6 +86,7 @@ impl Surroundings<'_> {
                     Operation::Fenced { room: of, server } if Some(*of) == room => {
                         format!("{server} noticed that another server owns the room")
                     }
+                    Operation::SteppedDown { server } => format!("{server} gave up its rooms"),
                     Operation::Claimed { .. } | Operation::Fenced { .. } | Operation::Usage { .. } => {
                         return None;
                     }

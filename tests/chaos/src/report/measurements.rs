@@ -5,7 +5,11 @@ use std::collections::BTreeMap;
 use anyhow::Result;
 use protocol::{CloseCode, ErrorCode};
 
-use super::{FaultResult, connection::ConnectionHistory};
+use super::{
+    FaultResult,
+    connection::ConnectionHistory,
+    deadlines::{self, JoinDeliveries},
+};
 use crate::history::{At, ClientEvent, Folder, Operation, Run, SentMessage, SentOutcome, lines};
 
 /// After a fault, its consequences are looked for so long, in microseconds.
@@ -42,6 +46,10 @@ pub(super) struct Measurements {
     pub(super) recoveries: Vec<(String, Waits)>,
     /// For each kind of fault: how long clients were not served whose connection a server had ended.
     pub(super) reconnects: Vec<(String, Waits)>,
+    /// For each kind of fault in which servers join: the time from an ack to each delivery.
+    pub(super) delivery_delays: Vec<(String, Waits)>,
+    /// The [`deadlines`] that were missed.
+    pub(super) missed: Vec<String>,
     /// What clients noticed although the harness did not disturb them, with how often.
     pub(super) noticed: BTreeMap<String, u64>,
 }
@@ -61,11 +69,13 @@ impl Measurements {
         let mut sent_and_answered = answered.clone();
         let mut connections = Vec::new();
         let mut noticed: BTreeMap<String, u64> = BTreeMap::new();
+        let mut deliveries = JoinDeliveries::new(faults);
         for client in &run.clients {
             let mut connection = ConnectionHistory::default();
             for event in lines::<At<ClientEvent>>(&folder.client(&client.name))? {
                 let At(at, event) = event?;
                 connection.note(at, &event);
+                deliveries.note(connections.len(), at, &event);
                 if let Some(what) = trouble(&event).filter(|_| !connection.is_disturbed((at, at))) {
                     *noticed.entry(what).or_default() += 1;
                 }
@@ -94,17 +104,18 @@ impl Measurements {
             let times = steady.iter().map(|room| room.iter().map(|(_, time)| *time).collect::<Vec<_>>());
             times.filter_map(|room| longest_silence(&room, window(fault))).collect()
         });
-        let moves = by_kind(faults, |fault| {
-            let claims = operations.iter().filter(|At(at, _)| (fault.time.0..fault.time.1).contains(at));
+        // The messages of clients that were not connected to the server of a fault.
+        let elsewhere = |fault: &FaultResult, room: usize| -> Vec<(u64, u64)> {
             let was_affected = |client: usize, time| {
                 fault.address.as_ref().is_some_and(|address| connections[client].was_on(address, time))
             };
+            let messages = steady[room].iter().filter(|(client, time)| !was_affected(*client, *time));
+            messages.map(|(_, time)| *time).collect()
+        };
+        let moves = by_kind(faults, |fault| {
+            let claims = operations.iter().filter(|At(at, _)| (fault.time.0..fault.time.1).contains(at));
             let silence = |At(at, operation): &At<Operation>| match operation {
-                Operation::Claimed { room, .. } => {
-                    let elsewhere =
-                        steady[*room].iter().filter(|(client, time)| !was_affected(*client, *time));
-                    silence_around(&elsewhere.map(|(_, time)| *time).collect::<Vec<_>>(), *at)
-                }
+                Operation::Claimed { room, .. } => silence_around(&elsewhere(fault, *room), *at),
                 _ => None,
             };
             claims.filter_map(silence).collect()
@@ -118,8 +129,16 @@ impl Measurements {
             let lost = outages.filter(|(lost_at, _)| (began..until.min(next)).contains(lost_at));
             lost.map(|(lost_at, back_at)| back_at - lost_at).collect()
         });
+        let mut missed = deadlines::slow_failovers(faults, |fault| {
+            let (began, ended) = fault.time;
+            let silence = |room| longest_silence(&elsewhere(fault, room), (began, ended, ended));
+            (0..steady.len()).filter_map(silence).max().unwrap_or(0)
+        });
+        missed.extend(deadlines::needless_step_downs(faults, operations));
+        missed.extend(deliveries.late(&connections));
+        let delivery_delays = by_kind(faults, |fault| deliveries.delays(fault, &connections));
         let seconds = by_second(&answered, run.ended_at);
-        Ok(Self { seconds, unavailability, moves, recoveries, reconnects, noticed })
+        Ok(Self { seconds, unavailability, moves, recoveries, reconnects, delivery_delays, missed, noticed })
     }
 }
 

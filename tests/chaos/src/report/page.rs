@@ -48,6 +48,9 @@ pub(super) fn page(report: &Report) -> String {
         claims = report.claims().count(),
         fenced = report.fenced(),
     );
+    for missed in &report.measurements.missed {
+        let _ = write!(page, "<p class=\"bad\">Missed deadline: {}</p>", escape(missed));
+    }
     for missing in report.not_exercised() {
         let _ = write!(page, "<p class=\"bad\">Not exercised: {}</p>", escape(&missing));
     }
