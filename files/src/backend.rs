@@ -80,6 +80,14 @@ impl Backend {
         self.delete(&name).await
     }
 
+    /// Whether a deletion has left an old version behind.
+    pub(crate) fn keeps_deleted_files(&self) -> bool {
+        match self {
+            Self::Folder(_) => false,
+            Self::S3(storage) => storage.keeps_deleted_files(),
+        }
+    }
+
     /// Begins a piece of an upload.
     pub(crate) async fn part(&self) -> Result<PartDraft, FileError> {
         match self {
@@ -88,13 +96,13 @@ impl Backend {
         }
     }
 
-    /// Begins a file of any length.
-    pub(crate) async fn draft(&self, name: &str) -> Result<Draft, FileError> {
+    /// Begins a file of `length` bytes.
+    pub(crate) async fn draft(&self, name: &str, length: u64) -> Result<Draft, FileError> {
         match self {
             Self::Folder(storage) => {
                 Ok(Draft::Folder { draft: storage.draft().await?, name: name.to_owned() })
             }
-            Self::S3(storage) => storage.draft(name).await.map(Draft::S3),
+            Self::S3(storage) => storage.draft(name, length).await.map(Draft::S3),
         }
     }
 

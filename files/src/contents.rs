@@ -104,7 +104,7 @@ pub(crate) async fn copy(from: &Backend, key: ContentKey, to: &Backend) -> Resul
             Err(FileError::NotFound) if variant != Variant::Original => continue,
             opened => opened?,
         };
-        let mut draft = to.draft(&name).await?;
+        let mut draft = to.draft(&name, opened.size).await?;
         while let Some(bytes) = opened.bytes.try_next().await? {
             draft.write(bytes).await?;
         }

@@ -37,9 +37,16 @@ pub enum FileError {
     /// The virus scanner has found something. The upload will never be accepted.
     #[error("the file is infected: {0}")]
     Infected(String),
-    /// The virus scanner accepts only smaller files. The upload will not be accepted until an operator changes that.
-    #[error("the file is too large for the virus scanner")]
+    /// The virus scanner has not read the whole file, because of its size, what it unpacks to, or the time that this takes. The upload
+    /// will not be accepted until an operator changes these limits.
+    #[error("the file is too large or too complex for the virus scanner to check all of it")]
     TooLargeToScan,
+    /// The storage can't keep a file of this size.
+    #[error("the storage takes files of {most} bytes at most")]
+    TooLargeToStore {
+        /// Its limit in bytes.
+        most: u64,
+    },
     /// An avatar must be a picture that can be decoded here.
     #[error("this is no picture that can be read: {0}")]
     NotAPicture(String),
@@ -49,5 +56,13 @@ impl FileError {
     /// Whether the same call may succeed later.
     pub fn is_temporary(&self) -> bool {
         matches!(self, Self::Unavailable(_) | Self::Full(_))
+    }
+
+    /// For work on what the storage has just listed or accepted. If that is missing, another attempt finds out what is left.
+    pub(crate) fn missing_is_temporary(self) -> Self {
+        match self {
+            Self::NotFound => Self::Unavailable("the storage lacks something that it just had".to_owned()),
+            error => error,
+        }
     }
 }

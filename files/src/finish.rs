@@ -75,7 +75,7 @@ impl Finisher {
     fn start(&self, upload: UploadId, length: u64) -> Running {
         let inner = Arc::clone(&self.0);
         let task = self.0.tasks.spawn(async move {
-            let finished = inner.finish(upload, length).await;
+            let finished = inner.finish(upload, length).await.map_err(FileError::missing_is_temporary);
             inner.running.lock().unwrap_or_else(PoisonError::into_inner).remove(&upload);
             finished
         });
@@ -193,11 +193,12 @@ impl Inner {
         media: media::Media,
     ) -> Result<FinishedFile, FileError> {
         let mut scan = match &self.options.scanner {
-            Some(address) => Some(Scan::begin(address).await?),
+            Some(address) => Some(Scan::begin(address, source.length).await?),
             None => None,
         };
         let mut eraser = media.eraser;
-        let mut draft = self.backend.draft(&contents::name(content, Variant::Original)).await?;
+        let mut draft =
+            self.backend.draft(&contents::name(content, Variant::Original), source.length).await?;
         let mut hasher = blake3::Hasher::new();
         let mut bytes = source.stream(0..source.length).boxed();
         while let Some(mut chunk) = bytes.try_next().await? {
@@ -230,7 +231,7 @@ impl Inner {
     /// Lets the scanner read bytes that are in memory.
     async fn scan(&self, bytes: &[u8]) -> Result<(), FileError> {
         let Some(address) = &self.options.scanner else { return Ok(()) };
-        let mut scan = Scan::begin(address).await?;
+        let mut scan = Scan::begin(address, bytes.len() as u64).await?;
         scan.write(bytes).await;
         scan.verdict().await
     }

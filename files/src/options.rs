@@ -2,6 +2,8 @@
 
 use std::{fmt, path::PathBuf};
 
+use crate::{s3, scanner};
+
 /// Where the files are.
 #[derive(Debug, Clone)]
 pub enum StorageOptions {
@@ -9,6 +11,13 @@ pub enum StorageOptions {
     Folder(PathBuf),
     /// In a bucket of a service that speaks the protocol of Amazon S3. All servers of a cluster share it.
     S3(S3Options),
+}
+
+impl StorageOptions {
+    /// Bytes of the largest file that this storage can keep, if it has a limit.
+    pub fn max_file_bytes(&self) -> Option<u64> {
+        matches!(self, Self::S3(_)).then_some(s3::MAX_FILE_BYTES)
+    }
 }
 
 /// Access to a bucket.
@@ -58,6 +67,13 @@ pub struct ProcessingOptions {
     pub threads: usize,
     /// The virus scanner that every file must pass.
     pub scanner: Option<ScannerAddress>,
+}
+
+impl ProcessingOptions {
+    /// Bytes of the largest file that the virus scanner can read, if there is one.
+    pub fn max_file_bytes(&self) -> Option<u64> {
+        self.scanner.is_some().then_some(scanner::MAX_FILE_BYTES)
+    }
 }
 
 impl Default for ProcessingOptions {

@@ -21,9 +21,11 @@ pub(crate) use self::draft::{S3Draft, S3Part};
 use self::{client::BucketClient, memory::PartMemory};
 use crate::{
     FileError, S3Options,
-    backend::{Object, Opened},
+    backend::{Object, Opened, PART_BYTES},
 };
 
+/// S3 takes 10,000 parts of a file: 48.8 GiB.
+pub(crate) const MAX_FILE_BYTES: u64 = 10_000 * PART_BYTES as u64;
 /// Records of multipart uploads that are not complete.
 const TEMPORARY: &str = "temporary";
 /// How often a request is repeated, within [`RETRY_TIMEOUT`].
@@ -37,6 +39,7 @@ const PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(3
 #[derive(Debug, Clone)]
 pub(crate) struct Bucket {
     store: Arc<AmazonS3>,
+    client: Arc<BucketClient>,
     prefix: Path,
     memory: PartMemory,
 }
@@ -50,6 +53,7 @@ impl Bucket {
         }
         let prefix = Path::parse(&options.prefix).map_err(|error| FileError::Settings(error.to_string()))?;
         let [init_backoff, max_backoff] = PAUSES;
+        let client = BucketClient::new(options.ca_file.as_deref())?;
         let store = AmazonS3Builder::new()
             .with_endpoint(endpoint.to_string().trim_end_matches('/'))
             .with_virtual_hosted_style_request(!options.path_style)
@@ -66,10 +70,14 @@ impl Bucket {
                 max_retries: RETRIES,
                 retry_timeout: RETRY_TIMEOUT,
             })
-            .with_http_connector(BucketClient::new(options.ca_file.as_deref())?)
+            .with_http_connector(client.clone())
             .build()
             .map_err(|error| FileError::Settings(error.to_string()))?;
-        Ok(Self { store: Arc::new(store), prefix, memory: PartMemory::new() })
+        Ok(Self { store: Arc::new(store), client: Arc::new(client), prefix, memory: PartMemory::new() })
+    }
+
+    pub(crate) fn keeps_deleted_files(&self) -> bool {
+        self.client.has_seen_versioning()
     }
 
     /// Begins a file of one part that gets its name at the end.
@@ -77,9 +85,12 @@ impl Bucket {
         Ok(S3Part { bucket: self.clone(), buffer: self.memory.growing().await? })
     }
 
-    /// Begins a file of any length.
-    pub(crate) async fn draft(&self, name: &str) -> Result<S3Draft, FileError> {
-        Ok(S3Draft::new(self.clone(), self.path(name), self.memory.whole().await?))
+    /// Begins a file of `length` bytes.
+    pub(crate) async fn draft(&self, name: &str, length: u64) -> Result<S3Draft, FileError> {
+        if length > MAX_FILE_BYTES {
+            return Err(FileError::TooLargeToStore { most: MAX_FILE_BYTES });
+        }
+        Ok(S3Draft::new(self.clone(), self.path(name), length, self.memory.whole().await?))
     }
 
     pub(crate) async fn put(&self, name: &str, payload: PutPayload) -> Result<(), FileError> {
@@ -133,7 +144,7 @@ impl Bucket {
     pub(crate) async fn read(&self, name: &str, range: Option<Range<u64>>) -> Result<Opened, FileError> {
         let path = self.path(name);
         if range.as_ref().is_some_and(Range::is_empty) {
-            let size = self.store.head(&path).await.map_err(failed)?.size;
+            let size = self.store.head(&path).await.map_err(read_failed)?.size;
             return Err(FileError::OutOfRange { size });
         }
         // Services ignore a range with a number that they can't read.
@@ -143,11 +154,11 @@ impl Bucket {
             Ok(result) => result,
             // The service refuses a range after the end in ways that differ.
             Err(error @ object_store::Error::Generic { .. }) if range.is_some() => {
-                let size = self.store.head(&path).await.map_err(failed)?.size;
+                let size = self.store.head(&path).await.map_err(read_failed)?.size;
                 let is_beyond = range.is_some_and(|range| range.start >= size);
                 return Err(if is_beyond { FileError::OutOfRange { size } } else { failed(error) });
             }
-            Err(error) => return Err(failed(error)),
+            Err(error) => return Err(read_failed(error)),
         };
         let (size, range) = (result.meta.size, result.range.clone());
         let reader = Reader {
@@ -213,7 +224,7 @@ impl Reader {
             sleep(PAUSES[0] * 2_u32.pow(u32::try_from(self.failures).unwrap_or(u32::MAX))).await;
             let range = Some(GetRange::Bounded(self.range.clone()));
             let result = self.store.get_opts(&self.path, GetOptions { range, ..GetOptions::default() }).await;
-            self.bytes = result.map_err(failed)?.into_stream();
+            self.bytes = result.map_err(read_failed)?.into_stream();
         }
         Ok(None)
     }
@@ -246,9 +257,14 @@ fn multipart_record(id: &str) -> String {
     format!("{TEMPORARY}/{}", blake3::hash(id.as_bytes()).to_hex())
 }
 
+/// Also a 404: for a write or a listing it is about the bucket, a multipart upload or a proxy, and says nothing about a file.
 fn failed(error: object_store::Error) -> FileError {
+    FileError::Unavailable(error.to_string())
+}
+
+fn read_failed(error: object_store::Error) -> FileError {
     match error {
         object_store::Error::NotFound { .. } => FileError::NotFound,
-        error => FileError::Unavailable(error.to_string()),
+        error => failed(error),
     }
 }

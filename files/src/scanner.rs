@@ -14,10 +14,15 @@ use crate::{FileError, ScannerAddress};
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long the scanner may take to accept the next bytes.
 const WRITE_TIMEOUT: Duration = Duration::from_secs(30);
-/// How long it may think about a file. By default it gives up after 2 minutes itself.
+/// How long it may think about a file. Longer than its own limit `MaxScanTime`, which is 2 minutes by default.
 const VERDICT_TIMEOUT: Duration = Duration::from_secs(150);
 /// Longest answer. It has the name of what was found.
 const MAX_ANSWER_BYTES: u64 = 4 * 1024;
+/// ClamAV skips files of 2 GiB and more whatever its settings are, and some versions then answer `OK`.
+pub(crate) const MAX_FILE_BYTES: u64 = 2_047 * 1024 * 1024;
+/// With `AlertExceedsMax yes`, it "finds" this, and the name of a limit, in a file that it has not read to the end. Without that setting it
+/// answers `OK`.
+const LIMIT_EXCEEDED: &str = "Heuristics.Limits.Exceeded";
 
 trait Connection: AsyncRead + AsyncWrite + Send + Unpin {}
 
@@ -31,7 +36,11 @@ pub(crate) struct Scan {
 }
 
 impl Scan {
-    pub(crate) async fn begin(address: &ScannerAddress) -> Result<Self, FileError> {
+    /// Begins to scan a file of `length` bytes.
+    pub(crate) async fn begin(address: &ScannerAddress, length: u64) -> Result<Self, FileError> {
+        if length > MAX_FILE_BYTES {
+            return Err(FileError::TooLargeToScan);
+        }
         let mut connection: Box<dyn Connection> = match address {
             ScannerAddress::Tcp(address) => {
                 Box::new(within(CONNECT_TIMEOUT, TcpStream::connect(address.as_str())).await?)
@@ -79,13 +88,17 @@ impl Scan {
 }
 
 fn refusal(answer: &str) -> FileError {
-    if let Some(name) = answer.strip_prefix("stream: ").and_then(|answer| answer.strip_suffix(" FOUND")) {
-        return FileError::Infected(name.to_owned());
-    }
-    if answer.contains("size limit exceeded") {
-        return FileError::TooLargeToScan;
-    }
-    unavailable(answer)
+    let found = answer.strip_prefix("stream: ").and_then(|answer| answer.strip_suffix(" FOUND"));
+    let limit = match found {
+        Some(name) => match name.strip_prefix(LIMIT_EXCEEDED) {
+            Some(limit) => limit.trim_start_matches('.'),
+            None => return FileError::Infected(name.to_owned()),
+        },
+        None if answer.contains("size limit exceeded") => "StreamMaxLength",
+        None => return unavailable(answer),
+    };
+    tracing::warn!(limit, "a file is refused because it exceeds a limit in the virus scanner's clamd.conf");
+    FileError::TooLargeToScan
 }
 
 async fn within<T>(limit: Duration, work: impl Future<Output = io::Result<T>>) -> Result<T, FileError> {

@@ -52,10 +52,15 @@ impl FileStorage {
     /// [`FileError::Settings`] if the settings can't work; otherwise the storage can't be used now.
     pub async fn open(storage: StorageOptions, processing: ProcessingOptions) -> Result<Self, FileError> {
         let backend = Backend::open(storage).await?;
-        backend.check().await?;
+        backend.check().await.map_err(FileError::missing_is_temporary)?;
         let tasks = TaskTracker::new();
         let finisher = Finisher::new(backend.clone(), processing, tasks.clone())?;
         Ok(Self(Arc::new(Inner { backend, finisher, tasks, stop: CancellationToken::new() })))
+    }
+
+    /// Whether the storage is a bucket with versioning, in which deleted files stay until a lifecycle rule removes them.
+    pub fn keeps_deleted_files(&self) -> bool {
+        self.0.backend.keeps_deleted_files()
     }
 
     /// How many bytes of an upload have arrived without a hole. 0 for an unknown one.
@@ -99,8 +104,8 @@ impl FileStorage {
     /// Makes a file of a complete upload. May be repeated, on other servers too, until the upload is discarded.
     ///
     /// # Errors
-    /// [`FileError::Incomplete`] if bytes are missing, [`FileError::Infected`] and [`FileError::TooLargeToScan`] if it is refused, or a
-    /// temporary error.
+    /// [`FileError::Incomplete`] if bytes are missing, [`FileError::Infected`], [`FileError::TooLargeToScan`] and
+    /// [`FileError::TooLargeToStore`] if it is refused, or a temporary error.
     pub async fn finish(&self, upload: UploadId, length: u64) -> Result<FinishedFile, FileError> {
         self.0.finisher.finish(upload, length).await
     }
@@ -158,7 +163,7 @@ impl FileStorage {
     /// Copies a file with all its variants to another storage, under the same key.
     ///
     /// # Errors
-    /// [`FileError::NotFound`], or a temporary error of either storage.
+    /// [`FileError::NotFound`], [`FileError::TooLargeToStore`], or a temporary error of either storage.
     pub async fn copy_to(&self, content: ContentKey, other: &Self) -> Result<(), FileError> {
         contents::copy(&self.0.backend, content, &other.0.backend).await
     }

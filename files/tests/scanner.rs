@@ -39,6 +39,10 @@ struct Scanner {
 
 impl Scanner {
     async fn start() -> Self {
+        Self::with(&format!("StreamMaxLength {LIMIT}\n")).await
+    }
+
+    async fn with(limits: &str) -> Self {
         let script = concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/clamd");
         let found = Command::new("sh").arg(script).stdin(Stdio::null()).output().unwrap();
         assert!(found.status.success(), "{}", String::from_utf8_lossy(&found.stderr));
@@ -48,9 +52,8 @@ impl Scanner {
         let path = folder.path().display();
         let signature = data_encoding::HEXLOWER.encode(&eicar());
         fs::write(folder.path().join("test.ndb"), format!("Eicar-Test:0:*:{signature}\n")).unwrap();
-        let settings = format!(
-            "LocalSocket {path}/socket\nDatabaseDirectory {path}\nForeground yes\nStreamMaxLength {LIMIT}\n"
-        );
+        let settings =
+            format!("LocalSocket {path}/socket\nDatabaseDirectory {path}\nForeground yes\n{limits}");
         fs::write(folder.path().join("clamd.conf"), settings).unwrap();
         let mut scanner = Self { program: program.trim().to_owned(), folder, process: None };
         scanner.restart().await;
@@ -125,6 +128,67 @@ async fn a_file_that_the_scanner_can_not_read_is_refused() {
     let (storage, _folder) = storage(scanner.address()).await;
     assert!(upload(&storage, &noise(LIMIT)).await.is_ok());
     assert_eq!(upload(&storage, &noise(5 * LIMIT)).await, Err(FileError::TooLargeToScan));
+}
+
+/// The settings in the manual, with a hundredth of its sizes.
+fn documented_limits() -> String {
+    let (_, rest) = include_str!("../../docs/files.md").split_once("# clamd.conf\n").unwrap();
+    rest.split_once("```").unwrap().0.replace("M\n", "0K\n")
+}
+
+/// A ZIP archive with one member that unpacks to `length` bytes or a few more, of which the last are `end`.
+fn archive(length: usize, end: &[u8]) -> Vec<u8> {
+    // Deflate with fixed codes (RFC 1951): an `a`, copies of 258 bytes at distance 1, and `end`, which is ASCII.
+    let copies = length.div_ceil(258);
+    let literals: String = end.iter().map(|byte| format!("{:08b}", 0x30 + byte)).collect();
+    let bits = ["110", "10010001", &"1100010100000".repeat(copies), &literals, "0000000"].concat();
+    let byte = |bits: &[u8]| bits.iter().rev().fold(0, |byte, bit| byte << 1 | (bit - b'0'));
+    let packed: Vec<u8> = bits.as_bytes().chunks(8).map(byte).collect();
+    let unpacked = [&vec![b'a'; 1 + copies * 258], end].concat();
+    let numbers = [crc32fast::hash(&unpacked), packed.len() as u32, unpacked.len() as u32];
+    let numbers = numbers.map(u32::to_le_bytes).concat();
+    let header = [&b"\x14\0\0\0\x08\0\0\0\0\0"[..], &numbers, b"\x01\0\0\0"].concat();
+    let member = [&b"PK\x03\x04"[..], &header, b"a", &packed].concat();
+    let directory = [&b"PK\x01\x02\x14\0"[..], &header, &[0; 14], b"a"].concat();
+    let place = [directory.len() as u32, member.len() as u32].map(u32::to_le_bytes).concat();
+    [&member[..], &directory, b"PK\x05\x06\0\0\0\0\x01\0\x01\0", &place, &[0; 2]].concat()
+}
+
+#[tokio::test]
+async fn with_the_documented_settings_nothing_passes_unscanned() {
+    let scanner = Scanner::with(&documented_limits()).await;
+    let (storage, _folder) = storage(scanner.address()).await;
+    for bytes in [[noise(LIMIT), eicar()].concat(), archive(LIMIT, &eicar())] {
+        let refused = upload(&storage, &bytes).await;
+        assert!(matches!(refused, Err(FileError::Infected(_))), "{refused:?}");
+    }
+    // Above `MaxScanSize`, and above `MaxFileSize`, where it cuts members of archives off without saying so.
+    for length in [5 * LIMIT, 9 * LIMIT] {
+        assert_eq!(upload(&storage, &archive(length, &eicar())).await, Err(FileError::TooLargeToScan));
+    }
+    assert_eq!(storage.contents(None, 10).await.unwrap(), []);
+    assert!(upload(&storage, &noise(LIMIT)).await.is_ok());
+}
+
+#[tokio::test]
+async fn a_file_that_the_scanner_has_skipped_or_given_up_is_refused() {
+    for limit in ["MaxFileSize 1M", "MaxScanSize 1M", "MaxScanTime 1"] {
+        let scanner = Scanner::with(&format!("AlertExceedsMax yes\n{limit}\n")).await;
+        let (storage, _folder) = storage(scanner.address()).await;
+        let bytes = [noise(20 * LIMIT), eicar()].concat();
+        assert_eq!(upload(&storage, &bytes).await, Err(FileError::TooLargeToScan), "{limit}");
+    }
+}
+
+#[tokio::test]
+async fn a_file_that_no_scanner_can_read_is_refused_without_asking() {
+    let nobody = tempfile::tempdir().unwrap();
+    let (storage, folder) = storage(ScannerAddress::Unix(nobody.path().join("socket"))).await;
+    let (id, length) = (new_upload(), 1_u64 << 31);
+    let parts = folder.path().join(format!("uploads/{id}"));
+    fs::create_dir_all(&parts).unwrap();
+    fs::File::create(parts.join(format!("000000000000-{length:x}"))).unwrap().set_len(length).unwrap(); // sparse
+    assert_eq!(storage.finish(id, length).await, Err(FileError::TooLargeToScan));
 }
 
 #[tokio::test]

@@ -54,7 +54,8 @@ impl FileEnvironment {
             Err(error) => return Err(error.into()),
         };
         let key = key.try_into().ok().context("the key \"files\" in the database does not have 32 bytes")?;
-        let (processing, settings) = (processing_options(&config.files), file_settings(&config.files));
+        let processing = processing_options(&config.files);
+        let settings = file_settings(&config.files, &storage, &processing);
         let access = FileAccess::pending();
         match FileStorage::open(storage.clone(), processing.clone()).await {
             Ok(storage) => self.open(&access, storage, key, settings),
@@ -79,6 +80,11 @@ impl FileEnvironment {
     }
 
     fn open(self, access: &FileAccess, storage: FileStorage, key: [u8; 32], settings: FileSettings) {
+        if storage.keeps_deleted_files() {
+            tracing::warn!(
+                "the bucket has versioning: deleted and erased files stay in it, unless a lifecycle rule removes noncurrent versions"
+            );
+        }
         let Self { store, rooms, clock, random, tasks, stop } = self;
         let parts = FileParts { store, storage, rooms, clock, random, tasks: tasks.clone(), key, settings };
         let service = FileService::new(parts);
@@ -136,10 +142,22 @@ fn processing_options(config: &FilesConfig) -> ProcessingOptions {
     }
 }
 
-fn file_settings(config: &FilesConfig) -> FileSettings {
+fn file_settings(
+    config: &FilesConfig,
+    storage: &StorageOptions,
+    processing: &ProcessingOptions,
+) -> FileSettings {
+    // So that a larger file is refused before its first byte, and not after its last.
+    let mut file_bytes = u64::from(config.max_file_mib) * MIB;
+    for (most, by) in [(processing.max_file_bytes(), "the virus scanner"), (storage.max_file_bytes(), "S3")] {
+        if let Some(most) = most.filter(|most| *most < file_bytes) {
+            tracing::warn!("files.max_file_mib is more than {by} takes: the limit is {} MiB", most / MIB);
+            file_bytes = most;
+        }
+    }
     let limit = |mib: u64| Some(mib.saturating_mul(MIB)).filter(|bytes| *bytes > 0);
     FileSettings {
-        file_bytes: u64::from(config.max_file_mib) * MIB,
+        file_bytes,
         user_bytes: limit(config.user_mib),
         room_bytes: limit(config.room_mib),
         types: Some(config.types.clone()).filter(|types| !types.is_empty()),

@@ -1,6 +1,13 @@
 //! The HTTP client for the bucket, with TLS by the certificate authorities of the system.
 
-use std::{path::Path, time::Duration};
+use std::{
+    path::Path,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use async_trait::async_trait;
 use http_body_util::{BodyExt, Limited};
@@ -39,7 +46,11 @@ const BUFFER_BYTES: usize = 64 * 1024;
 const MAX_ANSWER_BYTES: usize = 4 * 1024 * 1024;
 
 #[derive(Debug, Clone)]
-pub(super) struct BucketClient(Client<HttpsConnector<TcpConnector>, HttpRequestBody>);
+pub(super) struct BucketClient {
+    http: Client<HttpsConnector<TcpConnector>, HttpRequestBody>,
+    /// Noted here, because `object_store` does not pass on the response to a deletion.
+    has_seen_versioning: Arc<AtomicBool>,
+}
 
 impl BucketClient {
     pub(super) fn new(ca_file: Option<&Path>) -> Result<Self, FileError> {
@@ -58,12 +69,17 @@ impl BucketClient {
             .https_or_http()
             .enable_http1()
             .wrap_connector(tcp);
-        let client = Client::builder(TokioExecutor::new())
+        let http = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(IDLE_TIMEOUT)
             .http1_max_buf_size(BUFFER_BYTES)
             .build(connector);
-        Ok(Self(client))
+        Ok(Self { http, has_seen_versioning: Arc::default() })
+    }
+
+    /// Whether the bucket has answered a deletion by hiding the object instead of removing it.
+    pub(super) fn has_seen_versioning(&self) -> bool {
+        self.has_seen_versioning.load(Ordering::Relaxed)
     }
 }
 
@@ -77,9 +93,13 @@ impl HttpConnector for BucketClient {
 impl HttpService for BucketClient {
     async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         let is_file = request.method() == http::Method::GET && request.uri().query().is_none();
-        let response = timeout(RESPONSE_TIMEOUT, self.0.request(request)).await;
+        let is_deletion = request.method() == http::Method::DELETE;
+        let response = timeout(RESPONSE_TIMEOUT, self.http.request(request)).await;
         let response = response.map_err(|elapsed| HttpError::new(HttpErrorKind::Timeout, elapsed))?;
         let (head, body) = response.map_err(failed)?.into_parts();
+        if is_deletion && has_kept_a_version(&head.headers) {
+            self.has_seen_versioning.store(true, Ordering::Relaxed);
+        }
         let body = TimeoutBody::new(READ_TIMEOUT, body);
         let broken = |error| HttpError::new_boxed(HttpErrorKind::Interrupted, error);
         let body = match is_file && head.status.is_success() {
@@ -88,6 +108,12 @@ impl HttpService for BucketClient {
         };
         Ok(HttpResponse::from_parts(head, body))
     }
+}
+
+/// While versioning is suspended, a delete marker has the version `null`, and replaces the object.
+fn has_kept_a_version(headers: &http::HeaderMap) -> bool {
+    let has = |name: &str, value: &str| headers.get(name).is_some_and(|found| found == value);
+    has("x-amz-delete-marker", "true") && !has("x-amz-version-id", "null")
 }
 
 /// All requests can be repeated, so it does not matter how far this one came.

@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use object_store::{
-    MultipartId, PutPayload,
+    MultipartId, ObjectStoreExt, PutPayload,
     multipart::{MultipartStore, PartId},
     path::Path,
 };
@@ -37,6 +37,8 @@ impl S3Part {
 pub(crate) struct S3Draft {
     bucket: Bucket,
     name: Path,
+    /// Bytes of the whole file.
+    length: u64,
     buffer: PartBuffer,
     multipart: Option<Multipart>,
 }
@@ -48,8 +50,8 @@ struct Multipart {
 }
 
 impl S3Draft {
-    pub(super) const fn new(bucket: Bucket, name: Path, buffer: PartBuffer) -> Self {
-        Self { bucket, name, buffer, multipart: None }
+    pub(super) const fn new(bucket: Bucket, name: Path, length: u64, buffer: PartBuffer) -> Self {
+        Self { bucket, name, length, buffer, multipart: None }
     }
 
     pub(crate) async fn write(&mut self, mut bytes: Bytes) -> Result<(), FileError> {
@@ -73,7 +75,14 @@ impl S3Draft {
         self.write_part().await?;
         let Some(multipart) = self.multipart else { return Ok(()) };
         let store = &self.bucket.store;
-        store.complete_multipart(&self.name, &multipart.id, multipart.parts).await.map_err(failed)?;
+        match store.complete_multipart(&self.name, &multipart.id, multipart.parts).await {
+            Ok(_) => {}
+            // The request is repeated if its answer is lost, and a multipart upload that is complete does not exist any more. A name
+            // is never used for other bytes.
+            Err(object_store::Error::NotFound { .. })
+                if store.head(&self.name).await.is_ok_and(|object| object.size == self.length) => {}
+            Err(error) => return Err(failed(error)),
+        }
         self.bucket.delete(&multipart.record).await
     }
 

@@ -2,10 +2,12 @@
 //!
 //! * [`uploads`]: what has arrived is kept, and any server continues;
 //! * [`contents`]: finished files are read, listed, copied and deleted;
-//! * [`outages`]: an S3 server that is away, hangs or restarts.
+//! * [`outages`]: an S3 server that is away, hangs, restarts or loses an answer;
+//! * [`buckets`]: where a bucket differs from a folder.
 
 #![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
 
+mod buckets;
 mod contents;
 mod outages;
 #[path = "../support/mod.rs"]

@@ -1,19 +1,19 @@
-//! An S3 server that is away, hangs or restarts.
+//! An S3 server that is away, hangs, restarts or loses an answer.
 
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt};
 use rookery_files::{FileError, FileStorage, ProcessingOptions, StorageOptions, Variant};
-use rookery_test_s3::S3Server;
+use rookery_test_s3::{RequestFault, S3Server};
 use tokio::{task::spawn_blocking, time::sleep};
 
 use crate::{
     s3_options,
-    support::{connection, new_upload, noise, upload},
+    support::{connection, new_upload, noise, read, upload},
 };
 
-async fn own_server() -> (S3Server, FileStorage) {
+pub(crate) async fn own_server() -> (S3Server, FileStorage) {
     let server = spawn_blocking(S3Server::start).await.unwrap().unwrap();
     let options = StorageOptions::S3(s3_options(&server));
     let storage = FileStorage::open(options, ProcessingOptions::default()).await.unwrap();
@@ -83,4 +83,42 @@ async fn a_download_continues_after_the_connection_breaks() {
     server.restart().unwrap();
     read.extend(download.try_collect::<Vec<_>>().await.unwrap());
     assert!(read.concat() == bytes[10..]);
+}
+
+/// More than one part.
+const MULTIPART_BYTES: usize = 6_000_000;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_file_is_finished_although_the_last_answer_is_lost() {
+    let (server, storage) = own_server().await;
+    // Other services than this one have forgotten a multipart upload when its completion is repeated.
+    server.fail_once("POST", "uploadId=", RequestFault::LostAnswer);
+    server.fail_once("POST", "uploadId=", RequestFault::NotFound);
+    let bytes = noise(MULTIPART_BYTES);
+    let content = upload(&storage, &bytes).await.unwrap().content;
+    assert_eq!(server.planned_faults(), 0);
+    assert!(read(&storage, content, Variant::Original).await.1 == bytes);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_404_ends_an_upload() {
+    let (server, storage) = own_server().await;
+    let (id, bytes, length) = (new_upload(), noise(MULTIPART_BYTES), MULTIPART_BYTES as u64);
+    server.fail_once("PUT", "/uploads/", RequestFault::NotFound);
+    assert!(is_temporary(storage.receive(id, 0, length, connection(&bytes[..100])).await));
+    storage.receive(id, 0, length, connection(&bytes)).await.unwrap();
+    for (method, target) in [
+        ("GET", "list-type="),
+        ("GET", "/000000000000-"),
+        ("POST", "?uploads"),
+        ("PUT", "partNumber=2"),
+        ("POST", "uploadId="),
+        ("PUT", "/finished"),
+    ] {
+        server.fail_once(method, target, RequestFault::NotFound);
+        assert!(is_temporary(storage.finish(id, length).await), "{method} {target}");
+        assert_eq!(server.planned_faults(), 0);
+    }
+    let content = storage.finish(id, length).await.unwrap().content;
+    assert!(read(&storage, content, Variant::Original).await.1 == bytes);
 }

@@ -202,19 +202,22 @@ impl FileService {
         self.counters.processing_times.record_time(began.elapsed());
         let is_ready = matches!(state, FileState::Ready(_));
         if is_ready { &self.counters.accepted } else { &self.counters.refused }.add(1);
-        let ended = self.changed(FileRecord { size, state, busy_until: 0, ..upload.clone() }).await?;
-        // A jump of the clock ends a claim early. The bytes then belong to whoever has claimed the upload next.
-        let Some(file) = ended else { return self.clean_up_after(upload.file).await };
+        let file = upload.file;
+        let Some(ended) = self.changed(FileRecord { size, state, busy_until: 0, ..upload }).await? else {
+            return self.clean_up_after(file).await;
+        };
         if !is_ready {
-            self.storage.delete(key_of(upload.file)).await?;
+            self.storage.delete(key_of(file)).await?;
         }
-        self.storage.discard(upload_of(upload.file)).await?;
-        self.share(&file).await
+        self.storage.discard(upload_of(file)).await?;
+        self.share(&ended).await
     }
 
-    /// Removes the bytes of an upload that was cancelled while it was processed.
+    /// After a lost claim: removes the bytes of an upload that was cancelled or refused meanwhile. Otherwise they stay, because another
+    /// server works on them or has made a file of them.
     async fn clean_up_after(&self, file: FileId) -> Result<(), FileWorkError> {
-        if self.file(file).await?.is_none_or(|file| file.state == FileState::Removed(None)) {
+        let state = self.file(file).await?.map(|record| record.state);
+        if matches!(state, None | Some(FileState::Refused { .. } | FileState::Removed(None))) {
             self.storage.delete(key_of(file)).await?;
             self.storage.discard(upload_of(file)).await?;
         }
@@ -302,7 +305,9 @@ pub(super) fn is_claimed(file: &FileRecord, now: Millis) -> bool {
 fn refused(error: &FileError) -> (u64, FileState) {
     let code = match error {
         FileError::Infected(_) => "infected",
-        FileError::TooLargeToScan | FileError::TooLong { .. } => "too_large",
+        FileError::TooLargeToScan | FileError::TooLargeToStore { .. } | FileError::TooLong { .. } => {
+            "too_large"
+        }
         _ => "unreadable",
     };
     (0, FileState::Refused { code: code.to_owned(), message: error.to_string() })

@@ -101,7 +101,7 @@ enum UploadState {
 #[derive(Serialize, ToSchema)]
 struct RefusalReason {
     /// `type`: files of this type are not accepted. `infected`: the virus scanner has found something. `too_large`: the virus scanner
-    /// takes no files of this size. Later versions may add some.
+    /// can't check all of the file, or the storage can't keep it. Later versions may add some.
     code: String,
     /// The reason for people. The text may change.
     message: String,

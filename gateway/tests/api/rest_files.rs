@@ -18,9 +18,14 @@ use protocol::{FileId, Millis, RoomId, UserId, client::PresenceStatus};
 use rookery_gateway::rest::RestSettings;
 use serde_json::{Value, json};
 use telemetry::TraceContext;
+use tokio::{
+    io::{AsyncReadExt, AsyncWriteExt},
+    net::TcpListener,
+};
 
 use crate::support::rest::{
     ORIGIN, PICTURE, RestServer, SignedInUser, lenient, server, server_among, server_with,
+    server_with_scanner,
 };
 
 const DAY: u64 = 24 * 60 * 60_000;
@@ -372,4 +377,32 @@ async fn upload_libraries_learn_what_the_server_knows_of_their_protocol() {
             server.post(&format!("/v1/rooms/{room}/uploads")).by(&ann).header("tus-resumable", "2.0.0");
         assert_eq!(newer.send().await.expect(412).headers["tus-version"], "1.0.0");
     }
+}
+
+#[tokio::test]
+async fn a_server_that_has_lost_its_claim_leaves_the_bytes_to_the_next_one() {
+    let scanner = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let server = server_with_scanner(scanner.local_addr().unwrap().to_string()).await;
+    let ann = server.sign_up("ann").await;
+    let room = server.create_room(&ann, json!({ "name": "Den", "visibility": "public" })).await;
+    let begun = server.begin_upload(&ann, room, "plan", 4).await.expect(201);
+    let path = begun.headers[header::LOCATION].to_str().unwrap();
+    let file: FileId = path.rsplit('/').next().unwrap().parse().unwrap();
+    let scan = async {
+        let (mut connection, _) = scanner.accept().await.unwrap();
+        connection.read_exact(&mut [0; b"zINSTREAM\0....plan....".len()]).await.unwrap();
+        // Another server takes the upload over, and gives it up.
+        let claimed = server.store.files(&[file]).await.unwrap().remove(0).unwrap();
+        let released = store::files::FileRecord { busy_until: 0, ..claimed };
+        assert!(server.store.change_file(&released).await.unwrap());
+        connection.write_all(b"stream: OK\0").await.unwrap();
+    };
+    tokio::join!(server.append(&ann, path, 0, b"plan"), scan).0.expect(204);
+    server.idle().await;
+
+    let upload = server.get(path).by(&ann).send().await.expect(200).json();
+    assert_eq!(upload["state"], "ready", "{upload}");
+    let seq = server.send_files(&ann, room, &[&upload["file"]]).await;
+    let links = server.links(&ann, room, &[(seq, &upload["file"])]).await;
+    assert_eq!(&server.get(links[0]["url"].as_str().unwrap()).send().await.expect(200).bytes[..], b"plan");
 }

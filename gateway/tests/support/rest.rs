@@ -10,7 +10,7 @@ use actors::{
     session::{FrameClass, PushOutcome},
 };
 use axum::{Router, body::Body};
-use files::{FileStorage, ProcessingOptions, StorageOptions};
+use files::{FileStorage, ProcessingOptions, ScannerAddress, StorageOptions};
 use http::{HeaderMap, Method, Request, StatusCode, header};
 use http_body_util::BodyExt;
 use protocol::{DeviceId, Encoding, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId};
@@ -152,6 +152,14 @@ pub async fn server_among(peers: Arc<dyn Peers>) -> RestServer {
     start(Arc::new(MemoryStore::new()), auth, rest, surroundings).await
 }
 
+/// A server whose virus scanner is at this address.
+pub async fn server_with_scanner(address: String) -> RestServer {
+    let (auth, rest) = lenient();
+    let surroundings =
+        Surroundings { scanner: Some(ScannerAddress::Tcp(address)), ..Surroundings::default() };
+    start(Arc::new(MemoryStore::new()), auth, rest, surroundings).await
+}
+
 pub async fn server_without_mail() -> RestServer {
     let (auth, rest) = lenient();
     let surroundings = Surroundings { sends_mail: false, ..Surroundings::default() };
@@ -163,11 +171,12 @@ struct Surroundings {
     sends_mail: bool,
     index: Arc<dyn MessageIndex>,
     peers: Option<Arc<dyn Peers>>,
+    scanner: Option<ScannerAddress>,
 }
 
 impl Default for Surroundings {
     fn default() -> Self {
-        Self { sends_mail: true, index: Arc::new(EmptyIndex), peers: None }
+        Self { sends_mail: true, index: Arc::new(EmptyIndex), peers: None, scanner: None }
     }
 }
 
@@ -175,7 +184,7 @@ async fn start(
     store: Arc<dyn Store>,
     auth: AuthSettings,
     settings: RestSettings,
-    Surroundings { sends_mail, index, peers }: Surroundings,
+    Surroundings { sends_mail, index, peers, scanner }: Surroundings,
 ) -> RestServer {
     let (mailer, mails) = Mailer::new();
     let (mails, tasks) = (tokio::sync::Mutex::new(mails), TaskTracker::new());
@@ -203,7 +212,9 @@ async fn start(
     let advised = Arc::clone(&advice);
     let folder = tempfile::tempdir().unwrap();
     let storage = StorageOptions::Folder(folder.path().join("files"));
-    let storage = FileStorage::open(storage, ProcessingOptions::default()).await.unwrap();
+    let storage = FileStorage::open(storage, ProcessingOptions { scanner, ..ProcessingOptions::default() })
+        .await
+        .unwrap();
     let files = FileService::new(FileParts {
         store: Arc::clone(&store),
         storage: storage.clone(),
@@ -404,10 +415,15 @@ impl RestServer {
         socket
     }
 
-    /// The mails that wait to be sent, once all requests and the work behind them are done.
-    pub async fn mails(&self) -> Vec<Mail> {
+    /// Waits until all requests and the work behind them are done.
+    pub async fn idle(&self) {
         self.tasks.close();
         self.tasks.wait().await;
+    }
+
+    /// The mails that wait to be sent, once the server is idle.
+    pub async fn mails(&self) -> Vec<Mail> {
+        self.idle().await;
         let mut mails = self.mails.lock().await;
         std::iter::from_fn(|| mails.try_recv().ok()).collect()
     }

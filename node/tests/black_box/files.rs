@@ -1,8 +1,9 @@
-//! Files on a real server with a folder: uploads over bad connections, backups, and what is removed.
+//! Files on a real server: uploads over bad connections, backups, and what is removed.
 
 use std::{fs, path::Path};
 
 use client::rest::HttpMethod;
+use rookery_test_s3::{ACCESS_KEY, BUCKET, S3Server, SECRET_KEY};
 use serde_json::json;
 
 use crate::support::{
@@ -111,4 +112,24 @@ async fn a_backup_has_the_files_and_a_restored_server_shows_them() {
     assert_eq!(open(&server, &url).await.body, b"our plan");
     let cleaned = server.admin(&["clean-files"], "");
     assert_eq!(cleaned, [json!({ "stored": 1, "removed": 0, "removed_bytes": 0 })]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_a_bucket_can_not_do_is_said_at_the_start() {
+    let bucket = tokio::task::block_in_place(|| S3Server::start().unwrap());
+    bucket.set_versioning(true).unwrap();
+    let server = Server::start(&[
+        ("FILES__STORE", "s3"),
+        ("FILES__MAX_FILE_MIB", "60000"),
+        ("S3__ENDPOINT", &bucket.endpoint()),
+        ("S3__BUCKET", BUCKET),
+        ("S3__ACCESS_KEY", ACCESS_KEY),
+        ("S3__SECRET_KEY", SECRET_KEY),
+    ]);
+    let alice = server.user("alice").await;
+    let room = alice.create_room("films").await.unwrap();
+    let rules = alice.call(HttpMethod::GET, &format!("/v1/rooms/{room}/uploads"), None).await.unwrap();
+    assert_eq!(rules.body["file_bytes"], 50_000 * MIB);
+    let log = server.log();
+    assert!(log.contains("the limit is 50000 MiB") && log.contains("the bucket has versioning"), "{log}");
 }

@@ -3,7 +3,7 @@
 //! In reading order:
 //!
 //! * [`server`]: the process, its folder and its bucket;
-//! * [`relay`]: the port, which refuses, delays or breaks connections when it is told to.
+//! * [`relay`]: the port, which refuses, delays or breaks connections, or lets single requests fail, when it is told to.
 //!
 //! ```text
 //!   test ─▶ 127.0.0.1:PORT ─ relay ─▶ Unix socket ─ versitygw ─▶ folder
@@ -26,4 +26,5 @@
 mod relay;
 mod server;
 
+pub use relay::RequestFault;
 pub use server::{ACCESS_KEY, BUCKET, HarnessError, S3Server, SECRET_KEY, shared};

@@ -13,7 +13,7 @@ use std::{
 
 use tempfile::TempDir;
 
-use crate::relay::Relay;
+use crate::relay::{PlannedFault, Relay, RequestFault};
 
 /// The name of the bucket, which exists.
 pub const BUCKET: &str = "rookery";
@@ -67,6 +67,7 @@ impl S3Server {
         let program = String::from_utf8_lossy(&output.stdout).trim().to_owned();
         let folder = tempfile::Builder::new().prefix("rookery-s3-").tempdir()?;
         fs::create_dir_all(folder.path().join("data").join(BUCKET))?;
+        fs::create_dir(folder.path().join("versions"))?;
         let relay = Relay::start(folder.path().join("socket"))?;
         let server = Self { program, guard: Mutex::new(None), relay, folder };
         server.restart()?;
@@ -108,7 +109,9 @@ impl S3Server {
         let guard = Command::new("sh")
             .args(["-c", GUARD, "sh", &self.program, "--port"])
             .arg(path.join("socket"))
-            .args(["--access", ACCESS_KEY, "--secret", SECRET_KEY, "--quiet", "posix", "data"])
+            .args(["--access", ACCESS_KEY, "--secret", SECRET_KEY, "--quiet", "posix", "--versioning-dir"])
+            .arg(path.join("versions"))
+            .arg("data")
             .current_dir(path)
             .stdin(Stdio::piped())
             .spawn()?;
@@ -137,6 +140,26 @@ impl S3Server {
     /// Breaks all connections that are open now.
     pub fn disconnect(&self) {
         self.relay.disconnect();
+    }
+
+    /// Lets the next request with this method fail whose path or query contains `target`, after the faults that were planned earlier.
+    pub fn fail_once(&self, method: &'static str, target: &'static str, fault: RequestFault) {
+        self.relay.plan(PlannedFault { method, target, fault });
+    }
+
+    /// How many faults of [`fail_once`](Self::fail_once) have not happened yet.
+    pub fn planned_faults(&self) -> usize {
+        self.relay.planned()
+    }
+
+    /// Enables or suspends the versioning of the bucket, which the server reads from an attribute of its folder.
+    ///
+    /// # Errors
+    /// When the operating system refuses.
+    pub fn set_versioning(&self, is_enabled: bool) -> Result<(), HarnessError> {
+        let flags = rustix::fs::XattrFlags::empty();
+        rustix::fs::setxattr(self.objects(), "user.versioning", &[u8::from(is_enabled)], flags)
+            .map_err(|error| HarnessError::Io(error.into()))
     }
 }
 

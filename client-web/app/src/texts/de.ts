@@ -475,7 +475,7 @@ export const de: Texts = {
   fileReasons: {
     file_gone: "Die Datei ist nicht mehr in diesem Browser. Wähle sie noch einmal aus.",
     infected: "Der Virenscanner hat etwas gefunden.",
-    too_large: "Die Datei ist zu groß, oder es ist kein Platz für sie.",
+    too_large: "Die Datei ist zu groß für den Server oder seinen Virenscanner, oder es ist kein Platz für sie.",
     type: "Dateien dieser Art sind nicht erlaubt.",
   },
 };

@@ -499,7 +499,7 @@ export const en = {
   fileReasons: {
     file_gone: "The file is not in this browser any more. Choose it again.",
     infected: "The virus scanner has found something.",
-    too_large: "The file is too large, or there is no room for it.",
+    too_large: "The file is too large for the server or its virus scanner, or there is no room for it.",
     type: "Files of this type are not allowed.",
   } as Record<string, string>,
 };
