@@ -19,6 +19,7 @@ use crate::{
     document::{Content, content, mentions_of},
     excerpt::{Part, excerpt},
     index::{Candidate, Candidates, IndexError, IndexQuery, MessageIndex, Place},
+    indexer::has_messages,
     words::{Word, words},
 };
 
@@ -82,6 +83,8 @@ pub struct Hits {
     pub items: Vec<Hit>,
     /// Where the next page begins; `None` on the last one.
     pub next: Option<Place>,
+    /// Whether the index lacks much of one of the rooms. In a cluster, another server may be indexing it.
+    pub is_partial: bool,
 }
 
 /// Why a search failed.
@@ -105,6 +108,14 @@ pub struct Finder {
 /// The edits that the index may not know yet: the newest of each message.
 type Edits = HashMap<Seq, Seq>;
 
+/// What the index finds, as the log has it.
+struct Confirmed {
+    hits: Vec<(Place, Hit)>,
+    /// Where to continue.
+    next: Option<Place>,
+    is_partial: bool,
+}
+
 impl Finder {
     /// A finder for this log and its index.
     pub fn new(store: Arc<dyn Store>, index: Arc<dyn MessageIndex>) -> Self {
@@ -126,7 +137,8 @@ impl Finder {
         let wanted = search.query.limit.max(1);
         let mut page = Hits::default();
         for _ in 0..MAX_ROUNDS {
-            let (hits, next) = self.confirmed(&search).await?;
+            let Confirmed { hits, next, is_partial } = self.confirmed(&search).await?;
+            page.is_partial |= is_partial;
             for (place, hit) in hits {
                 page.items.push(hit);
                 if page.items.len() == wanted {
@@ -146,15 +158,18 @@ impl Finder {
     async fn best(&self, mut search: Search) -> Result<Hits, SearchError> {
         let wanted = search.query.limit.max(1);
         search.query.limit = BEST_OF;
-        let (hits, _) = self.confirmed(&search).await?;
+        let Confirmed { hits, is_partial, .. } = self.confirmed(&search).await?;
         let mut hits: Vec<(u32, Hit)> =
             hits.into_iter().map(|(_, hit)| (relevance(&hit, search.query.terms.len()), hit)).collect();
         hits.sort_by_key(|(relevance, _)| Reverse(*relevance));
-        Ok(Hits { items: hits.into_iter().take(wanted).map(|(_, hit)| hit).collect(), next: None })
+        Ok(Hits {
+            items: hits.into_iter().take(wanted).map(|(_, hit)| hit).collect(),
+            next: None,
+            is_partial,
+        })
     }
 
-    /// What the index finds, as the log has it, and where to continue.
-    async fn confirmed(&self, search: &Search) -> Result<(Vec<(Place, Hit)>, Option<Place>), SearchError> {
+    async fn confirmed(&self, search: &Search) -> Result<Confirmed, SearchError> {
         // Asked first: what the index gets meanwhile can only be newer.
         let rooms = &search.query.rooms;
         let positions: HashMap<RoomId, Seq> =
@@ -177,7 +192,21 @@ impl Finder {
             }
         });
         let hits: Vec<Option<(Place, Hit)>> = hits.buffered(CONCURRENT).try_collect().await?;
-        Ok((hits.into_iter().flatten().collect(), next))
+        let is_partial = tails.values().any(Option::is_none) || self.lacks_a_room(positions).await?;
+        Ok(Confirmed { hits: hits.into_iter().flatten().collect(), next, is_partial })
+    }
+
+    /// Whether a shared index has nothing of a room with messages. Of an index of its own, this server's indexer knows that.
+    async fn lacks_a_room(&self, positions: &HashMap<RoomId, Seq>) -> Result<bool, StoreError> {
+        if self.index.is_on_this_machine() {
+            return Ok(false);
+        }
+        for (room, _) in positions.iter().filter(|(_, position)| **position == 0) {
+            if self.store.room(*room).await?.as_ref().is_some_and(has_messages) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// The edits after a position; `None` if there is too much to look through.

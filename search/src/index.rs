@@ -2,6 +2,7 @@
 
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
+use tokio::sync::watch;
 
 use crate::{document::Document, query::Term};
 
@@ -108,6 +109,16 @@ pub trait MessageIndex: Send + Sync {
 
     /// Finds messages, newest first. May end early, if it takes long, and say where to continue.
     async fn find(&self, query: IndexQuery) -> Result<Candidates, IndexError>;
+
+    /// A number that grows whenever the index notices that it was lost or replaced. Then all rooms have to be compared with it.
+    fn losses(&self) -> watch::Receiver<u64> {
+        watch::channel(0).1
+    }
+
+    /// Looks whether the index was lost or replaced, which searches and changes notice, too.
+    async fn check(&self) -> Result<(), IndexError> {
+        Ok(())
+    }
 
     /// Whether it uses the disk and the processor that this server's messages need, too.
     fn is_on_this_machine(&self) -> bool {

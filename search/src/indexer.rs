@@ -9,7 +9,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
     sync::{
         Arc,
-        atomic::{AtomicBool, Ordering},
+        atomic::{AtomicU64, Ordering},
     },
     time::{Duration, Instant},
 };
@@ -26,7 +26,7 @@ use store::{
     members::RoomRecord,
     retention::first_kept,
 };
-use tokio::sync::{mpsc, oneshot};
+use tokio::sync::{mpsc, oneshot, watch};
 use tokio_util::sync::CancellationToken;
 
 use self::pace::Pace;
@@ -44,17 +44,22 @@ const ROOMS: usize = 500;
 const DELAY: Duration = Duration::from_secs(1);
 /// Between two comparisons of all rooms with the index.
 const COMPARE_INTERVAL: Duration = Duration::from_secs(60 * 60);
+/// Between two looks whether the index was lost, while nothing is written.
+const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// After an error.
 const RETRY_DELAY: Duration = Duration::from_secs(5);
 /// Requests to forget that wait for the indexer. Those who make more wait themselves.
 const REQUESTS: usize = 16;
+/// In place of a number of losses, while rooms are compared with the index.
+const INCOMPLETE: u64 = u64::MAX;
 
 /// Fills an index. See the top of this file.
 pub struct Indexer {
     store: Arc<dyn Store>,
     index: Arc<dyn MessageIndex>,
     requests: mpsc::Receiver<Request>,
-    is_complete: Arc<AtomicBool>,
+    /// The number of [`MessageIndex::losses`] after which all rooms were indexed, or [`INCOMPLETE`].
+    complete_after: Arc<AtomicU64>,
     is_local: IsLocal,
     /// `None` before it runs.
     changed: Option<Arc<ChangedRooms>>,
@@ -78,13 +83,14 @@ enum Change {
 #[derive(Clone)]
 pub struct IndexerHandle {
     requests: mpsc::Sender<Request>,
-    is_complete: Arc<AtomicBool>,
+    complete_after: Arc<AtomicU64>,
+    losses: watch::Receiver<u64>,
 }
 
 impl IndexerHandle {
-    /// Whether the index has all rooms. Older messages may be missing until then.
+    /// Whether the index has all rooms of this server. Older messages may be missing until then.
     pub fn is_complete(&self) -> bool {
-        self.is_complete.load(Ordering::Relaxed)
+        self.complete_after.load(Ordering::Relaxed) == *self.losses.borrow()
     }
 
     /// Removes something from the index. What the log still has is found again only after [`Forget::All`] and
@@ -108,9 +114,13 @@ impl Indexer {
         is_local: IsLocal,
     ) -> (Self, IndexerHandle) {
         let (sender, requests) = mpsc::channel(REQUESTS);
-        let is_complete = Arc::new(AtomicBool::new(false));
-        let handle = IndexerHandle { requests: sender, is_complete: Arc::clone(&is_complete) };
-        (Self { store, index, requests, is_complete, is_local, changed: None }, handle)
+        let complete_after = Arc::new(AtomicU64::new(INCOMPLETE));
+        let handle = IndexerHandle {
+            requests: sender,
+            complete_after: Arc::clone(&complete_after),
+            losses: index.losses(),
+        };
+        (Self { store, index, requests, complete_after, is_local, changed: None }, handle)
     }
 
     /// Indexes what is missing, and then what changes, until `stop`.
@@ -138,6 +148,7 @@ impl Indexer {
                     waiting.all |= all;
                 }
                 () = tokio::time::sleep(delay), if !is_idle => continue,
+                () = until_lost(&*self.index, self.complete_after.load(Ordering::Relaxed)), if is_idle => {}
                 // A server that has failed may have left something behind.
                 () = tokio::time::sleep(COMPARE_INTERVAL), if is_idle => waiting.all = true,
             }
@@ -151,13 +162,15 @@ impl Indexer {
 
     /// Indexes rooms, and removes those from `waiting` that are done.
     async fn index(&self, waiting: &mut RoomChanges, stop: &CancellationToken) -> Result<(), SearchError> {
+        let losses = *self.index.losses().borrow();
+        waiting.all |= self.complete_after.load(Ordering::Relaxed) != losses;
         if waiting.all {
-            self.is_complete.store(false, Ordering::Relaxed);
+            self.complete_after.store(INCOMPLETE, Ordering::Relaxed);
             if !self.index_all(stop).await? {
                 return Ok(());
             }
             waiting.all = false;
-            self.is_complete.store(true, Ordering::Relaxed);
+            self.complete_after.store(losses, Ordering::Relaxed);
         }
         while !waiting.rooms.is_empty() {
             let rooms: Vec<RoomId> = waiting.rooms.iter().take(ROOMS).copied().collect();
@@ -372,7 +385,22 @@ impl Indexer {
     }
 }
 
-fn has_messages(room: &RoomRecord) -> bool {
+/// Returns when the index was lost more often than `known`.
+async fn until_lost(index: &dyn MessageIndex, known: u64) {
+    let mut losses = index.losses();
+    while *losses.borrow_and_update() == known {
+        let check = async {
+            tokio::time::sleep(CHECK_INTERVAL).await;
+            index.check().await
+        };
+        tokio::select! {
+            Ok(()) = losses.changed() => {}
+            _ = check => {} // an outage is logged when there is something to index
+        }
+    }
+}
+
+pub(crate) fn has_messages(room: &RoomRecord) -> bool {
     room.durability == Durability::Durable && !room.deleted
 }
 

@@ -2,32 +2,39 @@
 //!
 //! * `messages`: a document for each message, whose id is its room and number. Its version is that of the log, so that a late write
 //!   of a replaced owner changes nothing;
-//! * `rooms`: up to which entry a room is indexed. Written after its messages: after an interruption, some are written again;
-//! * `client`: the requests, each with a deadline and a limit on the answer.
+//! * `rooms`: up to which entry a room is indexed, and in which index of messages. Written after its messages: after an interruption,
+//!   some are written again.
+//!
+//! In reading order: [`indexes`] creates both and notices their loss; [`bulk`] changes documents; [`queries`] has mappings and
+//! searches; [`client`] sends the requests, each with a deadline and a limit on the answer.
 
+mod bulk;
 mod client;
+mod indexes;
 mod queries;
 
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq};
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::sync::watch;
 
 use crate::{
     document::{Content, Document},
     index::{Candidate, Candidates, Forget, IndexError, IndexQuery, MessageIndex, Place, RoomUpdate},
 };
-use client::Client;
+use bulk::Operation;
 pub use client::OpenSearchOptions;
+use client::{Cause, Client};
+use indexes::{Indexes, Position};
 
 /// Bits of a place that tell messages of the same millisecond apart.
 const SAME_TIME_BITS: u32 = 20;
-/// Changes in one request.
-const BULK_LINES: usize = 1_000;
 
 /// The index.
 pub struct OpenSearchIndex {
     client: Client,
+    indexes: Indexes,
 }
 
 impl OpenSearchIndex {
@@ -36,33 +43,7 @@ impl OpenSearchIndex {
     /// # Errors
     /// When the options are invalid.
     pub fn new(options: OpenSearchOptions) -> Result<Self, IndexError> {
-        Ok(Self { client: Client::new(options)? })
-    }
-
-    /// Creates what is missing. An existing index is not changed.
-    ///
-    /// # Errors
-    /// Also when the messages were lost: then the positions that the caller knows are wrong.
-    async fn ensure_indexes(&self) -> Result<(), IndexError> {
-        if self.client.has_index("messages").await?
-            || !self.client.create_index("messages", &queries::messages_index()).await?
-        {
-            return Ok(());
-        }
-        // Positions without their messages would hide that these are missing.
-        let had_positions = self.client.delete_index("rooms").await?;
-        self.client.create_index("rooms", &queries::rooms_index()).await?;
-        match had_positions {
-            true => Err(IndexError::Unavailable("the messages were lost, and are indexed again".to_owned())),
-            false => Ok(()),
-        }
-    }
-
-    async fn bulk(&self, index: &str, lines: &[Value]) -> Result<(), IndexError> {
-        for part in lines.chunks(BULK_LINES * 2) {
-            self.client.bulk(index, part).await?;
-        }
-        Ok(())
+        Ok(Self { client: Client::new(options)?, indexes: Indexes::default() })
     }
 }
 
@@ -103,58 +84,58 @@ impl MessageIndex for OpenSearchIndex {
     async fn positions(&self, rooms: &[RoomId]) -> Result<Vec<Seq>, IndexError> {
         #[derive(Deserialize)]
         struct Found {
-            docs: Vec<Position>,
+            docs: Vec<Doc>,
         }
         #[derive(Deserialize)]
-        struct Position {
+        struct Doc {
             #[serde(rename = "_source")]
-            source: Option<Upto>,
-        }
-        #[derive(Deserialize)]
-        struct Upto {
-            upto: Seq,
+            source: Option<Position>,
+            /// Such as a shard that is starting.
+            error: Option<Cause>,
         }
         if rooms.is_empty() {
             return Ok(Vec::new());
         }
-        let found = self.client.post("rooms", "_mget", &json!({ "ids": rooms })).await?;
+        let ids = json!({ "ids": rooms });
+        let (existing, found) =
+            tokio::try_join!(self.indexes.look(&self.client), self.client.post("rooms", "_mget", &ids))?;
         let Some(Found { docs }) = found else { return Ok(vec![0; rooms.len()]) };
-        let positions: Vec<Seq> =
-            docs.into_iter().map(|found| found.source.map_or(0, |found| found.upto)).collect();
-        match positions.len() == rooms.len() {
-            true => Ok(positions),
-            false => Err(IndexError::Unavailable("OpenSearch has answered for other rooms".to_owned())),
+        if docs.len() != rooms.len() {
+            return Err(IndexError::Unavailable("OpenSearch has answered for other rooms".to_owned()));
         }
+        let position = |Doc { source, error }| match error {
+            Some(cause) if !cause.is_missing_index() => {
+                Err(IndexError::Unavailable(format!("OpenSearch can't read a position: {}", cause.kind)))
+            }
+            _ => Ok(source
+                .filter(|position| existing.is_described_by(position))
+                .map_or(0, |position| position.upto)),
+        };
+        docs.into_iter().map(position).collect()
     }
 
     async fn update(&self, updates: Vec<RoomUpdate>) -> Result<(), IndexError> {
-        self.ensure_indexes().await?;
+        let uuid = self.indexes.prepare(&self.client).await?;
         let (mut messages, mut positions) = (Vec::new(), Vec::new());
         for RoomUpdate { room, upto, documents, deleted, first } in &updates {
             for document in documents {
                 let version = document.edit.unwrap_or(document.seq);
-                let id = format!("{room}-{}", document.seq);
-                messages.push(
-                    json!({ "index": { "_id": id, "version": version, "version_type": "external_gte" } }),
-                );
-                messages.push(source(*room, document));
+                messages.push(Operation::index(
+                    format!("{room}-{}", document.seq),
+                    version,
+                    &source(*room, document),
+                ));
             }
-            for seq in deleted {
-                // Newer than every edit of it.
-                let id = format!("{room}-{seq}");
-                messages.push(
-                    json!({ "delete": { "_id": id, "version": upto, "version_type": "external_gte" } }),
-                );
-            }
+            // Newer than every edit of it.
+            messages.extend(deleted.iter().map(|seq| Operation::delete(format!("{room}-{seq}"), *upto)));
             if *first > 1 {
                 self.client.delete_by_query("messages", &queries::below(*room, *first)).await?;
             }
-            positions
-                .push(json!({ "index": { "_id": room, "version": upto, "version_type": "external_gte" } }));
-            positions.push(json!({ "upto": upto }));
+            let position = Position { upto: *upto, messages: Some(uuid.clone()) };
+            positions.push(Operation::index(room.to_string(), *upto, &json!(position)));
         }
-        self.bulk("messages", &messages).await?;
-        self.bulk("rooms", &positions).await
+        bulk::write(&self.client, "messages", &messages).await?;
+        bulk::write(&self.client, "rooms", &positions).await
     }
 
     async fn forget(&self, what: Forget) -> Result<(), IndexError> {
@@ -167,10 +148,7 @@ impl MessageIndex for OpenSearchIndex {
                 self.client.delete_by_query("rooms", &json!({ "ids": { "values": [room] } })).await?;
                 self.client.delete_by_query("messages", &json!({ "term": { "room": room } })).await
             }
-            Forget::All => {
-                self.client.delete_index("rooms").await?;
-                self.client.delete_index("messages").await.map(drop)
-            }
+            Forget::All => self.indexes.delete(&self.client).await,
         }
     }
 
@@ -192,7 +170,10 @@ impl MessageIndex for OpenSearchIndex {
             return Ok(Candidates::default());
         }
         let limit = query.limit.max(1);
-        let found = self.client.post("messages", "_search", &queries::search(&query, limit)).await?;
+        let found = self
+            .client
+            .post("messages", "_search?allow_partial_search_results=false", &queries::search(&query, limit))
+            .await?;
         let Some(Found { hits }) = found else { return Ok(Candidates::default()) };
         let found: Vec<Candidate> = hits
             .hits
@@ -204,5 +185,13 @@ impl MessageIndex for OpenSearchIndex {
             .collect();
         let next = found.last().filter(|_| found.len() == limit).map(|last| last.place);
         Ok(Candidates { found, next })
+    }
+
+    fn losses(&self) -> watch::Receiver<u64> {
+        self.indexes.losses()
+    }
+
+    async fn check(&self) -> Result<(), IndexError> {
+        self.indexes.look(&self.client).await.map(drop)
     }
 }

@@ -143,11 +143,13 @@ async fn find(
         None | Some(Order::Newest) => Sort::Newest,
         Some(Order::Best) => Sort::Best,
     };
+    // The search may notice that the index is lost, and the index may be completed while it runs.
+    let was_complete = search.indexer.is_complete();
     let found = search.finder.find(Search { user: caller.user, query, sort }).await?;
     Ok(Answer(FoundMessages {
         items: found.items.into_iter().map(FoundMessage::from).collect(),
         next: found.next.map(|Place(place)| place.to_string()),
-        complete: search.indexer.is_complete(),
+        complete: was_complete && search.indexer.is_complete() && !found.is_partial,
     }))
 }
 

@@ -66,6 +66,12 @@ async fn messages_of_all_nodes_are_found_also_after_outages() {
     let with_file = uploads::send_file(&alice, rooms[0], &file).await;
     assert_eq!(found(&alice, "minutes", 1).await, [with_file]);
 
+    // Nobody writes, so the other nodes have to notice the loss by themselves.
+    assert!(opensearch.ask("DELETE /rookery-messages").unwrap().contains("200"));
+    let answer = alice.call("GET".parse().unwrap(), "/v1/search?q=common", None).await.unwrap();
+    assert_ne!(answer.body["complete"], true, "{}", answer.body);
+    found(&alice, "common", rooms.len()).await;
+
     opensearch.pause().unwrap();
     let late = say(&alice, rooms[1], "sent meanwhile").await;
     assert_eq!(search(&alice, "meanwhile").await, (503, vec![]));

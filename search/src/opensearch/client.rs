@@ -1,6 +1,6 @@
 //! Requests to OpenSearch.
 
-use std::{path::PathBuf, time::Duration};
+use std::{collections::HashMap, path::PathBuf, time::Duration};
 
 use bytes::Bytes;
 use http::{HeaderValue, Method, Request, StatusCode, header};
@@ -14,7 +14,10 @@ use rustls::{
     ClientConfig, RootCertStore,
     pki_types::{CertificateDer, pem::PemObject},
 };
-use serde::{Deserialize, de::DeserializeOwned};
+use serde::{
+    Deserialize,
+    de::{DeserializeOwned, IgnoredAny},
+};
 use serde_json::{Value, json};
 
 use crate::index::IndexError;
@@ -39,6 +42,35 @@ pub struct OpenSearchOptions {
     pub ca_file: Option<PathBuf>,
     /// Whether changes can be found at once, which is slow: for tests.
     pub refresh: bool,
+}
+
+/// An error of OpenSearch. Its text is not read, because it may have what somebody has written or looked for.
+#[derive(Default, Deserialize)]
+pub(super) struct Cause {
+    #[serde(rename = "type")]
+    pub(super) kind: String,
+}
+
+impl Cause {
+    fn of(answer: &Bytes) -> Self {
+        #[derive(Deserialize)]
+        struct Failed {
+            error: Cause,
+        }
+        serde_json::from_slice(answer).map(|Failed { error }| error).unwrap_or_default()
+    }
+
+    pub(super) fn is_missing_index(&self) -> bool {
+        self.kind == "index_not_found_exception"
+    }
+}
+
+/// The answer to a bulk request, if OpenSearch is available.
+#[derive(PartialEq, Eq)]
+pub(super) enum BulkOutcome {
+    Done,
+    /// The request is too large, or something in it is invalid. Other operations in it may be done.
+    Refused(String),
 }
 
 pub(super) struct Client {
@@ -79,26 +111,32 @@ impl Client {
         Ok(Self { http, options, authorization })
     }
 
-    pub(super) async fn has_index(&self, index: &str) -> Result<bool, IndexError> {
-        let (status, answer) = self.send(Method::HEAD, index, "", String::new(), CHANGE_TIMEOUT).await?;
-        found(status, &answer)
+    /// Some settings and mappings of an index; `None` if it does not exist. `is_local`: without asking the cluster manager.
+    pub(super) async fn describe(&self, index: &str, is_local: bool) -> Result<Option<Value>, IndexError> {
+        const WANTED: &str =
+            "*.settings.index.uuid,*.settings.index.creation_date,*.mappings.properties.room.type";
+        let path = format!("?local={is_local}&filter_path={WANTED}");
+        let timeout = if is_local { SEARCH_TIMEOUT } else { CHANGE_TIMEOUT };
+        let indexes: Option<HashMap<String, Value>> =
+            self.call(Method::GET, index, &path, String::new(), timeout).await?;
+        // By its own name, which differs if ours is an alias.
+        Ok(indexes.map(|indexes| indexes.into_values().next().unwrap_or_default()))
     }
 
-    /// Creates an index. Returns whether it did not exist.
-    pub(super) async fn create_index(&self, index: &str, settings: &Value) -> Result<bool, IndexError> {
+    /// Creates an index, unless it exists.
+    pub(super) async fn create_index(&self, index: &str, settings: &Value) -> Result<(), IndexError> {
         let (status, answer) =
             self.send(Method::PUT, index, "", settings.to_string(), CHANGE_TIMEOUT).await?;
-        let exists = || String::from_utf8_lossy(&answer).contains("resource_already_exists_exception");
         match status.is_success() {
-            false if !exists() => Err(refused(status, &answer)),
-            is_new => Ok(is_new),
+            true => check_complete(&answer),
+            false if Cause::of(&answer).kind == "resource_already_exists_exception" => Ok(()),
+            false => Err(failed(status, &Cause::of(&answer))),
         }
     }
 
-    /// Returns whether it existed.
-    pub(super) async fn delete_index(&self, index: &str) -> Result<bool, IndexError> {
-        let (status, answer) = self.send(Method::DELETE, index, "", String::new(), CHANGE_TIMEOUT).await?;
-        found(status, &answer)
+    /// Deletes an index, if it exists.
+    pub(super) async fn delete_index(&self, index: &str) -> Result<(), IndexError> {
+        self.change(Method::DELETE, index, "", String::new()).await
     }
 
     /// A request that changes nothing. `None` if the index does not exist.
@@ -108,58 +146,65 @@ impl Client {
         path: &str,
         body: &Value,
     ) -> Result<Option<T>, IndexError> {
-        let (status, answer) = self.send(Method::POST, index, path, body.to_string(), SEARCH_TIMEOUT).await?;
-        // Nothing is indexed yet, or somebody has deleted the index: the next change creates it.
-        if !found(status, &answer)? {
-            return Ok(None);
-        }
-        let answer = serde_json::from_slice(&answer);
-        answer.map(Some).map_err(|error| {
-            IndexError::Unavailable(format!("OpenSearch has answered something else: {error}"))
-        })
+        self.call(Method::POST, index, path, body.to_string(), SEARCH_TIMEOUT).await
     }
 
     /// Deletes all documents that match, now and as they are at that moment.
     pub(super) async fn delete_by_query(&self, index: &str, query: &Value) -> Result<(), IndexError> {
         // Only what is refreshed is found.
-        self.send(Method::POST, index, "_refresh", String::new(), CHANGE_TIMEOUT).await?;
+        self.change(Method::POST, index, "_refresh", String::new()).await?;
         let body = json!({ "query": query }).to_string();
-        let path = "_delete_by_query?refresh=true&conflicts=proceed";
-        let (status, answer) = self.send(Method::POST, index, path, body, CHANGE_TIMEOUT).await?;
-        found(status, &answer).map(drop)
+        self.change(Method::POST, index, "_delete_by_query?refresh=true&conflicts=proceed", body).await
     }
 
-    /// Changes several documents. That a newer version exists is no error.
-    pub(super) async fn bulk(&self, index: &str, lines: &[Value]) -> Result<(), IndexError> {
+    /// Changes several documents. That a newer version exists is no error, nor that a deleted one did not exist.
+    pub(super) async fn bulk(&self, index: &str, body: String) -> Result<BulkOutcome, IndexError> {
         #[derive(Deserialize)]
         struct Done {
-            errors: bool,
-            items: Vec<std::collections::HashMap<String, Item>>,
+            items: Vec<HashMap<String, Item>>,
         }
         #[derive(Deserialize)]
         struct Item {
             status: u16,
+            error: Option<Cause>,
         }
-        if lines.is_empty() {
-            return Ok(());
-        }
-        let body: String = lines.iter().map(|line| format!("{line}\n")).collect();
-        let path = format!("_bulk?filter_path=errors,items.*.status&refresh={}", self.options.refresh);
+        let path =
+            format!("_bulk?filter_path=items.*.status,items.*.error.type&refresh={}", self.options.refresh);
         let (status, answer) = self.send(Method::POST, index, &path, body, CHANGE_TIMEOUT).await?;
         if !status.is_success() {
-            return Err(refused(status, &answer));
+            return bulk_failure(status, &Cause::of(&answer));
         }
-        let done: Done = serde_json::from_slice(&answer).map_err(|error| {
-            IndexError::Unavailable(format!("OpenSearch has answered something else: {error}"))
-        })?;
-        let is_failure = |item: &Item| !matches!(item.status, 200..=299 | 404 | 409);
-        let failure = done.items.iter().flat_map(|item| item.values()).find(|item| is_failure(item));
-        match failure.filter(|_| done.errors) {
-            Some(Item { status }) => {
-                Err(IndexError::Unavailable(format!("OpenSearch has refused a message with status {status}")))
+        let Done { items } = parse(&answer)?;
+        let mut outcome = BulkOutcome::Done;
+        for Item { status, error } in items.into_iter().flat_map(HashMap::into_values) {
+            if let Some(cause) = error.filter(|_| status != StatusCode::CONFLICT) {
+                outcome = bulk_failure(StatusCode::from_u16(status).unwrap_or_default(), &cause)?;
             }
-            None => Ok(()),
         }
+        Ok(outcome)
+    }
+
+    async fn change(&self, method: Method, index: &str, path: &str, body: String) -> Result<(), IndexError> {
+        self.call::<IgnoredAny>(method, index, path, body, CHANGE_TIMEOUT).await.map(drop)
+    }
+
+    /// The answer to a request that was carried out completely; `None` if the index does not exist.
+    async fn call<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        index: &str,
+        path: &str,
+        body: String,
+        timeout: Duration,
+    ) -> Result<Option<T>, IndexError> {
+        let (status, answer) = self.send(method, index, path, body, timeout).await?;
+        if status.is_success() {
+            check_complete(&answer)?;
+            return parse(&answer).map(Some);
+        }
+        // Not every 404: a proxy answers so, too, while it has no route to OpenSearch.
+        let cause = Cause::of(&answer);
+        if cause.is_missing_index() { Ok(None) } else { Err(failed(status, &cause)) }
     }
 
     async fn send(
@@ -171,8 +216,9 @@ impl Client {
         timeout: Duration,
     ) -> Result<(StatusCode, Bytes), IndexError> {
         let OpenSearchOptions { url, prefix, .. } = &self.options;
-        let url = format!("{}/{prefix}-{index}/{path}", url.trim_end_matches('/'));
-        let mut request = Request::builder().method(method).uri(url.trim_end_matches('/'));
+        let slash = if path.starts_with('_') { "/" } else { "" };
+        let url = format!("{}/{prefix}-{index}{slash}{path}", url.trim_end_matches('/'));
+        let mut request = Request::builder().method(method).uri(url);
         request = request.header(header::CONTENT_TYPE, "application/json");
         if let Some(authorization) = &self.authorization {
             request = request.header(header::AUTHORIZATION, authorization);
@@ -192,19 +238,47 @@ impl Client {
     }
 }
 
-/// Whether an index exists, as the answer to a request for it says.
-fn found(status: StatusCode, answer: &Bytes) -> Result<bool, IndexError> {
+fn parse<T: DeserializeOwned>(answer: &Bytes) -> Result<T, IndexError> {
+    serde_json::from_slice(answer)
+        .map_err(|error| IndexError::Unavailable(format!("OpenSearch has answered something else: {error}")))
+}
+
+/// Fails if an answer with the status 200 says that only a part of the work was done.
+fn check_complete(answer: &Bytes) -> Result<(), IndexError> {
+    #[derive(Default, Deserialize)]
+    #[serde(default)]
+    struct Report {
+        timed_out: bool,
+        acknowledged: Option<bool>,
+        failures: Vec<IgnoredAny>,
+        #[serde(rename = "_shards")]
+        shards: Shards,
+    }
+    #[derive(Default, Deserialize)]
+    #[serde(default)]
+    struct Shards {
+        failed: u64,
+    }
+    let Report { timed_out, acknowledged, failures, shards } = parse(answer)?;
+    if timed_out || acknowledged == Some(false) {
+        return Err(IndexError::Unavailable("OpenSearch has run out of time".to_owned()));
+    }
+    if shards.failed > 0 || !failures.is_empty() {
+        return Err(IndexError::Unavailable("OpenSearch has failed in a part of the index".to_owned()));
+    }
+    Ok(())
+}
+
+/// What the failure of a bulk request, or of one of its operations, means.
+fn bulk_failure(status: StatusCode, cause: &Cause) -> Result<BulkOutcome, IndexError> {
     match status {
-        StatusCode::NOT_FOUND => Ok(false),
-        _ if status.is_success() => Ok(true),
-        _ => Err(refused(status, answer)),
+        StatusCode::BAD_REQUEST | StatusCode::PAYLOAD_TOO_LARGE if cause.kind != "index_closed_exception" => {
+            Ok(BulkOutcome::Refused(format!("{status}: {}", cause.kind)))
+        }
+        _ => Err(failed(status, cause)),
     }
 }
 
-/// The reason of OpenSearch, without what somebody has looked for.
-fn refused(status: StatusCode, answer: &Bytes) -> IndexError {
-    let kind = serde_json::from_slice::<Value>(answer)
-        .ok()
-        .and_then(|answer| answer.pointer("/error/type").and_then(Value::as_str).map(str::to_owned));
-    IndexError::Unavailable(format!("OpenSearch has answered {status}: {}", kind.unwrap_or_default()))
+fn failed(status: StatusCode, cause: &Cause) -> IndexError {
+    IndexError::Unavailable(format!("OpenSearch has answered {status}: {}", cause.kind))
 }

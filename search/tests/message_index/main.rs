@@ -4,4 +4,5 @@
 
 mod embedded;
 mod opensearch;
+mod opensearch_faults;
 mod suite;

@@ -13,7 +13,7 @@ use rookery_search::{
 };
 use rookery_test_opensearch::OpenSearch;
 
-use crate::suite;
+use crate::{opensearch_faults, suite};
 
 /// Somebody waits for the answer.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -37,6 +37,7 @@ async fn opensearch_keeps_the_contract_and_is_used_again_after_each_outage() {
     let index = index(server.url());
     assert_eq!(messages(&*index, RoomId::from_u128(99)).await, Ok(0), "nothing is indexed yet");
     suite::run(Arc::clone(&index) as Arc<dyn MessageIndex>).await;
+    opensearch_faults::run(&server).await;
 
     let room = RoomId::from_u128(99);
     index.update(vec![suite::update(room, 1, 1..=3, |seq| format!("word{seq}"))]).await.unwrap();
@@ -56,6 +57,11 @@ async fn opensearch_keeps_the_contract_and_is_used_again_after_each_outage() {
     tokio::task::block_in_place(|| server.restart().unwrap());
     // It answers before it has opened its indexes.
     while index.update(update.clone()).await.is_err() || messages(&*index, room).await != Ok(5) {
+        assert_ne!(
+            index.positions(&[room]).await,
+            Ok(vec![0]),
+            "a shard that starts has not lost its positions"
+        );
         assert!(begun.elapsed() < Duration::from_secs(180), "it works after a restart");
         tokio::time::sleep(Duration::from_millis(100)).await;
     }

@@ -9,7 +9,11 @@
 //! # Ok::<(), rookery_test_opensearch::HarnessError>(())
 //! ```
 //!
+//! A [`Proxy`] before it answers chosen requests itself.
+//!
 //! A node takes 700 MB of memory and starts in about 10 s. Before the first start on a machine, 47 MB are downloaded.
+
+mod proxy;
 
 use std::{
     fs,
@@ -23,6 +27,8 @@ use std::{
 };
 
 use tempfile::TempDir;
+
+pub use self::proxy::Proxy;
 
 /// How long the node may take to start.
 const START_PATIENCE: Duration = Duration::from_secs(180);
@@ -135,7 +141,25 @@ impl OpenSearch {
     /// # Errors
     /// When there is no answer.
     pub fn ask(&self, request: &str) -> io::Result<String> {
-        ask(self.address, request)
+        self.send(request, "")
+    }
+
+    /// The same with a body in JSON.
+    ///
+    /// # Errors
+    /// When there is no answer.
+    pub fn send(&self, request: &str, body: &str) -> io::Result<String> {
+        let mut answer = String::new();
+        BufReader::new(send(self.address, request, body.as_bytes())?.take(1_024)).read_line(&mut answer)?;
+        Ok(answer)
+    }
+
+    /// Starts a proxy before it.
+    ///
+    /// # Errors
+    /// When the operating system refuses.
+    pub fn proxy(&self) -> io::Result<Proxy> {
+        Proxy::start(self.address)
     }
 
     /// Ends it as a loss of power would.
@@ -216,14 +240,14 @@ fn free_port() -> io::Result<SocketAddr> {
     TcpListener::bind((Ipv4Addr::new(127, 78, high, low), 0))?.local_addr()
 }
 
-/// The first line of the answer to a request.
-fn ask(address: SocketAddr, request: &str) -> io::Result<String> {
+/// Sends a request on a connection of its own, from which the answer can be read.
+fn send(address: SocketAddr, request: &str, body: &[u8]) -> io::Result<TcpStream> {
     let mut connection = TcpStream::connect(address)?;
     connection.set_read_timeout(Some(Duration::from_secs(30)))?;
-    write!(connection, "{request} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")?;
-    let mut answer = String::new();
-    BufReader::new(connection.take(1_024)).read_line(&mut answer)?;
-    Ok(answer)
+    let headers = "Host: localhost\r\nConnection: close\r\nContent-Type: application/json";
+    let head = format!("{request} HTTP/1.1\r\n{headers}\r\nContent-Length: {}\r\n\r\n", body.len());
+    connection.write_all(&[head.as_bytes(), body].concat())?;
+    Ok(connection)
 }
 
 fn log(folder: &Path) -> String {
