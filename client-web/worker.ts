@@ -19,6 +19,8 @@ const FILES = FILE_LIST.map((name) => ROOT + name);
 const PATIENCE_MS = 60;
 /** A page that does not answer after this time is not visible. */
 const ANSWER_MS = 500;
+/** Not the tag of a room, whose notification may be about a thread that is still unread. */
+const BRIEF_TAG = "brief";
 const TEXTS = TEXTS_BY_LANGUAGE;
 
 addEventListener("install", (event) => {
@@ -38,23 +40,32 @@ addEventListener("fetch", (event) => {
   else if (FILES.includes(pathname)) event.respondWith(fresh(event, pathname));
 });
 
-// A message that the user has not read, from the server.
-addEventListener("push", (event) => event.waitUntil(notify(event.data?.json() ?? {})));
+// A message that the user has not read, from the server. Every push shows something: Safari ends the subscription after three that don't.
+addEventListener("push", (event) => event.waitUntil(notify(event.data).catch(() => showBriefly(texts().message, { data: { open: "", seq: 0 } }))));
 
-async function notify({ type, room, seq, room_name, thread, from_name, is_mentioned, text }) {
-  if (type !== "message") return;
-  const [known] = await registration.getNotifications({ tag: room });
-  const pages = await openPages();
-  // A page in the background may have been quicker.
-  if (known?.data.seq >= seq) return;
-  // Replies in threads are not among the messages of the room.
-  if (!thread && (await isVisible(room, pages))) return;
-  const { inRoom, message, mention } = TEXTS[navigator.language.slice(0, 2)] ?? TEXTS.en;
+const texts = () => TEXTS[navigator.language.slice(0, 2)] ?? TEXTS.en;
+
+async function notify(payload) {
+  const { type, room, seq, room_name, thread, from_name, is_mentioned, text } = payload.json();
+  if (type !== "message") throw new Error("unknown kind of push");
+  const { inRoom, message, mention } = texts();
   const title = room_name ? inRoom.replace(/NAME|ROOM/g, (word) => (word === "NAME" ? from_name : room_name)) : from_name;
   // A message may have only files.
-  const body = text || (is_mentioned ? mention : message);
-  await registration.showNotification(title, { body, tag: room, renotify: true, data: { open: "#/room/" + room + "/" + seq, seq } });
-  for (const page of pages) page.postMessage({ pushed: { room, seq } });
+  const options = { body: text || (is_mentioned ? mention : message), data: { open: "#/room/" + room + "/" + seq, seq } };
+  const pages = await openPages();
+  // Replies in threads are not among the messages of the room.
+  if (!thread && (await isVisible(room, pages))) return showBriefly(title, options);
+  // A page in the background may have been quicker. Its notification is replaced by an equal one, which alerts nobody.
+  const known = (await registration.getNotifications({ tag: room })).find(({ data }) => data.seq >= seq);
+  if (known) await registration.showNotification(known.title, { body: known.body, data: known.data, tag: room, silent: true });
+  else await registration.showNotification(title, { ...options, tag: room, renotify: true });
+  for (const page of pages) page.postMessage({ pushed: { room, seq: known?.data.seq ?? seq } });
+}
+
+/** Shows a notification that nobody needs, and closes it. Safari may refuse to close a new one: then the next call does. */
+async function showBriefly(title, options) {
+  await registration.showNotification(title, { ...options, tag: BRIEF_TAG, silent: true });
+  for (const one of await registration.getNotifications({ tag: BRIEF_TAG })) one.close();
 }
 
 /** Whether the user sees this room in a window. Only the page knows which room it shows. */

@@ -1,11 +1,15 @@
 //! Sends a notification to a browser through its push service (RFC 8030).
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use actors::Clock;
 use bytes::Bytes;
-use http::{HeaderValue, Request, StatusCode, Uri, header};
+use http::{HeaderMap, Request, StatusCode, Uri, header};
 use outbound::{GuardedClient, RequestError};
+use protocol::Millis;
 use store::notifications::PushSubscription;
 
 use crate::{
@@ -15,7 +19,7 @@ use crate::{
 
 /// How long a push service keeps a notification for a browser that is not running, in seconds.
 const TTL_SECONDS: u64 = 24 * 60 * 60;
-/// Longest `Retry-After` that is kept to. After a longer one, the notification is outdated.
+/// Longest `Retry-After` that is waited for. After a longer one the notification would be outdated, so it is given up.
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(5 * 60);
 
 /// How soon a device that saves energy shows it.
@@ -33,9 +37,12 @@ pub enum PushError {
     /// The subscription has ended.
     #[error("the subscription has ended")]
     Gone,
-    /// The subscription can't be used: its key is invalid, or its push service may not be reached.
-    #[error("the subscription can't be used: {0}")]
-    Unusable(String),
+    /// Nothing can be encrypted for the subscription.
+    #[error("the key of the subscription is invalid")]
+    InvalidKey,
+    /// This server can't call the subscription's URL.
+    #[error("the URL of the subscription is invalid")]
+    InvalidUrl,
     /// Too many notifications wait for the push service, or for the user.
     #[error("too many notifications are waiting")]
     Busy,
@@ -47,6 +54,9 @@ pub enum PushError {
         /// How long to wait.
         after: Option<Duration>,
     },
+    /// The push service takes nothing for longer than a notification waits.
+    #[error("the push service takes no notifications for {} seconds", .0.as_secs())]
+    Throttled(Duration),
     /// The push service does not take it.
     #[error("the push service answered {0}")]
     Refused(StatusCode),
@@ -79,10 +89,9 @@ impl WebPush {
         urgency: Urgency,
         clock: &dyn Clock,
     ) -> Result<(), PushError> {
-        let unusable = |reason: &str| PushError::Unusable(reason.to_owned());
-        let endpoint: Uri = to.endpoint.parse().map_err(|_| unusable("its URL is invalid"))?;
+        let endpoint: Uri = to.endpoint.parse().map_err(|_| PushError::InvalidUrl)?;
         let receiver = Receiver { public_key: &to.public_key, secret: &to.secret };
-        let body = encrypt(payload, &receiver).map_err(|_| unusable("its key is invalid"))?;
+        let body = encrypt(payload, &receiver).map_err(|_| PushError::InvalidKey)?;
         let origin = format!("https://{}", endpoint.authority().map_or("", |authority| authority.as_str()));
         let authorization = self.key.authorization(&origin, self.contact.as_deref(), clock.now());
         let urgency = match urgency {
@@ -97,28 +106,41 @@ impl WebPush {
             .header("topic", topic)
             .header("urgency", urgency)
             .body(Bytes::from(body))
-            .map_err(|_| unusable("its URL is invalid"))?;
+            .map_err(|_| PushError::InvalidUrl)?;
         let response = self.client.send(to.user, request).await.map_err(|error| match error {
-            RequestError::Url | RequestError::Forbidden => PushError::Unusable(error.to_string()),
+            RequestError::Url => PushError::InvalidUrl,
             RequestError::Busy => PushError::Busy,
-            error @ (RequestError::Timeout | RequestError::TooLarge | RequestError::Failed(_)) => {
-                PushError::Later { reason: error.to_string(), after: None }
-            }
+            // Forbidden addresses may come from a wrong answer of a resolver.
+            error @ (RequestError::Forbidden
+            | RequestError::Timeout
+            | RequestError::TooLarge
+            | RequestError::Failed(_)) => PushError::Later { reason: error.to_string(), after: None },
         })?;
         match response.status() {
             status if status.is_success() => Ok(()),
             StatusCode::NOT_FOUND | StatusCode::GONE => Err(PushError::Gone),
-            status if status == StatusCode::TOO_MANY_REQUESTS || status.is_server_error() => {
-                let after = response.headers().get(header::RETRY_AFTER).and_then(seconds);
-                Err(PushError::Later { reason: status.to_string(), after })
-            }
+            status if is_temporary(status) => match retry_after(response.headers(), clock.now()) {
+                Some(after) if after > MAX_RETRY_AFTER => Err(PushError::Throttled(after)),
+                after => Err(PushError::Later { reason: status.to_string(), after }),
+            },
             status => Err(PushError::Refused(status)),
         }
     }
 }
 
-/// `Retry-After` in seconds. The form with a date is rare, and ignored.
-fn seconds(header: &HeaderValue) -> Option<Duration> {
-    let seconds = header.to_str().ok()?.trim().parse().ok()?;
-    Some(Duration::from_secs(seconds).min(MAX_RETRY_AFTER))
+/// Microsoft's push service throttles with 406.
+fn is_temporary(status: StatusCode) -> bool {
+    matches!(status, StatusCode::NOT_ACCEPTABLE | StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS)
+        || status.is_server_error()
+}
+
+/// `Retry-After` in seconds or as a date. A date is compared with that of the response, which is from the same clock, or else with `now`.
+fn retry_after(headers: &HeaderMap, now: Millis) -> Option<Duration> {
+    let text = |name| Some(headers.get(name)?.to_str().ok()?.trim());
+    let date = |name| httpdate::parse_http_date(text(name)?).ok();
+    if let Ok(seconds) = text(header::RETRY_AFTER)?.parse() {
+        return Some(Duration::from_secs(seconds));
+    }
+    let now = date(header::DATE).unwrap_or(UNIX_EPOCH + Duration::from_millis(now));
+    date(header::RETRY_AFTER)?.duration_since(now).ok()
 }

@@ -9,7 +9,7 @@ use serde_json::json;
 use store::notifications::{NotificationLevel, QuietHours, RoomNotifications, UserNotifications};
 use tokio_util::sync::CancellationToken;
 
-use self::support::{NOW, always, scene, scene_with};
+use self::support::{FORBIDDEN, NOW, always, scene, scene_with};
 
 #[tokio::test]
 async fn a_direct_message_reaches_the_browser_of_the_other_one() {
@@ -144,16 +144,52 @@ async fn a_reply_in_a_thread_reaches_who_has_begun_it() {
 }
 
 #[tokio::test]
-async fn a_subscription_ends_when_the_push_service_says_so_and_a_busy_one_is_tried_again() {
+async fn the_answer_of_a_push_service_decides_what_is_repeated_and_what_is_deleted() {
+    // The path, how many requests it gets, and whether the subscription stays.
+    let cases = [
+        ("/first/404", 1, false),
+        ("/first/410", 1, false),
+        ("/first/400", 1, true),
+        ("/first/403", 1, true),
+        ("/first/406", 2, true),
+        ("/first/406/0", 2, true),
+        ("/first/406/900", 1, true),
+        ("/first/429/900", 1, true),
+        ("/first/429/Mon,_01_Jan_2024_12:00:01_GMT", 2, true),
+        ("/first/429/Mon,_01_Jan_2024_12:15:00_GMT", 1, true),
+        ("/first/429/soon", 2, true),
+        ("/first/503", 2, true),
+    ];
+    let scene = scene().await;
+    let mut members = vec![scene.sign_up(1, "/ann").await];
+    for (number, (path, ..)) in (2..).zip(cases) {
+        members.push(scene.sign_up(number, path).await);
+    }
+    let room = scene.create_room(&members).await;
+    scene.send(room, members[0], "Hello", &members[1..]).await;
+    scene.received("/first/503", 2).await;
+    let received = scene.all_received().await;
+    for (user, case @ (path, ..)) in members[1..].iter().zip(cases) {
+        let requests = received.iter().filter(|received| received.path == path).count();
+        let stays = !scene.store.push_subscriptions(*user).await.unwrap().is_empty();
+        assert_eq!((path, requests, stays), case);
+    }
+}
+
+#[tokio::test]
+async fn a_subscription_stays_when_its_host_resolves_to_a_forbidden_address() {
     let scene = scene().await;
     let (ann, bob, cyd) =
-        (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/gone").await, scene.sign_up(3, "/busy").await);
+        (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await, scene.sign_up(3, "/cyd").await);
+    let mut subscription = scene.store.push_subscriptions(bob).await.unwrap().remove(0);
+    subscription.endpoint = format!("https://{FORBIDDEN}/bob");
+    scene.store.put_push_subscription(&subscription).await.unwrap();
     let room = scene.create_room(&[ann, bob, cyd]).await;
     scene.send(room, ann, "Hello", &[bob, cyd]).await;
-    scene.received("/busy", 2).await;
-    scene.received("/gone", 1).await;
-    scene.has_no_subscription(bob).await;
-    assert_eq!(scene.store.push_subscriptions(cyd).await.unwrap().len(), 1);
+    scene.received("/cyd", 1).await;
+    scene.all_received().await;
+    assert_eq!(scene.notifier.counters().of(PushOutcome::Failed).get(), 1);
+    assert_eq!(scene.store.push_subscriptions(bob).await.unwrap().len(), 1);
 }
 
 #[tokio::test]

@@ -53,10 +53,8 @@ afterAll(async () => {
   expect(complaints).toEqual([]);
 });
 
-const push = (message: object) => devtools.send("ServiceWorker.deliverPushMessage", {
-  origin: new URL(server.page).origin, registrationId,
-  data: JSON.stringify({ type: "message", at: Date.now(), from_name: "Grace", is_direct: false, is_mentioned: false, ...message }),
-});
+const deliver = (data: string) => devtools.send("ServiceWorker.deliverPushMessage", { origin: new URL(server.page).origin, registrationId, data });
+const push = (message: object) => deliver(JSON.stringify({ type: "message", at: Date.now(), from_name: "Grace", is_direct: false, is_mentioned: false, ...message }));
 const shown = () => worker.evaluate(async () => {
   const { registration } = globalThis as unknown as { registration: ServiceWorkerRegistration };
   return (await registration.getNotifications()).map(({ title, body, tag }) => ({ title, body, tag }));
@@ -107,7 +105,7 @@ test("the worker shows what the server sends, and a click leads to the message",
   const { seq } = await grace.rest.post(garden, { kind: "message", body: { text: "the fields are wet" } });
   await push({ room: harbour, room_name: "Harbour", seq: 1, text: "in sight already" });
   await push({ room: garden, room_name: "Garden", seq: first.seq, is_mentioned: true });
-  await until(async () => (await shown()).length, "the notification");
+  await until(async () => (await shown()).map(({ tag }) => tag).join() === garden, "one notification");
   expect(await shown()).toEqual([{ title: "Grace in Garden", body: "Mentions you", tag: garden }]);
   await push({ room: garden, room_name: "Garden $& ROOM", seq, text: "<b>wet</b> &amp; **cold**" });
   await until(async () => (await shown())[0]?.body.includes("wet"), "the next one");
@@ -135,6 +133,39 @@ test("a notification closes when its message is read", async () => {
   await page.getByRole("link", { name: /^Garden/ }).click();
   await ada.hears("and cold");
   await until(async () => !(await shown()).length, "its end");
+});
+
+test("every push shows a notification, which is silent if the user does not need it", async () => {
+  type Scope = { registration: ServiceWorkerRegistration; silences: boolean[] };
+  await worker.evaluate(() => {
+    const scope = globalThis as unknown as Scope;
+    const show = scope.registration.showNotification.bind(scope.registration);
+    scope.silences = [];
+    scope.registration.showNotification = async (title, options) => {
+      await show(title, options);
+      scope.silences.push(options?.silent ?? false);
+    };
+  });
+  // Garden is in sight. The reply in its thread stays unread.
+  const reply = { room: garden, room_name: "Garden", seq: 1_000, thread: 3, text: "in a thread" };
+  const pushes: [string, () => Promise<unknown>, boolean][] = [
+    ["a new message", () => push(reply), false],
+    ["one that is shown already", () => push(reply), true],
+    ["an older one", () => push({ ...reply, seq: 999, text: "older" }), true],
+    ["one in sight", () => push({ room: garden, seq: 1_001 }), true],
+    ["an unknown kind", () => push({ type: "call" }), true],
+    ["no JSON", () => deliver("ping"), true],
+    ["no data", () => deliver(""), true],
+  ];
+  for (const [what, send, isSilent] of pushes) {
+    await send();
+    const silences = await until(() => worker.evaluate(() => {
+      const { silences } = globalThis as unknown as Scope;
+      return silences.length > 0 && silences.splice(0);
+    }), what);
+    expect(silences, what).toEqual([isSilent]);
+    await until(async () => (await shown()).map(({ body }) => body).join() === reply.text, `only the reply after ${what}`);
+  }
 });
 
 test("signing out ends the subscription", async () => {

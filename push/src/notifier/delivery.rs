@@ -159,7 +159,7 @@ impl Notifier {
                 }
                 Err(error) => {
                     tracing::warn!(user.id = %to.user, %error, "a notification was not sent");
-                    if matches!(error, PushError::Unusable(_)) {
+                    if matches!(error, PushError::InvalidKey) {
                         self.delete(to).await;
                     }
                     return PushOutcome::Failed;

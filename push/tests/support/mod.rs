@@ -1,7 +1,7 @@
 //! Rooms and users over a store in memory, a push service on loopback, and browsers that read what it gets.
 
 use std::{
-    net::IpAddr,
+    net::{IpAddr, Ipv4Addr},
     sync::{
         Arc, Mutex,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
@@ -45,6 +45,8 @@ use self::https::HttpsServer;
 mod https;
 
 pub(crate) const NOW: Millis = 1_800_000_000_000;
+/// An address that the server may not reach.
+pub(crate) const FORBIDDEN: Ipv4Addr = Ipv4Addr::new(127, 0, 0, 2);
 const CONTACT: &str = "mailto:admin@chat.example";
 /// Longest wait for a notification: a test that reaches it fails.
 const PATIENCE: Duration = Duration::from_secs(20);
@@ -183,8 +185,8 @@ impl Received {
     }
 }
 
-/// A server with a push service. That answers with 410 to paths that begin with `/gone`, and with 503 to the first request for each
-/// path that begins with `/busy`.
+/// A server with a push service. That answers the first request for `/first/STATUS` or `/first/STATUS/RETRY_AFTER` as the path says,
+/// with `_` for a space.
 pub(crate) async fn scene() -> Scene {
     scene_with(NotifierSettings::default().per_user, always()).await
 }
@@ -209,12 +211,15 @@ pub(crate) async fn scene_with(per_user: usize, answers: CancellationToken) -> S
             log.push(Received { path: path.clone(), headers: head.headers, body });
             log.iter().filter(|received| received.path == path).count() == 1
         };
-        let status = match path.as_str() {
-            path if path.starts_with("/gone") => StatusCode::GONE,
-            path if path.starts_with("/busy") && is_first => StatusCode::SERVICE_UNAVAILABLE,
-            _ => StatusCode::CREATED,
-        };
-        async move { Response::builder().status(status).body(Bytes::new()).unwrap() }
+        let mut response = Response::builder().status(StatusCode::CREATED);
+        if is_first && let Some(answer) = path.strip_prefix("/first/") {
+            let mut parts = answer.split('/');
+            response = response.status(parts.next().unwrap()).header("date", "Mon, 01 Jan 2024 12:00:00 GMT");
+            if let Some(after) = parts.next() {
+                response = response.header("retry-after", after.replace('_', " "));
+            }
+        }
+        async move { response.body(Bytes::new()).unwrap() }
     })
     .await;
     let memory = MemoryStore::new();
@@ -231,7 +236,7 @@ pub(crate) async fn scene_with(per_user: usize, answers: CancellationToken) -> S
     };
     let actors = Actors::start(environment).await.unwrap();
     let outbound = OutboundSettings {
-        allowed: Arc::new(|address: IpAddr| address.is_loopback()),
+        allowed: Arc::new(|address: IpAddr| address.is_loopback() && address != FORBIDDEN),
         ca_file: Some(server.ca_file.clone()),
         ..OutboundSettings::default()
     };
