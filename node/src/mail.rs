@@ -4,41 +4,30 @@
 //! after a crash, people ask for another mail.
 
 mod message;
+mod smtp;
 
 use std::{
     collections::BTreeMap,
-    net::IpAddr,
     sync::Arc,
     time::{Duration, UNIX_EPOCH},
 };
 
 use actors::{Clock, SecureRandom};
-use anyhow::{Context, Result};
+use anyhow::Result;
 use gateway::mail::{Mail, MailCounters, Mailer};
-use hyper::Uri;
-use lettre::{
-    Address, AsyncSmtpTransport, AsyncTransport, Tokio1Executor,
-    address::Envelope,
-    transport::smtp::{
-        Error,
-        authentication::Credentials,
-        client::{Certificate, CertificateStore, Tls, TlsParameters},
-        extension::ClientId,
-    },
-};
+use lettre::{Address, address::Envelope};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep, sleep_until, timeout},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
+use self::smtp::MailServer;
 use crate::{
-    config::{Config, MailConfig, MailEncryption, Sender},
+    config::{Config, Sender},
     settings,
 };
 
-/// Time limit for handing one mail to the mail server.
-const SEND_TIMEOUT: Duration = Duration::from_secs(30);
 /// Pauses before further tries. Together they are shorter than the shortest time for which a link in a mail is valid.
 const PAUSES: [Duration; 4] =
     [Duration::from_secs(1), Duration::from_secs(30), Duration::from_secs(120), Duration::from_secs(600)];
@@ -62,7 +51,7 @@ pub(crate) fn start(
     let (mailer, mails) = Mailer::new();
     let public_url = settings::public_url(&config.listen);
     let client = MailClient {
-        smtp: transport(&config.mail, &public_url)?,
+        smtp: MailServer::new(&config.mail, &public_url)?,
         sender: config.mail.sender()?,
         counters: mailer.counters().clone(),
         clock,
@@ -70,36 +59,6 @@ pub(crate) fn start(
     };
     tasks.spawn(client.run(mails, stop.clone()));
     Ok(Some(mailer))
-}
-
-fn transport(config: &MailConfig, public_url: &str) -> Result<AsyncSmtpTransport<Tokio1Executor>> {
-    let tls = || {
-        let mut tls = TlsParameters::builder(config.server.clone());
-        if !config.ca_file.as_os_str().is_empty() {
-            let read = || Ok::<_, anyhow::Error>(Certificate::from_pem(&std::fs::read(&config.ca_file)?)?);
-            let ca =
-                read().with_context(|| format!("can't read mail.ca_file {}", config.ca_file.display()))?;
-            tls = tls.certificate_store(CertificateStore::None).add_root_certificate(ca);
-        }
-        tls.build_rustls().context("can't use TLS for mail.server")
-    };
-    let tls = match config.encryption {
-        MailEncryption::StartTls => Tls::Required(tls()?),
-        MailEncryption::Tls => Tls::Wrapper(tls()?),
-        MailEncryption::None => Tls::None,
-    };
-    let mut transport = AsyncSmtpTransport::<Tokio1Executor>::builder_dangerous(&config.server)
-        .port(config.port)
-        .tls(tls)
-        .timeout(Some(SEND_TIMEOUT));
-    let host = public_url.parse::<Uri>().ok().and_then(|url| url.host().map(str::to_owned));
-    if let Some(host) = host.filter(|host| host.trim_matches(['[', ']']).parse::<IpAddr>().is_err()) {
-        transport = transport.hello_name(ClientId::Domain(host));
-    }
-    if !config.user.is_empty() {
-        transport = transport.credentials(Credentials::new(config.user.clone(), config.password()?));
-    }
-    Ok(transport.build())
 }
 
 /// A mail that is tried again later.
@@ -110,7 +69,7 @@ struct Waiting {
 }
 
 struct MailClient {
-    smtp: AsyncSmtpTransport<Tokio1Executor>,
+    smtp: MailServer,
     sender: Sender,
     counters: Arc<MailCounters>,
     clock: Arc<dyn Clock>,
@@ -120,12 +79,9 @@ struct MailClient {
 impl MailClient {
     async fn run(self, mut mails: mpsc::Receiver<Mail>, stop: CancellationToken) {
         // A wrong setting shows when the server starts, and not when somebody needs a mail.
-        match stop.run_until_cancelled(timeout(SEND_TIMEOUT, self.smtp.test_connection())).await {
-            Some(Ok(Ok(true))) => tracing::info!("the mail server accepts connections"),
-            Some(Ok(Err(error))) => {
-                tracing::warn!(error = reason(&error), "the mail server does not accept connections");
-            }
-            Some(Ok(Ok(false)) | Err(_)) => tracing::warn!("the mail server does not answer"),
+        match stop.run_until_cancelled(self.smtp.check()).await {
+            Some(Ok(())) => tracing::info!("the mail server accepts connections"),
+            Some(Err(error)) => tracing::warn!(%error, "the mail server does not accept connections"),
             None => {}
         }
         let mut later: BTreeMap<Instant, Vec<Waiting>> = BTreeMap::new();
@@ -181,25 +137,13 @@ impl MailClient {
         let message = message::compose(mail, &to, &self.sender, date, self.random.bits());
         let envelope = Envelope::new(Some(self.sender.address.clone()), vec![to]);
         let envelope = envelope.map_err(|_| Failure::Final)?;
-        match timeout(SEND_TIMEOUT, self.smtp.send_raw(&envelope, message.as_bytes())).await {
-            Ok(Ok(_)) => {
-                self.counters.sent.add(1);
-                self.counters.waiting.leave();
-                Ok(())
-            }
-            Ok(Err(error)) => {
-                tracing::warn!(error = reason(&error), subject = mail.subject, "a mail could not be sent");
-                Err(if error.is_permanent() || error.is_client() {
-                    Failure::Final
-                } else {
-                    Failure::Temporary
-                })
-            }
-            Err(_) => {
-                tracing::warn!(subject = mail.subject, "the mail server takes too long to accept a mail");
-                Err(Failure::Temporary)
-            }
+        if let Err(error) = self.smtp.send(&envelope, message.as_bytes()).await {
+            tracing::warn!(%error, subject = mail.subject, "a mail could not be sent");
+            return Err(if error.is_final() { Failure::Final } else { Failure::Temporary });
         }
+        self.counters.sent.add(1);
+        self.counters.waiting.leave();
+        Ok(())
     }
 
     fn give_up(&self, mail: &Mail) {
@@ -221,12 +165,4 @@ enum Failure {
 fn address(email: &str) -> Option<Address> {
     let (local, domain) = email.rsplit_once('@')?;
     Address::new(local, idna::domain_to_ascii(domain).ok()?).ok()
-}
-
-/// What went wrong. Answers of a mail server can name the recipient, so only their code is shown.
-fn reason(error: &Error) -> String {
-    match error.status() {
-        Some(code) => format!("the mail server answered {code}"),
-        None => error.to_string(),
-    }
 }

@@ -1,8 +1,7 @@
-//! Mails to users, through a mail server that can't take the first one at once.
+//! Mails to users, through a mail server that takes none at the first try.
 
 use std::{
     io::{BufRead, BufReader, Result, Write},
-    mem::take,
     net::{TcpListener, TcpStream},
     sync::mpsc,
     thread,
@@ -19,25 +18,25 @@ fn mail_server() -> (u16, mpsc::Receiver<String>) {
     let port = listener.local_addr().unwrap().port();
     let (sender, mails) = mpsc::channel();
     thread::spawn(move || {
-        let mut is_busy = true;
-        for socket in listener.incoming().map_while(Result::ok) {
+        for (session, socket) in listener.incoming().map_while(Result::ok).enumerate() {
             // A client that goes away in the middle sends its mail again.
-            let _ = converse(&socket, &mut is_busy, &sender);
+            let _ = converse(&socket, session, &sender);
         }
     });
     (port, mails)
 }
 
-fn converse(socket: &TcpStream, is_busy: &mut bool, mails: &mpsc::Sender<String>) -> Result<()> {
+/// Session 0 is the check at the start. The first mail comes in sessions 1 and 2, the second in 3 and 4.
+fn converse(socket: &TcpStream, session: usize, mails: &mpsc::Sender<String>) -> Result<()> {
     let mut lines = BufReader::new(socket).lines();
     let answer = |text: &str| {
         let mut socket = socket;
         socket.write_all(format!("{text}\r\n").as_bytes())
     };
-    answer("220 mail.test")?;
+    answer(if session == 3 { "554 no service" } else { "220 mail.test" })?;
     while let Some(line) = lines.next() {
         match line?.get(..4).unwrap_or_default() {
-            "MAIL" if take(is_busy) => answer("451 later")?,
+            "MAIL" if session == 1 => answer("451 later")?,
             "DATA" => {
                 answer("354 go on")?;
                 let mail = lines.by_ref().map_while(Result::ok).take_while(|line| line != ".");
@@ -87,6 +86,9 @@ async fn people_confirm_their_address_and_choose_a_new_password_by_mail() {
     assert_eq!(ask(HttpMethod::PUT, "/v1/password-reset", body).await, 204);
     server.rest().sign_in("ann", "another long one").await.unwrap();
     let log = server.log();
-    assert!(log.contains("the mail server answered 451"), "{log}");
+    assert!(
+        log.contains("the mail server answered 451") && log.contains("the mail server answered 554"),
+        "{log}"
+    );
     assert!(!log.contains(&token) && !log.contains("ann@example.org"), "{log}");
 }

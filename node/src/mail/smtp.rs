@@ -1,0 +1,220 @@
+//! Hands a mail to the mail server, in a session of its own.
+//!
+//! The session is opened here, and not by a transport of `lettre`, whose errors don't say which command was refused.
+
+use std::{net::IpAddr, time::Duration};
+
+use anyhow::Context;
+use hyper::Uri;
+use lettre::{
+    address::Envelope,
+    transport::smtp::{
+        Error,
+        authentication::{Credentials, DEFAULT_MECHANISMS},
+        client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters},
+        extension::ClientId,
+    },
+};
+use tokio::time::timeout;
+
+use crate::config::{MailConfig, MailEncryption};
+
+/// Time limit for opening a session and handing one mail over.
+const SEND_TIMEOUT: Duration = Duration::from_secs(30);
+/// Time limit for ending a session, which changes nothing about its mail.
+const QUIT_TIMEOUT: Duration = Duration::from_secs(1);
+/// "Authentication required" and "Must issue a STARTTLS command first": an answer to MAIL or RCPT that is about the session.
+const SESSION_NOT_SECURED: u16 = 530;
+
+/// Why the mail server has not taken a mail.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum SmtpError {
+    /// At the connection, the greeting, EHLO, STARTTLS or AUTH.
+    #[error("{}", reason(.0))]
+    Session(Error),
+    /// At MAIL, RCPT or DATA.
+    #[error("{}", reason(.0))]
+    Mail(Error),
+    #[error("the mail server takes too long")]
+    Timeout,
+}
+
+impl SmtpError {
+    /// Whether the mail itself is refused. A session that is refused, even with a 5xx, may work when a password has been replaced.
+    pub(super) fn is_final(&self) -> bool {
+        let Self::Mail(error) = self else { return false };
+        (error.is_permanent() || error.is_client())
+            && error.status().map(u16::from) != Some(SESSION_NOT_SECURED)
+    }
+}
+
+/// Answers of a mail server can name the recipient, so only their code is shown.
+fn reason(error: &Error) -> String {
+    match error.status() {
+        Some(code) => format!("the mail server answered {code}"),
+        None => error.to_string(),
+    }
+}
+
+/// The configured mail server.
+pub(super) struct MailServer {
+    host: String,
+    port: u16,
+    encryption: Encryption,
+    hello_name: ClientId,
+    credentials: Option<Credentials>,
+}
+
+enum Encryption {
+    None,
+    StartTls(TlsParameters),
+    Tls(TlsParameters),
+}
+
+impl MailServer {
+    pub(super) fn new(config: &MailConfig, public_url: &str) -> anyhow::Result<Self> {
+        let encryption = match config.encryption {
+            MailEncryption::None => Encryption::None,
+            MailEncryption::StartTls => Encryption::StartTls(tls(config)?),
+            MailEncryption::Tls => Encryption::Tls(tls(config)?),
+        };
+        let own_host = public_url.parse::<Uri>().ok().and_then(|url| url.host().map(str::to_owned));
+        let own_name = own_host.filter(|host| host.trim_matches(['[', ']']).parse::<IpAddr>().is_err());
+        let hello_name = own_name.map(ClientId::Domain).unwrap_or_default();
+        let credentials = match config.user.is_empty() {
+            true => None,
+            false => Some(Credentials::new(config.user.clone(), config.password()?)),
+        };
+        Ok(Self { host: config.server.clone(), port: config.port, encryption, hello_name, credentials })
+    }
+
+    /// Opens a session, and ends it.
+    pub(super) async fn check(&self) -> Result<(), SmtpError> {
+        in_session(Box::pin(self.connect())).await
+    }
+
+    pub(super) async fn send(&self, envelope: &Envelope, message: &[u8]) -> Result<(), SmtpError> {
+        in_session(async {
+            let mut connection = Box::pin(self.connect()).await?;
+            connection.send(envelope, message).await.map_err(SmtpError::Mail)?;
+            Ok(connection)
+        })
+        .await
+    }
+
+    async fn connect(&self) -> Result<AsyncSmtpConnection, SmtpError> {
+        let tls = match &self.encryption {
+            Encryption::Tls(tls) => Some(tls.clone()),
+            Encryption::None | Encryption::StartTls(_) => None,
+        };
+        let address = (self.host.as_str(), self.port);
+        let connecting =
+            AsyncSmtpConnection::connect_tokio1(address, Some(SEND_TIMEOUT), &self.hello_name, tls, None);
+        let mut connection = connecting.await.map_err(SmtpError::Session)?;
+        if let Encryption::StartTls(tls) = &self.encryption {
+            connection.starttls(tls.clone(), &self.hello_name).await.map_err(SmtpError::Session)?;
+        }
+        if let Some(credentials) = &self.credentials {
+            connection.auth(DEFAULT_MECHANISMS, credentials).await.map_err(SmtpError::Session)?;
+        }
+        Ok(connection)
+    }
+}
+
+/// Gives the work of a session its time limit, and ends the session.
+async fn in_session(
+    work: impl Future<Output = Result<AsyncSmtpConnection, SmtpError>>,
+) -> Result<(), SmtpError> {
+    let mut connection = timeout(SEND_TIMEOUT, work).await.map_err(|_| SmtpError::Timeout)??;
+    let _ = timeout(QUIT_TIMEOUT, connection.abort()).await; // closed either way
+    Ok(())
+}
+
+fn tls(config: &MailConfig) -> anyhow::Result<TlsParameters> {
+    let mut tls = TlsParameters::builder(config.server.clone());
+    if !config.ca_file.as_os_str().is_empty() {
+        let read = || Ok::<_, anyhow::Error>(Certificate::from_pem(&std::fs::read(&config.ca_file)?)?);
+        let ca = read().with_context(|| format!("can't read mail.ca_file {}", config.ca_file.display()))?;
+        tls = tls.certificate_store(CertificateStore::None).add_root_certificate(ca);
+    }
+    tls.build_rustls().context("can't use TLS for mail.server")
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::{
+        io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
+        net::TcpListener,
+    };
+
+    use super::*;
+
+    /// Serves one session, and gives `reply` at `step`: a command, `greeting` or `.`. Returns the commands that it got.
+    async fn converse(listener: TcpListener, step: &str, reply: &str) -> Vec<String> {
+        let (reader, mut writer) = listener.accept().await.unwrap().0.into_split();
+        let mut lines = BufReader::new(reader).lines();
+        let mut commands = vec!["greeting".to_owned()];
+        loop {
+            let answer = match commands.last().unwrap().as_str() {
+                command if command == step => reply,
+                "greeting" => "220 mail.test\r\n",
+                "EHLO" => "250-mail.test\r\n250 AUTH PLAIN\r\n",
+                "AUTH" => "235 welcome\r\n",
+                "DATA" => "354 go on\r\n",
+                "text" => "",
+                _ => "250 fine\r\n",
+            };
+            let _ = writer.write_all(answer.as_bytes()).await;
+            let Ok(Some(line)) = lines.next_line().await else { return commands };
+            commands.push(line.split(' ').next().unwrap().to_owned());
+        }
+    }
+
+    async fn send(encryption: Encryption, step: &str, reply: &str) -> (Result<(), SmtpError>, Vec<String>) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let server = MailServer {
+            host: "127.0.0.1".to_owned(),
+            port: listener.local_addr().unwrap().port(),
+            encryption,
+            hello_name: ClientId::default(),
+            credentials: Some(Credentials::new("chat".to_owned(), "secret".to_owned())),
+        };
+        let address = || "ann@example.org".parse().unwrap();
+        let envelope = Envelope::new(Some(address()), vec![address()]).unwrap();
+        tokio::join!(server.send(&envelope, b"text"), converse(listener, step, reply))
+    }
+
+    #[tokio::test]
+    async fn only_a_refusal_of_the_mail_itself_is_final() {
+        for (step, reply, is_final) in [
+            ("greeting", "554 no service\r\n", false),
+            ("EHLO", "550 not you\r\n", false),
+            ("EHLO", "250 mail.test without AUTH\r\n", false),
+            ("AUTH", "535 wrong password\r\n", false),
+            ("MAIL", "530 authentication required\r\n", false),
+            ("RCPT", "450 try later\r\n", false),
+            ("MAIL", "553 not your address\r\n", true),
+            ("RCPT", "550 no such user\r\n", true),
+            ("DATA", "554 no valid recipients\r\n", true),
+            (".", "554 spam\r\n", true),
+        ] {
+            let (sent, _) = send(Encryption::None, step, reply).await;
+            assert_eq!(sent.unwrap_err().is_final(), is_final, "{step}: {reply}");
+        }
+    }
+
+    #[tokio::test]
+    async fn without_starttls_a_mail_waits_and_no_password_is_sent() {
+        let tls = TlsParameters::builder("mail.test".to_owned()).certificate_store(CertificateStore::None);
+        let (sent, commands) = send(Encryption::StartTls(tls.build_rustls().unwrap()), "", "").await;
+        assert!(!sent.unwrap_err().is_final());
+        assert_eq!(commands, ["greeting", "EHLO"]);
+    }
+
+    #[tokio::test]
+    async fn a_mail_is_sent_although_quit_gets_no_answer() {
+        let (sent, commands) = send(Encryption::None, "QUIT", "").await;
+        sent.unwrap();
+        assert_eq!(commands, ["greeting", "EHLO", "AUTH", "MAIL", "RCPT", "DATA", "text", ".", "QUIT"]);
+    }
+}
