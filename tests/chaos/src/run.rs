@@ -14,7 +14,7 @@ use tokio::{
 };
 
 use crate::{
-    check::{History, check, invariant::Invariant},
+    check::{History, check},
     cluster::{Cluster, Options},
     faults::{Fault, Planned},
     history::{Folder, Operation, Recorder, Run},
@@ -112,10 +112,6 @@ pub async fn run(plan: Plan) -> Result<Report> {
     left_out.iter().for_each(|missing| say(&format!("left out: {missing}")));
     let mut recording = Recording::start(seed, version_of(&options.program)?, folder)?;
     recording.run.left_out = left_out;
-    if faults.contains(&Fault::Versions) {
-        // The last release counts all entries.
-        recording.run.unchecked.push(Invariant::Unread.name().to_owned());
-    }
     let operations = recording.operations.clone();
 
     say("starting the database and the servers");

@@ -30,7 +30,7 @@ use crate::{
     network::{Network, Plug},
 };
 
-/// Keys that the last release does not know.
+/// Keys that the first release does not know.
 const NEW_KEYS: &[&str] = &["LISTEN__STOP_DELAY_S"];
 /// Longest time until a server is ready.
 const START: Duration = Duration::from_secs(90);
