@@ -40,8 +40,15 @@ addEventListener("fetch", (event) => {
   else if (FILES.includes(pathname)) event.respondWith(fresh(event, pathname));
 });
 
+/** One push after the other: Chromium forgets a notification if it is asked for all while that one is about to appear. */
+let pushes = Promise.resolve();
+
 // A message that the user has not read, from the server. Every push shows something: Safari ends the subscription after three that don't.
-addEventListener("push", (event) => event.waitUntil(notify(event.data).catch(() => showBriefly(texts().message, { data: { open: "", seq: 0 } }))));
+addEventListener("push", (event) => {
+  const shown = pushes.then(() => notify(event.data)).catch(() => showBriefly(texts().message, { data: { open: "", seq: 0 } }));
+  pushes = shown.catch(() => {});
+  event.waitUntil(shown);
+});
 
 const texts = () => TEXTS[navigator.language.slice(0, 2)] ?? TEXTS.en;
 

@@ -7,6 +7,9 @@ import { Server, until } from "../server.js";
 import { connectUser, PASSWORD } from "../users.js";
 import { Person } from "./person.js";
 
+/** The worker's globals, with the newest call that shows a notification, and whether each was silent. */
+type Scope = { registration: ServiceWorkerRegistration; showing?: Promise<void>; silences: boolean[] };
+
 let server: Server;
 let grace: Rookery;
 let ada: Person;
@@ -40,6 +43,13 @@ beforeAll(async () => {
   grace.learnRoom(await grace.rest.join(garden));
   harbour = await ada.createRoom("Harbour");
   worker = ada.context.serviceWorkers()[0] ?? (await ada.context.waitForEvent("serviceworker"));
+  await worker.evaluate(() => {
+    const scope = globalThis as unknown as Scope;
+    const show = scope.registration.showNotification.bind(scope.registration);
+    scope.silences = [];
+    scope.registration.showNotification = (title, options) =>
+      (scope.showing = show(title, options).then(() => void scope.silences.push(options?.silent ?? false)));
+  });
   devtools = await ada.context.newCDPSession(ada.page);
   devtools.on("ServiceWorker.workerRegistrationUpdated", ({ registrations }) => (registrationId = registrations[0]?.registrationId ?? registrationId));
   await devtools.send("ServiceWorker.enable");
@@ -56,8 +66,10 @@ afterAll(async () => {
 const deliver = (data: string) => devtools.send("ServiceWorker.deliverPushMessage", { origin: new URL(server.page).origin, registrationId, data });
 const push = (message: object) => deliver(JSON.stringify({ type: "message", at: Date.now(), from_name: "Grace", is_direct: false, is_mentioned: false, ...message }));
 const shown = () => worker.evaluate(async () => {
-  const { registration } = globalThis as unknown as { registration: ServiceWorkerRegistration };
-  return (await registration.getNotifications()).map(({ title, body, tag }) => ({ title, body, tag }));
+  const scope = globalThis as unknown as Scope;
+  // Chromium forgets a notification if it is asked for all while that one is about to appear.
+  for (let last; last !== scope.showing;) await (last = scope.showing);
+  return (await scope.registration.getNotifications()).map(({ title, body, tag }) => ({ title, body, tag }));
 });
 const answer = (method: string) => ada.page.waitForResponse((one) => one.url().includes("/v1/me/push") && one.request().method() === method);
 const openSettings = () => ada.page.getByRole("button", { name: /profile and settings/ }).click();
@@ -136,16 +148,7 @@ test("a notification closes when its message is read", async () => {
 });
 
 test("every push shows a notification, which is silent if the user does not need it", async () => {
-  type Scope = { registration: ServiceWorkerRegistration; silences: boolean[] };
-  await worker.evaluate(() => {
-    const scope = globalThis as unknown as Scope;
-    const show = scope.registration.showNotification.bind(scope.registration);
-    scope.silences = [];
-    scope.registration.showNotification = async (title, options) => {
-      await show(title, options);
-      scope.silences.push(options?.silent ?? false);
-    };
-  });
+  await worker.evaluate(() => void (globalThis as unknown as Scope).silences.splice(0));
   // Garden is in sight. The reply in its thread stays unread.
   const reply = { room: garden, room_name: "Garden", seq: 1_000, thread: 3, text: "in a thread" };
   const pushes: [string, () => Promise<unknown>, boolean][] = [
