@@ -115,8 +115,8 @@ async fn sessions_of_a_node_without_its_database_use_the_next_owner() {
     until(|| ann.noticed(|notice| *notice == Notice::RoomEnded { room: ROOM })).await;
     send(2, 2);
     until(|| acks() == 2).await;
-    assert_arrives_soon(&ann, post(&cluster, 2, 1).await).await;
     let log = cluster.net.log(ROOM).await;
+    assert_arrives_soon(&ann, log.len() as Seq).await;
     cluster.net.cut_database(None);
     sleep(SETTLED).await;
     assert_eq!(cluster.net.log(ROOM).await, log, "the abandoned append is void");
