@@ -193,7 +193,10 @@ impl fmt::Display for Report {
             ("rooms that got another owner did not answer", moves),
             ("after the fault, rooms with waiting messages did not answer", recoveries),
             ("clients whose connection a server had ended were not served", reconnects),
-            ("acknowledged messages were not delivered", &self.measurements.delivery_delays),
+            (
+                "acknowledged messages of rooms that moved were not delivered",
+                &self.measurements.delivery_delays,
+            ),
         ] {
             for (kind, Waits { count, p50, p99, max }) in kinds {
                 writeln!(

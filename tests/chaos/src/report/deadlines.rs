@@ -18,6 +18,10 @@ const FAILOVER: u64 = 8_000_000;
 const JOIN_FAULTS: [&str; 3] = ["join", "joins", "restart"];
 /// Longest time from an ack to a delivery then, in microseconds. A subscription is renewed after 5 s.
 const DELIVERY: u64 = 2_000_000;
+/// The deadline is for entries that are acknowledged so near to a change of their room's owner, in microseconds.
+const AROUND_MOVE: u64 = 5_000_000;
+/// For so long after the harness has disturbed a client, it may still read what it has missed, in microseconds.
+const CATCH_UP: u64 = 5_000_000;
 /// Faults of the database that are the same for all servers.
 const OUTAGE_FAULTS: [&str; 2] = ["database-pause", "database-slow"];
 
@@ -62,6 +66,8 @@ pub(super) fn needless_step_downs(faults: &[FaultResult], operations: &[At<Opera
 pub(super) struct JoinDeliveries<'f> {
     /// Each with the begin of the next fault.
     faults: Vec<(&'f FaultResult, u64)>,
+    /// When rooms were claimed.
+    claims: Vec<(usize, u64)>,
     /// The first ack of each entry during a fault, with the index of that.
     acks: HashMap<(usize, Seq), (u64, usize)>,
     /// Since when a client receives a room.
@@ -78,12 +84,17 @@ struct Delivery {
 }
 
 impl<'f> JoinDeliveries<'f> {
-    pub(super) fn new(faults: &'f [FaultResult]) -> Self {
+    pub(super) fn new(faults: &'f [FaultResult], operations: &[At<Operation>]) -> Self {
+        let claims = operations.iter().filter_map(|At(at, operation)| match operation {
+            Operation::Claimed { room, epoch, .. } if *epoch > 1 => Some((*room, *at)),
+            _ => None,
+        });
+        let claims = claims.collect();
         let next =
             |fault: &FaultResult| faults.iter().map(|next| next.time.0).filter(|at| *at > fault.time.1).min();
         let faults =
             alone(faults, &JOIN_FAULTS).map(|fault| (fault, next(fault).unwrap_or(u64::MAX))).collect();
-        Self { faults, acks: HashMap::new(), opened: HashMap::new(), deliveries: Vec::new() }
+        Self { faults, claims, acks: HashMap::new(), opened: HashMap::new(), deliveries: Vec::new() }
     }
 
     /// Takes the events of one client after the other, each in their order.
@@ -113,12 +124,16 @@ impl<'f> JoinDeliveries<'f> {
         }
     }
 
-    /// The times from ack to delivery during a fault, for clients that received the room all the while.
+    /// The times from ack to delivery in rooms that move during a fault, for clients that received them all the while.
     pub(super) fn delays(&self, fault: &FaultResult, connections: &[ConnectionHistory]) -> Vec<u64> {
         let delay = |delivery: &Delivery| {
             let (acked_at, index) = *self.acks.get(&delivery.entry)?;
+            let is_near =
+                |(room, at): &&(usize, u64)| *room == delivery.entry.0 && at.abs_diff(acked_at) < AROUND_MOVE;
+            self.claims.iter().find(is_near)?;
             let is_steady = delivery.opened_at <= acked_at
-                && !connections[delivery.client].is_disturbed((acked_at, delivery.at));
+                && !connections[delivery.client]
+                    .is_disturbed((acked_at.saturating_sub(CATCH_UP), delivery.at));
             (is_steady && self.faults[index].0.time == fault.time)
                 .then(|| delivery.at.saturating_sub(acked_at))
         };
@@ -178,19 +193,21 @@ mod tests {
     }
 
     #[test]
-    fn a_delivery_is_late_only_for_a_client_that_had_the_room_open() {
+    fn a_delivery_is_late_only_in_a_room_that_moved_and_that_the_client_had_open() {
         let faults = [fault("joins", 10, 20)];
-        let late = |opened_at: u64, delivered_at: u64| {
+        let late = |opened_at: u64, moved_at: u64, delivered_at: u64| {
             let opened =
                 ClientEvent::Opened { room: 0, asked: None, after: 0, head: 0, incarnation: Incarnation(1) };
             let acked = ClientEvent::Acked { room: 0, writer: WriterId::from_u128(1), n: 1, seq: 1, at: 0 };
             let entries = ClientEvent::Entries { room: 0, entries: vec![Received(1, 0, None, None)] };
-            let mut deliveries = JoinDeliveries::new(&faults);
+            let moved =
+                At(moved_at * SECOND, Operation::Claimed { room: 0, server: "node-2".into(), epoch: 2 });
+            let mut deliveries = JoinDeliveries::new(&faults, &[moved]);
             for (client, at, event) in [(0, opened_at, opened), (0, delivered_at, entries), (1, 11, acked)] {
                 deliveries.note(client, at * SECOND, &event);
             }
             deliveries.late(&[ConnectionHistory::default(), ConnectionHistory::default()]).len()
         };
-        assert_eq!([late(1, 12), late(1, 15), late(14, 15)], [0, 1, 0]);
+        assert_eq!([late(1, 10, 12), late(1, 10, 15), late(14, 10, 15), late(1, 19, 15)], [0, 1, 0, 0]);
     }
 }

@@ -46,7 +46,7 @@ pub(super) struct Measurements {
     pub(super) recoveries: Vec<(String, Waits)>,
     /// For each kind of fault: how long clients were not served whose connection a server had ended.
     pub(super) reconnects: Vec<(String, Waits)>,
-    /// For each kind of fault in which servers join: the time from an ack to each delivery.
+    /// For each kind of fault in which servers join: the time from an ack to each delivery, in rooms that move.
     pub(super) delivery_delays: Vec<(String, Waits)>,
     /// The [`deadlines`] that were missed.
     pub(super) missed: Vec<String>,
@@ -69,7 +69,7 @@ impl Measurements {
         let mut sent_and_answered = answered.clone();
         let mut connections = Vec::new();
         let mut noticed: BTreeMap<String, u64> = BTreeMap::new();
-        let mut deliveries = JoinDeliveries::new(faults);
+        let mut deliveries = JoinDeliveries::new(faults, operations);
         for client in &run.clients {
             let mut connection = ConnectionHistory::default();
             for event in lines::<At<ClientEvent>>(&folder.client(&client.name))? {
