@@ -4,7 +4,8 @@
 //!
 //! * `cli`: the commands;
 //! * `config`: the configuration, and `settings`: the same as options of the other crates;
-//! * `serve`: starts and stops a server, `stores`: opens its database, and `service_manager`: tells systemd;
+//! * `serve`: starts and stops a server, `stores`: opens its database, `open_files`: raises their limit, and
+//!   `service_manager`: tells systemd;
 //! * `cluster_join`: joins the cluster, `cluster_database`: tells it whether the database responds, `cluster_view`: its state for
 //!   operators and metrics, and `advice`: which server clients should use;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
@@ -28,6 +29,7 @@ mod mail;
 mod message_search;
 mod metrics;
 mod notifications;
+mod open_files;
 #[cfg(test)]
 mod public_surface;
 mod serve;

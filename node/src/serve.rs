@@ -37,6 +37,7 @@ use crate::{
     mail, message_search,
     metrics::{MetricSources, Metrics},
     notifications::Notifications,
+    open_files,
     service_manager::ServiceManager,
     settings,
     stores::OpenStore,
@@ -64,7 +65,12 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     let mut signals = Signals::listen()?;
     let manager = ServiceManager::connect()?;
     config.listen.settle(free_port)?;
-    let opened = OpenStore::open(&config).await?;
+    open_files::raise_limit();
+    let opened = tokio::select! {
+        biased;
+        opened = OpenStore::open_when_available(&config) => opened?,
+        _ = signals.next() => return Ok(()),
+    };
     let _lock = opened.lock(&config)?;
     let store = opened.store();
     let (tasks, stop, leaving) = (TaskTracker::new(), CancellationToken::new(), CancellationToken::new());

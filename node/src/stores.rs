@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use anyhow::{Context, Result};
 use store::{
-    Store,
+    Store, StoreError,
     folder::FolderLock,
     scylla::{self, MigrationOptions, ScyllaStore},
     sqlite::SqliteStore,
@@ -19,6 +19,8 @@ use crate::{
 
 /// Between two checks of the external database's settings.
 const RISK_CHECK_INTERVAL: Duration = Duration::from_secs(10 * 60);
+/// Between two attempts to reach the database at the start.
+const OPEN_RETRY: Duration = Duration::from_secs(1);
 
 /// An open database. Cheap to clone.
 #[derive(Clone)]
@@ -40,6 +42,23 @@ impl OpenStore {
                 let options = settings::scylla(&config.scylla)?;
                 let store = ScyllaStore::open(&options).await;
                 Ok(Self::Scylla(Arc::new(store.context("can't open the database of [scylla]")?)))
+            }
+        }
+    }
+
+    /// The same for a server. It waits for an external database without a time limit: after a power cut, that may start later.
+    pub(crate) async fn open_when_available(config: &Config) -> Result<Self> {
+        let is_temporary = |error: &anyhow::Error| {
+            matches!(config.store.kind, StoreKind::Scylla)
+                && matches!(error.downcast_ref(), Some(StoreError::Unavailable(_) | StoreError::Unknown(_)))
+        };
+        loop {
+            match Self::open(config).await {
+                Err(error) if is_temporary(&error) => {
+                    tracing::warn!(error = format!("{error:#}"), "waiting for the database");
+                    sleep(OPEN_RETRY).await;
+                }
+                opened => return opened,
             }
         }
     }

@@ -5,7 +5,7 @@
 //! * [`overload`]: the order in which a server sheds load;
 //! * [`stopped`]: a client that reads nothing while 100 MB pass;
 //! * [`invalid_input`]: input that no correct client sends;
-//! * [`lifecycle`]: start, stop, TLS;
+//! * [`lifecycle`]: start, stop, TLS; [`start`]: with few open files, and before the database;
 //! * [`mail`]: confirming an e-mail address and resetting a password;
 //! * [`proxies`]: nginx, HAProxy and Caddy in front of a server;
 //! * [`backup`]: a copy of a server in use, and a server from that copy;
@@ -13,7 +13,7 @@
 //! * [`files`]: people upload, open and delete files;
 //! * [`push`]: notifications for people who are not connected;
 //! * [`registration`]: who can create an account, and host names;
-//! * [`released`]: a data folder of the first release;
+//! * [`released`]: data folders of released servers;
 //! * [`terminal`]: the commands for scripts;
 //! * [`traces`]: the spans of a message, from its sender to its receivers;
 //! * [`admin`]: admin commands;
@@ -39,6 +39,7 @@ mod registration;
 mod released;
 mod retention;
 mod sends;
+mod start;
 mod stopped;
 #[path = "../support/mod.rs"]
 #[allow(dead_code, unused_imports, reason = "the tests of clusters use the rest")]
