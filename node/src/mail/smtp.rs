@@ -142,35 +142,51 @@ fn tls(config: &MailConfig) -> anyhow::Result<TlsParameters> {
 
 #[cfg(test)]
 mod tests {
+    use std::sync::Arc;
+
     use tokio::{
-        io::{AsyncBufReadExt, AsyncWriteExt, BufReader},
-        net::TcpListener,
+        io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader},
+        net::{TcpListener, TcpStream},
     };
+    use tokio_rustls::TlsAcceptor;
 
     use super::*;
 
-    /// Serves one session, and gives `reply` at `step`: a command, `greeting` or `.`. Returns the commands that it got.
-    async fn converse(listener: TcpListener, step: &str, reply: &str) -> Vec<String> {
-        let (reader, mut writer) = listener.accept().await.unwrap().0.into_split();
-        let mut lines = BufReader::new(reader).lines();
-        let mut commands = vec!["greeting".to_owned()];
+    /// Serves a session from `first` on, until it ends or TLS begins. Gives `reply` at `step`: a command, `greeting` or `.`.
+    /// Returns the commands that it got.
+    async fn converse(
+        stream: impl AsyncRead + AsyncWrite + Unpin,
+        first: &str,
+        (step, reply): (&str, &str),
+    ) -> Vec<String> {
+        let mut lines = BufReader::new(stream).lines();
+        let mut commands = vec![first.to_owned()];
         loop {
-            let answer = match commands.last().unwrap().as_str() {
-                command if command == step => reply,
+            let command = commands.last().unwrap().as_str();
+            let answer = match command {
+                _ if command == step => reply,
                 "greeting" => "220 mail.test\r\n",
                 "EHLO" => "250-mail.test\r\n250 AUTH PLAIN\r\n",
+                "STARTTLS" => "220 go on\r\n",
                 "AUTH" => "235 welcome\r\n",
                 "DATA" => "354 go on\r\n",
-                "text" => "",
+                "handshake" | "text" => "",
                 _ => "250 fine\r\n",
             };
-            let _ = writer.write_all(answer.as_bytes()).await;
+            let _ = lines.get_mut().write_all(answer.as_bytes()).await;
+            if command == "STARTTLS" {
+                return commands;
+            }
             let Ok(Some(line)) = lines.next_line().await else { return commands };
             commands.push(line.split(' ').next().unwrap().to_owned());
         }
     }
 
-    async fn send(encryption: Encryption, step: &str, reply: &str) -> (Result<(), SmtpError>, Vec<String>) {
+    /// Sends a mail over a connection that `serve` answers.
+    async fn send_to(
+        encryption: Encryption,
+        serve: impl AsyncFnOnce(TcpStream) -> Vec<String>,
+    ) -> (Result<(), SmtpError>, Vec<String>) {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let server = MailServer {
             host: "127.0.0.1".to_owned(),
@@ -181,7 +197,51 @@ mod tests {
         };
         let address = || "ann@example.org".parse().unwrap();
         let envelope = Envelope::new(Some(address()), vec![address()]).unwrap();
-        tokio::join!(server.send(&envelope, b"text"), converse(listener, step, reply))
+        tokio::join!(server.send(&envelope, b"text"), async {
+            serve(listener.accept().await.unwrap().0).await
+        })
+    }
+
+    async fn send(encryption: Encryption, step: &str, reply: &str) -> (Result<(), SmtpError>, Vec<String>) {
+        send_to(encryption, async |stream| converse(stream, "greeting", (step, reply)).await).await
+    }
+
+    /// Both ends of TLS, with a new certificate.
+    fn tls_ends() -> (TlsParameters, TlsAcceptor) {
+        let made = rcgen::generate_simple_self_signed(["mail.test".to_owned()]).unwrap();
+        let client = TlsParameters::builder("mail.test".to_owned())
+            .certificate_store(CertificateStore::None)
+            .add_root_certificate(Certificate::from_der(made.cert.der().to_vec()).unwrap());
+        let key = made.signing_key.serialize_der().try_into().unwrap();
+        let server =
+            rustls::ServerConfig::builder_with_provider(Arc::new(rustls::crypto::ring::default_provider()))
+                .with_safe_default_protocol_versions()
+                .unwrap()
+                .with_no_client_auth()
+                .with_single_cert(vec![made.cert.der().clone()], key);
+        (client.build_rustls().unwrap(), TlsAcceptor::from(Arc::new(server.unwrap())))
+    }
+
+    #[tokio::test]
+    async fn password_and_mail_are_sent_inside_tls() {
+        let session = ["EHLO", "AUTH", "MAIL", "RCPT", "DATA", "text", ".", "QUIT"];
+        let (client, server) = tls_ends();
+        let (sent, commands) = send_to(Encryption::Tls(client.clone()), async |stream| {
+            converse(server.accept(stream).await.unwrap(), "greeting", ("", "")).await
+        })
+        .await;
+        sent.unwrap();
+        assert_eq!(commands[1..], session);
+
+        let (sent, commands) = send_to(Encryption::StartTls(client), async |mut stream| {
+            let plain =
+                converse(&mut stream, "greeting", ("EHLO", "250-mail.test\r\n250 STARTTLS\r\n")).await;
+            assert_eq!(plain, ["greeting", "EHLO", "STARTTLS"]);
+            converse(server.accept(stream).await.unwrap(), "handshake", ("", "")).await
+        })
+        .await;
+        sent.unwrap();
+        assert_eq!(commands[1..], session);
     }
 
     #[tokio::test]
