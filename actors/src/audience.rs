@@ -11,8 +11,9 @@ mod spans;
 pub(crate) mod state;
 
 use std::{
+    collections::BTreeSet,
     sync::{
-        Arc,
+        Arc, Mutex, MutexGuard,
         atomic::{AtomicU64, AtomicUsize, Ordering},
     },
     time::{Duration, Instant},
@@ -93,9 +94,15 @@ pub(crate) struct AudienceStatus {
     head: AtomicU64,
     /// The newest epoch of the room that was seen.
     epoch: AtomicU64,
+    /// Sessions whose `Leave` is in the mailbox. Their clients may have `closed` already, so they get no more entries.
+    leaving: Mutex<BTreeSet<SessionId>>,
 }
 
 impl AudienceStatus {
+    fn leaving(&self) -> MutexGuard<'_, BTreeSet<SessionId>> {
+        self.leaving.lock().expect("no holder panics")
+    }
+
     fn position(&self, room: RoomId) -> (RoomId, Seq, u64) {
         (room, self.head.load(Ordering::Relaxed), self.epoch.load(Ordering::Relaxed))
     }
@@ -147,6 +154,7 @@ impl Audiences {
 
     pub(crate) fn leave(&self, room: RoomId, session: SessionId) {
         if let Some(child) = self.map.get(room) {
+            child.extra.leaving().insert(session);
             let _ = child.actor.cast(AudienceMessage::Leave(session)); // it has ended, and has no members
         }
     }
@@ -343,7 +351,9 @@ impl Actor for AudienceActor {
             }
             AudienceMessage::Rejoin { session, at } => {
                 actor.flush().await;
-                actor.state.rejoin(&session, at);
+                if !actor.status.leaving().contains(&session.id) {
+                    actor.state.rejoin(&session, at);
+                }
             }
             AudienceMessage::Skip { head, acks } => {
                 actor.flush().await;
@@ -353,7 +363,10 @@ impl Actor for AudienceActor {
                 actor.flush().await;
                 actor.state.head_is(epoch, head);
             }
-            AudienceMessage::Leave(session) => actor.state.leave(session),
+            AudienceMessage::Leave(session) => {
+                actor.state.leave(session);
+                actor.status.leaving().remove(&session);
+            }
             AudienceMessage::Typing(user) => actor.state.typing(user),
             AudienceMessage::DropBelow { below } => actor.state.drop_below(below),
             AudienceMessage::EraseUser(user) => actor.state.erase_user(user),
@@ -405,11 +418,14 @@ impl AudienceActorState {
 
     async fn flush(&mut self) {
         while let Some(mut batch) = self.state.next_batch() {
+            self.state.pause(&batch, &self.status.leaving());
             if !batch.spans.is_empty() {
                 self.state.push_traced(&mut batch);
+                self.state.pause(&batch, &self.status.leaving());
             }
             while !self.state.push_some(&mut batch, BURST) {
                 tokio::task::yield_now().await;
+                self.state.pause(&batch, &self.status.leaving());
             }
             self.counters.deliveries.add(batch.deliveries());
             self.state.finish(batch);

@@ -5,7 +5,7 @@
 //! session reads the log and rejoins.
 
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{BTreeSet, HashMap, VecDeque},
     sync::Arc,
 };
 
@@ -318,6 +318,17 @@ impl AudienceState {
                 let session = member.session.id;
                 self.leave(session);
             }
+        }
+    }
+
+    /// Pushes no more entries to those of the next burst who are leaving. Unlike [`Self::leave`], this may happen in the
+    /// middle of a batch.
+    pub(super) fn pause(&mut self, batch: &OutgoingBatch, leaving: &BTreeSet<SessionId>) {
+        if leaving.is_empty() {
+            return;
+        }
+        for member in self.members.iter_mut().skip(batch.next).take(super::BURST) {
+            member.is_live &= !leaving.contains(&member.session.id);
         }
     }
 
