@@ -120,14 +120,16 @@ async fn update_a_single_server_and_go_back(release: Release) {
 
     stop(&mut server).await;
     // A release can't open newer tables. Then an operator can only go back to the copy from before the update.
-    let copy = server.data().join(format!("rookery.schema-{}.db", release.sqlite_schema()));
-    let has_newer_tables = copy.exists();
-    if has_newer_tables {
-        fs::rename(copy, server.data().join("rookery.db")).unwrap();
+    let copy = release.copy_before_update();
+    if let Some(copy) = copy {
+        server.set_program(&released);
+        let refusal = server.error(&["serve"], "");
+        assert!(refusal.contains("use a newer program"), "{refusal}");
+        fs::rename(server.data().join(copy), server.data().join("rookery.db")).unwrap();
     }
     start(&mut server, &released);
     let back = alice.log(room).await.unwrap();
-    let least = if has_newer_tables { written.len() } else { log.len() };
+    let least = if copy.is_some() { written.len() } else { log.len() };
     assert!(back.len() >= least && log.starts_with(&back), "{} of {} entries", back.len(), log.len());
     assert_no_errors(&server);
     server.assert_quiet(&[alice]);
