@@ -1,17 +1,19 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 
-const alias = { "@rookery/sdk": fileURLToPath(new URL("sdk/src/index.ts", import.meta.url)) };
+const alias = { "@rookery/sdk": fileURLToPath(new URL("sdk/src/node.ts", import.meta.url)) };
 
-/** Three kinds of tests: `unit` needs nothing, `integration` a server, `browser` a server and Chromium. */
+/** Three kinds of tests: `unit` needs nothing, `integration` a server, `browser` a server and Chromium or Firefox. */
 export default defineConfig(({ mode }) => {
   if (["integration", "browser"].includes(mode)) {
+    // Firefox takes about four times as long as Chromium to start.
+    const patience = process.env["BROWSER"] === "firefox" ? 300_000 : 120_000;
     return {
       resolve: { alias },
       test: {
         include: [`test/${mode}/**/*.test.ts`],
-        testTimeout: 120_000,
-        hookTimeout: 120_000,
+        testTimeout: patience,
+        hookTimeout: patience,
         fileParallelism: false,
         pool: "forks" as const,
         setupFiles: ["test/node.ts"],
@@ -20,6 +22,8 @@ export default defineConfig(({ mode }) => {
   }
   return {
     resolve: { alias },
+    // For `npm run echo-bot`.
+    server: { fs: { allow: [".", "../examples"] } },
     test: {
       include: ["sdk/test/**/*.test.ts", "app/test/**/*.test.ts"],
       // For failures only: a busy machine is slow.

@@ -12,7 +12,8 @@ import { en } from "./app/src/texts/en.js";
 const SCRIPT = `
 const { pathname: ROOT } = new URL("./", location);
 /** Applications under other paths of this host have their own copies. */
-const OURS = (ROOT === "/" ? "" : ROOT + " ") + "rookery-";
+const SPACE = ROOT === "/" ? "" : ROOT + " ";
+const OURS = SPACE + "rookery-";
 const NAME = OURS + "VERSION";
 const FILES = FILE_LIST.map((name) => ROOT + name);
 /** The copy of the page opens when the server has not answered after this time. */
@@ -45,17 +46,21 @@ let pushes = Promise.resolve();
 
 // A message that the user has not read, from the server. Every push shows something: Safari ends the subscription after three that don't.
 addEventListener("push", (event) => {
-  const shown = pushes.then(() => notify(event.data)).catch(() => showBriefly(texts().message, { data: { open: "", seq: 0 } }));
+  const shown = pushes.then(() => notify(event.data)).catch(async () => showBriefly((await texts()).message, { data: { open: "", seq: 0 } }));
   pushes = shown.catch(() => {});
   event.waitUntil(shown);
 });
 
-const texts = () => TEXTS[navigator.language.slice(0, 2)] ?? TEXTS.en;
+/** In the language that a page has used last, or else in the browser's. */
+async function texts() {
+  const chosen = await caches.match("/language", { cacheName: SPACE + "rookery.language" }).then((kept) => kept?.text(), () => {});
+  return TEXTS[chosen ?? navigator.language.slice(0, 2)] ?? TEXTS.en;
+}
 
 async function notify(payload) {
   const { type, room, seq, room_name, thread, from_name, is_mentioned, text } = payload.json();
   if (type !== "message") throw new Error("unknown kind of push");
-  const { inRoom, message, mention } = texts();
+  const { inRoom, message, mention } = await texts();
   const title = room_name ? inRoom.replace(/NAME|ROOM/g, (word) => (word === "NAME" ? from_name : room_name)) : from_name;
   // A message may have only files.
   const options = { body: text || (is_mentioned ? mention : message), data: { open: "#/room/" + room + "/" + seq, seq } };
@@ -153,7 +158,7 @@ function withImports(bundle: Rollup.OutputBundle, names: string[]): Set<string> 
 }
 
 /** Scripts that are loaded later than the page, but have to be there without a connection. */
-const OFFLINE = ["Shell", "Viewer", "links", "uploads", "filestore"];
+const OFFLINE = ["Shell", "Viewer", "links", "uploads", "filestore", "rarerequests", "advice", "diagnosis"];
 
 /** `extra`: files from the public folder. */
 export function worker(extra: string[]): Plugin {

@@ -1,12 +1,14 @@
 <script lang="ts">
   import { chat } from "./lib/chat.svelte.js";
-  import { t } from "./lib/language.svelte.js";
+  import { language, t } from "./lib/language.svelte.js";
   import { reason } from "./lib/reasons.js";
   import { isMailLink, router } from "./lib/route.svelte.js";
+  import { settings } from "./lib/settings.svelte.js";
   import { loadShell } from "./lib/shell.js";
   import MailLink from "./MailLink.svelte";
   import SignIn from "./SignIn.svelte";
 
+  $effect(() => void language.choose(settings.language));
   $effect(() => {
     const { badge } = chat;
     document.title = badge ? `(${badge}) Rookery` : "Rookery";

@@ -1,9 +1,25 @@
-<script lang="ts" module>
+<script lang="ts">
   import type { Id, ListedRoom } from "@rookery/sdk";
+  import { attachments } from "./lib/attachments.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
   import { isConversation } from "./lib/conversations.js";
+  import { isolated } from "./lib/direction.js";
+  import { drafts } from "./lib/drafts.svelte.js";
+  import { gistOf } from "./lib/gist.js";
   import { t } from "./lib/language.svelte.js";
+  import { notifications } from "./lib/notifications.svelte.js";
+  import { notifier } from "./lib/notifier.svelte.js";
+  import { FixedOrder } from "./lib/order.js";
+  import { isMac } from "./lib/platform.js";
+  import { roomHref, router } from "./lib/route.svelte.js";
   import { settings } from "./lib/settings.svelte.js";
+  import Avatar from "./parts/Avatar.svelte";
+  import ConnectionNote from "./parts/ConnectionNote.svelte";
+  import Icon from "./parts/Icon.svelte";
+  import RoomSign from "./parts/RoomSign.svelte";
+  import StorageNote from "./parts/StorageNote.svelte";
+
+  let { current, onopen }: { current: Id | null; onopen: (what: "find" | "browse" | "new" | "direct" | "profile" | "threads") => void } = $props();
 
   interface Section {
     name: string;
@@ -13,34 +29,38 @@
     own?: boolean;
   }
 
-  /** The rooms as the sidebar shows them. */
-  export function sections(): Section[] {
-    const favourites = settings.current.favourites.flatMap((id) => chat.room(id) ?? []);
-    const others = chat.rooms.filter((room) => !settings.isFavourite(room.id));
+  /** After a key or a touch, the list stands still this long. */
+  const HOLD_MS = 3_000;
+  /** New messages move no room while the user chooses one: with the pointer, with a finger, or with keys. */
+  let isPointed = $state(false);
+  let held = $state<ReturnType<typeof setTimeout>>();
+  const order = new FixedOrder<ListedRoom>(({ id }) => id);
+
+  const sections = $derived.by((): Section[] => {
+    if (!isPointed && !held) order.reset();
+    const others = order.of(chat.rooms).filter((room) => !settings.isFavourite(room.id));
     const all: Section[] = [
       { name: t.invitations, rooms: others.filter((room) => !room.role) },
-      { name: t.favourites, rooms: favourites, own: true },
+      { name: t.favourites, rooms: settings.favourites.flatMap((id) => chat.room(id) ?? []), own: true },
       { name: t.rooms, rooms: others.filter((room) => room.role && !isConversation(room)), add: { label: t.createRoom, what: "new" } },
       { name: t.directMessages, rooms: others.filter((room) => room.role && isConversation(room)), add: { label: t.newMessage, what: "direct" } },
     ];
     return all.filter((section) => section.add || section.rooms.length > 0);
+  });
+
+  function hold() {
+    clearTimeout(held);
+    held = setTimeout(() => (held = undefined), HOLD_MS);
   }
-</script>
 
-<script lang="ts">
-  import { attachments } from "./lib/attachments.svelte.js";
-  import { drafts } from "./lib/drafts.svelte.js";
-  import { gistOf } from "./lib/gist.js";
-  import { notifications } from "./lib/notifications.svelte.js";
-  import { notifier } from "./lib/notifier.svelte.js";
-  import { isMac } from "./lib/platform.js";
-  import { roomHref } from "./lib/route.svelte.js";
-  import Avatar from "./parts/Avatar.svelte";
-  import ConnectionNote from "./parts/ConnectionNote.svelte";
-  import Icon from "./parts/Icon.svelte";
-  import RoomSign from "./parts/RoomSign.svelte";
-
-  let { current, onopen }: { current: Id | null; onopen: (what: "find" | "browse" | "new" | "direct" | "profile" | "threads") => void } = $props();
+  /** Opens the next or previous room. */
+  export function step(by: number) {
+    hold();
+    const rooms = sections.flatMap((section) => section.rooms);
+    const at = rooms.findIndex((room) => room.id === current);
+    const next = rooms[at < 0 ? 0 : at + by];
+    if (next) router.go(roomHref(next.id));
+  }
 
   let dragged = $state<Id | null>(null);
   let over = $state<Id | null>(null);
@@ -48,10 +68,10 @@
   function lastLine(room: ListedRoom): string {
     if (chat.typing.get(room.id)?.some((user) => user !== chat.me?.id)) return t.isTyping;
     const last = room.last;
-    if (!room.role && room.invited_by) return t.invitedBy(room.invited_by.display_name);
+    if (!room.role && room.invited_by) return t.invitedBy(isolated(room.invited_by.display_name));
     if (!last) return "";
-    const text = last.masked ? t.messageDeleted : gistOf(chat.lastNow(room.id, last));
-    return last.from === chat.me?.id ? `${t.you}: ${text}` : text;
+    const text = last.masked ? t.messageDeleted : gistOf(last);
+    return last.from === chat.me?.id ? `${t.you}: ${isolated(text)}` : text;
   }
 
   const doing = $derived(chat.statusText(chat.me?.id ?? ""));
@@ -79,12 +99,13 @@
   <header>
     <button class="me" type="button" onclick={() => onopen("profile")}>
       <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.link.state === "ready" ? chat.status : "offline"} />
-      <span class="grow cut" dir="auto">{chat.me?.display_name}{#if doing}<span class="doing">{` · ${doing.text}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>
+      <span class="grow cut"><bdi>{chat.me?.display_name}</bdi>{#if doing}<span class="doing">{` · ${isolated(doing.text)}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>
     </button>
     <button class="icon-button" type="button" aria-label={t.browseRooms} title={t.browseRooms} onclick={() => onopen("browse")}><Icon name="browse" /></button>
   </header>
-  <button class="find" type="button" onclick={() => onopen("find")}><Icon name="search" size={16} /><span class="grow cut">{t.find}</span><kbd>{isMac ? "⌘K" : "Ctrl K"}</kbd></button>
+  <button class="find" type="button" onclick={() => onopen("find")}><Icon name="search" size={16} /><span class="grow cut">{t.find}</span><kbd>{isMac ? "⌘K" : `${t.controlKey} K`}</kbd></button>
   <ConnectionNote />
+  <div class="storage"><StorageNote /></div>
   {#if notifier.missed && notifications.mayAsk}
     <section class="offer" aria-label={t.notifications}>
       <p>{t.offerNotifications}</p>
@@ -98,8 +119,9 @@
       {#if chat.threads.unread}<span class="count for-me">{count(chat.threads.unread)}<span class="unseen">{t.unread}</span></span>{/if}
     </button>
   {/if}
-  <nav aria-label={t.rooms}>
-    {#each sections() as section (section.name)}
+  <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
+  <nav aria-label={t.rooms} onpointermove={() => (isPointed = true)} onpointerleave={() => (isPointed = false)} ontouchstart={hold} onkeyup={hold}>
+    {#each sections as section (section.name)}
       <div class="section">
         <h2 class="grow">{section.name}</h2>
         {#if section.add}{@const { label, what } = section.add}<button class="icon-button small" type="button" aria-label={label} title={label} onclick={() => onopen(what)}><Icon name="plus" size={16} /></button>{/if}
@@ -117,7 +139,7 @@
               <RoomSign {room} />
               <span class="name cut" dir="auto">{title}{#if room.peer}{@const doing = chat.statusText(room.peer.id)}{#if doing}<span class="doing">{` · ${doing.text}`}</span>{/if}{/if}</span>
               <span class="last cut" dir="auto">{lastLine(room)}</span>
-              {#if room.id !== current && (drafts.get(room.id) || attachments.of(room.id).length)}<span class="draft" title={t.hasDraft}><Icon name="edit" size={13} /><span class="unseen">{t.hasDraft}</span></span>{/if}
+              {#if room.id !== current && (drafts.has(room.id) || attachments.of(room.id).length)}<span class="draft" title={t.hasDraft}><Icon name="edit" size={13} /><span class="unseen">{t.hasDraft}</span></span>{/if}
               {#if muted}<span title={t.isMuted}><Icon name="muted" size={13} /><span class="unseen">{t.isMuted}</span></span>{/if}
               {#if highlights > 0 && !isConversation(room)}<span class="count for-me">@{count(highlights)}<span class="unseen">{t.mentions}</span></span>{/if}
               {#if unread > 0}<span class="count" class:for-me={isConversation(room) && !muted}>{count(unread)}<span class="unseen">{t.unread}</span></span>{/if}
@@ -157,5 +179,6 @@
   .count { min-width: 20px; font-size: 0.6875rem; font-weight: 650; line-height: 20px; text-align: center; }
   .for-me { padding: 0 6px; border-radius: 10px; background: var(--accent); color: var(--accent-ink); }
   .offer { display: flex; flex-wrap: wrap; gap: var(--s2); margin: 0 var(--s3) var(--s2); padding: var(--s2) var(--s3); border-radius: var(--radius); background: var(--accent-wash); font-size: var(--text-m); }
+  .storage { margin: 0 var(--s2); }
   .empty { padding: var(--s4) var(--s2); font-size: var(--text-m); }
 </style>

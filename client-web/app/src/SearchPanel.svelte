@@ -1,13 +1,17 @@
 <script lang="ts">
   import { Refusal, type FoundMessage, type TextPart } from "@rookery/sdk";
-  import { onMount, untrack } from "svelte";
+  import { onMount, tick, untrack } from "svelte";
   import { chat } from "./lib/chat.svelte.js";
+  import { FilterChoices, type FilterChoice } from "./lib/filterchoices.svelte.js";
+  import { askable, openFilter } from "./lib/filters.js";
   import { shortMoment, t } from "./lib/language.svelte.js";
   import { layer } from "./lib/layers.js";
   import { reason } from "./lib/reasons.js";
   import { roomHref, router } from "./lib/route.svelte.js";
   import { MessageSearch, searchPanel, type FoundOrder } from "./lib/search.svelte.js";
+  import Avatar from "./parts/Avatar.svelte";
   import Icon from "./parts/Icon.svelte";
+  import RoomSign from "./parts/RoomSign.svelte";
 
   /** On narrow screens the panel covers the room. */
   const isOnTop = () => matchMedia("(max-width: 1000px)").matches;
@@ -16,10 +20,27 @@
   let order = $state<FoundOrder>("newest");
   let box: HTMLElement;
   let field: HTMLInputElement;
+  const id = $props.id();
+  const choices = new FilterChoices();
+  /** Where the user has typed last, as long as the text is this one. Null: at its end. */
+  let caret = $state.raw<{ text: string; at: number } | null>(null);
+  /** The text for which the user has closed the choices. */
+  let dismissed = $state<string | null>(null);
+
+  const text = $derived(searchPanel.text ?? "");
+  const filter = $derived(text === dismissed ? null : openFilter(text, caret?.text === text ? caret.at : text.length));
+  const asked = $derived(askable(text));
+  /** Half a name is no mistake. */
+  const isChoosing = $derived(choices.all.length > 0 || choices.isAsking);
+  const failure = $derived(isChoosing && search.failure instanceof Refusal && search.failure.code === "invalid" ? null : search.failure);
 
   $effect(() => {
-    const [text, sort] = [searchPanel.text ?? "", order];
+    const [text, sort] = [asked, order];
     untrack(() => search.begin(text, sort));
+  });
+  $effect(() => {
+    const open = filter;
+    return untrack(() => choices.offer(open));
   });
   onMount(() => {
     field.focus();
@@ -38,15 +59,35 @@
 
   /** Adds a filter, which the user completes. */
   function add(filter: string) {
-    searchPanel.text = `${(searchPanel.text ?? "").trimEnd()} ${filter}`.trimStart();
+    searchPanel.text = `${text.trimEnd()} ${filter}${filter.endsWith(":") ? "" : " "}`.trimStart();
+    dismissed = null;
     field.focus();
   }
 
-  /** The arrows go from hit to hit. */
+  async function choose(choice: FilterChoice) {
+    if (!filter) return;
+    const before = text.slice(0, filter.start) + choice.text;
+    searchPanel.text = before + text.slice(filter.end).trimStart();
+    caret = { text: searchPanel.text, at: before.length };
+    await tick();
+    field.focus();
+    field.setSelectionRange(before.length, before.length);
+  }
+
+  function oninput() {
+    caret = { text: field.value, at: field.selectionStart ?? field.value.length };
+    dismissed = null;
+  }
+
+  /** The arrows go from choice to choice while there are some, and else from hit to hit. */
   function onkeydown(event: KeyboardEvent) {
     const by = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (event.key === "Escape") onclose();
-    else if (by && !event.isComposing) {
+    const chosen = event.target === field ? choices.all[choices.at] : undefined;
+    if (chosen && by) choices.move(by);
+    else if (chosen && event.key === "Enter") void choose(chosen);
+    else if (chosen && event.key === "Escape") dismissed = text;
+    else if (event.key === "Escape") onclose();
+    else if (by) {
       const all = [...box.querySelectorAll<HTMLElement>("li .item")];
       const at = all.indexOf(document.activeElement as HTMLElement) + by;
       (all[at] ?? (at < 0 ? field : undefined))?.focus();
@@ -69,7 +110,8 @@
 <aside class="search" aria-label={t.searchMessages} {onkeydown}>
   <header>
     <Icon name="search" />
-    <input type="search" aria-label={t.searchMessages} placeholder={t.searchMessages} bind:this={field} bind:value={searchPanel.text} maxlength="500" autocomplete="off" spellcheck="false" />
+    <input type="search" aria-label={t.searchMessages} placeholder={t.searchMessages} bind:this={field} bind:value={searchPanel.text} maxlength="500" autocomplete="off" autocapitalize="none" spellcheck="false" {oninput}
+      aria-autocomplete="list" aria-controls={choices.all.length ? id : undefined} aria-activedescendant={choices.all.length ? `${id}-${choices.at}` : undefined} />
     <button class="icon-button" type="button" aria-label={t.closeSearch} title={t.close} onclick={onclose}><Icon name="close" /></button>
   </header>
   <div class="filters">
@@ -82,6 +124,18 @@
       <option value="best">{t.bestFirst}</option>
     </select>
   </div>
+  {#if choices.all.length}
+    <div class="choices" {id} role="listbox" aria-label={filter?.name === "from" ? t.people : filter?.name === "in" ? t.rooms : t.filterValues}>
+      {#each choices.all as choice, at (at)}
+        {@const { label, more, person, room } = choice}
+        <button class="item" id="{id}-{at}" type="button" role="option" tabindex="-1" aria-selected={at === choices.at} onpointermove={() => (choices.at = at)} onclick={() => choose(choice)}>
+          {#if person}<Avatar size="small" name={label} colour={person.colour} avatar={person.avatar} />{:else if room}<RoomSign {room} />{/if}
+          <span class="cut" dir="auto">{label}</span>
+          {#if more}<span class="soft tiny">{more}</span>{/if}
+        </button>
+      {/each}
+    </div>
+  {/if}
   <div class="found" bind:this={box}>
     {#if !search.complete}<p class="note">{t.stillIndexing}</p>{/if}
     <ul aria-label={t.foundMessages}>
@@ -97,8 +151,8 @@
         </li>
       {/each}
     </ul>
-    {#if search.failure}<p class="note danger" role="alert">{problem(search.failure)}</p>
-    {:else if search.answered && !search.found.length && !search.hasMore}<p class="soft none" role="status">{t.nothingFound}</p>{/if}
+    {#if failure}<p class="note danger" role="alert">{problem(failure)}</p>
+    {:else if search.answered && !search.failure && !search.found.length && !search.hasMore}<p class="soft none" role="status">{t.nothingFound}</p>{/if}
     {#if search.hasMore}<button class="button small" type="button" onclick={() => search.more()}>{t.showMore}</button>{/if}
   </div>
 </aside>
@@ -109,8 +163,10 @@
   input { flex: 1; min-width: 0; padding: 0; border: 0; background: none; font-size: var(--text-l); appearance: none; }
   input::-webkit-search-cancel-button { display: none; }
   .filters { display: flex; flex-wrap: wrap; gap: var(--s1); padding: var(--s2) var(--s3); }
+  .choices { flex: none; padding: 0 var(--s2) var(--s2); border-bottom: 1px solid var(--line); }
+  .choices .item[aria-selected="false"] { background: none; }
   .found { flex: 1; min-height: 0; padding: 0 var(--s2) var(--s4); overflow-y: auto; overscroll-behavior: contain; }
-  .text { display: -webkit-box; overflow: hidden; overflow-wrap: anywhere; white-space: pre-line; -webkit-box-orient: vertical; -webkit-line-clamp: 4; line-clamp: 4; }
+  .text { display: -webkit-box; overflow: hidden; overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 4; line-clamp: 4; }
   mark { border-radius: 3px; background: var(--accent-wash); color: inherit; font-weight: 650; }
   .none { padding: var(--s5); text-align: center; }
   @media (max-width: 1000px) { .search { position: fixed; inset: 0 0 0 auto; z-index: 6; width: min(420px, 100vw); box-shadow: var(--shadow); } }

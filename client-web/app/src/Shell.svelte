@@ -9,22 +9,24 @@
   import ThreadsDialog from "./dialogs/ThreadsDialog.svelte";
   import { attachments } from "./lib/attachments.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
+  import { isShortcut } from "./lib/keys.js";
   import { t } from "./lib/language.svelte.js";
   import { notifier } from "./lib/notifier.svelte.js";
   import { isMac } from "./lib/platform.js";
   import { presence } from "./lib/presence.js";
   import { previews } from "./lib/previews.svelte.js";
   import { reason } from "./lib/reasons.js";
-  import { roomHref, router } from "./lib/route.svelte.js";
+  import { router } from "./lib/route.svelte.js";
   import { searchPanel } from "./lib/search.svelte.js";
   import { settings } from "./lib/settings.svelte.js";
   import { update } from "./lib/update.svelte.js";
   import { viewer } from "./lib/viewer.svelte.js";
+  import { watchUsers } from "./lib/watch.svelte.js";
   import Icon from "./parts/Icon.svelte";
   import ProfileCard from "./parts/ProfileCard.svelte";
   import InvitePage from "./room/InvitePage.svelte";
   import RoomView from "./room/RoomView.svelte";
-  import RoomList, { sections } from "./RoomList.svelte";
+  import RoomList from "./RoomList.svelte";
   import SearchPanel from "./SearchPanel.svelte";
 
   onMount(() => {
@@ -41,9 +43,14 @@
   const route = $derived(router.current);
   const close = () => (dialog = null);
 
-  // The room list always shows the presence of the users in direct rooms.
-  const peers = $derived(chat.rooms.flatMap((room) => room.peer?.id ?? []).slice(0, 200).sort().join(" "));
-  $effect(() => chat.rookery.people.watch(peers.split(" ").filter(Boolean)));
+  let sidebar: RoomList;
+
+  // The room list shows the presence and the names of the people in conversations.
+  const MOST_WATCHED = 250;
+  watchUsers(() => {
+    const peers = chat.rooms.flatMap((room) => room.peer?.id ?? []);
+    return [...new Set([...peers, ...chat.rooms.flatMap((room) => room.people?.map(({ id }) => id) ?? [])])].slice(0, MOST_WATCHED);
+  });
 
   const commands = $derived<Command[]>([
     { name: t.createRoom, icon: "plus", run: () => (dialog = "new") },
@@ -53,36 +60,27 @@
     { name: t.searchMessages, icon: "search", run: () => (searchPanel.text = "") },
     { name: t.savedMessages, icon: "bookmark", run: () => (dialog = "saved") },
     { name: t.settings, icon: "settings", run: () => (dialog = "profile") },
-    ...Object.entries(t.themes).map(([theme, name]): Command => ({ name: `${t.theme}: ${name}`, icon: "theme", run: () => settings.change({ theme: theme as "system" }) })),
+    ...Object.entries(t.themes).map(([theme, name]): Command => ({ name: `${t.theme}: ${name}`, icon: "theme", run: () => settings.change({ theme }) })),
     { name: t.signOut, icon: "leave", run: () => chat.signOut().catch((error: unknown) => chat.tell(reason(error))) },
   ]);
 
   function onkeydown(event: KeyboardEvent) {
-    if ((event.ctrlKey || event.metaKey) && !event.altKey && !event.shiftKey && event.key === "k") {
+    if (isShortcut(event, "k")) {
       event.preventDefault();
       dialog = dialog === "find" ? null : "find";
     } else if (!dialog && event.altKey && !event.shiftKey && (event.key === "ArrowDown" || event.key === "ArrowUp")) {
       event.preventDefault();
-      step(event.key === "ArrowDown" ? 1 : -1);
+      sidebar.step(event.key === "ArrowDown" ? 1 : -1);
     }
-  }
-
-  /** To the next or previous room, in the order of the sidebar. */
-  function step(by: number) {
-    const rooms = sections().flatMap((section) => section.rooms);
-    const at = rooms.findIndex((room) => route.page === "room" && room.id === route.room);
-    const next = rooms[at < 0 ? 0 : at + by];
-    if (next) router.go(roomHref(next.id));
   }
 </script>
 
 <svelte:window {onkeydown} />
 
 <div class="shell" class:inside={route.page !== "rooms"} class:searching={searchPanel.text !== null}>
-  <RoomList current={route.page === "room" ? route.room : null} onopen={(what) => (dialog = what)} />
+  <RoomList bind:this={sidebar} current={route.page === "room" ? route.room : null} onopen={(what) => (dialog = what)} />
   {#if route.page === "room"}
-    <!-- After a copy of the last visit, the room opens anew: there may be unread messages. -->
-    {#key `${route.room} ${chat.started}`}<RoomView id={route.room} target={route.seq} />{/key}
+    {#key route.room}<RoomView room={route.room} target={route.seq} />{/key}
   {:else if route.page === "invite"}
     {#key route}<InvitePage room={route.room} secret={route.secret} />{/key}
   {:else}
@@ -95,7 +93,7 @@
         <button class="button" type="button" onclick={() => (dialog = "new")}><Icon name="plus" size={16} />{t.createRoom}</button>
         <button class="button" type="button" onclick={() => (dialog = "direct")}><Icon name="message" size={16} />{t.newMessage}</button>
       </div>
-      <p class="soft tiny keys"><kbd>{isMac ? "⌘" : "Ctrl"}</kbd> <kbd>K</kbd> {t.keyFind} · <kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {t.keyStep}</p>
+      <p class="soft tiny keys"><kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>K</kbd> {t.keyFind} · <kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {t.keyStep}</p>
     </main>
   {/if}
   {#if searchPanel.text !== null}<SearchPanel />{/if}
@@ -122,11 +120,11 @@
   .nothing { display: grid; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); text-align: center; }
   .nothing .line { margin-top: var(--s2); flex-wrap: wrap; justify-content: center; }
   .keys { margin-top: var(--s5); }
-  .notice { position: fixed; inset: auto 0 var(--s5); display: grid; justify-items: center; pointer-events: none; z-index: 10; }
-  .notice p { max-width: min(480px, calc(100vw - 32px)); padding: var(--s2) var(--s4); border-radius: var(--radius-l); background: var(--ink); color: var(--page); box-shadow: var(--shadow); font-size: var(--text-m); overflow-wrap: anywhere; animation: rise 160ms ease-out; }
+  .notice { position: fixed; inset: calc(var(--head) + var(--s2)) 0 auto; display: grid; gap: var(--s2); justify-items: center; pointer-events: none; z-index: 10; }
+  .notice p { max-width: min(480px, calc(100vw - 32px)); padding: var(--s2) var(--s4); border: 1px solid transparent; border-radius: var(--radius-l); background: var(--ink); color: var(--page); box-shadow: var(--shadow); font-size: var(--text-m); overflow-wrap: anywhere; animation: appear 160ms ease-out; }
   .offer { pointer-events: auto; }
   .offer .link { margin-inline-start: var(--s2); color: inherit; font-weight: 600; }
-  @keyframes rise { from { opacity: 0; transform: translateY(8px); } }
+  @keyframes appear { from { opacity: 0; transform: translateY(-8px); } }
   @media (max-width: 1000px) { .shell.searching { grid-template-columns: 272px minmax(0, 1fr); } }
   @media (max-width: 720px) {
     .shell, .shell.searching { grid-template-columns: minmax(0, 1fr); }

@@ -6,6 +6,7 @@
   import { reason } from "./lib/reasons.js";
   import { loadShell } from "./lib/shell.js";
   import ForgotPassword from "./ForgotPassword.svelte";
+  import StorageNote from "./parts/StorageNote.svelte";
 
   // Whoever has signed in in this browser before wants to do it again; a stranger has no account yet.
   let chosen = $state<"in" | "new">(chat.isKnown ? "in" : "new");
@@ -68,7 +69,8 @@
         {:else}{t.onlyNameAndPassword}{/if}
       </p>
     </header>
-    {#if chat.farewell}<p class="note" role="status">{chat.farewell}</p>{/if}
+    {#if chat.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
+    <StorageNote />
     {#if mayRegister}
       <div class="modes" role="group" aria-label={t.signInOrCreate}>
         <button type="button" aria-pressed={mode === "new"} onclick={() => change("new")}>{t.createAccount}</button>

@@ -2,6 +2,7 @@ import { mount } from "svelte";
 import App from "./App.svelte";
 import "./app.css";
 import { chat } from "./lib/chat.svelte.js";
+import { guardInputMethods } from "./lib/keys.js";
 import { language } from "./lib/language.svelte.js";
 import { settings } from "./lib/settings.svelte.js";
 import { loadShell } from "./lib/shell.js";
@@ -9,10 +10,11 @@ import { loadShell } from "./lib/shell.js";
 /** Somebody who is signed in sees the rooms first. After this time, the page says that it is still loading them. */
 const PATIENCE_MS = 500;
 
+guardInputMethods();
 const begun = chat.begin();
 if (chat.phase === "starting") {
   const late = new Promise((resolve) => setTimeout(resolve, PATIENCE_MS));
   await Promise.race([late, Promise.all([loadShell(), begun]).catch(() => {})]);
 }
-await language.choose(settings.current.language);
+await language.choose(settings.language);
 mount(App, { target: document.getElementById("app")! });

@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { columnsOf, durationName, fit, heightOf, kindOf, problemOf, sizeName } from "../src/lib/files.js";
+import { columnsOf, durationName, fit, heightOf, kindOf, limitName, problemOf, sizeName } from "../src/lib/files.js";
 import { contained, covering, moved, partIn, WHOLE, zoomed } from "../src/lib/zoom.js";
 
 const picture = (width: number, height: number) => ({ id: `${width}x${height}`, name: "a.png", type: "image/png", size: 1, width, height });
@@ -26,6 +26,7 @@ describe("files", () => {
   test("have sizes and durations that people read", () => {
     expect([0, 1, 999, 1500, 2_400_000, 12_400_000].map((bytes) => sizeName(bytes, "en"))).toEqual(["0 bytes", "1 byte", "999 bytes", "1.5 kB", "2.4 MB", "12 MB"]);
     expect(sizeName(2_400_000, "de")).toBe("2,4 MB");
+    expect([100 * 2 ** 20, 2048 * 2 ** 20, 2 ** 21 - 1, 1536, 0].map((bytes) => limitName(bytes, "en"))).toEqual(["100 MiB", "2,048 MiB", "1.9 MiB", "1.5 KiB", "0 KiB"]);
     expect([4_000, 65_000, 3_600_000].map(durationName)).toEqual(["0:04", "1:05", "1:00:00"]);
   });
 

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { emptyTimeline, type Entry, type PendingMessage, type Timeline } from "@rookery/sdk";
-import { draftOf, Lines, type Line, type LineOptions, type MessageLine } from "../src/lib/lines.js";
+import { intentOf, Lines, type Line, type LineOptions, type MessageLine } from "../src/lib/lines.js";
 import { mergeThread } from "../src/lib/thread.js";
 import { show, type Past } from "../src/lib/past.js";
 import { en } from "../src/texts/en.js";
@@ -105,7 +105,7 @@ describe("the lines of a room", () => {
     const lines = build([entry(1, bob, "target")]);
     const failed = (kind: string, target?: number) => pending(kind, kind, { state: "failed", ...(target !== undefined && { target }) });
     const drafts = lines.pending([failed("message"), failed("reply", 1), failed("edit", 9), failed("reaction", 1)])
-      .map((line) => draftOf(line, (seq) => lines.message(seq)));
+      .map((line) => intentOf(line, (seq) => lines.message(seq)));
     expect(drafts).toEqual([{ type: "new", text: "message" }, { type: "reply", line: lines.message(1), text: "reply" }, null, null]);
   });
 

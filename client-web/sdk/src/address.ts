@@ -6,9 +6,6 @@ export function socketUrl(server: string): string {
   return `${base.replace(/^http/, "ws")}/v1/socket`;
 }
 
-/** An address from an answer of this server, which may be only a path there. */
-export const absoluteUrl = (server: string, url: string): string => new URL(url, server || globalThis.location?.href).href;
-
 /**
  * Begins the names of what browsers keep for this server: storage, locks and channels belong to an origin, which has several
  * servers if they are under paths. Empty for a server that has its origin for itself.
@@ -17,11 +14,4 @@ export function namespace(server: string): string {
   const path = URL.canParse(server) ? new URL(server).pathname.replace(/\/$/, "") : "";
   // No path has a space, so no name begins with that of another server.
   return path && `${path}/ `;
-}
-
-/** The URL that the server advises, which may be only a path on the asked server. Null if it leads from `wss` to `ws`. */
-export function advisedUrl(own: string, advice: string): string | null {
-  const url = URL.canParse(advice, own) ? new URL(advice, own) : null;
-  const isSocket = url?.protocol === "wss:" || (url?.protocol === "ws:" && own.startsWith("ws:"));
-  return url && isSocket ? url.href : null;
 }

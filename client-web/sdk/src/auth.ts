@@ -6,7 +6,7 @@
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
 import { timeOfDay, type Channel, type Platform } from "./platform.js";
-import { Refusal, readAnswer, type OwnProfile } from "./rest.js";
+import { loaded, Refusal, readAnswer, type OwnProfile } from "./rest.js";
 import type { Id, Millis } from "./wire.js";
 
 /** An access token is refreshed when less than this share of its lifetime is left. */
@@ -78,9 +78,9 @@ export interface AuthOptions {
   client: string;
   deviceLabel?: string;
   /** Without a cookie: the refresh token of an earlier page or process. */
-  refreshToken?: string;
+  refreshToken?: string | undefined;
   /** Without a cookie: the `device_proof` of an earlier session. */
-  deviceProof?: string;
+  deviceProof?: string | undefined;
 }
 
 /** How a request differs from the others. */
@@ -89,8 +89,8 @@ export interface RequestOptions<T> {
   /** Longest wait for the answer. */
   ms?: number;
   interrupt?: AbortSignal;
-  /** Reads the answer. Default: its JSON, or its error. */
-  read?(response: Response): Promise<T>;
+  /** Reads the answer. Default: `standard`, which returns its JSON or throws its error. */
+  read?(response: Response, standard: (response: Response) => Promise<T>): Promise<T>;
 }
 
 /** See the top of this file. */
@@ -375,11 +375,16 @@ export class Auth extends Emitter<AuthEvents> {
       method, headers: { ...headers, ...options.headers }, credentials, ...(body !== undefined && { body: isRaw ? body : JSON.stringify(body) }),
     };
     const { clock, fetch } = this.platform;
-    const ask = async (signal: AbortSignal) => read(await fetch(this.options.server + path, { ...init, signal }));
+    const ask = async (signal: AbortSignal) => read(await fetch(this.options.server + path, { ...init, signal }), readAnswer);
     try {
       return await within(clock, ms, ask, interrupt);
     } catch (error) {
-      throw error instanceof Refusal ? error : new Refusal("unreachable", "the server cannot be reached", 0);
+      if (error instanceof Refusal) throw error;
+      // With a session, the server has allowed this page.
+      if (globalThis.location && !this.#session && error instanceof TypeError) {
+        await (await loaded(import("./diagnosis.js"))).checkOrigin(this.platform, this.options.server);
+      }
+      throw new Refusal("unreachable", "the server cannot be reached", 0);
     }
   }
 }

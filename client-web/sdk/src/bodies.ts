@@ -1,7 +1,7 @@
 /** What the entries of each kind contain. Applications may add fields, and anybody may send anything: so bodies are checked. */
 import type { FileInfo } from "./fileinfo.js";
 import type { Mentions } from "./mentions.js";
-import type { Entry, MembershipChange, RoomChange } from "./wire.js";
+import type { Body, Entry, MembershipChange, RoomChange } from "./wire.js";
 
 export interface TextBody {
   /** May be empty if there are files. */
@@ -27,6 +27,9 @@ export interface Bodies {
   room: RoomChange;
 }
 
+/** Whether people see an entry as a message of its own, unlike an edit or a reaction. */
+export const isMessage = ({ kind }: Pick<Entry, "kind">): boolean => kind === "message" || kind === "reply";
+
 /** The texts that a body of each kind must have. */
 const REQUIRED: Record<keyof Bodies, string[]> = {
   message: ["text"], reply: ["text"], edit: ["text"], deletion: [], reaction: ["emoji"], membership: ["user", "change"], room: [],
@@ -39,3 +42,15 @@ export function bodyOf<K extends keyof Bodies>(entry: Pick<Entry, "kind" | "body
   const isComplete = REQUIRED[kind].every((field) => typeof body[field] === "string");
   return isComplete ? (body as unknown as Bodies[K]) : null;
 }
+
+/** The body of a message after an edit: whom it mentions and where it is shown stay as they were. */
+export function editedBody(original: Body | undefined, edit: Body): Body {
+  const fixed = ["mentions", "thread", "also_in_room"];
+  return Object.fromEntries([
+    ...Object.entries(edit).filter(([name]) => !fixed.includes(name)),
+    ...Object.entries(original ?? {}).filter(([name]) => fixed.includes(name)),
+  ]);
+}
+
+/** Reactions with the same key are one. Keyboards differ in whether they add the selector that asks for colour, as in ❤ and ❤️. */
+export const reactionKey = (emoji: string): string => emoji.replace(/[\ufe0e\ufe0f]/g, "");

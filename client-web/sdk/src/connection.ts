@@ -2,9 +2,10 @@
 import type { Auth } from "./auth.js";
 import { backoff } from "./backoff.js";
 import { comeBack, DISABLED, SIGNED_OUT, SILENT } from "./close.js";
-import { STALLED_MS } from "./deadline.js";
+import { STALLED_MS, within } from "./deadline.js";
 import { decodeServer } from "./decode.js";
 import { Emitter } from "./emitter.js";
+import { Pacer, ratesOf } from "./pacer.js";
 import { timeOfDay, type Platform, type Socket } from "./platform.js";
 import { Refusal } from "./rest.js";
 import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type ServerFrame, type Welcome } from "./wire.js";
@@ -12,7 +13,7 @@ import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type
 /** Longest time from connecting to `welcome`. */
 const CONNECT_MS = 15_000;
 /** Longest wait for the advice where to connect. */
-export const ASK_MS = 3_000;
+const ASK_MS = 3_000;
 /** Longest wait for the answer to a ping. */
 const PONG_MS = 8_000;
 /** After a connection of at least this length, the wait before the next one is short again. */
@@ -42,7 +43,7 @@ export interface ConnectionOptions {
   /** ws:// or wss:// URL of the server. */
   url: string;
   /** Asks which server to connect to instead; null if there is no answer. */
-  ask?: (() => Promise<string | null>) | undefined;
+  ask?: ((signal: AbortSignal) => Promise<string | null>) | undefined;
   /** Name and version, which operators see. */
   client: string;
   /** The position in each room, for every `identify`. */
@@ -54,6 +55,7 @@ export class Connection extends Emitter<ConnectionEvents> {
   #state: ConnectionState = "offline";
   #socket: Socket | null = null;
   #welcome: Welcome | null = null;
+  #pacer: Pacer | null = null;
   #dialledAt = 0;
   #readyAt = 0;
   #attempt = 0;
@@ -113,11 +115,9 @@ export class Connection extends Emitter<ConnectionEvents> {
     else if (this.#state === "connecting") this.#hurry();
   }
 
-  /** Sends the frame if connected, and returns whether it was. */
+  /** Sends the frame as soon as the server's rates allow it, unless the connection ends first. False without a connection, or if thousands wait. */
   send(frame: ClientFrame): boolean {
-    if (this.#state !== "ready" || !this.#socket) return false;
-    this.#socket.send(JSON.stringify(frame));
-    return true;
+    return this.#pacer?.send(frame) ?? false;
   }
 
   /** An attempt from before the computer slept or lost its network gets no answer any more. */
@@ -153,8 +153,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     const misled = this.#advised;
     this.#advised = false;
     if (!ask || misled) return url;
-    const late = new Promise<null>((resolve) => this.#after(ASK_MS, () => resolve(null)));
-    const advised = await Promise.race([ask().catch(() => null), late]);
+    const advised = await within(this.platform.clock, ASK_MS, ask).catch(() => null);
     if (advised === null) return url;
     this.#advised = true;
     return advised;
@@ -175,7 +174,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     socket.onopen = () => {
       this.#identified = token;
       const resume = this.options.resume();
-      const frame: ClientFrame = { type: "identify", id: this.nextId(), token, client: this.options.client, resume };
+      const frame: ClientFrame = { type: "identify", id: this.nextId(), token, client: this.options.client, resume, changes: true };
       socket.send(JSON.stringify(frame));
     };
     socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };
@@ -199,11 +198,14 @@ export class Connection extends Emitter<ConnectionEvents> {
 
   #stands(welcome: Welcome): void {
     this.#welcome = welcome;
+    this.#pacer = new Pacer(this.platform.clock, ratesOf(welcome), (frame) => this.#socket?.send(JSON.stringify(frame)));
     this.#readyAt = this.platform.clock.now();
     this.#refused = 0;
     this.#advised = false;
-    this.#become("ready");
     this.#listen();
+    this.#become("ready");
+    // A listener may have stopped the client.
+    if (!this.#welcome) return;
     this.emit("ready", welcome);
     this.#renew();
   }
@@ -247,9 +249,7 @@ export class Connection extends Emitter<ConnectionEvents> {
   #closed(code: number, reason: string): void {
     const stood = this.#state === "ready";
     const device = this.#welcome?.device;
-    this.#socket = null;
-    this.#welcome = null;
-    this.platform.clock.clearTimeout(this.#timer);
+    this.#release();
     if (stood && this.platform.clock.now() - this.#readyAt >= STOOD_MS) this.#attempt = 0;
     const wait = (this.#goodbye?.after_ms ?? 0) + backoff(this.#attempt++, this.platform.random);
     if (stood) this.emit("down", undefined);
@@ -274,21 +274,26 @@ export class Connection extends Emitter<ConnectionEvents> {
   }
 
   #retry(wait: number): void {
-    this.#become("waiting", { retryAt: timeOfDay(this.platform.clock) + wait });
+    // First, so that a listener that stops the client ends the timer.
     this.#after(wait, () => void this.#connect());
+    this.#become("waiting", { retryAt: timeOfDay(this.platform.clock) + wait });
   }
 
   #halt(state: "offline" | "stopped", reason?: string): void {
     const socket = this.#socket;
     const stood = this.#state === "ready";
-    this.#socket = null;
-    this.#welcome = null;
-    this.platform.clock.clearTimeout(this.#timer);
+    this.#release();
     this.platform.clock.clearTimeout(this.#renewal);
     for (const off of this.#offs.splice(0)) off();
     this.#become(state, reason === undefined ? {} : { reason });
     if (stood) this.emit("down", undefined);
     socket?.close(1000, "");
+  }
+
+  #release(): void {
+    this.#pacer?.stop();
+    this.#socket = this.#welcome = this.#pacer = null;
+    this.platform.clock.clearTimeout(this.#timer);
   }
 
   #after(ms: number, run: () => void): void {

@@ -1,6 +1,7 @@
 /** Keeps the messages of all rooms up to date, and loads the entries that replies are about. */
 import { buildMessages, keepSame, type Message, type Person } from "./messages.js";
 import type { Requests } from "./requests.js";
+import type { Rest } from "./rest.js";
 import type { PendingMessage } from "./rookery.js";
 import type { Timelines } from "./timelines.js";
 import type { Entry, Id, Seq } from "./wire.js";
@@ -9,6 +10,7 @@ import type { Entry, Id, Seq } from "./wire.js";
 export interface ConversationsSources {
   timelines: Timelines;
   requests: Requests;
+  rest: Rest;
   me(): Id;
   pending(room: Id): PendingMessage[];
   person(user: Id): Person;
@@ -87,22 +89,16 @@ export class Conversations {
     for (const room of rooms) this.sources.tell(room);
   }
 
-  /** Reads one entry after the other, to stay within the server's limits. */
   async #load(room: Id, missing: Seq[]): Promise<void> {
     if (this.#loading.has(room)) return;
     this.#loading.add(room);
-    const { quoted } = this.#of(room);
     try {
-      for (const seq of missing) {
-        const page = await this.sources.requests.history(room, { around: seq }, 1);
-        quoted.set(seq, page.entries.find((entry) => entry.seq === seq) ?? null);
-      }
+      const { quoted } = this.#of(room);
+      await (await import("./quotes.js")).loadQuotes(this.sources, room, missing, quoted);
+      this.changed(room);
     } catch {
       // Asked again with the next change of the room, which a new connection brings.
-      return;
-    } finally {
-      this.#loading.delete(room);
     }
-    this.changed(room);
+    this.#loading.delete(room);
   }
 }

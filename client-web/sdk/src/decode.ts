@@ -67,7 +67,7 @@ const historyFrom: Check = (value, path) => {
 /** Frames of the client, by type. */
 export const CLIENT_SHAPES: Record<ClientFrame["type"], Check> = {
   identify: fields({
-    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text),
+    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag),
     resume: maybe(mapOf(id, fields({ after: count, open: maybe(flag), incarnation: maybe(count) }))),
   }),
   open: fields({ id: count, room: id, after: maybe(count), incarnation: maybe(count) }),
@@ -114,6 +114,7 @@ export const SERVER_SHAPES: Record<ServerFrame["type"], Check> = {
   typing: fields({ room: id, user: id }),
   presence: fields({ users: listOf(fields({ user: id, status, last_seen: maybe(count) })) }),
   status: fields({ status }),
+  changed: fields({ profiles: maybe(listOf(id)), preferences: maybe(flag) }),
   refreshed: fields({ id: count, expires_at: count }),
   pong: fields({ id: maybe(count), server_time: count }),
   goodbye: fields({ code: count, reason: text, reconnect: flag, after_ms: count }),

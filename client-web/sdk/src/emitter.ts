@@ -1,6 +1,8 @@
 /** Typed events. All listeners are called, even if one throws. */
 export class Emitter<Events extends object> {
   #listeners = new Map<keyof Events, Set<(event: never) => void>>();
+  #waits = new Set<(error: Error) => void>();
+  #ending: Error | undefined;
 
   /** Calls `listener` on every `name` until the returned function is called. */
   on<Name extends keyof Events>(name: Name, listener: (event: Events[Name]) => void): () => void {
@@ -10,15 +12,28 @@ export class Emitter<Events extends object> {
     return () => void set.delete(listener as (event: never) => void);
   }
 
-  /** Waits for the next `name` for which `accepts` returns true. */
+  /** Waits for the next `name` for which `accepts` returns true. Rejects when the client ends. */
   once<Name extends keyof Events>(name: Name, accepts: (event: Events[Name]) => boolean = () => true): Promise<Events[Name]> {
-    return new Promise((resolve) => {
+    return new Promise((resolve, reject) => {
+      if (this.#ending) throw this.#ending;
+      const finish = (error?: Error) => {
+        off();
+        this.#waits.delete(finish);
+        if (error) reject(error);
+      };
       const off = this.on(name, (event) => {
         if (!accepts(event)) return;
-        off();
+        finish();
         resolve(event);
       });
+      this.#waits.add(finish);
     });
+  }
+
+  /** Fails the waits of `emitter`, and later ones until this is called without an error. */
+  protected static end(emitter: Emitter<object>, error?: Error): void {
+    emitter.#ending = error;
+    if (error) for (const finish of emitter.#waits) finish(error);
   }
 
   protected hasListeners(name: keyof Events): boolean {

@@ -25,6 +25,8 @@ export interface FileLink {
   thumbnail_url?: string;
   /** The picture, in about 1280 pixels. */
   preview_url?: string;
+  /** Whether the picture at `url` moves. Smaller ones show its first frame. */
+  animated?: boolean;
   expires_at: Millis;
 }
 

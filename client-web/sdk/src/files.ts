@@ -1,11 +1,10 @@
 /** Pictures and other files of messages: sends them, and knows where they can be loaded. */
-import { absoluteUrl } from "./address.js";
 import type { Connection } from "./connection.js";
 import type { FileLink, FilePlace } from "./fileinfo.js";
 import type { FileLinks } from "./links.js";
 import type { Draft } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
-import type { Rest } from "./rest.js";
+import { loaded, type Rest } from "./rest.js";
 import type { Sender } from "./sender.js";
 import type { Body, Id, Kind, Seq } from "./wire.js";
 
@@ -19,10 +18,15 @@ export interface FilesSources {
   enqueue(room: Id, body: Body | string, options: Partial<Draft>, files: readonly Blob[]): string;
 }
 
+export interface Files {
+  /** Queues a message with one file, or with what `input.files` and `dataTransfer.files` give. Returns its `local` id. */
+  send(room: Id, files: Blob | ArrayLike<Blob> | Iterable<Blob> | null | undefined, body?: Body | string, options?: { kind?: Kind; target?: Seq }): string;
+}
+
 /** See the top of this file. */
 export class Files {
   /** The part that asks for addresses, loaded when the first one is needed. */
-  #links: Promise<FileLinks> | null = null;
+  #links: FileLinks | null = null;
   /** The server's time minus that of the clock for durations. */
   #ahead: number;
 
@@ -36,7 +40,9 @@ export class Files {
    * Queues a message with files, such as those that a user has chosen, and perhaps a text. It waits until they are uploaded, also
    * after a reload, and messages behind it wait with it. `uploads` in `pending` says what becomes of each file. Returns its `local` id.
    */
-  send(room: Id, files: readonly (Blob & { readonly name?: string })[], body: Body | string = "", options: { kind?: Kind; target?: Seq } = {}): string {
+  send(room: Id, chosen: readonly (Blob & { readonly name?: string })[], body: Body | string = "", options: { kind?: Kind; target?: Seq } = {}): string {
+    // A copy: the list of an input changes with it.
+    const files: typeof chosen = chosen instanceof Blob ? [chosen] : Array.from(chosen ?? []);
     const uploads = files.map(({ name = "file", type, size }) => ({
       id: this.platform.randomId(), name, type: type || "application/octet-stream", size, sent: 0,
     }));
@@ -58,19 +64,8 @@ export class Files {
    * file; rejects without a connection.
    */
   async link(place: FilePlace): Promise<FileLink | null> {
-    this.#links ??= this.#loadLinks();
-    return (await this.#links).get(place);
-  }
-
-  async #loadLinks(): Promise<FileLinks> {
-    try {
-      const { FileLinks } = await import("./links.js");
-      const { clock } = this.platform;
-      const { server, rest } = this.sources;
-      return new FileLinks(clock, (room, files) => rest.fileLinks(room, files), () => clock.now() + this.#ahead, (url) => absoluteUrl(server, url));
-    } catch (error) {
-      this.#links = null;
-      throw error;
-    }
+    const { FileLinks } = await loaded(import("./links.js"));
+    const { clock } = this.platform;
+    return (this.#links ??= new FileLinks(clock, this.sources, () => clock.now() + this.#ahead)).get(place);
   }
 }

@@ -4,7 +4,11 @@
  * In reading order: `wire` (the frames) and `decode` (checks them) · `timeline` and `outbox` (two state machines without
  * side effects: entries that were received, messages that are to be sent) · `timelines` and `sender` (connect these to the
  * server and to storage) · `messages` (what people see of both) · `files`, `uploads` and `links` (pictures and other files) ·
- * `connection` and `auth` (stay connected, stay signed in) · `rookery` (puts all together).
+ * `connection` and `auth` (stay connected, stay signed in) · `rooms` (their list) · `entries` (the loop for bots) ·
+ * `rookery` (puts all together) · `node` (the entry in Node).
+ *
+ * Parts that are loaded by `import()` use only what this file exports, and get the rest as arguments: otherwise a bundler adds a
+ * file that only passes the exports on.
  */
 export * from "./wire.js";
 export { decodeServer, decodeClient, DecodeError } from "./decode.js";
@@ -12,7 +16,8 @@ export { Rookery, type RookeryOptions, type RookeryEvents, type PendingMessage }
 export { Auth, type AccountOptions, type Session, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
 export { Connection, type ConnectionState } from "./connection.js";
 export { People } from "./people.js";
-export { bodyOf, type Bodies, type ReactionBody, type TextBody } from "./bodies.js";
+export { bodyOf, editedBody, reactionKey, type Bodies, type ReactionBody, type TextBody } from "./bodies.js";
+export type { EntriesOptions, EntriesGap } from "./entries.js";
 export { Files } from "./files.js";
 export { filesOf, type FileInfo, type FileLink, type FilePlace, type UploadLimits } from "./fileinfo.js";
 export type { Upload } from "./pending.js";
@@ -25,7 +30,7 @@ export { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type H
 export { Refusal, Rest } from "./rest.js";
 export type {
   Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
-  NotificationSettings, OwnProfile, Profile, PushTarget, QuietHours, Room as RestRoom, RoomNotifications, StatusText,
+  NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom, RoomNotifications, StatusText,
   TextPart, ThreadPage, ThreadSummary,
 } from "./rest.js";
 export type { ListedRoom } from "./roomlist.js";

@@ -1,5 +1,6 @@
 /** The addresses of files. They end after some minutes, so that this asks for them when they are needed: for many at once. */
 import type { FileLink, FilePlace } from "./fileinfo.js";
+import type { FilesSources } from "./files.js";
 import type { Clock } from "./platform.js";
 import type { Id, Millis, Seq } from "./wire.js";
 
@@ -16,6 +17,9 @@ const MOST = 2_000;
 export interface FileLinkList {
   links: (FileLink & { seq: Seq; file: string })[];
 }
+
+/** An address from an answer of this server, which may be only a path there. */
+export const absoluteUrl = (server: string, url: string): string => new URL(url, server || globalThis.location?.href).href;
 
 interface Known {
   link: Promise<FileLink | null>;
@@ -34,11 +38,8 @@ export class FileLinks {
   #known = new Map<string, Known>();
   #wishes: Wish[] = [];
 
-  /** `serverTime`: the present time by the server's clock. `resolve` makes an address absolute. */
-  constructor(
-    private readonly clock: Clock, private readonly ask: (room: Id, files: { seq: Seq; file: string }[]) => Promise<FileLinkList>,
-    private readonly serverTime: () => Millis, private readonly resolve: (url: string) => string,
-  ) {}
+  /** `serverTime`: the present time by the server's clock. */
+  constructor(private readonly clock: Clock, private readonly sources: FilesSources, private readonly serverTime: () => Millis) {}
 
   /** The addresses of a file that work for a while. Null if the user can't read it now; rejects if the server can't be asked. */
   get(place: FilePlace): Promise<FileLink | null> {
@@ -68,7 +69,7 @@ export class FileLinks {
 
   async #askFor(room: Id, wishes: Wish[]): Promise<void> {
     try {
-      const { links } = await this.ask(room, wishes.map(({ place: { seq, file } }) => ({ seq, file })));
+      const { links } = await this.sources.rest.fileLinks(room, wishes.map(({ place: { seq, file } }) => ({ seq, file })));
       for (const { place, resolve } of wishes) {
         const link = links.find((one) => one.seq === place.seq && one.file === place.file);
         resolve(link ? this.#absolute(link) : null);
@@ -78,9 +79,11 @@ export class FileLinks {
     }
   }
 
-  #absolute({ url, thumbnail_url, preview_url, expires_at }: FileLink): FileLink {
+  #absolute({ url, thumbnail_url, preview_url, animated, expires_at }: FileLink): FileLink {
+    const resolve = (path: string) => absoluteUrl(this.sources.server, path);
     return {
-      url: this.resolve(url), expires_at, ...(thumbnail_url && { thumbnail_url: this.resolve(thumbnail_url) }), ...(preview_url && { preview_url: this.resolve(preview_url) }),
+      url: resolve(url), expires_at, ...(thumbnail_url && { thumbnail_url: resolve(thumbnail_url) }), ...(preview_url && { preview_url: resolve(preview_url) }),
+      ...(animated && { animated }),
     };
   }
 }

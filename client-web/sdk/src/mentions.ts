@@ -1,4 +1,5 @@
 /** Whom a message mentions. Its text has `@name`, and its body the ids: so names in a text that mention nobody stay text. */
+import { isMessage } from "./bodies.js";
 import type { Body, Entry, Id } from "./wire.js";
 
 export interface Mentions {
@@ -17,9 +18,9 @@ export function withMentions(text: string, { users = [], room = false }: Partial
 }
 
 /** Whom an entry mentions. Only messages and replies mention somebody. */
-export function mentionsOf({ kind, body }: Pick<Entry, "kind" | "body">): Mentions {
-  const mentions = body?.["mentions"] as Partial<Record<keyof Mentions, unknown>> | null | undefined;
-  if (!mentions || (kind !== "message" && kind !== "reply")) return NOBODY;
+export function mentionsOf(entry: Pick<Entry, "kind" | "body">): Mentions {
+  const mentions = entry.body?.["mentions"] as Partial<Record<keyof Mentions, unknown>> | null | undefined;
+  if (!mentions || !isMessage(entry)) return NOBODY;
   const users = Array.isArray(mentions.users) ? mentions.users.filter((user): user is Id => typeof user === "string") : [];
   return { users, room: mentions.room === true };
 }

@@ -2,10 +2,11 @@
  * Messages as people see them: with their edits, reactions and deletions, names instead of ids, and the messages that they
  * answer. Made from the log and from what is being sent. Functions without side effects.
  */
-import { bodyOf } from "./bodies.js";
+import { bodyOf, isMessage, reactionKey } from "./bodies.js";
 import { filesOf, type FileInfo } from "./fileinfo.js";
 import { mentionsOf, type Mentions } from "./mentions.js";
 import type { PendingMessage } from "./rookery.js";
+import { isEqual } from "./snapshots.js";
 import { threadOf } from "./threads.js";
 import type { Timeline } from "./timeline.js";
 import type { Body, Entry, Id, Millis, Seq } from "./wire.js";
@@ -79,14 +80,15 @@ export interface MessageSources {
 interface Changes {
   body?: Body;
   isDeleted: boolean;
-  reactions: Map<string, Set<Id>>;
+  /** By `reactionKey`. */
+  reactions: Map<string, { emoji: string; users: Set<Id> }>;
   failed: PendingMessage[];
 }
 
 type Said = Pick<Entry, "kind" | "from" | "at" | "target" | "body" | "masked">;
 
-const isFailed = ({ state }: PendingMessage): boolean => state === "failed" || state === "unknown";
-const isMessage = ({ kind }: Pick<Entry, "kind">): boolean => kind === "message" || kind === "reply";
+/** Whether a message waits for the user, not for the server. */
+export const isFailed = ({ state }: PendingMessage): boolean => state === "failed" || state === "unknown";
 
 /** The messages of a room, oldest first, and the entries that are missing for their quotes. */
 export function buildMessages(sources: MessageSources): { messages: Message[]; missing: Seq[] } {
@@ -127,7 +129,7 @@ function content(said: Said, changed: Changes | undefined): Pick<Message, "text"
 
 function reactions(changed: Changes | undefined, person: MessageSources["person"]): Reaction[] {
   if (!changed || changed.isDeleted) return [];
-  const all = [...changed.reactions].map(([emoji, users]) => ({ emoji, people: [...users].map(person) }));
+  const all = [...changed.reactions.values()].map(({ emoji, users }) => ({ emoji, people: [...users].map(person) }));
   return all.filter((reaction) => reaction.people.length > 0);
 }
 
@@ -147,10 +149,11 @@ function collectChanges({ me, timeline, pending }: MessageSources): Map<Seq, Cha
     if (edit) of(target).body = { ...edit };
     const reaction = bodyOf(change, "reaction");
     if (!reaction) return;
-    const users = of(target).reactions.get(reaction.emoji) ?? new Set<Id>();
+    const key = reactionKey(reaction.emoji);
+    const { emoji, users } = of(target).reactions.get(key) ?? { emoji: reaction.emoji, users: new Set<Id>() };
     if (reaction.remove) users.delete(from);
     else users.add(from);
-    of(target).reactions.set(reaction.emoji, users);
+    of(target).reactions.set(key, { emoji, users });
   };
   for (const entry of timeline.entries) apply(entry);
   for (const item of pending) {
@@ -162,18 +165,11 @@ function collectChanges({ me, timeline, pending }: MessageSources): Map<Seq, Cha
 }
 
 /** The new list, with the objects of the old one for messages that have not changed: then a page has to draw only the others. */
-export function keepSame(before: readonly Message[], after: Message[]): Message[] {
+export function keepSame(before: readonly Message[], after: Message[]): readonly Message[] {
   const old = new Map(before.map((message) => [message.key, message]));
-  return after.map((message) => {
+  const kept = after.map((message) => {
     const known = old.get(message.key);
     return known && isEqual(known, message) ? known : message;
   });
-}
-
-function isEqual(a: unknown, b: unknown): boolean {
-  if (a === b) return true;
-  if (typeof a !== "object" || typeof b !== "object" || !a || !b) return false;
-  const [keys, others] = [Object.keys(a), Object.keys(b)];
-  return keys.length === others.length &&
-    keys.every((key) => isEqual((a as Record<string, unknown>)[key], (b as Record<string, unknown>)[key]));
+  return isEqual(before, kept) ? before : kept;
 }

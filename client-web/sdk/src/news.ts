@@ -1,4 +1,5 @@
 /** Finds the messages that are new since this client has begun, each once, whether their room is open or not. */
+import { isMessage } from "./bodies.js";
 import type { Entry, Id, Seq } from "./wire.js";
 
 export class News {
@@ -20,7 +21,7 @@ export class News {
     const known = this.#known.get(room);
     if (known === undefined || !entries.length) return [];
     this.#known.set(room, Math.max(known, entries.at(-1)!.seq));
-    return entries.filter(({ seq, from, kind, masked }) => seq > known && from !== me && !masked && (kind === "message" || kind === "reply"));
+    return entries.filter((entry) => entry.seq > known && entry.from !== me && !entry.masked && isMessage(entry));
   }
 
   clear(): void {

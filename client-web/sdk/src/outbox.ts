@@ -5,19 +5,19 @@
  * One rule decides everything: once a number may have been sent, it belongs to its content, until the server says
  * definitely that nothing was or will be stored under it.
  */
+import { isMessage } from "./bodies.js";
+import { defined } from "./defined.js";
+import { Buckets, ratesOf } from "./pacer.js";
 import { SendQueue } from "./sendqueue.js";
-import { fromDraft, isUploaded, setUploads, toFrame, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
+import { fromDraft, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
 import { refusalOf } from "./sendable.js";
 import type { StoredSendQueue } from "./storage/store.js";
-import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Entry, type Id, type Limits, type Millis, type Refused, type Seq } from "./wire.js";
+import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type Seq, type Welcome } from "./wire.js";
 
 /** An unanswered message is sent again after this time; the server's own retries take five seconds each. */
 export const ANSWER_MS = 30_000;
 /** After so many failures without a clear reason, the user has to decide. */
 export const ATTEMPTS = 6;
-/** Below the server's default limits: it disconnects a client that floods it for good. */
-const SENDS_A_SECOND = 25;
-const SENDS_AT_ONCE = 40;
 const RETRY_FIRST_MS = 500;
 const RETRY_MAX_MS = 15_000;
 /** A message with more bytes of files than this takes so long that later ones don't wait for it. */
@@ -31,9 +31,10 @@ export class Outbox {
   /** Messages without a number: they have no writer yet, or wait for files or the user. */
   #loose: Pending[] = [];
   #limits: Limits = DEFAULT_LIMITS;
-  #connected = false;
-  #budget = SENDS_AT_ONCE;
-  #budgetAt = 0;
+  /** How fast messages may be sent; null without a connection. */
+  #rates: Rates | null = null;
+  /** Messages wait here, not in the connection, where they would count as sent. The server's bucket outlasts a connection, too. */
+  #buckets = new Buckets();
   #out: OutboxOutput[] = [];
 
   /** The messages of a room that are not known to be stored, oldest first. */
@@ -72,7 +73,7 @@ export class Outbox {
     }
     for (const queue of this.#queues.values()) if (queue.writer === writer) this.#dropUndecodable(queue);
     for (const waiting of this.#loose.filter((item) => item.state === "saving")) this.#assign(waiting);
-    return this.#pump(now);
+    return this.pump(now);
   }
 
   /** Removes a writer that has nothing left to send. */
@@ -102,28 +103,25 @@ export class Outbox {
   }
 
   /** These messages are stored, and may be sent now. */
-  saved(locals: string[], now: number): OutboxOutput[] {
-    for (const local of locals) {
-      const item = this.get(local);
-      if (item?.state === "saving") this.#set(item, "queued");
-    }
-    return this.#pump(now);
+  saved(items: Pending[], now: number): OutboxOutput[] {
+    for (const item of items) if (item.state === "saving") this.#set(item, "queued");
+    return this.pump(now);
   }
 
-  connected(limits: Limits, now: number): OutboxOutput[] {
-    this.#connected = true;
-    this.#limits = limits;
-    return this.#pump(now);
+  connected(welcome: Welcome, now: number): OutboxOutput[] {
+    this.#rates = ratesOf(welcome);
+    this.#limits = welcome.limits;
+    return this.pump(now);
   }
 
   disconnected(now: number): OutboxOutput[] {
-    this.#connected = false;
+    this.#rates = null;
     for (const queue of this.#queues.values()) {
       queue.careful = false;
       for (const item of queue.live) if (item.state === "sent" || item.state === "locating") this.#set(item, "queued");
       this.#settle(queue);
     }
-    return this.#pump(now);
+    return this.pump(now);
   }
 
   ack(ack: Ack, now: number): OutboxOutput[] {
@@ -131,33 +129,33 @@ export class Outbox {
     const item = queue?.find(ack.n);
     if (queue && item) {
       queue.careful = false;
-      this.#done(item, ack.seq, ack.at);
+      this.#done(item, ack.seq);
     }
-    return this.#pump(now);
+    return this.pump(now);
   }
 
   /** Own entries that were read from the log have writer and number, which is as good as an acknowledgement. */
   seen(room: Id, entries: Entry[], now: number): OutboxOutput[] {
     const own = entries.filter((entry) => entry.writer !== undefined);
-    for (const { writer, n, seq, at } of own) {
+    for (const { writer, n, seq } of own) {
       const item = this.all().find((other) => other.room === room && other.writer === writer && other.n === n);
-      if (item) this.#done(item, seq, at);
+      if (item) this.#done(item, seq);
     }
-    return this.#pump(now);
+    return this.pump(now);
   }
 
   refused(frame: Refused, now: number): OutboxOutput[] {
     const queue = this.queue(frame.writer, frame.room);
     const item = queue?.find(frame.n);
     if (queue && item?.state === "sent") this.#answer(queue, item, frame, now);
-    return this.#pump(now);
+    return this.pump(now);
   }
 
   /** The answer to `locate`. Even without `seq`, the message is stored: the server has said so. */
   located(local: string, seq: Seq | undefined, now: number): OutboxOutput[] {
     const item = this.get(local);
     if (item?.state === "locating") this.#done(item, seq);
-    return this.#pump(now);
+    return this.pump(now);
   }
 
   /** What has become of a file that a message waits for. */
@@ -165,7 +163,7 @@ export class Outbox {
     const item = this.get(local);
     if (item?.state !== "waiting" || !item.uploads) return [];
     setUploads(item, item.uploads.map((one) => (one.id === id ? { ...one, ...change } : one)));
-    if (change.code !== undefined) this.#fail(Object.assign(item, { code: change.code }));
+    if (change.code !== undefined) this.#fail(item, change.code);
     else if (change.serverId !== undefined || change.file) this.#commit({ sends: [item] });
     this.#changed(item.room);
     this.#release(item.room);
@@ -185,7 +183,7 @@ export class Outbox {
     const { code } = left.find((one) => one.code) ?? {};
     if (code === undefined) delete item.code;
     if (code === undefined) this.#submit(item);
-    else this.#fail(Object.assign(item, { code }));
+    else this.#fail(item, code);
     this.#release(item.room);
     return this.#take();
   }
@@ -198,7 +196,7 @@ export class Outbox {
     const { room, kind, target, body } = item;
     // The server may have removed files that nobody can read yet. Those that it still has are not sent again.
     const uploads = item.uploads?.map(({ file: _, code: __, ...one }) => one);
-    this.#submit(fromDraft({ local, room, kind, body, ...(target !== undefined && { target }), ...(uploads && { uploads }) }, createdAt));
+    this.#submit(fromDraft(defined({ local, room, kind, body, target, uploads }), createdAt));
     return this.#take();
   }
 
@@ -214,18 +212,13 @@ export class Outbox {
     return this.#take();
   }
 
-  /** Sends what may be sent now. */
-  pump(now: number): OutboxOutput[] {
-    return this.#pump(now);
-  }
-
   #answer(queue: SendQueue, item: Pending, frame: Refused, now: number): void {
     // The server does not know of attempts on earlier connections, which may have stored the message.
     const definite = frame.definite && item.wires === 1;
     item.code = frame.code;
     if (frame.code === "stored") {
       this.#set(item, "locating");
-      this.#out.push({ type: "locate", pending: item, ...(frame.seq !== undefined && { seq: frame.seq }) });
+      this.#out.push({ type: "locate", pending: item, seq: frame.seq });
     } else if (frame.code === "out_of_order") {
       this.#outOfOrder(queue, item, definite, frame.expected ?? item.n!);
     } else if (TRANSIENT_CODES.has(frame.code) || (FAULTS.has(frame.code) && item.attempts < ATTEMPTS)) {
@@ -236,11 +229,11 @@ export class Outbox {
     } else if (frame.code === "conflict") {
       // The number was used for other content, because local storage was lost or copied. This content was not stored.
       queue.remove(item);
-      this.#fail(item);
+      this.#fail(item, frame.code);
       this.#retire(queue);
     } else if (definite) {
       queue.free(item);
-      this.#fail(item);
+      this.#fail(item, frame.code);
       this.#commit({ queues: [queue] });
     } else {
       this.#retire(queue);
@@ -297,23 +290,20 @@ export class Outbox {
   /** Gives the message a number, unless every server would refuse it, or files are missing. */
   #submit(item: Pending): void {
     const code = refusalOf(item, this.#limits);
-    if (code !== undefined) this.#fail(Object.assign(item, { code }));
+    if (code !== undefined) this.#fail(item, code);
     else if (this.#mayGo(item)) this.#assign(item);
     else this.#wait(item);
   }
 
   /** Whether the server has the files of a message, and of those before it. Reactions, edits and deletions pass. */
   #mayGo(item: Pending): boolean {
-    const isMessage = item.kind === "message" || item.kind === "reply";
     const isBefore = (other: Pending) => other !== item && other.room === item.room && other.state === "waiting" && other.createdAt <= item.createdAt;
     const isShort = ({ uploads = [] }: Pending) => uploads.reduce((sum, one) => sum + one.size, 0) <= IN_ORDER_BYTES;
-    return isUploaded(item) && !(isMessage && this.#loose.some((other) => isBefore(other) && !isUploaded(other) && isShort(other)));
+    return isUploaded(item) && !(isMessage(item) && this.#loose.some((other) => isBefore(other) && !isUploaded(other) && isShort(other)));
   }
 
   #wait(item: Pending): void {
-    this.#loose = [...this.#loose.filter((other) => other !== item), item];
-    delete item.writer;
-    delete item.n;
+    this.#loosen(item);
     this.#set(item, "waiting");
     this.#commit({ sends: [item] });
     if (!isUploaded(item)) this.#out.push({ type: "upload", pending: item });
@@ -334,16 +324,15 @@ export class Outbox {
       queue.push(item);
       this.#commit({ queues: [queue], sends: [item], saved: [item] });
     } else {
-      delete item.writer;
-      delete item.n;
-      this.#loose.push(item);
+      this.#loosen(item);
       this.#out.push({ type: "writer_needed", room: item.room });
     }
     this.#changed(item.room);
   }
 
-  #pump(now: number): OutboxOutput[] {
-    if (!this.#connected) return this.#take();
+  /** Sends what may be sent now. */
+  pump(now: number): OutboxOutput[] {
+    if (!this.#rates) return this.#take();
     for (const queue of this.#queues.values()) if (!queue.retired && queue.hole === null) this.#pumpQueue(queue, now);
     return this.#take();
   }
@@ -358,7 +347,8 @@ export class Outbox {
       if (item.state === "saving" || (item.state === "queued" && !this.#fits(item))) return;
       if (item.state === "locating") continue;
       if (now < item.notBefore) return void this.#out.push({ type: "wake", at: item.notBefore });
-      if (!this.#paced(now)) return void this.#out.push({ type: "wake", at: now + 1000 / SENDS_A_SECOND });
+      const wait = this.#buckets.take("send", this.#rates!, now);
+      if (wait) return void this.#out.push({ type: "wake", at: now + wait });
       item.wires += 1;
       item.sentAt = now;
       this.#set(item, "sent");
@@ -367,38 +357,35 @@ export class Outbox {
     }
   }
 
-  /** Takes one message from the rate budget, if any is left. */
-  #paced(now: number): boolean {
-    this.#budget = Math.min(SENDS_AT_ONCE, this.#budget + ((now - this.#budgetAt) * SENDS_A_SECOND) / 1000);
-    this.#budgetAt = now;
-    if (this.#budget < 1) return false;
-    this.#budget -= 1;
-    return true;
-  }
-
   #fits(item: Pending): boolean {
     const out = this.all().filter((other) => other.state === "sent");
     const bytes = out.reduce((sum, other) => sum + other.bytes, item.bytes);
     return out.length < this.#limits.window_sends && (out.length === 0 || bytes <= this.#limits.window_bytes);
   }
 
-  #done(item: Pending, seq?: Seq, at?: number): void {
+  #done(item: Pending, seq?: Seq): void {
     const queue = this.queue(item.writer!, item.room);
     if (queue) queue.acked = Math.max(queue.acked, item.n!);
     this.#detach(item);
     this.#commit({ ...(queue && { queues: [queue] }), forget: [item.local] });
     if (item.uploads) this.#out.push({ type: "drop_files", uploads: item.uploads, isSent: true });
-    this.#out.push({ type: "acked", pending: item, ...(seq !== undefined && { seq }), ...(at !== undefined && { at }) });
+    this.#out.push({ type: "acked", pending: item, seq });
     this.#changed(item.room);
     if (queue) this.#settle(queue);
   }
 
-  #fail(item: Pending): void {
+  #fail(item: Pending, code: string): void {
+    item.code = code;
+    this.#loosen(item);
+    this.#set(item, "failed");
+    this.#commit({ sends: [item] });
+  }
+
+  /** Keeps the message without a number. */
+  #loosen(item: Pending): void {
     this.#loose = [...this.#loose.filter((other) => other !== item), item];
     delete item.writer;
     delete item.n;
-    this.#set(item, "failed");
-    this.#commit({ sends: [item] });
   }
 
   #detach(item: Pending): void {
@@ -422,17 +409,9 @@ export class Outbox {
     this.#out.push({ type: "changed", room });
   }
 
-  #commit(change: { queues?: SendQueue[]; sends?: Pending[]; forget?: string[]; saved?: Pending[] }): void {
+  #commit(change: Commit): void {
     for (const item of change.saved ?? []) item.state = "saving";
-    this.#out.push({
-      type: "commit",
-      change: {
-        queues: (change.queues ?? []).map(({ writer, room }) => ({ writer, room })),
-        sends: (change.sends ?? []).map((item) => item.local),
-        forget: change.forget ?? [],
-      },
-      saved: (change.saved ?? []).map((item) => item.local),
-    });
+    this.#out.push({ type: "commit", ...change });
   }
 
   #take(): OutboxOutput[] {

@@ -1,6 +1,8 @@
 /** Messages from the moment when the user sends them until they are acknowledged. */
+import { defined } from "./defined.js";
 import { byteLength, wellFormed } from "./sendable.js";
 import type { FileInfo } from "./fileinfo.js";
+import type { SendQueue } from "./sendqueue.js";
 import type { StoredSend } from "./storage/store.js";
 import type { Body, Id, Kind, Millis, SendFrame, Seq } from "./wire.js";
 
@@ -71,27 +73,31 @@ export interface Draft {
 
 /** What `sender.ts` has to do for the outbox. */
 export type OutboxOutput =
-  /** Store this, then call `saved` with these ids. Nothing of it is sent before. */
-  | { type: "commit"; change: { queues: SendQueueKey[]; sends: string[]; forget: string[] }; saved: string[] }
+  /** Store this, then call `saved`. Nothing of it is sent before. */
+  | ({ type: "commit" } & Commit)
   | { type: "send"; frame: SendFrame }
   /** Upload the files that the message lacks, and call `uploading`. */
   | { type: "upload"; pending: Pending }
   /** These files are not needed here any more. `isSent`: but on the server. */
   | { type: "drop_files"; uploads: readonly Upload[]; isSent: boolean }
   /** The message is stored. `seq` is missing if its position could not be read. */
-  | { type: "acked"; pending: Pending; seq?: Seq; at?: Millis }
+  | { type: "acked"; pending: Pending; seq: Seq | undefined }
   /** Find the message in the log, then call `located`. */
-  | { type: "locate"; pending: Pending; seq?: Seq }
+  | { type: "locate"; pending: Pending; seq: Seq | undefined }
   | { type: "changed"; room: Id }
   /** No writer can be used in this room any more: take a new one and call `addWriter`. */
   | { type: "writer_needed"; room: Id }
   /** Call `pump` at this time. */
   | { type: "wake"; at: number };
 
-/** Names a send queue: the messages of one writer in one room. */
-export interface SendQueueKey {
-  writer: Id;
-  room: Id;
+/** What has to be stored together. */
+export interface Commit {
+  queues?: SendQueue[];
+  sends?: Pending[];
+  /** The `local` ids of messages to delete. */
+  forget?: string[];
+  /** The messages that wait for it. */
+  saved?: Pending[];
 }
 
 /** Longest trace context that is sent; one of the present version has 55 characters. */
@@ -116,6 +122,16 @@ export function setUploads(pending: Pending, uploads: readonly Upload[] | undefi
   if (uploads) pending.uploads = uploads;
 }
 
+const copies = new WeakMap<Pending, Pending>();
+
+/** A message as it is now, for the application: the outbox changes its own. The same copy until something that people see changes. */
+export function copyOf(pending: Pending): Pending {
+  const copy = copies.get(pending);
+  // The body is replaced whenever the uploads change.
+  if (copy?.state !== pending.state || copy.body !== pending.body || copy.code !== pending.code) copies.set(pending, { ...pending });
+  return copies.get(pending)!;
+}
+
 /** Whether the server has all files of a message. */
 export const isUploaded = ({ uploads = [] }: Pick<Pending, "uploads">): boolean => uploads.every((one) => one.file);
 
@@ -132,22 +148,14 @@ export function fromStored(stored: StoredSend): Pending {
 
 /** A message for storage. `owner`: the writer of the tab that has it, until it has a number. */
 export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSend {
-  const { local, room, kind, body, createdAt } = pending;
-  const settled = pending.state === "failed" || pending.state === "unknown";
-  return {
-    local, user, room, kind, body, createdAt, state: settled ? (pending.state as "failed" | "unknown") : "queued",
-    ...(pending.target !== undefined && { target: pending.target }),
-    ...(pending.writer !== undefined && { writer: pending.writer, n: pending.n! }),
-    ...(pending.state === "waiting" && owner && { owner }), ...(pending.uploads && { uploads: pending.uploads }),
-    ...(pending.code !== undefined && { code: pending.code }),
-  };
+  const { local, room, kind, body, createdAt, target, writer, n, uploads, code } = pending;
+  const state = pending.state === "failed" || pending.state === "unknown" ? pending.state : "queued";
+  return defined({
+    local, user, room, kind, body, createdAt, state, target, writer, n, uploads, code, owner: (pending.state === "waiting" && owner) || undefined,
+  });
 }
 
 /** The frame that sends it. */
-export function toFrame(pending: Pending): SendFrame {
-  return {
-    type: "send", room: pending.room, writer: pending.writer!, n: pending.n!, kind: pending.kind,
-    ...(pending.target !== undefined && { target: pending.target }), body: pending.body,
-    ...(pending.traceparent !== undefined && { traceparent: pending.traceparent }),
-  };
+export function toFrame({ room, writer, n, kind, target, body, traceparent }: Pending): SendFrame {
+  return defined({ type: "send", room, writer: writer!, n: n!, kind, target, body, traceparent });
 }

@@ -3,6 +3,7 @@ import type { Connection } from "./connection.js";
 import { Emitter } from "./emitter.js";
 import type { Platform } from "./platform.js";
 import type { Profile, Rest } from "./rest.js";
+import { isEqual, snapshots } from "./snapshots.js";
 import type { Id, ServerFrame, UserPresence } from "./wire.js";
 
 /** How long somebody counts as typing: the server does not say when they stop. */
@@ -11,6 +12,10 @@ export const TYPING_MS = 5_000;
 const PROFILES_AT_ONCE = 100;
 /** People rename themselves: a profile that is used after this time is requested again. */
 const FRESH_MS = 5 * 60_000;
+/** A profile that has come this short a time before its user is watched is not requested again. */
+const JUST_LOADED_MS = 1_000;
+/** Users who have to be watched again within this time share a frame. */
+const WATCH_AGAIN_MS = 250;
 
 export interface PeopleEvents {
   /** Profiles that are new or have changed. */
@@ -28,6 +33,9 @@ export class People extends Emitter<PeopleEvents> {
   #presence = new Map<Id, UserPresence>();
   #watched = new Map<Id, number>();
   #typing = new Map<string, { room: Id; user: Id; timer: unknown }>();
+  #typists = snapshots<Id[]>();
+  /** Users to watch again. */
+  #doubted = new Set<Id>();
 
   constructor(private readonly platform: Platform, private readonly connection: Connection, private readonly rest: Rest) {
     super();
@@ -51,11 +59,9 @@ export class People extends Emitter<PeopleEvents> {
   /** Adds profiles that were part of another answer. */
   learn(told: Profile[]): void {
     const profiles = told.map((profile) => this.#complete(profile));
-    const news = profiles.filter((profile) => !isSame(this.#profiles.get(profile.id), profile));
-    for (const profile of profiles) {
-      this.#profiles.set(profile.id, profile);
-      this.#askedAt.set(profile.id, this.platform.clock.now());
-    }
+    const news = profiles.filter((profile) => !isEqual(this.#profiles.get(profile.id), profile));
+    for (const profile of news) this.#profiles.set(profile.id, profile);
+    for (const profile of profiles) this.#askedAt.set(profile.id, this.platform.clock.now());
     if (news.length) this.emit("profiles", news);
   }
 
@@ -69,12 +75,13 @@ export class People extends Emitter<PeopleEvents> {
     return this.#presence.get(user);
   }
 
-  /** Receives the presence of these users until the returned function is called. */
+  /** Receives the presence of these users, and changes of their profiles, until the returned function is called. */
   watch(users: Id[]): () => void {
     const fresh = users.filter((user) => !this.#watched.has(user));
     for (const user of users) this.#watched.set(user, (this.#watched.get(user) ?? 0) + 1);
     const room = Math.max(0, this.#most() - (this.#watched.size - fresh.length));
     if (fresh.length && room) this.connection.send({ type: "watch", users: fresh.slice(0, room) });
+    this.#catchUp(fresh);
     let watching = true;
     return () => {
       if (watching) this.#unwatch(users);
@@ -82,15 +89,28 @@ export class People extends Emitter<PeopleEvents> {
     };
   }
 
+  /**
+   * Asks again for the presence of a watched user who may have been hidden, or of all such users. The server hides people without a
+   * common room, and does not say when there is one. The client calls this when it hears of new members.
+   */
+  watchAgain(user?: Id): void {
+    if (!this.#doubted.size) this.platform.clock.setTimeout(() => this.#watchDoubted(), WATCH_AGAIN_MS);
+    for (const one of user ? [user] : this.#watched.keys()) this.#doubted.add(one);
+  }
+
+  /** Who is typing. The same array until the event `typing`. */
   typing(room: Id): Id[] {
-    return [...this.#typing.values()].filter((one) => one.room === room).map((one) => one.user);
+    return this.#typists(room, [...this.#typing.values()].filter((one) => one.room === room).map((one) => one.user));
   }
 
   heard(frame: ServerFrame): void {
     if (frame.type === "presence") {
-      for (const one of frame.users) this.#presence.set(one.user, one);
+      for (const one of frame.users) if (!isEqual(this.#presence.get(one.user), one)) this.#presence.set(one.user, one);
       this.emit("presence", frame.users);
     } else if (frame.type === "typing") this.#typed(frame.room, frame.user);
+    else if (frame.type === "changed") for (const user of frame.profiles ?? []) this.#wish(user);
+    // Perhaps the answer to `watch`, which has no `id`.
+    else if (frame.type === "error" && frame.retry_after_ms && !frame.id && !frame.room) this.watchAgain();
     // Whoever has sent a message has stopped typing.
     else if (frame.type === "entries") for (const entry of frame.entries) this.#stopped(frame.room, entry.from);
   }
@@ -99,9 +119,30 @@ export class People extends Emitter<PeopleEvents> {
     return this.connection.welcome?.limits.watched_users ?? 500;
   }
 
+  /** The watched users, as many as the server takes. */
+  #first(): Id[] {
+    return [...this.#watched.keys()].slice(0, this.#most());
+  }
+
   #watchAll(): void {
-    const users = [...this.#watched.keys()].slice(0, this.#most());
+    const users = this.#first();
     if (users.length) this.connection.send({ type: "watch", users });
+    this.#catchUp(users);
+  }
+
+  #watchDoubted(): void {
+    const users = this.#first().filter((user) => {
+      const { status = "offline", last_seen } = this.#presence.get(user) ?? {};
+      return this.#doubted.has(user) && status === "offline" && !last_seen;
+    });
+    this.#doubted.clear();
+    if (users.length) this.connection.send({ type: "watch", users });
+  }
+
+  /** Profiles may have changed while their users were not watched. */
+  #catchUp(users: Id[]): void {
+    const now = this.platform.clock.now();
+    for (const user of users) if (now - (this.#askedAt.get(user) ?? now) >= JUST_LOADED_MS) this.#wish(user);
   }
 
   #unwatch(users: Id[]): void {
@@ -156,7 +197,3 @@ export class People extends Emitter<PeopleEvents> {
     if (this.#wished.size) void this.#askWished();
   }
 }
-
-const isSame = (a: Profile | undefined, b: Profile): boolean =>
-  a?.name === b.name && a.display_name === b.display_name && a.colour === b.colour && a.avatar === b.avatar && !a.disabled === !b.disabled &&
-  a.status?.text === b.status?.text && a.status?.until === b.status?.until;

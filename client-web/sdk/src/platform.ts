@@ -130,17 +130,14 @@ const noChannel = (): Channel => ({ post: () => {}, onmessage: null, close: () =
 
 function onBrowserWake(wake: () => void): () => void {
   const visible = () => document.visibilityState === "visible" && wake();
-  addEventListener("online", wake);
-  addEventListener("pageshow", wake);
+  const control = new AbortController();
+  const { signal } = control;
+  addEventListener("online", wake, { signal });
+  addEventListener("pageshow", wake, { signal });
   // After the browser has frozen a tab in the background.
-  document.addEventListener("resume", wake);
-  document.addEventListener("visibilitychange", visible);
-  return () => {
-    document.removeEventListener("resume", wake);
-    removeEventListener("online", wake);
-    removeEventListener("pageshow", wake);
-    document.removeEventListener("visibilitychange", visible);
-  };
+  document.addEventListener("resume", wake, { signal });
+  document.addEventListener("visibilitychange", visible, { signal });
+  return () => control.abort();
 }
 
 /** The steady clock catches up when it is this far behind the time of day. */
@@ -159,11 +156,21 @@ export function steadyClock(wall: () => number, ticks: () => number): () => numb
   };
 }
 
+/** Whether the browser lets this page keep data. If the user blocks that, cookies, locks and channels fail, too. */
+function mayKeepData(): boolean {
+  try {
+    return globalThis.localStorage !== null;
+  } catch {
+    return false;
+  }
+}
+
 /** The environment of a browser, or of Node with storage in memory, for a client of this server. */
 export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): Platform {
   const space = namespace(server);
   const browser = typeof document !== "undefined";
-  const locks = browser && globalThis.navigator.locks ? new BrowserLocks(globalThis.navigator.locks, space) : new LocalLocks();
+  const keeps = browser && mayKeepData();
+  const locks = keeps && globalThis.navigator.locks ? new BrowserLocks(globalThis.navigator.locks, space) : new LocalLocks();
   // Without locks, two tabs could use the same writer: each gets its own storage.
   const shared = locks instanceof BrowserLocks && typeof indexedDB !== "undefined";
   return {
@@ -180,8 +187,8 @@ export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): 
     store: shared ? new IndexedDbStore(`${space}rookery`) : new MemoryStore(),
     ...(shared && { files: async () => new (await import("./storage/filestore.js")).IndexedDbFiles(`${space}rookery.files`) }),
     locks,
-    channel: browser && typeof BroadcastChannel !== "undefined" ? (name) => browserChannel(space + name) : noChannel,
-    sharesCookies: (server) => !browser || sharesCookies(server, globalThis),
+    channel: keeps && typeof BroadcastChannel !== "undefined" ? (name) => browserChannel(space + name) : noChannel,
+    sharesCookies: (server) => !browser || (keeps && sharesCookies(server, globalThis)),
     onWake: browser ? onBrowserWake : () => () => {},
     ...overrides,
   };
@@ -191,7 +198,7 @@ export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): 
 export const timeOfDay = (clock: Clock): number => clock.wall?.() ?? clock.now();
 
 function openSocket(url: string, protocol: string): Socket {
-  if (typeof WebSocket === "undefined") throw new Error("no WebSocket here: use Node 22 or newer, or give platform.socket (undici has one)");
+  if (typeof WebSocket === "undefined") throw new Error("no WebSocket here: give platform.socket");
   return new WebSocket(url, [protocol]) as unknown as Socket;
 }
 

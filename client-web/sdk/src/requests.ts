@@ -1,5 +1,6 @@
 /** Requests over the WebSocket: each has an `id`, which the answer repeats. */
 import type { Connection } from "./connection.js";
+import { defined } from "./defined.js";
 import type { Clock } from "./platform.js";
 import { Refusal } from "./rest.js";
 import { TRANSIENT_CODES, type ClientFrame, type HistoryFrom, type Id, type PageOfLog, type ServerFrame } from "./wire.js";
@@ -50,7 +51,7 @@ export class Requests {
   }
 
   async #page(room: Id, from?: HistoryFrom, limit?: number): Promise<PageOfLog> {
-    const frame = await this.ask((id) => ({ type: "history", id, room, ...(from && { from }), ...(limit && { limit }) }));
+    const frame = await this.ask((id) => defined({ type: "history", id, room, from, limit }));
     if (frame.type !== "page") throw new Refusal("invalid", `a ${frame.type} answered a history request`, 0);
     return frame;
   }

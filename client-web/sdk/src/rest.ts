@@ -1,10 +1,8 @@
 /** The REST API, with one method for each route. Refusals are thrown as {@link Refusal}. */
 import { checkPage } from "./decode.js";
-import type { FileInfo, FilePlace, UploadLimits } from "./fileinfo.js";
 import type { FileLinkList } from "./links.js";
-import type {
-  Body, Durability, Entry, ErrorCode, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Role, Seq, Visibility,
-} from "./wire.js";
+import type { RareRequests } from "./rarerequests.js";
+import type { Durability, Entry, ErrorCode, HistoryAccess, HistoryFrom, Id, Millis, PageOfLog, Role, Seq, Visibility } from "./wire.js";
 
 /** What a user wants others to know now. */
 export interface StatusText {
@@ -119,6 +117,8 @@ export interface MessageReport {
   at: Millis;
   /** In the reporter's words; may be empty. */
   reason: string;
+  /** When it is deleted. Older servers don't say it. */
+  expires_at?: Millis;
 }
 /** How many replies a thread has. */
 export interface ThreadSummary {
@@ -201,6 +201,10 @@ export interface FoundMessages extends List<FoundMessage> {
   /** Whether all messages are indexed. If not, some may be missing. */
   complete: boolean;
 }
+/** What applications keep for a user on the server, by name. */
+export interface Preferences {
+  values: Record<string, unknown>;
+}
 export interface List<T> {
   items: T[];
   next?: string | null;
@@ -220,6 +224,10 @@ export class Refusal extends Error {
   }
 }
 
+/** Code that is loaded when it is needed. That takes the network, too. */
+export const loaded = <T>(module: Promise<T>): Promise<T> =>
+  module.catch(() => Promise.reject(new Refusal("unreachable", "the code cannot be loaded", 0)));
+
 /** Sends a request and returns the JSON of the answer. */
 export type Ask = <T>(method: string, path: string, body?: unknown) => Promise<T>;
 
@@ -236,7 +244,7 @@ export async function readAnswer<T>(response: Response): Promise<T> {
   );
 }
 
-type Query = Record<string, string | number | undefined | null>;
+export type Query = Record<string, string | number | undefined | null>;
 
 function query(values: Query): string {
   const given = Object.entries(values).filter(([, value]) => value !== undefined && value !== null);
@@ -246,90 +254,42 @@ function query(values: Query): string {
 /** A profile from an answer that leaves out the status if there is none. */
 export const withStatus = (profile: Profile): Profile => ({ status: null, ...profile });
 
+/** The methods whose code is loaded at the first call of one of them. */
+const RARE = [
+  "changeMe", "changePassword", "setStatusText", "email", "changeEmail", "changeDigest", "devices", "signOutDevice", "setAvatar",
+  "removeAvatar", "signOutEverywhere", "ticket", "changePreferences", "notifications", "setNotifications", "setRoomNotifications",
+  "push", "subscribePush", "unsubscribePush", "blocks", "block", "unblock", "findUsers", "sharedRooms", "createRoom", "direct", "group",
+  "publicRooms", "changeRoom", "setRoomAvatar", "removeRoomAvatar", "deleteRoom", "join", "leave", "members", "invite", "kick", "ban",
+  "banBecause", "unban", "mute", "unmute", "setRole", "unread", "post", "markRead", "uploadLimits", "shareFile", "threads", "thread",
+  "changeThread", "followedThreads", "moreFollowedThreads", "searchMessages", "pins", "pin", "unpin", "report", "reports",
+  "moreReports", "closeReports", "createInvite", "invites", "revokeInvite", "previewInvite",
+] as const;
+
+export interface Rest extends Pick<RareRequests, (typeof RARE)[number]> {}
+
 /** See the top of this file. */
 export class Rest {
-  constructor(private readonly ask: Ask) {}
+  constructor(private readonly ask: Ask) {
+    for (const name of RARE) {
+      this[name] = (async (...args: never[]) => {
+        const { RareRequests } = await loaded(import("./rarerequests.js"));
+        return (new RareRequests(ask, query)[name] as (...args: never[]) => unknown)(...args);
+      }) as never;
+    }
+  }
 
   me = () => this.ask<OwnProfile>("GET", "/v1/me");
-  changeMe = (change: { display_name?: string; full_name?: string; colour?: string }) =>
-    this.ask<OwnProfile>("PATCH", "/v1/me", change);
-  changePassword = (old_password: string, new_password: string) =>
-    this.ask<void>("PUT", "/v1/me/password", { old_password, new_password });
-  /** An empty text ends it. */
-  setStatusText = (status: StatusText) => this.ask<void>("PUT", "/v1/me/status", status);
-  /** Refused with `not_found` by servers that send no mail. */
-  email = () => this.ask<EmailState>("GET", "/v1/me/email");
-  /**
-   * Sends a link to the address, which replaces the present one when the link is opened. An empty text removes the present one.
-   * Without a password it only sends another link to the present address.
-   */
-  changeEmail = (email: string, password?: string) => this.ask<EmailState>("PUT", "/v1/me/email", { email, ...(password && { password }) });
-  /** Chooses mails about unread messages. Needs a confirmed address. */
-  changeDigest = (digest: DigestChoice) => this.ask<void>("PUT", "/v1/me/digest", { digest });
-  devices = () => this.ask<List<Device>>("GET", "/v1/sessions");
-  signOutDevice = (device: Id) => this.ask<void>("DELETE", `/v1/sessions/${device}`);
-  /** A picture of at most 5 MB. `rookery.setAvatar` changes the session, too. */
-  setAvatar = (picture: Blob) => this.ask<{ avatar: string }>("PUT", "/v1/me/avatar", picture);
-  removeAvatar = () => this.ask<void>("DELETE", "/v1/me/avatar");
-  signOutEverywhere = () => this.ask<void>("DELETE", "/v1/sessions");
-  ticket = () => this.ask<{ ticket: string; expires_at: Millis }>("POST", "/v1/tickets", {});
 
-  notifications = () => this.ask<NotificationSettings>("GET", "/v1/me/notifications");
-  /** Replaces what counts in all rooms. */
-  setNotifications = (settings: { quiet_hours: QuietHours | null; show_text: boolean }) =>
-    this.ask<void>("PUT", "/v1/me/notifications", settings);
-  setRoomNotifications = (room: Id, settings: RoomNotifications) =>
-    this.ask<void>("PUT", `/v1/rooms/${room}/notifications`, settings);
-  /** The key with which a browser subscribes, null if the server sends no notifications; and the subscriptions of this device. */
-  push = () => this.ask<{ public_key: string | null; items: PushTarget[] }>("GET", "/v1/me/push");
-  /** Takes the result of `PushSubscription.toJSON()`. */
-  subscribePush = (subscription: { endpoint?: string; keys?: Record<string, string> }) =>
-    this.ask<PushTarget>("PUT", "/v1/me/push", subscription);
-  unsubscribePush = (id: string) => this.ask<void>("DELETE", `/v1/me/push/${id}`);
+  preferences = () => this.ask<Preferences>("GET", "/v1/me/preferences");
 
-  blocks = () => this.ask<List<Profile>>("GET", "/v1/me/blocks");
-  block = (user: Id) => this.ask<void>("PUT", `/v1/me/blocks/${user}`);
-  unblock = (user: Id) => this.ask<void>("DELETE", `/v1/me/blocks/${user}`);
-  findUsers = (prefix: string, limit = 10) => this.ask<List<Profile>>("GET", `/v1/users${query({ prefix, limit })}`);
   user = (user: Id) => this.ask<Profile>("GET", `/v1/users/${user}`).then(withStatus);
-  /** The rooms that both the user and this one are members of, without direct rooms. */
-  sharedRooms = (user: Id) => this.ask<List<Room>>("GET", `/v1/users/${user}/rooms`);
   users = async (ids: Id[]): Promise<List<Profile>> => {
     const { items } = await this.ask<List<Profile>>("POST", "/v1/users/query", { ids });
     return { items: items.map(withStatus) };
   };
 
-  createRoom = (room: {
-    name: string; topic?: string; visibility: "public" | "private"; durability?: Durability; history?: HistoryAccess;
-  }) => this.ask<Room>("POST", "/v1/rooms", room);
-  direct = (user: Id) => this.ask<MyRoom>("PUT", `/v1/direct/${user}`);
-  /** The group conversation with 2 to 19 others. The same people always get the same one. */
-  group = (users: Id[]) => this.ask<MyRoom>("PUT", "/v1/groups", { users });
   rooms = (cursor?: string | null, limit = 100) => this.ask<List<MyRoom>>("GET", `/v1/rooms${query({ limit, cursor })}`);
-  publicRooms = (q = "", cursor?: string | null, limit = 30) =>
-    this.ask<List<Room>>("GET", `/v1/rooms/public${query({ q: q || undefined, limit, cursor })}`);
   room = (room: Id) => this.ask<MyRoom>("GET", `/v1/rooms/${room}`);
-  changeRoom = (room: Id, change: {
-    name?: string; topic?: string; visibility?: "public" | "private"; history?: HistoryAccess; slow_mode_s?: number;
-  }) => this.ask<Room>("PATCH", `/v1/rooms/${room}`, change);
-  setRoomAvatar = (room: Id, picture: Blob) => this.ask<{ avatar: string }>("PUT", `/v1/rooms/${room}/avatar`, picture);
-  removeRoomAvatar = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/avatar`);
-  deleteRoom = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}`);
-  join = (room: Id, invite_secret?: string) =>
-    this.ask<MyRoom>("POST", `/v1/rooms/${room}/join`, invite_secret ? { invite_secret } : {});
-  leave = (room: Id) => this.ask<void>("POST", `/v1/rooms/${room}/leave`, {});
-
-  members = (room: Id, cursor?: string | null, state?: "invited" | "banned", limit = 100) =>
-    this.ask<List<Member>>("GET", `/v1/rooms/${room}/members${query({ limit, cursor, state })}`);
-  invite = (room: Id, user: Id) => this.#member(room, user, "invite");
-  kick = (room: Id, user: Id) => this.#member(room, user, "kick");
-  ban = (room: Id, user: Id) => this.#member(room, user, "ban");
-  /** As `ban`, and the user can read why. */
-  banBecause = (room: Id, user: Id, reason: string) => this.#member(room, user, "ban", { reason });
-  unban = (room: Id, user: Id) => this.#member(room, user, "unban");
-  mute = (room: Id, user: Id, until?: Millis) => this.#member(room, user, "mute", until === undefined ? {} : { until });
-  unmute = (room: Id, user: Id) => this.#member(room, user, "unmute");
-  setRole = (room: Id, user: Id, role: Role) => this.ask<void>("PUT", `/v1/rooms/${room}/members/${user}/role`, { role });
 
   /** Reads a page of the log. */
   async entries(room: Id, from?: HistoryFrom, limit?: number): Promise<PageOfLog> {
@@ -337,54 +297,9 @@ export class Rest {
     checkPage(page, "page");
     return page;
   }
-  /** Sends a message without a WebSocket. Only with your own `writer` and `n` is a repeated request stored once. */
-  post = (room: Id, entry: { kind: Kind; target?: Seq; body: Body; writer?: Id; n?: number }) =>
-    this.ask<{ seq: Seq; at: Millis }>("POST", `/v1/rooms/${room}/entries`, entry);
-  markRead = (room: Id, seq: Seq) => this.ask<void>("PUT", `/v1/rooms/${room}/read`, { seq });
+  /** At most 100 messages as they are now, with their newest edits. Leaves out what the user may not read. */
+  messages = (room: Id, seqs: readonly Seq[]) => this.ask<List<Entry>>("GET", `/v1/rooms/${room}/messages?seqs=${seqs.join(",")}`);
 
-  /** What may be uploaded to a room. Refused with `not_found` by servers that take no files. */
-  uploadLimits = (room: Id) => this.ask<UploadLimits>("GET", `/v1/rooms/${room}/uploads`);
-  /** Makes a file of a message available for one in another room, without sending its bytes again. Its answer goes into `files` there. */
-  shareFile = (room: Id, from: FilePlace) => this.ask<FileInfo>("POST", `/v1/rooms/${room}/files`, from);
   /** The addresses of at most 100 files. `rookery.files.link` asks for many together, and only when it has to. */
   fileLinks = (room: Id, files: { seq: Seq; file: string }[]) => this.ask<FileLinkList>("POST", `/v1/rooms/${room}/links`, { files });
-
-  /** The threads whose first messages are in this part of the log: at most 1,000 entries. */
-  threads = (room: Id, from: Seq, to: Seq) => this.ask<List<ThreadSummary>>("GET", `/v1/rooms/${room}/threads${query({ from, to })}`);
-  thread = (room: Id, root: Seq, after?: Seq, limit?: number) =>
-    this.ask<ThreadPage>("GET", `/v1/rooms/${room}/threads/${root}${query({ after, limit })}`);
-  /** Follows a thread or stops that, and marks it as read up to a reply. */
-  changeThread = (room: Id, root: Seq, change: { following?: boolean; read?: Seq }) =>
-    this.ask<void>("PUT", `/v1/rooms/${room}/threads/${root}`, change);
-  /** The threads that the user follows, the latest reply first: at most 100. */
-  followedThreads = () => this.ask<List<FollowedThread>>("GET", "/v1/threads");
-
-  /**
-   * Finds messages by words, `"phrases"`, and filters such as `from:ada`, `in:general`, `after:2026-12-01`, `has:file` and
-   * `mentions:me`. A page may have fewer messages than `limit`, and still not be the last.
-   */
-  searchMessages = (q: string, options: { sort?: "newest" | "best"; cursor?: string | null; limit?: number } = {}) =>
-    this.ask<FoundMessages>("GET", `/v1/search${query({ q, utc_offset: -new Date().getTimezoneOffset(), ...options })}`);
-
-  /** The pinned messages, the latest pin first. */
-  pins = (room: Id) => this.ask<List<Entry>>("GET", `/v1/rooms/${room}/pins`);
-  pin = (room: Id, seq: Seq) => this.ask<void>("PUT", `/v1/rooms/${room}/pins/${seq}`);
-  unpin = (room: Id, seq: Seq) => this.ask<void>("DELETE", `/v1/rooms/${room}/pins/${seq}`);
-
-  /** Reports a message to the administrators of its room and of the server. */
-  report = (room: Id, seq: Seq, reason = "") => this.ask<void>("POST", `/v1/rooms/${room}/entries/${seq}/report`, { reason });
-  /** The reported messages of a room, for its administrators. */
-  reports = (room: Id) => this.ask<List<MessageReport>>("GET", `/v1/rooms/${room}/reports`);
-  /** Closes all reports of a message. */
-  closeReports = (room: Id, seq: Seq) => this.ask<void>("DELETE", `/v1/rooms/${room}/reports/${seq}`);
-
-  createInvite = (room: Id, options: { expires_in_s?: number; max_uses?: number } = {}) =>
-    this.ask<NewInvite>("POST", `/v1/rooms/${room}/invites`, options);
-  invites = (room: Id) => this.ask<List<Invite>>("GET", `/v1/rooms/${room}/invites`);
-  revokeInvite = (room: Id, invite: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/invites/${invite}`);
-  previewInvite = (room: Id, secret: string) => this.ask<InvitePreview>("POST", "/v1/invites/preview", { room, secret });
-
-  #member(room: Id, user: Id, act: string, body: object = {}): Promise<void> {
-    return this.ask<void>("POST", `/v1/rooms/${room}/members/${user}/${act}`, body);
-  }
 }

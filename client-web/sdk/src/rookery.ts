@@ -1,42 +1,29 @@
 /** The client that applications use. It connects the other parts. */
-import { advisedUrl, socketUrl } from "./address.js";
+import { socketUrl } from "./address.js";
 import { Auth, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
-import { ASK_MS, Connection, type ConnectionState } from "./connection.js";
-import { bodyOf } from "./bodies.js";
-import { within } from "./deadline.js";
+import { Connection, type ConnectionState } from "./connection.js";
 import { Conversations } from "./conversations.js";
+import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
+import type { EntriesOptions } from "./entries.js";
 import { Files } from "./files.js";
-import type { Message, Person } from "./messages.js";
-import { News } from "./news.js";
+import { isFailed, type Message, type Person } from "./messages.js";
 import { People } from "./people.js";
-import type { Draft, Pending } from "./pending.js";
+import { copyOf, type Draft, type Pending } from "./pending.js";
 import { detectPlatform, type Platform } from "./platform.js";
 import { Requests } from "./requests.js";
-import { readAnswer, Rest, withStatus, type MyRoom, type OwnProfile, type Profile, type Room } from "./rest.js";
-import {
-  applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, dropRoom, inOrder, listRoom, unreadIn, withoutLine, withRole,
-  type ListedRoom, type RoomMap,
-} from "./roomlist.js";
+import { loaded, Refusal, Rest, type MyRoom, type OwnProfile, type Room } from "./rest.js";
+import type { ListedRoom } from "./roomlist.js";
+import { Rooms } from "./rooms.js";
 import { Sender } from "./sender.js";
+import { snapshots } from "./snapshots.js";
 import { lastSeq, type Timeline } from "./timeline.js";
 import { inThread } from "./threads.js";
 import { Timelines } from "./timelines.js";
-import { DEFAULT_LIMITS, RESUME_ROOMS, type Body, type Entry, type ErrorCode, type Head, type Id, type Kind, type Millis, type PresenceStatus, type Resume, type Seq, type ServerFrame, type ThreadHead } from "./wire.js";
+import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, Seq, ServerFrame, ThreadHead, Welcome } from "./wire.js";
 
 /** Interval between `typing` frames. Other clients stop showing it after five seconds. */
 const TYPING_EVERY_MS = 3_000;
-
-/** Interval between `read` frames, since every new message may move the read mark. */
-const READS_EVERY_MS = 300;
-/** Interval between two requests for last messages: five a second are far below the server's limit. */
-const LAST_LINE_EVERY_MS = 200;
-/** Last messages that are requested after connecting: the first screen shows no more rooms. */
-const LAST_LINES_AT_START = 30;
-/** Most bytes of positions in `identify`, where a token may take 4 KiB. A frame that is too large ends the connection for good. */
-const RESUME_BYTES = DEFAULT_LIMITS.frame_bytes - 8 * 1024;
-/** Entries that are searched for a last message; membership changes may follow it. */
-const LAST_LINE_ENTRIES = 10;
 
 /** The colour of people whose profile is not loaded. */
 const UNKNOWN_COLOUR = "#7a7f85";
@@ -91,6 +78,8 @@ export interface RookeryEvents {
   /** What is new in threads that the user follows. */
   threads: ThreadHead[];
   status: { status: PresenceStatus };
+  /** The user's preferences have changed on some device: `rest.preferences` has them. */
+  preferences: void;
   /** An error in the server or in this client, for logs. */
   fault: { what: string; detail: unknown };
 }
@@ -98,8 +87,8 @@ export interface RookeryEvents {
 /** A message that is not in the timeline yet. `delivered`: acknowledged, and about to appear there. */
 export type PendingMessage = Omit<Pending, "state"> & { state: Pending["state"] | "delivered"; seq?: Seq };
 
-/** The other people whom the list of rooms names. */
-const othersIn = ({ peer, people = [] }: MyRoom): Profile[] => (peer ? [withStatus(peer), ...people] : people);
+/** The error of waits when the client ends. */
+const ending = (code: ErrorCode, reason?: string): Refusal => new Refusal(code, `the client has ended: ${reason || code}`, 0);
 
 /** See the top of this file. */
 export class Rookery extends Emitter<RookeryEvents> {
@@ -114,20 +103,21 @@ export class Rookery extends Emitter<RookeryEvents> {
   #requests: Requests;
   #conversations: Conversations;
   #sender: Sender | null = null;
-  #rooms: RoomMap = new Map();
-  #news = new News();
+  /** Settles when the sender has loaded the unsent messages. */
+  #senderStarted: Promise<void> = Promise.resolve();
+  /** Whether `restore` has begun the sender: then it outlasts a `start` that fails. */
+  #isRestored = false;
+  #rooms: Rooms;
+  #pending = snapshots<PendingMessage[]>();
   #echoes: PendingMessage[] = [];
   /** Unacknowledged messages whose entries are in the timeline already: the acknowledgement arrives after the entry. */
   #shown = new Set<string>();
-  /** Rooms whose last message has to be requested. */
-  #stale = new Set<Id>();
-  #reads = new Map<Id, Seq>();
+  /** The rooms that the application has opened, unlike those that only `entries` reads. */
+  #opened = new Set<Id>();
   #typedAt = new Map<Id, number>();
   #status: PresenceStatus = "online";
   #started: Promise<void> | null = null;
   #connectedBefore = false;
-  /** Rooms that were added since the list was last requested. */
-  #learned = new Set<Id>();
   /** The user whose data is in storage. */
   #user: Id = "";
 
@@ -137,15 +127,14 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.#server = server;
     this.#platform = detectPlatform(options.platform, server);
     const client = options.client ?? (typeof document === "undefined" ? "sdk" : "web");
-    this.auth = new Auth(this.#platform, {
-      server, client, ...(options.deviceLabel && { deviceLabel: options.deviceLabel }),
-      ...(options.refreshToken && { refreshToken: options.refreshToken }),
-      ...(options.deviceProof && { deviceProof: options.deviceProof }),
-    });
+    this.auth = new Auth(this.#platform, { ...options, server, client });
     this.rest = new Rest((method, path, body) => this.#ask(method, path, body));
+    const url = socketUrl(server);
+    // At once, so that it is there for the first connection. Without it, the client uses `url`.
+    const advice = options.spread ? import("./advice.js").catch(() => null) : undefined;
     this.connection = new Connection(this.#platform, this.auth, {
-      url: socketUrl(server), client: `rookery-sdk/${client}`, resume: () => this.#resume(),
-      ask: options.spread ? () => this.#gateway(server) : undefined,
+      url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
+      ask: advice && (async (signal) => (await advice)?.askWhere(this.#platform, server, url, signal) ?? null),
     });
     this.#requests = new Requests(this.#platform.clock, this.connection);
     this.timelines = new Timelines(this.#platform, this.connection, this.#requests);
@@ -155,12 +144,14 @@ export class Rookery extends Emitter<RookeryEvents> {
     });
     this.people = new People(this.#platform, this.connection, this.rest);
     this.#conversations = new Conversations({
-      timelines: this.timelines, requests: this.#requests, me: () => this.me, pending: (room) => this.pending(room),
+      timelines: this.timelines, requests: this.#requests, rest: this.rest, me: () => this.me, pending: (room) => this.pending(room),
       person: (user) => this.#person(user),
       // Nothing is made of messages that nobody looks at.
       tell: (room) => { if (this.hasListeners("messages")) this.emit("messages", { room, messages: this.messages(room) }); },
     });
     this.#wire();
+    // Last, so that it hears of frames when the timelines have them.
+    this.#rooms = new Rooms(this.#platform.clock, this, this.#requests, (name, event) => this.emit(name, event));
   }
 
   register = (account: Registration): Promise<LiveSession> => this.auth.register(account);
@@ -170,26 +161,44 @@ export class Rookery extends Emitter<RookeryEvents> {
 
   /** Loads the rooms and the unsent messages, and connects. Needs a sign-in, or a refresh token or cookie of an earlier one. */
   start(): Promise<void> {
-    this.#started ??= this.#start().catch((error) => {
-      this.stop();
+    if (this.#started) return this.#started;
+    this.#end();
+    const isCurrent = () => this.#started === started;
+    const started: Promise<void> = this.#start(isCurrent).catch((error) => {
+      if (isCurrent() && !this.#isRestored) this.#halt();
+      if (isCurrent()) this.#started = null;
       throw error;
     });
-    return this.#started;
+    return (this.#started = started);
   }
 
-  /** Disconnects. Unsent messages stay in storage. */
+  /**
+   * Loads the unsent messages of the user who was signed in here last, without the server. From the call on, `pending` and `send`
+   * work although `start` has not succeeded yet. If it finds another user signed in, they stay in storage and are not sent.
+   */
+  restore(user: Id): Promise<void> {
+    const started = this.#startSender(user);
+    this.#isRestored = true;
+    return started;
+  }
+
+  /** Deletes the unsent messages and files of a user from local storage. Signing out does that by itself. */
+  async forgetUser(user: Id): Promise<void> {
+    await this.#platform.store.clear(user).catch(() => {});
+    await this.#platform.files?.().then((files) => files.clear(user)).catch(() => {});
+  }
+
+  /** Disconnects until the next `start`, and ends all waits with the code `stopped`. Unsent messages stay in storage. */
   stop(): void {
-    this.connection.stop();
-    this.#sender?.stop();
-    this.#sender = null;
-    this.#started = null;
-    this.#connectedBefore = false;
+    this.#halt();
+    this.#interrupt("stopped");
   }
 
-  /** Disconnects and releases everything. Call it when the object is no longer needed. */
+  /** Disconnects and releases everything. All waits, also later ones, end with the code `closed`. */
   close(): void {
-    this.stop();
+    this.#halt();
     this.auth.close();
+    this.#end("closed");
   }
 
   /** Signs out, and deletes the user's data from local storage. */
@@ -208,8 +217,9 @@ export class Rookery extends Emitter<RookeryEvents> {
     return this.auth.session?.user.id ?? "";
   }
 
+  /** The same array until the event `rooms`. */
   get rooms(): ListedRoom[] {
-    return inOrder(this.#rooms);
+    return this.#rooms.all;
   }
 
   room(room: Id): ListedRoom | undefined {
@@ -220,46 +230,26 @@ export class Rookery extends Emitter<RookeryEvents> {
   learnRoom(room: MyRoom): void;
   learnRoom(room: Room): void;
   learnRoom(told: Room | MyRoom): void {
-    const room = withRole(this.#rooms, told, this.me);
-    this.people.learn(othersIn(room));
-    this.#learned.add(room.id);
-    this.#news.begin(room.id, room.head ?? 0);
-    if (room.role || room.state === "invited") this.#setRooms(listRoom(this.#rooms, room));
-    else this.forgetRoom(room.id);
+    this.#rooms.learn(told);
   }
 
   forgetRoom(room: Id): void {
-    this.timelines.forget(room);
-    this.#conversations.forget(room);
-    this.#setRooms(dropRoom(this.#rooms, room));
+    this.#forgetEntries(room);
+    this.#rooms.drop(room);
   }
 
   /** Loads the list of rooms again. */
-  async loadRooms(): Promise<void> {
-    const learned = new Set<Id>();
-    this.#learned = learned;
-    let rooms: RoomMap = new Map();
-    let cursor: string | null | undefined;
-    do {
-      const page = await this.rest.rooms(cursor);
-      for (const room of page.items) {
-        this.#news.begin(room.id, room.head ?? 0);
-        const known = this.#rooms.get(room.id);
-        rooms = listRoom(known ? new Map(rooms).set(room.id, known) : rooms, room);
-      }
-      this.people.learn(page.items.flatMap(othersIn));
-      cursor = page.next;
-    } while (cursor);
-    // Rooms that were joined while the list was being loaded are not in it.
-    const entered = [...learned].flatMap((id) => this.#rooms.get(id) ?? []).filter((room) => !rooms.has(room.id));
-    this.#setRooms(new Map([...rooms, ...entered.map((room) => [room.id, room] as const)]));
+  loadRooms(): Promise<void> {
+    return this.#rooms.load();
   }
 
   open(room: Id): void {
+    this.#opened.add(room);
     this.timelines.open(room);
   }
 
   closeRoom(room: Id): void {
+    this.#opened.delete(room);
     this.timelines.close(room);
   }
 
@@ -274,6 +264,16 @@ export class Rookery extends Emitter<RookeryEvents> {
   /** The log of a room, as far as it is loaded. */
   timeline(room: Id): Timeline {
     return this.timelines.get(room);
+  }
+
+  /**
+   * Every entry behind `after`, once and in order: first those in the history, then new ones, over all reconnects. 0 begins with the
+   * oldest entry that the user may read; the default is the newest that the client knows of. Throws a {@link Refusal} if the client ends,
+   * if the user may not read the room, or if entries are gone.
+   */
+  async *entries(room: Id, after: Seq | undefined = this.room(room)?.head, options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
+    const { readEntries } = await loaded(import("./entries.js"));
+    yield* readEntries({ client: this, clock: this.#platform.clock, requests: this.#requests, opened: this.#opened }, room, after, options);
   }
 
   /** Loads older entries into the timeline. Returns whether there may be more. */
@@ -291,7 +291,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     return `${this.#server}/v1/avatars/${encodeURIComponent(avatar)}?size=${width > 64 ? 256 : 64}`;
   }
 
-  /** Changes the user's picture, or removes it. At most 5 MB. */
+  /** Changes the user's picture, or removes it. At most 5 MiB. */
   async setAvatar(picture: Blob | null): Promise<void> {
     const avatar = picture ? (await this.rest.setAvatar(picture)).avatar : await this.rest.removeAvatar();
     const { avatar: _, ...user } = this.auth.session!.user;
@@ -311,7 +311,7 @@ export class Rookery extends Emitter<RookeryEvents> {
   /** Replaces the text of one of the user's messages. It keeps its files, if it is loaded. */
   edit(room: Id, message: Seq, text: string): string {
     const files = this.messages(room).find(({ seq }) => seq === message)?.body["files"];
-    return this.send(room, { text, ...(files !== undefined && { files }) }, { kind: "edit", target: message });
+    return this.send(room, defined({ text, files }), { kind: "edit", target: message });
   }
 
   /** Adds a reaction to a message, or removes it. */
@@ -334,19 +334,23 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.#sender?.discard(local);
   }
 
-  /** The messages of a room that are not in its timeline yet, oldest first. */
+  /** The messages of a room that are not in its timeline yet, oldest first. The same array until the event `pending`. */
   pending(room: Id): PendingMessage[] {
-    const all = this.#sender?.outbox.pending(room) ?? [];
-    const queued = all.filter((item) => item.state !== "sent" || !this.#shown.has(item.local));
-    return [...this.#echoes.filter((echo) => echo.room === room), ...queued];
+    return this.#pending(room, [...this.#echoes.filter((echo) => echo.room === room), ...this.#queued(room).map(copyOf)]);
+  }
+
+  /** Waits until no message is on its way. Returns those that are `failed` or `unknown`. Rejects if the client ends first. */
+  async settled(): Promise<PendingMessage[]> {
+    const outbox = this.#sender?.outbox;
+    if (!outbox) throw ending("stopped");
+    const isSettled = () => outbox.all().every(isFailed);
+    while (!isSettled()) await this.once("pending", isSettled);
+    return outbox.all().map(copyOf);
   }
 
   /** Marks everything up to `seq` as read. While disconnected, the server is informed later. */
   markRead(room: Id, seq: Seq): void {
-    if (seq <= Math.max(this.#reads.get(room) ?? 0, this.#rooms.get(room)?.read_seq ?? 0)) return;
-    this.#setRooms(applyRead(this.#rooms, room, seq, unreadIn(this.timeline(room), seq, this.me)));
-    if (this.#reads.size === 0) this.#platform.clock.setTimeout(() => this.#tellReads(), READS_EVERY_MS);
-    this.#reads.set(room, seq);
+    this.#rooms.markRead(room, seq);
   }
 
   /** Tells the room that the user is typing. Call it for every key; the frames are limited. */
@@ -364,7 +368,7 @@ export class Rookery extends Emitter<RookeryEvents> {
 
   /** Tells others what the user is doing, until a time or until it is changed. An empty text ends it. */
   async setStatusText(text: string, until?: Millis): Promise<void> {
-    await this.rest.setStatusText({ text, ...(until !== undefined && { until }) });
+    await this.rest.setStatusText(defined({ text, until }));
     await this.people.refresh(this.me);
   }
 
@@ -372,32 +376,62 @@ export class Rookery extends Emitter<RookeryEvents> {
     if (!this.#sender) throw new Error("start() comes before send()");
     const local = this.#platform.randomId();
     const { target, traceparent, uploads, kind = target === undefined ? "message" : "reply" } = options;
-    this.#sender.enqueue({
-      local, room, kind, body: typeof body === "string" ? { text: body } : body, ...(target !== undefined && { target }),
-      ...(traceparent !== undefined && { traceparent }), ...(uploads?.length && { uploads }),
-    }, files);
+    this.#sender.enqueue(defined({
+      local, room, kind, body: typeof body === "string" ? { text: body } : body, target, traceparent, uploads: uploads?.length ? uploads : undefined,
+    }), files);
     this.#typedAt.delete(room);
     return local;
   }
 
-  async #start(): Promise<void> {
-    await this.auth.token();
-    this.#user = this.me;
-    const sender = new Sender(this.#platform, this.me, {
+  async #start(isCurrent: () => boolean): Promise<void> {
+    for (const step of [() => this.auth.token(), () => this.#startSender(this.me), () => this.loadRooms()]) {
+      await step();
+      if (!isCurrent()) throw ending("stopped");
+    }
+    this.connection.start();
+  }
+
+  #halt(): void {
+    this.connection.stop();
+    this.#sender?.stop();
+    this.#sender = this.#started = null;
+    this.#isRestored = this.#connectedBefore = false;
+  }
+
+  /** Ends the present waits. */
+  #interrupt(code: ErrorCode): void {
+    this.#end(code);
+    this.#end();
+  }
+
+  /** Ends all waits, and later ones until this is called without a code. */
+  #end(code?: ErrorCode, reason?: string): void {
+    const error = code ? ending(code, reason) : undefined;
+    for (const part of [this, this.auth, this.connection, this.timelines, this.people]) Emitter.end(part as object as Emitter<object>, error);
+  }
+
+  #startSender(user: Id): Promise<void> {
+    if (this.#sender && this.#user === user) return this.#senderStarted;
+    this.#sender?.stop();
+    this.#user = user;
+    const sender = new Sender(this.#platform, user, {
       send: (frame) => void this.connection.send(frame),
-      ask: (method, path, body, options) => this.auth.ask(method, path, body, options),
+      ask: async (method, path, body, options) => {
+        await this.auth.token();
+        if (this.me !== user) throw new Refusal("unauthenticated", "another user has signed in", 401);
+        return this.auth.ask(method, path, body, options);
+      },
       read: (room, around) => this.#requests.history(room, around === undefined ? undefined : { around }, around === undefined ? 200 : 1),
     });
     sender.on("changed", ({ room }) => this.#pendingChanged(room));
     sender.on("acked", ({ pending, seq }) => this.#acked(pending, seq));
     this.#sender = sender;
-    await sender.start();
-    await this.loadRooms();
-    this.connection.start();
-  }
-
-  #tellReads(): void {
-    for (const [room, seq] of this.#reads) if (this.connection.send({ type: "read", room, seq })) this.#reads.delete(room);
+    this.#senderStarted = sender.start().catch((error: unknown) => {
+      sender.stop();
+      if (this.#sender === sender) this.#sender = null;
+      throw error;
+    });
+    return this.#senderStarted;
   }
 
   #wire(): void {
@@ -406,11 +440,15 @@ export class Rookery extends Emitter<RookeryEvents> {
       this.emit("session", session);
     });
     this.auth.on("signed_out", ({ reason }) => void this.#signedOut(reason));
-    this.connection.on("state", (state) => this.emit("state", state));
-    this.connection.on("ready", (welcome) => this.#ready(welcome.limits));
+    this.connection.on("state", (event) => {
+      if (event.state === "connecting") this.#end();
+      this.emit("state", event);
+      // Later, so that those who wait for this state get it.
+      if (event.state === "stopped") queueMicrotask(() => this.connection.state === "stopped" && this.#end("stopped", event.reason));
+    });
+    this.connection.on("ready", (welcome) => this.#ready(welcome));
     this.connection.on("down", () => {
       this.#shown.clear();
-      this.#stale.clear();
       this.#sender?.disconnected();
     });
     this.connection.on("frame", (frame) => this.#heard(frame));
@@ -422,30 +460,20 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.timelines.on("entries", ({ room, entries, live }) => {
       if (live) this.#recognise(room, entries);
       this.#sender?.seen(room, [...entries]);
-      this.#setRooms(applyEntries(this.#rooms, room, entries, this.me, live));
-      this.#tellNews(room, entries);
-      // The people of a group conversation are its title.
-      const isChanged = entries.some((entry) => (bodyOf(entry, "membership")?.user ?? this.me) !== this.me);
-      if (live && isChanged && this.#rooms.get(room)?.people) void this.#learnAgain(room);
     });
-    this.people.on("profiles", (profiles) => {
-      this.#setRooms(applyProfiles(this.#rooms, profiles));
-      this.#conversations.peopleChanged();
-    });
+    this.people.on("profiles", () => this.#conversations.peopleChanged());
     this.timelines.on("closed", (event) => this.#closed(event.room, event.code));
     this.timelines.on("reset", (event) => this.emit("reset", event));
     this.timelines.on("skipped", (event) => this.emit("skipped", event));
     this.timelines.on("discontinuity", (detail) => this.emit("fault", { what: "discontinuity", detail }));
   }
 
-  #ready(limits: Parameters<Sender["connected"]>[0]): void {
-    this.#tellReads();
+  #ready(welcome: Welcome): void {
     // The user may have joined or left rooms on another device meanwhile, which the server does not report.
-    if (this.#connectedBefore) void this.loadRooms().catch(() => {});
+    if (this.#connectedBefore) void Promise.all([this.loadRooms(), this.#learnMe()]).catch(() => {});
     this.#connectedBefore = true;
     if (this.#status !== "online") this.connection.send({ type: "status", status: this.#status });
-    this.#sender?.connected(limits);
-    for (const room of withoutLine(this.#rooms).slice(0, LAST_LINES_AT_START)) this.#wantLastLine(room);
+    this.#sender?.connected(welcome);
   }
 
   #heard(frame: ServerFrame): void {
@@ -453,68 +481,29 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.people.heard(frame);
     this.#requests.heard(frame);
     switch (frame.type) {
-      case "opened": return this.#setRooms(applyOpened(this.#rooms, frame.room, frame.role));
       case "ack": return this.#sender?.ack(frame);
       case "refused": return this.#sender?.refused(frame);
-      case "heads":
-        if (frame.threads) this.emit("threads", frame.threads);
-        return this.#heads(frame.rooms);
-      case "reset": return this.#news.reset(frame.room, frame.head);
-      case "read_mark": return this.#setRooms(applyReadMark(this.#rooms, frame, unreadIn(this.timeline(frame.room), frame.seq, this.me)));
+      case "heads": return frame.threads && this.emit("threads", frame.threads);
       case "status":
         this.#status = frame.status;
         return this.emit("status", { status: frame.status });
+      case "changed":
+        if (frame.profiles?.includes(this.me)) void this.#learnMe();
+        if (frame.preferences) this.emit("preferences", undefined);
+        return;
       case "error":
         if (frame.id === undefined) this.emit("fault", { what: "error frame", detail: frame });
     }
   }
 
-  #heads(heads: Head[]): void {
-    const before = this.#rooms;
-    this.#setRooms(applyHeads(this.#rooms, heads));
-    for (const { room, head } of heads) {
-      // Who is invited may have become a member.
-      if (!before.get(room)?.role) void this.#learnOf(room);
-      else if (head > before.get(room)!.head && !this.timelines.isOpen(room)) this.#wantLastLine(room);
-    }
+  async #learnMe(): Promise<void> {
+    const profile = await this.rest.me().catch(() => null);
+    if (profile?.id === this.me) this.auth.profileChanged(profile);
   }
 
-  /** Adds a room that the user was invited to, or has joined on another device. */
-  async #learnOf(room: Id): Promise<void> {
-    const told = await this.rest.room(room).catch(() => null);
-    // The answer to an earlier request may arrive late.
-    if (!told || (!told.role && this.#rooms.get(room)?.role)) return;
-    // A new conversation begins with a message to the user; in another room, earlier ones are not new.
-    this.#news.begin(room, (told.visibility === "direct" || told.people ? told.read_seq : told.head) ?? 0);
-    this.learnRoom(told);
-    if (this.#rooms.has(room) && !told.last) this.#wantLastLine(room);
-  }
-
-  async #learnAgain(room: Id): Promise<void> {
-    const told = await this.rest.room(room).catch(() => null);
-    if (told && this.#rooms.has(room)) this.learnRoom(told);
-  }
-
-  #wantLastLine(room: Id): void {
-    if (this.#stale.size === 0) this.#platform.clock.setTimeout(() => void this.#readLastLine(), LAST_LINE_EVERY_MS);
-    this.#stale.add(room);
-  }
-
-  /** Requests the last message of a room that is not open, for the list. One room at a time, to stay below the server's limit. */
-  async #readLastLine(): Promise<void> {
-    const [room] = this.#stale;
-    if (room === undefined) return;
-    this.#stale.delete(room);
-    if (this.#stale.size) this.#platform.clock.setTimeout(() => void this.#readLastLine(), LAST_LINE_EVERY_MS);
-    const page = await this.#requests.history(room, undefined, LAST_LINE_ENTRIES).catch(() => null);
-    if (!page) return;
-    this.#setRooms(applyEntries(this.#rooms, room, page.entries, this.me, false));
-    this.#tellNews(room, page.entries);
-  }
-
-  #tellNews(room: Id, entries: readonly Entry[]): void {
-    const news = this.#news.among(room, entries, this.me);
-    if (news.length) this.emit("news", { room, entries: news });
+  #forgetEntries(room: Id): void {
+    this.timelines.forget(room);
+    this.#conversations.forget(room);
   }
 
   #closed(room: Id, code: ErrorCode): void {
@@ -522,9 +511,13 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.emit("closed", { room, code });
   }
 
+  #queued(room: Id): Pending[] {
+    return (this.#sender?.outbox.pending(room) ?? []).filter((item) => item.state !== "sent" || !this.#shown.has(item.local));
+  }
+
   /** Own entries arrive without their number, before the acknowledgement. They are matched with sent messages by their content. */
   #recognise(room: Id, entries: readonly Entry[]): void {
-    const sent = this.pending(room).filter((item) => item.state === "sent");
+    const sent = this.#queued(room).filter((item) => item.state === "sent");
     for (const entry of entries) {
       if (entry.from !== this.me || entry.writer !== undefined || sent.length === 0) continue;
       const at = sent.findIndex((item) => item.kind === entry.kind && JSON.stringify(item.body) === JSON.stringify(entry.body));
@@ -544,7 +537,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     if (seq !== undefined && timeline.live && seq > lastSeq(timeline)) {
       this.#echoes.push({ ...pending, state: "delivered", seq });
     }
-    this.emit("sent", { local: pending.local, room: pending.room, ...(seq !== undefined && { seq }) });
+    this.emit("sent", defined({ local: pending.local, room: pending.room, seq }));
     this.#pendingChanged(pending.room);
   }
 
@@ -557,14 +550,8 @@ export class Rookery extends Emitter<RookeryEvents> {
   }
 
   #pendingChanged(room: Id): void {
-    this.emit("pending", { room, pending: this.pending(room) });
+    if (this.hasListeners("pending")) this.emit("pending", { room, pending: this.pending(room) });
     this.#conversations.changed(room);
-  }
-
-  #setRooms(rooms: RoomMap): void {
-    if (rooms === this.#rooms) return;
-    this.#rooms = rooms;
-    this.emit("rooms", this.rooms);
   }
 
   async #ask<T>(method: string, path: string, body?: unknown): Promise<T> {
@@ -579,45 +566,16 @@ export class Rookery extends Emitter<RookeryEvents> {
     return { id, name: profile?.display_name ?? "", colour: profile?.colour ?? UNKNOWN_COLOUR, ...(profile?.avatar && { avatar: profile.avatar }) };
   }
 
-  async #gateway(server: string): Promise<string | null> {
-    const { clock, fetch } = this.#platform;
-    const { url } = await within(clock, ASK_MS, async (signal) =>
-      readAnswer<{ url: string }>(await fetch(`${server}/v1/gateway`, { method: "GET", signal })));
-    return advisedUrl(socketUrl(server), url);
-  }
-
-  /**
-   * Where to resume: the positions of open rooms from their timelines, and the heads of as many others as fit into a frame.
-   */
-  #resume(): Record<Id, Resume> {
-    const open = this.timelines.resume();
-    const others = this.rooms.filter((room) => room.role && !this.timelines.isOpen(room.id));
-    const resume = new Map<Id, Resume>(Object.entries(open));
-    let bytes = JSON.stringify(open).length;
-    for (const room of others) {
-      const position = { after: room.head, open: false };
-      bytes += JSON.stringify({ [room.id]: position }).length;
-      if (resume.size === RESUME_ROOMS || bytes > RESUME_BYTES) break;
-      resume.set(room.id, position);
-    }
-    return Object.fromEntries(resume);
-  }
-
   async #signedOut(reason: SignedOutReason): Promise<void> {
     const user = this.#user;
-    this.stop();
-    for (const room of this.#rooms.keys()) {
-      this.timelines.forget(room);
-      this.#conversations.forget(room);
-    }
-    this.#rooms = new Map();
-    this.#news.clear();
+    this.#halt();
+    for (const { id } of this.rooms) this.#forgetEntries(id);
+    this.#rooms.clear();
     this.#echoes = [];
     // Signing out deletes everything. After an expired sign-in the user may come back, and finds unsent messages.
-    if (reason === "asked" && user) {
-      await this.#platform.store.clear(user).catch(() => {});
-      await this.#platform.files?.().then((files) => files.clear(user)).catch(() => {});
-    }
+    if (reason === "asked" && user) await this.forgetUser(user);
     this.emit("signed_out", { reason });
+    // Without a user, `start` has only found that nobody is signed in. Later, so that those who wait for `auth` get its event.
+    if (user) queueMicrotask(() => this.#interrupt("signed_out"));
   }
 }

@@ -1,9 +1,11 @@
 /** The user's rooms with their heads, unread counts and last messages. Functions without side effects. */
+import { editedBody, isMessage } from "./bodies.js";
+import { defined } from "./defined.js";
 import { isMentioned } from "./mentions.js";
 import type { MyRoom, Profile, Room } from "./rest.js";
 import { isOnlyInThread } from "./threads.js";
 import type { Timeline } from "./timeline.js";
-import type { Entry, Head, Id, MembershipChange, ReadMark, Role, RoomChange, Seq } from "./wire.js";
+import type { Entry, Head, Id, MembershipChange, PageOfLog, ReadMark, Role, RoomChange, Seq } from "./wire.js";
 
 /** A room in the list. */
 export interface ListedRoom extends MyRoom {
@@ -17,10 +19,15 @@ export interface ListedRoom extends MyRoom {
 export type RoomMap = ReadonlyMap<Id, ListedRoom>;
 
 /** Whether the room shows an entry as a message: it may be the last one in the list, and is unread until it is seen. */
-const isSaid = (entry: Entry): boolean => (entry.kind === "message" || entry.kind === "reply") && !isOnlyInThread(entry);
+const isSaid = (entry: Entry): boolean => isMessage(entry) && !isOnlyInThread(entry);
 
 /** Rooms with entries whose last message is not loaded. */
 export const withoutLine = (rooms: RoomMap): Id[] => [...rooms.values()].filter((room) => !room.last && room.head > 0).map((room) => room.id);
+
+/** Whether the last message of a room, or an edit of it, may be before this page of its newest entries. */
+export function isLineBefore({ last }: ListedRoom, { entries, first }: PageOfLog): boolean {
+  return !entries.some(isSaid) && (entries[0]?.seq ?? 0) > Math.max(first, (last?.seq ?? 0) + 1);
+}
 
 /** Merges a room from REST into the list. Positions never move back. */
 export function listRoom(rooms: RoomMap, room: MyRoom): RoomMap {
@@ -78,7 +85,11 @@ export function unreadIn({ live, base, hole, entries }: Timeline, read: Seq, me:
   return { unread: unread.length, mentions: unread.filter((entry) => isMentioned(me, entry)).length };
 }
 
-const isFromOthers = (entry: Entry, me: Id): boolean => isSaid(entry) && entry.from !== me;
+const isFromOthers = (entry: Entry, me: Id): boolean => isSaid(entry) && !entry.masked && entry.from !== me;
+
+/** Whether entries delete something that the user has not read. */
+export const deletesUnread = ({ read_seq }: ListedRoom, entries: readonly Entry[]): boolean =>
+  entries.some(({ kind, target = 0 }) => kind === "deletion" && target > read_seq);
 
 /** Applies `read_mark`. `counted`: what is known here. The server's numbers may be older than entries that have arrived since. */
 export function applyReadMark(rooms: RoomMap, mark: Pick<ReadMark, "room" | "seq"> & Unread, counted: Unread | null = null): RoomMap {
@@ -121,7 +132,7 @@ function applyEntry(room: ListedRoom, entry: Entry, me: Id, live: boolean): Part
   }
   if (isSaid(entry)) return { last: newer(room.last, entry) };
   const isEdited = entry.kind === "edit" && entry.body && room.last?.seq === entry.target && !room.last?.masked;
-  if (isEdited) return { last: { ...room.last!, body: entry.body! } };
+  if (isEdited) return { last: { ...room.last!, body: editedBody(room.last!.body, entry.body!) } };
   // Older entries contain earlier names and topics.
   if (live && entry.kind === "room") return named(entry.body as RoomChange | undefined);
   if (live && entry.kind === "membership") return roleOf(entry.body as MembershipChange | undefined, me);
@@ -130,7 +141,7 @@ function applyEntry(room: ListedRoom, entry: Entry, me: Id, live: boolean): Part
 
 function named(change: RoomChange | undefined): Partial<ListedRoom> {
   const { name, topic, visibility, history, slow_mode_s, avatar } = change ?? {};
-  return Object.fromEntries(Object.entries({ name, topic, visibility, history, slow_mode_s, avatar }).filter(([, value]) => value !== undefined));
+  return defined({ name, topic, visibility, history, slow_mode_s, avatar }) as Partial<ListedRoom>;
 }
 
 function roleOf(change: MembershipChange | undefined, me: Id): Partial<ListedRoom> {

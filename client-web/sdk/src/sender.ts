@@ -1,13 +1,14 @@
 /** Runs the outbox: stores and sends its messages, sets its timers, and provides its writers. */
+import { backoff } from "./backoff.js";
 import { within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
 import { Outbox } from "./outbox.js";
-import { fromStored, toStored, type Draft, type OutboxOutput, type Pending } from "./pending.js";
+import { fromStored, toStored, type Commit, type Draft, type OutboxOutput, type Pending } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
 import { MemoryStore, type StoredSend } from "./storage/store.js";
-import type { AskServer } from "./transfer.js";
+import type { AskServer, UploadPlatform } from "./transfer.js";
 import type { Uploads } from "./uploads.js";
-import type { Ack, Entry, Id, Limits, Millis, PageOfLog, Refused, SendFrame, Seq } from "./wire.js";
+import type { Ack, Entry, Id, Millis, PageOfLog, Refused, SendFrame, Seq, Welcome } from "./wire.js";
 import { WriterPool } from "./writers.js";
 
 /** Longest wait for local storage when a page starts: some browsers never open a damaged database. */
@@ -22,7 +23,7 @@ export interface SenderEvents {
   /** The pending messages of a room have changed. */
   changed: { room: Id };
   /** A message is stored. */
-  acked: { pending: Pending; seq?: Seq; at?: Millis };
+  acked: { pending: Pending; seq: Seq | undefined };
 }
 
 /** The connection to the server. */
@@ -38,7 +39,7 @@ export interface SenderLink {
 export class Sender extends Emitter<SenderEvents> {
   readonly outbox = new Outbox();
   #pool: WriterPool;
-  #platform: Platform;
+  #platform: UploadPlatform;
   #main: Id | null = null;
   #timer: { at: number; handle: unknown } | null = null;
   #adoption: unknown = null;
@@ -53,7 +54,7 @@ export class Sender extends Emitter<SenderEvents> {
 
   constructor(platform: Platform, private readonly user: Id, private readonly link: SenderLink) {
     super();
-    this.#platform = { ...platform };
+    this.#platform = { ...platform, backoff, timeOfDay };
     this.#pool = new WriterPool(this.#platform, user);
   }
 
@@ -105,9 +106,9 @@ export class Sender extends Emitter<SenderEvents> {
     return this.#files.get(id) ?? (await this.#uploader()).file(id);
   }
 
-  connected(limits: Limits): void {
+  connected(welcome: Welcome): void {
     void this.#uploads?.then((uploads) => uploads.wake(), () => {});
-    this.#do(this.outbox.connected(limits, this.#now()));
+    this.#do(this.outbox.connected(welcome, this.#now()));
   }
 
   disconnected(): void {
@@ -153,11 +154,8 @@ export class Sender extends Emitter<SenderEvents> {
     }
   }
 
-  #commit(output: OutboxOutput & { type: "commit" }): void {
-    const { change, saved } = output;
-    const queues = change.queues.flatMap(({ writer, room }) => this.outbox.queue(writer, room)?.toStored(this.user) ?? []);
-    const items = change.sends.flatMap((local) => this.outbox.get(local) ?? []);
-    const whole = { lanes: queues, sends: items.map((item) => toStored(item, this.user, this.#main)), forget: change.forget };
+  #commit({ queues = [], sends = [], forget = [], saved = [] }: Commit): void {
+    const whole = { lanes: queues.map((queue) => queue.toStored(this.user)), sends: sends.map((item) => toStored(item, this.user, this.#main)), forget };
     this.#commits = this.#commits
       .then(() => this.#platform.store.commit(whole))
       // Storage is full or unavailable. Messages are sent nevertheless; after a reload the client uses a new writer.
@@ -165,8 +163,7 @@ export class Sender extends Emitter<SenderEvents> {
       .then(() => { if (!this.#stopped) this.#do(this.outbox.saved(saved, this.#now())); });
   }
 
-  #acked(output: OutboxOutput & { type: "acked" }): void {
-    const { type: _, ...event } = output;
+  #acked(event: SenderEvents["acked"]): void {
     this.emit("acked", event);
     const writer = event.pending.writer;
     if (writer && writer !== this.#main && this.outbox.isIdle(writer)) this.#letGo(writer);
@@ -237,11 +234,11 @@ export class Sender extends Emitter<SenderEvents> {
       await this.#add(writer, sends);
       if (this.outbox.isIdle(writer)) this.#letGo(writer);
     }
-    this.#adoption = this.#platform.clock.setTimeout(() => void this.#adopt().catch(() => {}), ADOPT_EVERY_MS);
+    if (!this.#stopped) this.#adoption = this.#platform.clock.setTimeout(() => void this.#adopt().catch(() => {}), ADOPT_EVERY_MS);
   }
 
   #wake(at: number): void {
-    if (this.#timer && this.#timer.at <= at && this.#timer.at > this.#now()) return;
+    if (this.#stopped || (this.#timer && this.#timer.at <= at && this.#timer.at > this.#now())) return;
     this.#platform.clock.clearTimeout(this.#timer?.handle);
     const run = () => {
       this.#timer = null;

@@ -4,6 +4,7 @@ import { Emitter } from "./emitter.js";
 import type { Platform } from "./platform.js";
 import type { Requests } from "./requests.js";
 import { Refusal } from "./rest.js";
+import { snapshots } from "./snapshots.js";
 import { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type TimelineInput, type TimelineOutput } from "./timeline.js";
 import { TRANSIENT_CODES, type Entry, type ErrorCode, type Id, type Resume, type Seq, type ServerFrame } from "./wire.js";
 
@@ -26,10 +27,13 @@ export interface TimelinesEvents {
 /** See the top of this file. */
 export class Timelines extends Emitter<TimelinesEvents> {
   #timelines = new Map<Id, Timeline>();
+  #empty = snapshots<Timeline>();
   #wanted = new Set<Id>();
   /** Rooms that the last `identify` has resumed. */
   #resumed = new Set<Id>();
   #opening = new Set<Id>();
+  /** Rooms that were closed and opened again while an `open` was unanswered: the `close` ends what that one begins. */
+  #reopened = new Set<Id>();
   /** Rooms that are being closed: the server refuses to open them before it has answered. */
   #closing = new Map<Id, Promise<unknown>>();
   #paging = new Map<Id, Promise<boolean>>();
@@ -40,12 +44,13 @@ export class Timelines extends Emitter<TimelinesEvents> {
     connection.on("down", () => {
       this.#closing.clear();
       this.#opening.clear();
+      this.#reopened.clear();
       for (const room of this.#timelines.keys()) this.#put(room, { type: "disconnected" });
     });
   }
 
   get(room: Id): Timeline {
-    return this.#timelines.get(room) ?? emptyTimeline(room);
+    return this.#timelines.get(room) ?? this.#empty(room, emptyTimeline(room));
   }
 
   isOpen(room: Id): boolean {
@@ -56,7 +61,8 @@ export class Timelines extends Emitter<TimelinesEvents> {
   open(room: Id): void {
     if (this.#wanted.has(room)) return;
     this.#wanted.add(room);
-    if (this.connection.state === "ready") void this.#ask(room);
+    if (this.#opening.has(room)) this.#reopened.add(room);
+    else if (this.connection.state === "ready") void this.#ask(room);
   }
 
   close(room: Id): void {
@@ -131,15 +137,18 @@ export class Timelines extends Emitter<TimelinesEvents> {
     if (this.#opening.has(room)) return;
     this.#opening.add(room);
     try {
-      await this.#closing.get(room);
+      do await this.#closing.get(room);
+      while (this.#closing.has(room));
+      this.#reopened.delete(room);
       if (this.#wanted.has(room)) await this.requests.ask((id) => ({ type: "open", id, room, ...this.#position(room) }));
     } catch (error) {
       // After a broken connection, the next one opens the room again. A late answer may have opened it already.
-      const isOpened = this.get(room).live;
-      if (error instanceof Refusal && error.code !== "unreachable" && !isOpened) this.#refused(room, error.code, error.retryAfterMs);
+      const isOutdated = this.get(room).live || this.#reopened.has(room);
+      if (error instanceof Refusal && error.code !== "unreachable" && !isOutdated) this.#refused(room, error.code, error.retryAfterMs);
     } finally {
       this.#opening.delete(room);
     }
+    if (this.#reopened.delete(room)) await this.#ask(room);
   }
 
   #position(room: Id): { after?: Seq; incarnation?: number } {

@@ -3,12 +3,11 @@
  * whichever server. Then it waits until the server has looked at the file.
  */
 import type { RequestOptions } from "./auth.js";
-import { backoff } from "./backoff.js";
 import type { FileInfo } from "./fileinfo.js";
 import type { Upload } from "./pending.js";
-import type { Platform } from "./platform.js";
-import { readAnswer, Refusal } from "./rest.js";
-import { TRANSIENT_CODES, type Id } from "./wire.js";
+import type { Clock, Platform } from "./platform.js";
+import { Refusal } from "./rest.js";
+import { TRANSIENT_CODES, type Id, type Millis } from "./wire.js";
 
 const TUS = { "tus-resumable": "1.0.0" };
 const FIRST_PART = 256 * 1024;
@@ -30,6 +29,12 @@ const READY_MS = 15 * 60_000;
 /** Sends a request as the user. */
 export type AskServer = <T>(method: string, path: string, body?: unknown, options?: RequestOptions<T>) => Promise<T>;
 
+/** The environment, with the helpers of the main part that uploads need. */
+export interface UploadPlatform extends Platform {
+  backoff(attempt: number, random: () => number): number;
+  timeOfDay(clock: Clock): Millis;
+}
+
 /** What the server knows of an upload. */
 interface UploadState {
   state: "receiving" | "processing" | "ready" | "refused";
@@ -49,7 +54,7 @@ export class Transfer {
 
   /** `tell` hears of the server's id and of progress. */
   constructor(
-    private readonly platform: Platform, private readonly ask: AskServer, private readonly room: Id, private readonly upload: Upload,
+    private readonly platform: UploadPlatform, private readonly ask: AskServer, private readonly room: Id, private readonly upload: Upload,
     private readonly tell: (change: Partial<Upload>) => void,
   ) {}
 
@@ -92,7 +97,7 @@ export class Transfer {
         if (this.isStopped || !(error instanceof Refusal)) throw error;
         if (error.status === 404 && serverId && restarts++ < RESTARTS) serverId = undefined;
         else if (this.#isFinal(error)) throw error;
-        else await this.#pause(Math.max(error.retryAfterMs ?? 0, backoff(this.#failures++, this.platform.random)));
+        else await this.#pause(Math.max(error.retryAfterMs ?? 0, this.platform.backoff(this.#failures++, this.platform.random)));
       }
     }
   }
@@ -100,7 +105,7 @@ export class Transfer {
   #isFinal({ status, code }: Refusal): boolean {
     // Without a session, the next sign-in goes on.
     if (status === 0 || status === 401 || (TRANSIENT_CODES.has(code) && status !== 422)) return false;
-    return this.#failures >= ATTEMPTS || !(status >= 500 || [408, 409, 423, 425, 429].includes(status));
+    return code === "too_many" || this.#failures >= ATTEMPTS || !(status >= 500 || [408, 409, 423, 425, 429].includes(status));
   }
 
   #request<T>(method: string, path: string, options: RequestOptions<T>, body?: Blob): Promise<T> {
@@ -112,10 +117,10 @@ export class Transfer {
     const { name, size } = this.upload;
     const bytes = new TextEncoder().encode(name);
     const metadata = `filename ${btoa(String.fromCharCode(...bytes))}`;
-    const serverId = await this.#request("POST", `/v1/rooms/${this.room}/uploads`, {
+    const serverId = await this.#request<string>("POST", `/v1/rooms/${this.room}/uploads`, {
       headers: { ...TUS, "upload-length": String(size), "upload-metadata": metadata },
       // Only its last part counts: the way to it is that of all requests.
-      read: async (answer) => (answer.ok ? (answer.headers.get("location") ?? "").split("/").at(-1)! : readAnswer<string>(answer)),
+      read: async (answer, standard) => (answer.ok ? (answer.headers.get("location") ?? "").split("/").at(-1)! : standard(answer)),
     });
     if (!/^[\w-]+$/.test(serverId)) throw new Refusal("invalid", "the server does not say where the upload is", 422);
     this.tell({ serverId, sent: 0 });
@@ -123,7 +128,7 @@ export class Transfer {
   }
 
   #look(serverId: string): Promise<UploadState> {
-    return this.#request("GET", `/v1/uploads/${serverId}`, { read: (answer) => readAnswer<UploadState>(answer) });
+    return this.#request("GET", `/v1/uploads/${serverId}`, {});
   }
 
   async #send(serverId: string, file: Blob, from: number): Promise<void> {
@@ -134,7 +139,7 @@ export class Transfer {
       const began = clock.now();
       try {
         const headers = { ...TUS, "upload-offset": String(offset) };
-        await this.#request("PATCH", `/v1/uploads/${serverId}`, { headers, ms: PART_MS, read: async (answer) => void (answer.ok || (await readAnswer(answer))) }, part);
+        await this.#request<unknown>("PATCH", `/v1/uploads/${serverId}`, { headers, ms: PART_MS, read: async (answer, standard) => answer.ok || standard(answer) }, part);
       } catch (error) {
         this.#part = Math.max(LEAST_PART, this.#part / 2);
         // A proxy may take less at once than the server.

@@ -29,6 +29,8 @@ export interface Entry {
   /** Missing if `masked` says why. */
   body?: Body;
   masked?: "deleted" | "erased";
+  /** Only in answers that have a message as it is now, such as pins: when its body was last replaced. */
+  edited_at?: Millis;
   /** The sender's writer and number. Only the sender receives them, and only in entries that are read from the log. */
   writer?: Id;
   n?: number;
@@ -124,6 +126,8 @@ export type HistoryFrom = { before: Seq } | { after: Seq } | { around: Seq };
 /** Frames of the client. */
 export type ClientFrame =
   | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume> }
+  /** Asks for `changed`, too. */
+  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes: boolean }
   | { type: "open"; id: number; room: Id; after?: Seq; incarnation?: number }
   | { type: "close"; id: number; room: Id }
   | SendFrame
@@ -207,6 +211,8 @@ export interface PageOfLog {
 export interface Page extends PageOfLog { type: "page"; id?: number }
 export interface ReadMark { type: "read_mark"; room: Id; seq: Seq; unread: number; mentions?: number }
 export interface UserPresence { user: Id; status: PresenceStatus; last_seen?: Millis }
+/** What has to be loaded again: the profiles of watched users or the user's own, and the user's preferences. */
+export interface Changed { type: "changed"; profiles?: Id[]; preferences?: boolean }
 export interface Goodbye { type: "goodbye"; code: number; reason: string; reconnect: boolean; after_ms: number }
 export interface ErrorFrame {
   type: "error";
@@ -219,7 +225,7 @@ export interface ErrorFrame {
 
 /** Frames of the server. */
 export type ServerFrame =
-  | Welcome | Opened | Closed | Entries | Gap | Reset | Heads | Ack | Refused | Page | ReadMark
+  | Welcome | Opened | Closed | Entries | Gap | Reset | Heads | Ack | Refused | Page | ReadMark | Changed
   | { type: "typing"; room: Id; user: Id }
   | { type: "presence"; users: UserPresence[] }
   | { type: "status"; status: PresenceStatus }

@@ -1,6 +1,6 @@
 /** The client against a fake server in a world whose time the tests move. */
 import { beforeEach, describe, expect, test } from "vitest";
-import { lastSeq, type Rookery } from "@rookery/sdk";
+import { lastSeq, Rookery } from "@rookery/sdk";
 import { id, settle, World, type FakeRoom } from "./fake.js";
 
 let world: World;
@@ -339,7 +339,55 @@ describe("after a reload", () => {
   });
 });
 
+describe("before the server answers", () => {
+  /** A page of a browser in which this user has left a message unsent. */
+  async function reloaded(user: string): Promise<Rookery> {
+    const page = () => new Rookery({ server: "http://test", client: "sdk", platform: world.platform() });
+    const [before, after] = [page(), page()];
+    await before.restore(id(user));
+    before.send(room.id, "first");
+    await until(() => before.pending(room.id)[0]?.state === "queued", "the stored message");
+    before.close();
+    await after.restore(id(user));
+    return after;
+  }
+
+  test("unsent messages are there, more can be queued, and a start that fails keeps them", async () => {
+    const alice = await reloaded("alice");
+    world.server.up = false;
+    await expect(alice.start()).rejects.toMatchObject({ code: "unreachable" });
+    alice.send(room.id, "second");
+    expect(alice.pending(room.id).map(({ body }) => body["text"])).toEqual(["first", "second"]);
+    world.server.up = true;
+    void alice.start();
+    await until(() => room.head === 2, "both");
+    expect(room.texts()).toEqual(["first", "second"]);
+  });
+
+  test("those of another user are not sent", async () => {
+    const alice = await reloaded("bob");
+    await alice.start();
+    alice.send(room.id, "mine");
+    await until(() => alice.pending(room.id).length === 0, "the acknowledgement");
+    expect(room.texts()).toEqual(["mine"]);
+    expect(await world.store.sends(id("bob"))).toHaveLength(1);
+    await alice.forgetUser(id("bob"));
+    expect(await world.store.sends(id("bob"))).toEqual([]);
+  });
+});
+
 describe("receiving", () => {
+  test.each([0, 1, 2, 3])("a room that is closed and opened again %i steps after the first `open` is live", async (steps) => {
+    const alice = await world.tab();
+    alice.open(room.id);
+    for (let step = 0; step < steps; step++) await Promise.resolve();
+    alice.closeRoom(room.id);
+    alice.open(room.id);
+    await until(() => world.server.of("close").length === 1 && world.server.heardFrames.at(-1)?.type === "open", "the last frame");
+    world.server.say(room, "hello");
+    await until(() => alice.timeline(room.id).live && seqs(alice).length === 1, "the message");
+  });
+
   test("a reconnect resumes all rooms in one frame and misses nothing", async () => {
     world.server.say(room, "before");
     const alice = await opened();

@@ -1,5 +1,10 @@
 /** A world that tests decide: a clock that stands still, and a small server that obeys the protocol's rules for rooms. */
-import { decodeClient, LocalLocks, MemoryStore, Rookery, type Body, type ClientFrame, type Entry, type Platform, type Profile, type SendFrame, type ServerFrame, type Socket } from "@rookery/sdk";
+import { decodeClient, LocalLocks, MemoryStore, Rookery, type Body, type ClientFrame, type Entry, type Platform, type Profile, type Rates, type SendFrame, type ServerFrame, type Socket } from "@rookery/sdk";
+// Loaded ahead, so that no test moves its clock while they are compiled.
+import "../src/advice.js";
+import "../src/entries.js";
+import "../src/quotes.js";
+import "../src/rarerequests.js";
 import { DEFAULT_LIMITS } from "../src/wire.js";
 
 export const id = (name: string): string => Array.from(name, (c) => c.charCodeAt(0).toString(16)).join("").padStart(32, "0").slice(-32);
@@ -20,6 +25,11 @@ export class FakeClock {
     return this.#next++;
   };
   clearTimeout = (timer: unknown): void => void this.#timers.delete(timer as number);
+
+  /** How many timers are set. */
+  get timers(): number {
+    return this.#timers.size;
+  }
 
   /** Moves time on, running what falls due on the way. */
   async advance(ms: number): Promise<void> {
@@ -134,6 +144,11 @@ export class FakeServer {
   /** Refused connections report an error and are never closed. */
   refusesLikeNode20 = false;
   heartbeat = 25_000;
+  rates: Rates | undefined;
+  /** The oldest entry that can be read. */
+  first = 1;
+  /** When each of `heardFrames` came. */
+  heardAt: number[] = [];
   refreshAnswers: () => Response | null = () => null;
   /** Answers the question where to connect. */
   advice: () => Promise<Response> | Response = () => new Response(null, { status: 404 });
@@ -185,6 +200,7 @@ export class FakeServer {
 
   heard(socket: FakeSocket, frame: ClientFrame): void {
     this.heardFrames.push(frame);
+    this.heardAt.push(this.clock.now());
     if (this.ignores.has(frame.type)) return;
     switch (frame.type) {
       case "identify": return this.#identify(socket, frame);
@@ -240,6 +256,7 @@ export class FakeServer {
     socket.tell({
       type: "welcome", id: frame.id!, version: 1, user: socket.user, device: this.#devices.get(frame.token!)!, session: id("session"),
       server_time: this.clock.now(), expires_at: this.clock.now() + 600_000, heartbeat_ms: this.heartbeat, limits: DEFAULT_LIMITS,
+      ...(this.rates && { rates: this.rates }),
     });
     for (const [room, { after, open, incarnation }] of Object.entries(frame.resume ?? {})) {
       if (open) this.#open(socket, room, after, incarnation);
@@ -299,10 +316,10 @@ export class FakeServer {
     const limit = frame.limit ?? 50;
     const from = frame.from ?? { before: room.head + 1 };
     const start = "before" in from ? Math.max(0, from.before - 1 - limit)
-      : "after" in from ? from.after : Math.max(0, from.around - 1 - Math.floor(limit / 2));
+      : "after" in from ? Math.max(from.after, this.first - 1) : Math.max(0, from.around - 1 - Math.floor(limit / 2));
     const end = "before" in from ? from.before - 1 : start + limit;
     const entries = room.log.slice(start, end).map((entry) => this.#shown(entry, socket.user));
-    socket.tell({ type: "page", id: frame.id, room: room.id, incarnation: room.incarnation, head: room.head, first: 1, entries });
+    socket.tell({ type: "page", id: frame.id, room: room.id, incarnation: room.incarnation, head: room.head, first: this.first, entries });
   }
 }
 

@@ -213,3 +213,14 @@ describe("what a body says of files", () => {
     expect(filesOf({ body: { files: names.map((name) => ({ ...good, name })) } }).map(({ name }) => name)).toEqual([".._.._etc_passwd", "photognp.exe", "ab", "file", "x".repeat(255)]);
   });
 });
+
+test("files may be a list like that of an input, which is emptied afterwards, a single file, or null", async () => {
+  const alice = await arrive();
+  const list = { 0: file("one"), 1: file("two"), length: 2 };
+  alice.files.send(room.id, list, "list");
+  list.length = 0;
+  alice.files.send(room.id, file("three"), "single");
+  alice.files.send(room.id, null, "none");
+  await until(() => room.head === 3, "the messages");
+  expect(said()).toEqual([["list", "one", "two"], ["single", "three"], ["none"]]);
+});

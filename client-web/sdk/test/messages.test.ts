@@ -44,6 +44,32 @@ describe("what others do", () => {
     expect(last()).toMatchObject({ text: "", body: {}, edited: false, reactions: [] });
   });
 
+  test("an emoji with and without the selector for colour is one reaction", async () => {
+    const seq = say("bob", { text: "lovely" });
+    say("bob", { emoji: "❤️" }, "reaction", seq);
+    say("carol", { emoji: "❤" }, "reaction", seq);
+    say("bob", { emoji: "❤", remove: true }, "reaction", seq);
+    await until(() => alice.timeline(room.id).entries.length === 4 && last().from.name === "Bob", "the reactions");
+    expect(people(last())).toEqual([["❤️", ["Carol"]]]);
+  });
+
+  test("a deleted message or mention is not unread", async () => {
+    say("bob", { text: "stays" });
+    const seq = say("bob", { text: "@room", mentions: { room: true } });
+    await until(() => alice.room(room.id)!.mentions === 1, "the mention");
+    for (let twice = 0; twice < 2; twice++) say("bob", {}, "deletion", seq);
+    await until(() => alice.room(room.id)!.head === 4, "the deletions");
+    expect(alice.room(room.id)).toMatchObject({ unread: 1, mentions: 0 });
+  });
+
+  test("a profile is loaded again when the server says that it has changed", async () => {
+    say("bob", { text: "hello" });
+    await until(() => last()?.from.name === "Bob", "the name");
+    world.server.name("bob", "Robert");
+    world.server.tellAll({ type: "changed", profiles: [id("bob")] });
+    await until(() => last().from.name === "Robert", "the new name");
+  });
+
   test("a reply to an entry that is not loaded gets its quote, once", async () => {
     const first = say("bob", { text: "an old question" });
     for (let i = 0; i < 120; i++) room.append(id("bob"), `m${i}`);

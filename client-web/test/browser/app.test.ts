@@ -74,10 +74,16 @@ test("two tabs of one user refresh at once and send at once", async () => {
     await Promise.all([ada.page.reload(), second.reload()]);
     await Promise.all([ada.ready(), ada.ready(second)]);
   }
-  for (let i = 0; i < 5; i++) await Promise.all([ada.say(`left ${i}`), ada.say(`right ${i}`, second)]);
+  // In one step: tabs share their draft, so the other tab's text could arrive while this one is typed.
+  const say = async (text: string, page: typeof second) => page.getByRole("textbox", { name: /^Message to/ }).evaluate((box: HTMLTextAreaElement, text) => {
+    box.value = text;
+    box.dispatchEvent(new InputEvent("input", { bubbles: true }));
+    box.dispatchEvent(new KeyboardEvent("keydown", { key: "Enter", bubbles: true, cancelable: true }));
+  }, text);
+  for (let i = 0; i < 5; i++) await Promise.all([say(`left ${i}`, ada.page), say(`right ${i}`, second)]);
   for (const page of [ada.page, second]) {
     await until(async () => (await ada.stored(/^.*(left|right) \d/, page).count()) === 10, "all ten");
-    for (let i = 0; i < 5; i++) expect(await ada.stored(`left ${i}`, page).count()).toBe(1);
+    for (const side of ["left", "right"]) for (let i = 0; i < 5; i++) expect(await ada.stored(`${side} ${i}`, page).count()).toBe(1);
   }
   const order = async (page: typeof second) => page.locator("article[data-seq] .text").allTextContents();
   expect(await order(ada.page)).toEqual(await order(second));
@@ -189,6 +195,7 @@ test("an invitation by link brings somebody new into a private room", async () =
   await ada.shot("members");
   await ada.isAccessible("the list of members");
   await ada.page.getByRole("menuitem", { name: "Remove" }).click();
+  await ada.page.getByRole("dialog", { name: "Remove guest?" }).getByRole("button", { name: "Remove" }).click();
   await guest.page.getByText("You are no longer in this room.").waitFor();
 });
 

@@ -1,6 +1,5 @@
 /** What calls for somebody's attention: mentions, the numbers in the list of rooms, and notifications. */
 import { inThread, withMentions, type Rookery } from "@rookery/sdk";
-import type { Worker } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until } from "../server.js";
 import { connectUser } from "../users.js";
@@ -33,12 +32,12 @@ afterAll(async () => {
 /** Checks the page in both colours. */
 async function accessible(what: string): Promise<void> {
   for (const colorScheme of ["dark", "light"] as const) {
-    await ada.page.emulateMedia({ colorScheme });
+    await ada.colorScheme(colorScheme);
     await ada.isAccessible(`${what} (${colorScheme})`);
   }
 }
-const notifications = (worker: Worker): Promise<number> =>
-  worker.evaluate(async () => (await (globalThis as unknown as { registration: ServiceWorkerRegistration }).registration.getNotifications()).length);
+const notifications = (): Promise<number> =>
+  ada.inWorker(async () => (await (globalThis as unknown as { registration: ServiceWorkerRegistration }).registration.getNotifications()).length);
 
 const field = () => ada.page.getByRole("textbox", { name: /^Message to/ });
 const received = (text: string) => until(() => grace.timeline(id).entries.find((entry) => entry.body?.["text"] === text), `"${text}"`);
@@ -106,7 +105,6 @@ test("a mention that nobody saw is counted apart from unread messages, and in th
 test("a notification comes once, however many tabs are open, and a click leads to its message", async () => {
   const { context, page } = ada;
   await context.grantPermissions(["notifications"]);
-  const worker = context.serviceWorkers()[0] ?? (await context.waitForEvent("serviceworker"));
   await page.getByRole("button", { name: /profile and settings/ }).click();
   await page.getByLabel("Show notifications on this device").check();
   await page.getByLabel("Show the text of messages").check();
@@ -150,7 +148,7 @@ test("a notification comes once, however many tabs are open, and a click leads t
   expect(await shown()).toBe("Rear Admiral: are you there?\nRear Admiral in Harbour: @ada, your turn\n");
 
   await other.close();
-  const open = (tag: string) => worker.evaluate(async (tag) => {
+  const open = (tag: string) => ada.inWorker(async (tag) => {
     const scope = globalThis as unknown as { registration: ServiceWorkerRegistration; dispatchEvent(event: Event): void; NotificationEvent: new (type: string, init: object) => Event };
     const [notification] = await scope.registration.getNotifications({ tag });
     scope.dispatchEvent(new scope.NotificationEvent("notificationclick", { notification }));
@@ -162,18 +160,18 @@ test("a notification comes once, however many tabs are open, and a click leads t
   // What was read needs no notification any more.
   await page.getByRole("link", { name: /Rear Admiral/ }).click();
   await ada.hears("are you there?");
-  await until(async () => (await notifications(worker)) === 0, "the end of the notifications");
+  await until(async () => (await notifications()) === 0, "the end of the notifications");
 });
 
 test("who follows a thread is notified of replies in it, until they are read", async () => {
-  const { context, page } = ada;
+  const { page } = ada;
   const root = grace.timeline(id).entries.find(({ kind, from }) => kind === "message" && from !== grace.me)!;
   await grace.rest.post(id, { kind: "reply", target: root.seq, body: inThread({ text: "in the thread" }) });
   await until(() => page.evaluate(() => localStorage.getItem("shown")!.includes("Rear Admiral in Harbour: in the thread")), "the notification");
   await page.getByRole("button", { name: /^Threads.*1 unread/ }).click();
   await page.getByRole("dialog", { name: "Threads" }).getByRole("button", { name: /in the thread/ }).click();
   await page.getByRole("complementary", { name: "Thread" }).getByText("in the thread").waitFor();
-  await until(async () => (await notifications(context.serviceWorkers()[0]!)) === 0, "the end of the notification");
+  await until(async () => (await notifications()) === 0, "the end of the notification");
 });
 
 test("a muted room shows no notifications, and the list says so", async () => {
@@ -199,11 +197,10 @@ test("a muted room shows no notifications, and the list says so", async () => {
 });
 
 test("signing out closes the notifications", async () => {
-  const { context, page } = ada;
-  const [worker] = context.serviceWorkers();
-  expect(await notifications(worker!)).toBe(1);
+  const { page } = ada;
+  expect(await notifications()).toBe(1);
   await page.getByRole("button", { name: /profile and settings/ }).click();
   await page.getByRole("button", { name: "Sign out", exact: true }).click();
   await page.getByRole("heading", { name: "Welcome back" }).waitFor();
-  expect(await notifications(worker!)).toBe(0);
+  expect(await notifications()).toBe(0);
 });

@@ -112,7 +112,7 @@ test("a pasted screenshot is there at once on the other side, can be opened, and
   await until(() => viewer.getByRole("img", { name: "image.png" }).evaluate((one) => (one as HTMLImageElement).naturalWidth === 800), "the large picture");
   await grace.isAccessible("an open picture");
   await grace.shot("files-viewer-phone");
-  await grace.page.goBack();
+  await grace.back();
   await viewer.waitFor({ state: "detached" });
   await grace.stored("Look at this").getByRole("button", { name: /^Open/ }).click();
   await viewer.waitFor();
@@ -239,6 +239,15 @@ test("sound and video play in place, and too large files are refused before the 
   await ada.shot("files-players");
 });
 
+test("a limit is named in the unit in which it was set", async () => {
+  await field(ada).evaluate((area) => {
+    const clipboardData = new DataTransfer();
+    clipboardData.items.add(new File([new Uint8Array(100 * 2 ** 20 + 1)], "huge.bin"));
+    area.dispatchEvent(new ClipboardEvent("paste", { clipboardData, bubbles: true, cancelable: true }));
+  });
+  await ada.page.getByRole("alert").getByText("huge.bin is too large. A file may have at most 100 MiB.").waitFor();
+});
+
 test("as long as the server takes no files, the page says so and keeps what was written", async () => {
   const { page } = ada;
   const heard = ada.complaints.length;
@@ -258,6 +267,28 @@ test("as long as the server takes no files, the page says so and keeps what was 
   await grace.hears("With a plan");
   // Browsers report each refusal by themselves.
   expect(ada.complaints.splice(heard).filter((one) => !/status of 503.*\/uploads/.test(one))).toEqual([]);
+});
+
+test("a refused message is edited after a reload, and keeps its file", async () => {
+  const { page } = ada;
+  const heard = ada.complaints.length;
+  const refuse = (route: Route) => route.request().method() === "POST"
+    ? route.fulfill({ status: 422, contentType: "application/problem+json", body: JSON.stringify({ code: "invalid", detail: "no" }) })
+    : route.continue();
+  await page.route(/\/v1\/rooms\/\w+\/uploads/, refuse);
+  await choose(ada, { name: "second.txt", mimeType: "text/plain", buffer: Buffer.from("once more") });
+  await page.getByRole("list", { name: "File" }).getByText("second.txt").waitFor();
+  await ada.say("Second try");
+  const edit = page.locator("[data-pending]").getByRole("button", { name: "Edit" });
+  await edit.waitFor();
+  await page.reload();
+  await ada.ready();
+  await edit.click();
+  await page.unroute(/\/v1\/rooms\/\w+\/uploads/, refuse);
+  await page.getByRole("list", { name: "File" }).getByText("second.txt").waitFor();
+  await field(ada).press("Enter");
+  await grace.stored("Second try").getByRole("button", { name: "Download second.txt" }).waitFor();
+  expect(ada.complaints.splice(heard).filter((one) => !/status of 422.*\/uploads/.test(one))).toEqual([]);
 });
 
 test("a picture of oneself is cut to a square, shown to others, and removed", async () => {

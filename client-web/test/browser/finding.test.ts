@@ -120,22 +120,35 @@ test("on a phone, Back closes what is open on top", async () => {
   const { page } = person;
   await page.getByRole("button", { name: "Find", exact: false }).first().click();
   await page.getByRole("dialog").waitFor();
-  await page.goBack();
+  await person.back();
   await page.getByRole("dialog").waitFor({ state: "detached" });
   await person.createRoom("Pocket");
   await page.getByRole("button", { name: "About this room" }).click();
   await page.getByRole("dialog").waitFor();
-  await page.goBack();
+  await person.back();
   await page.getByRole("dialog").waitFor({ state: "detached" });
   expect(await page.getByRole("heading", { name: "Pocket", level: 1 }).isVisible()).toBe(true);
-  await page.goBack();
+  await person.back();
   await page.getByRole("navigation", { name: "Rooms" }).waitFor();
+
+  // The browser leaves the entry of the closed list only after the server has answered.
+  await writer.rest.createRoom({ name: "Platform", visibility: "public" });
+  await page.evaluate(() => {
+    const back = history.back.bind(history);
+    const answered = new Promise((resolve) => new MutationObserver(() => document.querySelector("nav")!.textContent.includes("Platform") && resolve(null))
+      .observe(document.body, { subtree: true, childList: true }));
+    history.back = () => void answered.then(back);
+    addEventListener("popstate", () => (document.body.dataset["back"] = "done"));
+  });
+  await person.joinRoom("Platform");
+  await page.locator("body[data-back]").waitFor();
+  expect(page.url()).toContain("#/room/");
 });
 
 test("in German, and offline with the last rooms and messages", async () => {
   person = await Person.arrive("reisende", server.page);
   await person.register();
-  const { page, context } = person;
+  const { page } = person;
   const id = await person.createRoom("Unterwegs");
   await person.say("vor dem Tunnel");
   await person.hears("vor dem Tunnel");
@@ -160,13 +173,12 @@ test("in German, and offline with the last rooms and messages", async () => {
       reading.onsuccess = () => { result.close(); resolve(JSON.stringify(reading.result ?? "").includes("vor dem Tunnel")); };
     };
   })), "the copy");
-  person.networkMayFail = true;
-  await context.setOffline(true);
+  await person.offline(true);
   await page.reload();
   await page.getByRole("heading", { name: "Unterwegs", level: 1 }).waitFor();
   await person.hears("vor dem Tunnel");
   await person.shot("offline");
-  await context.setOffline(false);
+  await person.offline(false);
   await person.ready();
   await page.getByRole("textbox").last().fill("wieder da");
   await page.getByRole("textbox").last().press("Enter");
@@ -219,6 +231,47 @@ test("a message from long ago is found by its words, and shown in its conversati
   await hit.nth(29).waitFor();
   await panel.getByRole("button", { name: "Show more" }).click();
   await hit.nth(59).waitFor();
+});
+
+test("filters offer people and rooms, and Enter takes the one that is highlighted", async () => {
+  const { id } = await writer.rest.createRoom({ name: "Old Mill", visibility: "public" });
+  const chloe = await connectUser(server, "cdupont");
+  await chloe.rest.changeMe({ display_name: "Chloé Dupont" });
+  await chloe.rest.join(id);
+  await chloe.rest.post(id, { kind: "message", body: { text: "the **flour** is here ⭐" } });
+  chloe.close();
+  await writer.rest.post(id, { kind: "message", body: { text: "no flour, only bran" } });
+  await indexed("bran");
+  person = await (await Person.arrive("miller", server.page)).register();
+  const { page } = person;
+  await person.joinRoom("Old Mill");
+  await page.getByRole("button", { name: "Search in this room" }).click();
+  const panel = page.getByRole("complementary", { name: "Search messages" });
+  const field = panel.getByRole("searchbox");
+  const hits = panel.getByRole("list", { name: "Found messages" }).getByRole("button");
+  await field.fill("");
+  await panel.getByRole("button", { name: "from:" }).click();
+  const people = panel.getByRole("listbox", { name: "People" });
+  await people.getByRole("option", { name: /Chloé Dupont/ }).waitFor();
+  await person.isAccessible("the people of a filter");
+  await person.shot("search-people");
+  await page.keyboard.press("ArrowDown");
+  const highlighted = /@\w+/.exec((await people.getByRole("option", { selected: true }).textContent())!)![0];
+  await page.keyboard.press("Enter");
+  expect(await field.inputValue()).toBe(`from:${highlighted} `);
+
+  await field.fill("in:");
+  await panel.getByRole("listbox", { name: "Rooms" }).getByRole("option", { name: "Old Mill" }).click();
+  await until(async () => (await hits.count()) === 2, "all of the room");
+  await page.keyboard.insertText("from:Chloé Dupont ⭐");
+  await until(async () => (await hits.count()) === 1, "her message");
+  expect(await hits.textContent()).toContain("the flour is here ⭐");
+
+  await field.fill("before:");
+  await panel.getByRole("option", { name: /Yesterday/ }).waitFor();
+  await page.keyboard.press("Escape");
+  await panel.getByRole("listbox").waitFor({ state: "detached" });
+  expect([await panel.isVisible(), await panel.getByRole("alert").count()]).toEqual([true, 0]);
 });
 
 test("on a phone, the search makes room for what was found", async () => {

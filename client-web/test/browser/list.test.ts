@@ -3,7 +3,7 @@ import { Rookery, type Id } from "@rookery/sdk";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill, PASSWORD } from "../users.js";
-import { Person } from "./person.js";
+import { isFirefox, Person } from "./person.js";
 
 /** More than a few pages and screens. */
 const MANY = 250;
@@ -121,9 +121,12 @@ test("nothing moves what one reads, and at the end one stays at the end", async 
   expect(await distanceFromEnd()).toBeLessThanOrEqual(1);
 
   await log().evaluate((box) => box.scrollBy({ top: -2500 }));
-  const before = await place();
+  const before = (await place()).split(" ").map(Number);
   await disturb();
-  expect(await place()).toBe(before);
+  const after = (await place()).split(" ").map(Number);
+  expect(after[0]).toBe(before[0]);
+  // Firefox scrolls by whole pixels, and lines have fractions.
+  expect(Math.abs(after[1]! - before[1]!)).toBeLessThanOrEqual(isFirefox ? 1 : 0);
 
   // Up to the beginning, through all pages: each message once and in order.
   const seqs = new Set<number>();

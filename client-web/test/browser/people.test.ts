@@ -17,10 +17,17 @@ beforeAll(async () => {
   ada = await (await Person.arrive("ada", server.page)).register();
   grace = await (await Person.arrive("grace", server.page)).register();
   [bob, dan] = await Promise.all([connectUser(server, "bob"), connectUser(server, "dan")]);
-  // Who shares a room is in a conversation at once.
   const yard = await ada.createRoom("Yard");
   await grace.joinRoom("Yard");
   for (const one of [bob, dan]) one.learnRoom(await one.rest.join(yard));
+  // Who shares a private room is in a conversation at once. Bob shares only the public one.
+  const { id: shed } = await dan.rest.createRoom({ name: "Shed", visibility: "private" });
+  const { secret } = await dan.rest.createInvite(shed);
+  for (const person of [ada, grace]) {
+    await person.page.goto(`${server.page}/#/invite/${shed}/${secret}`);
+    await person.page.getByRole("button", { name: "Join the room" }).click();
+    await person.page.getByRole("textbox", { name: "Message to Shed" }).waitFor();
+  }
 });
 afterAll(async () => {
   const people = [ada, grace];
@@ -36,7 +43,7 @@ afterAll(async () => {
 /** Checks the page in both colours. */
 async function accessible(person: Person, what: string): Promise<void> {
   for (const colorScheme of ["dark", "light"] as const) {
-    await person.page.emulateMedia({ colorScheme });
+    await person.colorScheme(colorScheme);
     await person.isAccessible(`${what} (${colorScheme})`);
   }
 }
@@ -52,6 +59,10 @@ const heading = (person: Person, name: string) => person.page.getByRole("heading
 test("several people talk in a conversation, add somebody, name it and leave it", async () => {
   await ada.choosePeople("grace", "bob");
   await ada.page.getByRole("heading", { name: /^(bob, grace|grace, bob)$/, level: 1 }).waitFor();
+  const waiting = ada.page.getByText("bob has not joined yet");
+  await waiting.waitFor();
+  await bob.rest.join(ada.page.url().split("/").at(-1)!);
+  await waiting.waitFor({ state: "detached" });
   await ada.say("To both of you");
   const conversation = (person: Person, name: string | RegExp) => person.page.getByRole("navigation").getByRole("link", { name });
   await conversation(grace, /ada/).filter({ hasText: "To both of you" }).click();

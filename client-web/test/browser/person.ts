@@ -5,17 +5,14 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { chromium, firefox, type BrowserContext, type Locator, type Page } from "playwright-core";
+import type { BrowserContext, Locator, Page } from "playwright-core";
 import { PASSWORD } from "../users.js";
+import { Chromium } from "./chromium.js";
+import type { Driver, Options, Point } from "./driver.js";
+import { Firefox } from "./firefox.js";
 
 /** Debian's Firefox, driven over WebDriver BiDi, instead of Chromium. */
 export const isFirefox = process.env["BROWSER"] === "firefox";
-const FLAGS = [
-  "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
-  "--disable-component-update", "--disable-sync",
-  // It finds this machine alone: no test asks a push service.
-  "--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE localhost, EXCLUDE 127.0.0.1",
-];
 const results = fileURLToPath(new URL("../../test-results/", import.meta.url));
 mkdirSync(results, { recursive: true });
 
@@ -25,35 +22,28 @@ const NETWORK = /establish a connection|was interrupted|NetworkError|ERR_CONNECT
 /** What a browser says by itself when a server without files answers the question what may be uploaded. */
 const WITHOUT_FILES = /status of 404.*\/v1\/rooms\/\w+\/uploads/;
 
-/** Debian's Firefox is too old for Playwright's choice of media features, so a preference sets the theme. */
-const openFirefox = (folder: string, viewport: { width: number; height: number }, dark: boolean): Promise<BrowserContext> => firefox.launchPersistentContext(folder, {
-  channel: "moz-firefox",
-  executablePath: process.env["FIREFOX"] ?? "/usr/bin/firefox-esr",
-  firefoxUserPrefs: { "layout.css.prefers-color-scheme.content-override": dark ? 0 : 1 },
-  viewport, colorScheme: null, reducedMotion: null, forcedColors: null, contrast: null,
-});
+/** What Firefox says about a style that Playwright adds for a screenshot, and the page's policy refuses. */
+const SCREENSHOT = /blocked an inline style.*sha256-YjaKGiklmzC6wjXA513HAMmzus8VE61XCOT/;
+
+/** What Firefox says by itself when it blocks site data. */
+const BLOCKED = /Storage access is restricted in this context/;
 
 export class Person {
   readonly complaints: string[] = [];
   /** Set where the test takes the network away. */
   networkMayFail = false;
+  readonly context: BrowserContext;
 
-  private constructor(readonly name: string, readonly url: string, readonly context: BrowserContext, readonly page: Page, private readonly folder: string) {
-    context.on("page", (page) => this.#listen(page));
+  private constructor(readonly name: string, readonly url: string, private readonly driver: Driver, readonly page: Page, private readonly folder: string) {
+    this.context = driver.context;
+    this.context.on("page", (page) => this.#listen(page));
     this.#listen(page);
   }
 
-  static async arrive(name: string, url: string, options: { phone?: boolean; dark?: boolean } = {}): Promise<Person> {
+  static async arrive(name: string, url: string, options: Options = {}): Promise<Person> {
     const folder = mkdtempSync(join(tmpdir(), "rookery-browser-"));
-    const viewport = options.phone ? { width: 390, height: 780 } : { width: 1280, height: 800 };
-    const context = await (isFirefox ? openFirefox(folder, viewport, options.dark ?? false) : chromium.launchPersistentContext(folder, {
-      executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium",
-      args: FLAGS,
-      viewport,
-      hasTouch: options.phone ?? false,
-      isMobile: options.phone ?? false,
-      colorScheme: options.dark ? "dark" : "light",
-    }));
+    const driver = await (isFirefox ? Firefox : Chromium).open(folder, options);
+    const { context } = driver;
     context.setDefaultTimeout(30_000);
     // A warning alone does not say which component it is about.
     await context.addInitScript(() => {
@@ -61,7 +51,7 @@ export class Person {
       console.warn = (...words) => warn(...words, new Error().stack);
     });
     const page = context.pages()[0] ?? (await context.newPage());
-    return new Person(name, url, context, page, folder);
+    return new Person(name, url, driver, page, folder);
   }
 
   #listen(page: Page): void {
@@ -69,10 +59,12 @@ export class Person {
     page.on("console", (message) => {
       if (["error", "warning"].includes(message.type())) this.#complain(`${message.type()}: ${message.text()} ${message.location().url}`);
     });
+    // Chromium reports refused requests by itself.
+    if (isFirefox) page.on("response", (answer) => answer.status() >= 400 && this.#complain(`error: status of ${answer.status()} ${answer.url()}`));
   }
 
   #complain(text: string): void {
-    if ((!this.networkMayFail || !NETWORK.test(text)) && !WITHOUT_FILES.test(text)) this.complaints.push(text);
+    if ((!this.networkMayFail || !NETWORK.test(text)) && ![WITHOUT_FILES, SCREENSHOT, BLOCKED].some((known) => known.test(text))) this.complaints.push(text);
   }
 
   async register(page = this.page, url = this.url): Promise<this> {
@@ -139,9 +131,45 @@ export class Person {
     await this.stored(text, page).first().waitFor();
   }
 
+  /** Takes the network away from all tabs, or gives it back. An open WebSocket stalls in Chromium and ends in Firefox. */
+  async offline(isOffline: boolean): Promise<void> {
+    if (isOffline) this.networkMayFail = true;
+    await this.driver.offline(isOffline);
+  }
+
+  async colorScheme(scheme: "dark" | "light"): Promise<void> {
+    await this.driver.colorScheme(scheme);
+  }
+
+  /** The browser's Back button. */
+  async back(): Promise<void> {
+    await this.driver.back(this.page);
+  }
+
+  /** The text in the clipboard. */
+  async clipboard(): Promise<string> {
+    await this.driver.allowClipboard();
+    return this.page.evaluate(() => navigator.clipboard.readText());
+  }
+
+  /** Puts fingers on the screen, or moves those that are there. Without points, lifts them. */
+  async touch(...points: Point[]): Promise<void> {
+    await this.driver.touch(this.page, points);
+  }
+
+  /** Runs a function in the service worker, like `evaluate` in a page. Argument and result must fit into JSON. */
+  async inWorker<T, A = undefined>(run: (argument: A) => T | Promise<T>, argument?: A): Promise<T> {
+    await this.page.evaluate(async () => void (await navigator.serviceWorker.ready));
+    return (await this.driver.inWorker(`(${String(run)})(${JSON.stringify(argument) ?? ""})`)) as T;
+  }
+
+  /** Hands the service worker a message, as a push service does. */
+  async push(data: string): Promise<void> {
+    await this.driver.push(this.page, data);
+  }
+
   async shot(name: string, page = this.page): Promise<void> {
-    // Playwright adds a style for that. The page's policy refuses it, which Firefox reports.
-    if (!isFirefox) await page.screenshot({ path: join(results, `${name}.png`) });
+    await page.screenshot({ path: join(results, `${name}.png`) });
   }
 
   /** Checks what the page shows now with axe. */
@@ -160,7 +188,7 @@ export class Person {
   }
 
   async leave(): Promise<void> {
-    await this.context.close();
+    await this.driver.close();
     rmSync(this.folder, { recursive: true, force: true });
   }
 }

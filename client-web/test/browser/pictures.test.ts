@@ -54,15 +54,15 @@ function film(width: number, height: number, colours: number[]): Buffer {
   ]);
 }
 
-/** A picture of one colour, as PNG. */
-const draw = async (width: number, height: number, colour: string): Promise<Buffer> => Buffer.from(await ada.page.evaluate(([width, height, colour]) => {
+/** A picture of one colour. */
+const draw = async (width: number, height: number, colour: string, type = "image/png"): Promise<Buffer> => Buffer.from(await ada.page.evaluate(([width, height, colour, type]) => {
   const canvas = document.createElement("canvas");
   [canvas.width, canvas.height] = [Number(width), Number(height)];
   const brush = canvas.getContext("2d")!;
   brush.fillStyle = String(colour);
   brush.fillRect(0, 0, canvas.width, canvas.height);
-  return canvas.toDataURL("image/png").split(",")[1]!;
-}, [width, height, colour]), "base64");
+  return canvas.toDataURL(String(type)).split(",")[1]!;
+}, [width, height, colour, type]), "base64");
 
 async function send(text: string, ...files: { name: string; mimeType: string; buffer: Buffer }[]): Promise<void> {
   const chooser = ada.page.waitForEvent("filechooser");
@@ -120,13 +120,11 @@ test("keys lead through open pictures and enlarge them", async () => {
 test("on a phone, fingers lead through open pictures, enlarge and close them", async () => {
   const { page } = grace;
   const viewer = page.getByRole("dialog", { name: "Pictures" });
-  const debug = await grace.context.newCDPSession(page);
-  const touch = (type: "touchStart" | "touchMove" | "touchEnd", ...touchPoints: { x: number; y: number; id?: number }[]) => debug.send("Input.dispatchTouchEvent", { type, touchPoints });
   /** A finger that goes from one place to another. */
   const swipe = async (from: { x: number; y: number }, to: { x: number; y: number }) => {
-    await touch("touchStart", from);
-    for (let at = 1; at <= 5; at++) await touch("touchMove", { x: from.x + ((to.x - from.x) * at) / 5, y: from.y + ((to.y - from.y) * at) / 5 });
-    await touch("touchEnd");
+    await grace.touch(from);
+    for (let at = 1; at <= 5; at++) await grace.touch({ x: from.x + ((to.x - from.x) * at) / 5, y: from.y + ((to.y - from.y) * at) / 5 });
+    await grace.touch();
   };
   const [left, right, middle, below] = [{ x: 60, y: 390 }, { x: 330, y: 390 }, { x: 195, y: 390 }, { x: 195, y: 620 }];
   await grace.stored("Three colours").getByRole("button", { name: "Open the picture red.png" }).click();
@@ -138,14 +136,16 @@ test("on a phone, fingers lead through open pictures, enlarge and close them", a
   await isLoaded(first, "the first picture again");
   const width = async () => (await first.boundingBox())?.width ?? 0;
   const whole = await width();
-  await touch("touchStart", { x: 175, y: 390, id: 0 }, { x: 215, y: 390, id: 1 });
-  await touch("touchMove", { x: 155, y: 390, id: 0 }, { x: 235, y: 390, id: 1 });
-  await touch("touchMove", { x: 135, y: 390, id: 0 }, { x: 255, y: 390, id: 1 });
-  await touch("touchEnd");
+  await grace.touch({ x: 175, y: 390 }, { x: 215, y: 390 });
+  await grace.touch({ x: 155, y: 390 }, { x: 235, y: 390 });
+  await grace.touch({ x: 135, y: 390 }, { x: 255, y: 390 });
+  await grace.touch();
   await until(async () => (await width()) > whole * 2, "the enlarged picture");
   // Twice on the picture shows it as a whole again.
-  await page.touchscreen.tap(middle.x, middle.y);
-  await page.touchscreen.tap(middle.x, middle.y);
+  for (let tap = 0; tap < 2; tap++) {
+    await grace.touch(middle);
+    await grace.touch();
+  }
   await until(async () => Math.abs((await width()) - whole) < 2, "the whole picture");
   await swipe(middle, below);
   await viewer.waitFor({ state: "detached" });
@@ -158,14 +158,88 @@ test("a GIF moves for everybody, and says nothing that its author did not show",
   for (const person of [ada, grace]) {
     const picture = person.stored("It moves").locator("img");
     await isLoaded(picture, "the film");
-    const seen = new Set<string>();
-    await until(async () => seen.add((await picture.screenshot()).toString("base64")).size > 1 || pause(30, false), `another frame for ${person.name}`);
+    await moves(picture, `the film of ${person.name}`);
   }
   const source = await grace.stored("It moves").locator("img").getAttribute("src");
   const sent = Buffer.from(await (await fetch(source!)).arrayBuffer());
   expect(sent.subarray(0, 6).toString()).toBe("GIF89a");
   expect(sent.includes("at home")).toBe(false);
   expect(sent.length).toBeGreaterThan(original.length - 20);
+});
+
+/** A WebP of one colour after the other. */
+async function webpFilm(width: number, height: number, colours: string[]): Promise<Buffer> {
+  const number = (value: number, bytes: number) => Buffer.from(Array.from({ length: bytes }, (_, at) => (value >> (8 * at)) & 255));
+  const chunk = (kind: string, ...parts: Buffer[]) => {
+    const content = Buffer.concat(parts);
+    return Buffer.concat([Buffer.from(kind), number(content.length, 4), content, Buffer.alloc(content.length % 2)]);
+  };
+  const size = [number(width - 1, 3), number(height - 1, 3)];
+  const frames = await Promise.all(colours.map(async (colour) => {
+    const still = await draw(width, height, colour, "image/webp");
+    return chunk("ANMF", Buffer.alloc(6), ...size, number(100, 3), number(2, 1), still.subarray(still.indexOf("VP8 ")));
+  }));
+  return chunk("RIFF", Buffer.from("WEBP"), chunk("VP8X", number(2, 4), ...size), chunk("ANIM", Buffer.alloc(6)), ...frames);
+}
+
+async function moves(picture: Locator, what: string): Promise<void> {
+  const seen = new Set<string>();
+  await until(async () => seen.add((await picture.screenshot()).toString("base64")).size > 1 || pause(30, false), `another frame of ${what}`);
+}
+
+/** Whether an element shows the bytes of a file as they were sent. Only these move; their addresses begin with a zero. */
+const showsOriginal = (where: Locator): Promise<boolean> => where.evaluate((one) => [...one.querySelectorAll("img")].some(({ src }) => /\/v1\/files\/A[A-P]/.test(src)));
+
+test("a large WebP moves in the list and when it is opened", async () => {
+  await send("Large and moving", { name: "large.webp", mimeType: "image/webp", buffer: await webpFilm(1700, 900, ["red", "blue"]) });
+  for (const person of [ada, grace]) {
+    const message = person.stored("Large and moving");
+    await until(() => showsOriginal(message), "the original");
+    await isLoaded(message.locator("img"), "the film");
+    await moves(message.locator("img"), `the list of ${person.name}`);
+  }
+  await grace.stored("Large and moving").getByRole("button", { name: "Open the picture large.webp" }).click();
+  const viewer = grace.page.getByRole("dialog", { name: "Pictures" });
+  await until(() => showsOriginal(viewer), "the original in the viewer");
+  await viewer.getByRole("button", { name: "Stop large.webp" }).click();
+  await until(async () => !(await showsOriginal(viewer)), "the first frame");
+  await grace.page.keyboard.press("Escape");
+});
+
+test("with reduced motion, pictures stand still until one plays them", async () => {
+  await send("Small and moving", { name: "small.gif", mimeType: "image/gif", buffer: film(120, 80, [10, 120]) });
+  const calm = await (await Person.arrive("calm", server.page, { reducedMotion: true })).register();
+  try {
+    await calm.joinRoom("Gallery");
+    for (const [text, name] of [["Small and moving", "small.gif"], ["Large and moving", "large.webp"]] as const) {
+      const message = calm.stored(text);
+      const play = message.getByRole("button", { name: `Play ${name}` });
+      await play.waitFor();
+      expect(await showsOriginal(message)).toBe(false);
+      await message.getByRole("button", { name: `Open the picture ${name}` }).click();
+      const viewer = calm.page.getByRole("dialog", { name: "Pictures" });
+      await viewer.getByRole("button", { name: `Play ${name}` }).waitFor();
+      await until(() => viewer.locator("canvas").evaluate((one) => (one as HTMLCanvasElement).width !== 300), "the first frame");
+      expect(await showsOriginal(viewer)).toBe(false);
+      await calm.page.keyboard.press("Escape");
+      await calm.shot("pictures-still");
+      await play.click();
+      await until(() => showsOriginal(message), "the original");
+    }
+    await calm.isAccessible("pictures that move");
+    expect(calm.complaints).toEqual([]);
+  } finally {
+    await calm.leave();
+  }
+});
+
+test("nothing blurred stays behind a transparent picture", async () => {
+  await send("Like glass", { name: "glass.png", mimeType: "image/png", buffer: await draw(600, 400, "rgb(255 0 0 / 30%)") });
+  for (const person of [ada, grace]) {
+    const picture = person.stored("Like glass").locator("img");
+    await isLoaded(picture, "the picture");
+    await until(() => picture.evaluate((one) => getComputedStyle(one.parentElement!).backgroundImage === "none"), "the end of the blurred one");
+  }
 });
 
 test("a room has a picture that everybody sees", async () => {

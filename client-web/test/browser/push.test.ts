@@ -1,7 +1,6 @@
 /** Notifications from the server, by Web Push. The browser's push service is replaced: tests reach none. */
 import { randomBytes } from "node:crypto";
 import { Rookery } from "@rookery/sdk";
-import type { CDPSession, Worker } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until } from "../server.js";
 import { connectUser, PASSWORD } from "../users.js";
@@ -13,9 +12,6 @@ type Scope = { registration: ServiceWorkerRegistration; showing?: Promise<void>;
 let server: Server;
 let grace: Rookery;
 let ada: Person;
-let worker: Worker;
-let devtools: CDPSession;
-let registrationId: string;
 let garden: string;
 let harbour: string;
 
@@ -42,18 +38,13 @@ beforeAll(async () => {
   grace = await connectUser(server, "grace");
   grace.learnRoom(await grace.rest.join(garden));
   harbour = await ada.createRoom("Harbour");
-  worker = ada.context.serviceWorkers()[0] ?? (await ada.context.waitForEvent("serviceworker"));
-  await worker.evaluate(() => {
+  await ada.inWorker(() => {
     const scope = globalThis as unknown as Scope;
     const show = scope.registration.showNotification.bind(scope.registration);
     scope.silences = [];
     scope.registration.showNotification = (title, options) =>
       (scope.showing = show(title, options).then(() => void scope.silences.push(options?.silent ?? false)));
   });
-  devtools = await ada.context.newCDPSession(ada.page);
-  devtools.on("ServiceWorker.workerRegistrationUpdated", ({ registrations }) => (registrationId = registrations[0]?.registrationId ?? registrationId));
-  await devtools.send("ServiceWorker.enable");
-  await until(() => registrationId, "the worker's registration");
 });
 afterAll(async () => {
   const { complaints } = ada;
@@ -63,9 +54,8 @@ afterAll(async () => {
   expect(complaints).toEqual([]);
 });
 
-const deliver = (data: string) => devtools.send("ServiceWorker.deliverPushMessage", { origin: new URL(server.page).origin, registrationId, data });
-const push = (message: object) => deliver(JSON.stringify({ type: "message", at: Date.now(), from_name: "Grace", is_direct: false, is_mentioned: false, ...message }));
-const shown = () => worker.evaluate(async () => {
+const push = (message: object) => ada.push(JSON.stringify({ type: "message", at: Date.now(), from_name: "Grace", is_direct: false, is_mentioned: false, ...message }));
+const shown = () => ada.inWorker(async () => {
   const scope = globalThis as unknown as Scope;
   // Chromium forgets a notification if it is asked for all while that one is about to appear.
   for (let last; last !== scope.showing;) await (last = scope.showing);
@@ -122,7 +112,7 @@ test("the worker shows what the server sends, and a click leads to the message",
   await push({ room: garden, room_name: "Garden $& ROOM", seq, text: "<b>wet</b> &amp; **cold**" });
   await until(async () => (await shown())[0]?.body.includes("wet"), "the next one");
   expect(await shown()).toEqual([{ title: "Grace in Garden $& ROOM", body: "<b>wet</b> &amp; **cold**", tag: garden }]);
-  await worker.evaluate(async () => {
+  await ada.inWorker(async () => {
     const scope = globalThis as unknown as { registration: ServiceWorkerRegistration; dispatchEvent(event: Event): void; NotificationEvent: new (type: string, init: object) => Event };
     const [notification] = await scope.registration.getNotifications();
     scope.dispatchEvent(new scope.NotificationEvent("notificationclick", { notification }));
@@ -148,7 +138,7 @@ test("a notification closes when its message is read", async () => {
 });
 
 test("every push shows a notification, which is silent if the user does not need it", async () => {
-  await worker.evaluate(() => void (globalThis as unknown as Scope).silences.splice(0));
+  await ada.inWorker(() => void (globalThis as unknown as Scope).silences.splice(0));
   // Garden is in sight. The reply in its thread stays unread.
   const reply = { room: garden, room_name: "Garden", seq: 1_000, thread: 3, text: "in a thread" };
   const pushes: [string, () => Promise<unknown>, boolean][] = [
@@ -157,18 +147,32 @@ test("every push shows a notification, which is silent if the user does not need
     ["an older one", () => push({ ...reply, seq: 999, text: "older" }), true],
     ["one in sight", () => push({ room: garden, seq: 1_001 }), true],
     ["an unknown kind", () => push({ type: "call" }), true],
-    ["no JSON", () => deliver("ping"), true],
-    ["no data", () => deliver(""), true],
+    ["no JSON", () => ada.push("ping"), true],
+    ["no data", () => ada.push(""), true],
   ];
   for (const [what, send, isSilent] of pushes) {
     await send();
-    const silences = await until(() => worker.evaluate(() => {
+    const silences = await until(() => ada.inWorker(() => {
       const { silences } = globalThis as unknown as Scope;
       return silences.length > 0 && silences.splice(0);
     }), what);
     expect(silences, what).toEqual([isSilent]);
     await until(async () => (await shown()).map(({ body }) => body).join() === reply.text, `only the reply after ${what}`);
   }
+});
+
+test("the worker speaks the language that the user has chosen", async () => {
+  const { page } = ada;
+  const choose = async (label: string, code: string) => {
+    await page.getByLabel(label).selectOption(code);
+    await until(() => page.evaluate(async (code) => (await (await caches.match("/language"))?.text()) === code, code), "the language");
+  };
+  await openSettings();
+  await choose("Language", "de");
+  await push({ room: harbour, seq: 1_000 });
+  await until(async () => (await shown()).some(({ body }) => body === "Neue Nachricht"), "the German notification");
+  await choose("Sprache", "en");
+  await page.keyboard.press("Escape");
 });
 
 test("signing out ends the subscription", async () => {

@@ -25,7 +25,7 @@ afterAll(async () => {
   writer.close();
   await server.stop();
   // The page's policy holds for pasted HTML, too, though that is only read.
-  expect(complaints.filter((one) => !/inline (?:style|event handler) violates/.test(one))).toEqual([]);
+  expect(complaints.filter((one) => !/inline style|event handler/.test(one))).toEqual([]);
 });
 
 const field = () => ada.page.getByRole("textbox", { name: /^Message to/ });

@@ -5,26 +5,25 @@ import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { Entry } from "@rookery/sdk";
-import { binary, Server, until } from "../server.js";
-import { connectUser } from "../users.js";
+import { binary, Server, until, WITHOUT_LIMITS } from "../server.js";
+import { connectUser, fill } from "../users.js";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 const rustBot = process.env["ROOKERY_EXAMPLE_BOT"] ?? join(dirname(binary), "examples/bot");
 const bots: [name: string, command: string, args: string[], answer: (text: string) => string][] = [
   ["the bot in Rust", rustBot, [], () => "Noted."],
   // As `npm run echo-bot` does, but npm itself would end by the signal and hide the exit code.
-  ["the echo bot in TypeScript", here("../../node_modules/.bin/vite-node"), ["--config", "vite.config.ts", "../examples/echo-bot.ts", "--"], (text) => text],
+  ["the echo bot in TypeScript", here("../../node_modules/.bin/vite-node"), ["--config", "vitest.config.ts", "../examples/echo-bot.ts", "--"], (text) => text],
 ];
 
 let server: Server;
 let users = 0;
-beforeAll(async () => { server = await new Server().start(); });
+beforeAll(async () => { server = await new Server(WITHOUT_LIMITS).start(); });
 afterAll(async () => server?.stop());
 
 /** Starts a bot, and waits until it says that it is ready. */
 async function start(command: string, args: string[]): Promise<ChildProcess> {
-  const env = { ...process.env, NODE_OPTIONS: "--experimental-websocket --no-warnings" };
-  const bot = spawn(command, args, { cwd: here("../.."), env, stdio: ["ignore", "pipe", "inherit"], detached: true });
+  const bot = spawn(command, args, { cwd: here("../.."), stdio: ["ignore", "pipe", "inherit"], detached: true });
   let output = "";
   bot.stdout!.on("data", (chunk: Buffer) => void (output += chunk.toString()));
   await until(() => output.includes("Ctrl C stops") || bot.exitCode !== null, "the bot");
@@ -34,6 +33,7 @@ async function start(command: string, args: string[]): Promise<ChildProcess> {
 
 /** Presses Ctrl C, which reaches the whole process group, and returns the exit code. */
 async function interrupt(bot: ChildProcess): Promise<number | null> {
+  if (bot.exitCode !== null) return bot.exitCode;
   const exited = new Promise<number | null>((resolve) => bot.once("exit", (code) => resolve(code)));
   process.kill(-bot.pid!, "SIGINT");
   return exited;
@@ -63,5 +63,29 @@ test.each(bots)("%s answers each message once, also after a restart of the serve
   expect(await interrupt(bot)).toBe(0);
   expect(said("message")).toHaveLength(4);
   expect(answers()).toEqual(expected());
+  user.close();
+});
+
+test("the echo bot answers 1,000 messages that came while it was away, in order, also if the server restarts meanwhile", async () => {
+  const [, command, args] = bots[1]!;
+  const user = await connectUser(server, "patient");
+  const room = (await user.rest.createRoom({ name: "Backlog", visibility: "public" })).id;
+  const after = await fill(user, room, ["answered before"]);
+  const texts = Array.from({ length: 1_000 }, (_, n) => `message ${n}`);
+  await fill(user, room, texts);
+
+  const bot = await start(command, [...args, server.url, room, String(after)]);
+  const answers: unknown[] = [];
+  try {
+    for await (const { kind, body } of user.entries(room, after, { signal: AbortSignal.timeout(90_000) })) {
+      if (kind !== "reply") continue;
+      if (answers.push(body?.["text"]) === 100) await server.kill().then(() => server.start());
+      if (answers.length === texts.length) break;
+    }
+  } finally {
+    expect(await interrupt(bot)).toBe(0);
+  }
+  expect(answers).toEqual(texts);
+  expect((await user.rest.entries(room)).entries.at(-1)).toMatchObject({ kind: "reply", body: { text: texts.at(-1) } });
   user.close();
 });

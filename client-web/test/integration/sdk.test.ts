@@ -340,3 +340,67 @@ describe("a server that is killed", () => {
     expect(page.entries.filter((entry) => entry.kind === "message").map((entry) => entry.body?.["text"])).toEqual(wanted);
   });
 });
+
+describe("presence", () => {
+  const status = (one: Rookery, other: Rookery) => one.people.presence(other.me)?.status;
+  async function strangers(): Promise<[Rookery, Rookery]> {
+    const [ada, bob] = [await user(), await user()];
+    ada.people.watch([bob.me]);
+    bob.people.watch([ada.me]);
+    await until(() => status(ada, bob) === "offline" && status(bob, ada) === "offline", "the first answers");
+    return [ada, bob];
+  }
+  const meet = (ada: Rookery, bob: Rookery) => until(() => status(ada, bob) === "online" && status(bob, ada) === "online", "the presence", 10_000);
+
+  test.each([
+    ["writes in it, while it is open", true, (bob: Rookery, _: string, room: string) => bob.send(room, "Hello")],
+    ["opens it, while it is not open", false, (bob: Rookery, ada: string) => bob.rest.direct(ada)],
+  ])("both people of a new direct room are online when the second %s", async (_, isOpen, accept) => {
+    const [ada, bob] = await strangers();
+    const room = await ada.rest.direct(bob.me);
+    ada.learnRoom(room);
+    ada.send(room.id, "Hello");
+    await until(() => bob.room(room.id), "the room");
+    if (isOpen) for (const one of [ada, bob]) one.open(room.id);
+    await accept(bob, ada.me, room.id);
+    await meet(ada, bob);
+  });
+
+  test("a watched user who joins a room is online, and sees its members", async () => {
+    const [ada, bob] = await strangers();
+    const room = await ada.rest.createRoom({ name: "Meeting", visibility: "public" });
+    ada.learnRoom(room);
+    await bob.rest.join(room.id);
+    await meet(ada, bob);
+  });
+});
+
+test("a burst of 1,000 messages is stored once and in order within the server's rates, over a restart", async () => {
+  // Higher than the defaults, with which it takes 34 seconds; the SDK has to learn them.
+  const rates = { USER_SENDS_PER_SECOND: "400", USER_SENDS_BURST: "300", FRAMES_PER_SECOND: "500", FRAMES_BURST: "400" };
+  const fast = await new Server(Object.fromEntries(Object.entries(rates).map(([key, value]) => [`ROOKERY__LIMITS__${key}`, value]))).start();
+  const ada = await connectUser(fast, "ada");
+  try {
+    const room = (await ada.rest.createRoom({ name: "Burst", visibility: "public" })).id;
+    const limited: unknown[] = [];
+    ada.connection.on("frame", (frame) => "code" in frame && frame.code === "rate_limited" && limited.push(frame));
+    const sent = Array.from({ length: 1_000 }, (_, n) => `message ${n}`);
+    const locals = sent.map((text) => ada.send(room, text));
+    await ada.once("sent", ({ local }) => local === locals[400]);
+    await fast.kill();
+    await fast.start();
+    expect(await ada.settled()).toEqual([]);
+
+    const { head = 0 } = await ada.rest.room(room);
+    const stored: unknown[] = [];
+    for await (const { seq, kind, body } of ada.entries(room, 0)) {
+      if (kind === "message") stored.push(body?.["text"]);
+      if (seq === head) break;
+    }
+    expect(stored).toEqual(sent);
+    expect(limited).toEqual([]);
+  } finally {
+    ada.close();
+    await fast.stop();
+  }
+});

@@ -1,5 +1,5 @@
 /**
- * Measures how soon the application can be read on a slow phone, and prints the table of `docs/benchmarks.md`. The
+ * Measures how soon the application can be read on a slow phone, and prints a table. The
  * processor is slowed over the DevTools protocol; the network by a proxy, because the service worker has its own.
  */
 import "../node.js";

@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { RestRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
+  import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
@@ -13,12 +14,15 @@
   let text = $state("");
   let found = $state.raw<RestRoom[]>([]);
   let next = $state<string | null>(null);
-  let searched = $state(false);
+  /** The text that `found` is for; null before the first answer. */
+  let searched = $state<string | null>(null);
+  const highlighted = new Highlighted(() => (searched && searched === text.trim() ? found : []), ({ id }) => id);
   let failure = $state.raw<unknown>(null);
 
   $effect(() => {
     const wanted = text.trim();
-    const pause = setTimeout(() => void search(wanted), searched ? PAUSE_MS : 0);
+    highlighted.goTo(null);
+    const pause = setTimeout(() => void search(wanted), wanted ? PAUSE_MS : 0);
     return () => clearTimeout(pause);
   });
 
@@ -28,7 +32,7 @@
       if (wanted !== text.trim()) return;
       found = cursor ? [...found, ...page.items] : page.items;
       next = page.next ?? null;
-      searched = true;
+      searched = wanted;
       failure = null;
     } catch (error) {
       failure = error;
@@ -48,12 +52,13 @@
 
 <Dialog title={t.browseRooms} {onclose} wide>
   <!-- svelte-ignore a11y_autofocus -->
-  <input class="input" type="search" aria-label={t.searchRooms} placeholder={t.searchByNameOrTopic} bind:value={text} autofocus autocomplete="off" spellcheck="false" />
+  <input class="input" type="search" aria-label={t.searchRooms} placeholder={t.searchByNameOrTopic} bind:value={text} autofocus autocomplete="off" spellcheck="false"
+    onkeydown={(event) => highlighted.onkeydown(event, open)} />
   {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
   <ul aria-live="polite">
     {#each found as room (room.id)}
       {@const member = !!chat.room(room.id)?.role}
-      <li>
+      <li data-highlighted={highlighted.is(room)} {@attach highlighted.is(room) && inSight}>
         <span class="sign"><Icon name="hash" size={20} /><AvatarImage avatar={room.avatar} width={36} /></span>
         <span class="grow">
           <strong class="cut" dir="auto">{room.name}</strong>
@@ -63,16 +68,17 @@
         <button class="button small" class:primary={!member} type="button" onclick={() => open(room)} aria-label={member ? t.openNamed(room.name ?? "") : t.joinNamed(room.name ?? "")}>{member ? t.open : t.join}</button>
       </li>
     {:else}
-      {#if searched}<li class="soft">{t.nothingFound} <button type="button" class="button small" onclick={oncreate}>{t.createRoom}</button></li>{/if}
+      {#if searched !== null}<li class="soft">{t.nothingFound} <button type="button" class="button small" onclick={oncreate}>{t.createRoom}</button></li>{/if}
     {/each}
   </ul>
   {#if next}<button class="button" type="button" onclick={() => search(text.trim(), next!)}>{t.showMore}</button>{/if}
 </Dialog>
 
 <style>
-  li { display: flex; align-items: center; gap: var(--s3); padding: var(--s3) 0; border-bottom: 1px solid var(--line); }
+  li { display: flex; align-items: center; gap: var(--s3); padding: var(--s3) var(--s2); border-bottom: 1px solid var(--line); }
+  li[data-highlighted="true"] { border-radius: var(--radius); background: var(--accent-wash); }
   li:last-child { border: 0; }
   .sign { position: relative; display: grid; place-items: center; width: 36px; height: 36px; flex: none; border-radius: var(--radius); background: var(--side); color: var(--soft); }
-  strong { display: block; font-weight: 600; }
+  strong { font-weight: 600; }
   .topic { display: block; font-size: var(--text-m); overflow-wrap: anywhere; }
 </style>

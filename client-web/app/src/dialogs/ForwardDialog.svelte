@@ -2,8 +2,10 @@
   import type { Id, ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { fold } from "../lib/fold.js";
+  import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import type { MessageLine } from "../lib/lines.js";
+  import { FixedOrder } from "../lib/order.js";
   import { reason } from "../lib/reasons.js";
   import Dialog from "../parts/Dialog.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
@@ -12,15 +14,20 @@
   let { line, from, onclose }: { line: MessageLine; from: Id; onclose: () => void } = $props();
   let busy = $state(false);
   let text = $state("");
-  const found = $derived(chat.rooms.filter((room) => room.role && fold(chat.title(room)).includes(fold(text.trim()))));
+  const MOST = 50;
+  const order = new FixedOrder<ListedRoom>(({ id }) => id);
+  const found = $derived(order.of(chat.rooms).filter((room) => room.role && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
+  const highlighted = new Highlighted(() => found, ({ id }) => id);
 
   /** As a quotation with the name of its author. Files need a connection: the server makes them readable in the other room. */
   async function forward(room: ListedRoom) {
+    if (busy) return;
     busy = true;
     try {
       const files = await Promise.all(line.files.map(({ id }) => chat.rookery.rest.shareFile(room.id, { room: from, seq: line.seq, file: id })));
       const text = `**${chat.name(line.from)}**${line.text && `\n${line.text.replace(/^/gm, "> ")}`}`;
-      if (chat.send(room.id, { text, ...(files.length && { files }) })) chat.tell(t.forwarded(chat.title(room)));
+      chat.rookery.send(room.id, { text, ...(files.length && { files }) });
+      chat.tell(t.forwarded(chat.title(room)));
     } catch (error) {
       chat.tell(reason(error));
     }
@@ -30,10 +37,15 @@
 
 <Dialog title={t.forwardTo} {onclose}>
   <!-- svelte-ignore a11y_autofocus -->
-  <input class="input" type="search" aria-label={t.searchRooms} placeholder={t.searchRooms} bind:value={text} autofocus autocomplete="off" />
+  <input class="input" type="search" aria-label={t.searchRooms} placeholder={t.searchRooms} bind:value={text} autofocus autocomplete="off"
+    oninput={() => highlighted.goTo(null)} onkeydown={(event) => highlighted.onkeydown(event, forward)} />
+  <p class="unseen" role="status">{highlighted.item ? chat.title(highlighted.item) : ""}</p>
   <ul>
-    {#each found.slice(0, 50) as room (room.id)}
-      <li><button class="item" type="button" disabled={busy} onclick={() => forward(room)}><RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span></button></li>
+    {#each found as room (room.id)}
+      <li>
+        <button class="item" type="button" disabled={busy} data-highlighted={highlighted.is(room)} {@attach highlighted.is(room) && inSight}
+          onpointermove={() => highlighted.goTo(room)} onfocus={() => highlighted.goTo(room)} onclick={() => forward(room)}><RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span></button>
+      </li>
     {:else}<li class="soft">{t.nothingFound}</li>{/each}
   </ul>
 </Dialog>

@@ -5,10 +5,12 @@
   import { reason } from "../lib/reasons.js";
   import Dialog from "../parts/Dialog.svelte";
   import PeopleSearch from "../parts/PeopleSearch.svelte";
+  import ConfirmDialog from "./ConfirmDialog.svelte";
 
   let { room, onclose }: { room: ListedRoom; onclose: () => void } = $props();
   let made = $state.raw<NewInvite | null>(null);
   let invites = $state.raw<Invite[]>([]);
+  let revoking = $state.raw<Invite | null>(null);
   let once = $state(false);
   let failure = $state.raw<unknown>(null);
   let told = $state("");
@@ -37,6 +39,7 @@
     await list();
   });
   const revoke = (one: Invite) => attempt(async () => {
+    revoking = null;
     await rest.revokeInvite(room.id, one.id);
     if (made?.id === one.id) made = null;
     await list();
@@ -66,7 +69,7 @@
     {#if invites.length}
       <ul>
         {#each invites as one (one.id)}
-          <li class="line"><span class="grow soft tiny">{t.used(one.uses, one.max_uses ?? null, moment(one.expires_at))}</span><button class="button small danger" type="button" onclick={() => revoke(one)}>{t.revoke}</button></li>
+          <li class="line"><span class="grow soft tiny">{t.used(one.uses, one.max_uses ?? null, moment(one.expires_at))}</span><button class="button small danger" type="button" onclick={() => (revoking = one)}>{t.revoke}</button></li>
         {/each}
       </ul>
     {/if}
@@ -74,6 +77,7 @@
   <p role="status" class="tiny">{told}</p>
   {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
 </Dialog>
+{#if revoking}<ConfirmDialog title={t.askRevoke} text={t.askRevokeWhy} act={t.revoke} onclose={() => (revoking = null)} onconfirm={() => revoke(revoking!)} />{/if}
 
 <style>
   section { display: grid; gap: 0.6rem; }

@@ -20,6 +20,7 @@
   }
 
   async function open() {
+    if (busy || !chosen.length) return;
     busy = true;
     try {
       await (chosen.length === 1 ? chat.writeTo(chosen[0]!) : chat.writeToGroup(chosen.map(({ id }) => id)));
@@ -40,7 +41,7 @@
       {/each}
     </ul>
   {/if}
-  <PeopleSearch bind:this={search} act={t.choose} without={chosen.map(({ id }) => id)} onchoose={add} full={chosen.length >= MOST_OTHERS} />
+  <PeopleSearch bind:this={search} act={t.choose} without={chosen.map(({ id }) => id)} onchoose={add} ondone={open} full={chosen.length >= MOST_OTHERS} />
   {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
   <div class="line end">
     <span class="grow soft tiny">{t.oneOrSeveral(MOST_OTHERS)}</span>

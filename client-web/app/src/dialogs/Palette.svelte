@@ -1,10 +1,12 @@
 <script lang="ts">
-  import type { Profile, RestRoom } from "@rookery/sdk";
+  import type { ListedRoom, Profile, RestRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { iconOf } from "../lib/conversations.js";
   import { fold } from "../lib/fold.js";
+  import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { layer } from "../lib/layers.js";
+  import { FixedOrder } from "../lib/order.js";
   import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import { searchPanel } from "../lib/search.svelte.js";
@@ -35,15 +37,22 @@
     run: () => unknown;
   }
 
+  interface Group {
+    name: string;
+    choices: Choice[];
+  }
+
   const PAUSE_MS = 120;
   const MOST = 8;
   const id = $props.id();
   let text = $state("");
   let people = $state.raw<Profile[]>([]);
   let rooms = $state.raw<RestRoom[]>([]);
-  let failure = $state.raw<unknown>(null);
-  let chosen = $state(0);
-  let list = $state<HTMLElement>();
+  /** The text that the server has answered. */
+  let searched = $state("");
+  /** Enter came before the answer. */
+  let isEntered = false;
+  const order = new FixedOrder<ListedRoom>(({ id }) => id);
 
   /** Every word has to begin a word of the name. */
   function fits(name: string): boolean {
@@ -51,34 +60,38 @@
     return fold(text).trim().split(/[\s\-_.#@]+/).every((word) => found.includes(` ${word}`));
   }
 
-  const groups = $derived.by((): { name: string; choices: Choice[] }[] => {
+  const groups = $derived.by((): Group[] => {
     const wanted = text.trim();
-    const own = chat.rooms.filter((room) => fits(`${chat.title(room)} ${room.peer?.name ?? ""}`));
-    // Without a search, unread rooms come first.
-    const first = wanted ? own : [...own].sort((a, b) => Number(chat.unreadOf(b) > 0) - Number(chat.unreadOf(a) > 0));
+    const unreadFirst = [...chat.rooms].sort((a, b) => Number(chat.unreadOf(b) > 0) - Number(chat.unreadOf(a) > 0));
+    const own = order.of(unreadFirst).filter((room) => fits(`${chat.title(room)} ${room.peer?.name ?? ""}`));
     const known = new Set(chat.rooms.flatMap((room) => [room.id, room.peer?.id ?? room.id]));
-    const all: { name: string; choices: Choice[] }[] = [
-      { name: t.yourRooms, choices: first.slice(0, MOST).map((room) => ({
+    const here: Group[] = [
+      { name: t.yourRooms, choices: own.slice(0, MOST).map((room) => ({
         key: room.id, label: chat.title(room), text: chat.title(room), more: room.topic ?? "", unread: chat.unreadOf(room), run: () => router.go(roomHref(room.id)),
         ...(room.peer ? { face: chat.profiles.get(room.peer.id) ?? room.peer } : { icon: iconOf(room), avatar: room.avatar }),
       })) },
+      { name: t.commands, choices: commands.filter((command) => fits(command.name)).map((command) => ({ key: command.name, label: command.name, text: command.name, more: "", icon: command.icon, run: command.run })) },
+    ];
+    // What waits for the server comes last, and so moves nothing.
+    const answered: Group[] = !wanted || searched !== wanted ? [] : [
       { name: t.people, choices: people.filter((one) => !known.has(one.id)).slice(0, MOST).map((one) => ({
         key: one.id, label: t.writeTo(one.display_name), text: one.display_name, more: `@${one.name}`, face: one, run: () => chat.writeTo(one),
       })) },
       { name: t.publicRooms, choices: rooms.filter((room) => !known.has(room.id)).slice(0, MOST).map((room) => ({
         key: room.id, label: t.joinNamed(room.name ?? ""), text: room.name ?? t.unnamedRoom, more: [t.members(room.member_count ?? 0), room.topic].filter(Boolean).join(" · "), icon: "hash", avatar: room.avatar, run: () => chat.join(room.id),
       })) },
-      { name: t.commands, choices: commands.filter((command) => fits(command.name)).map((command) => ({ key: command.name, label: command.name, text: command.name, more: "", icon: command.icon, run: command.run })) },
-      { name: t.messages, choices: wanted ? [{ key: "search", label: t.searchFor(wanted), text: t.searchFor(wanted), more: "", icon: "search", run: () => (searchPanel.text = wanted) }] : [] },
+      { name: t.messages, choices: [{ key: "search", label: t.searchFor(wanted), text: t.searchFor(wanted), more: "", icon: "search", run: () => (searchPanel.text = wanted) }] },
     ];
-    return all.filter((group) => group.choices.length > 0);
+    return [...here, ...answered].filter((group) => group.choices.length > 0);
   });
   const choices = $derived(groups.flatMap((group) => group.choices));
+  const highlighted = new Highlighted(() => choices, ({ key }) => key);
 
   $effect(() => {
     const wanted = text.trim();
-    chosen = 0;
-    if (!wanted) return void (people = rooms = []);
+    isEntered = false;
+    highlighted.goTo(null);
+    if (!wanted) return;
     const pause = setTimeout(() => void search(wanted), PAUSE_MS);
     return () => clearTimeout(pause);
   });
@@ -90,8 +103,10 @@
     if (wanted !== text.trim()) return;
     people = users.status === "fulfilled" ? users.value.items.filter((one) => one.id !== chat.me?.id) : [];
     rooms = found.status === "fulfilled" ? found.value.items : [];
-    failure = found.status === "rejected" ? found.reason : null;
+    searched = wanted;
     chat.rookery.people.learn(people);
+    // Nobody joins a room, or writes to somebody, that they have not seen in the list.
+    if (isEntered && choices.length === 1) void run(choices[0]!);
   }
 
   async function run(choice: Choice) {
@@ -104,12 +119,8 @@
   }
 
   function onkeydown(event: KeyboardEvent) {
-    if (event.isComposing) return;
-    const by = { ArrowDown: 1, ArrowUp: -1 }[event.key];
-    if (by && choices.length) {
-      chosen = (chosen + by + choices.length) % choices.length;
-      list?.querySelector(`[data-at="${chosen}"]`)?.scrollIntoView({ block: "nearest" });
-    } else if (event.key === "Enter" && choices[chosen]) void run(choices[chosen]!);
+    if (highlighted.onkeydown(event, run)) return;
+    if (event.key === "Enter") isEntered = true;
     // Otherwise the first one would only empty the field.
     else if (event.key === "Escape") onclose();
     else return;
@@ -134,18 +145,19 @@
     <Icon name="search" />
     <!-- svelte-ignore a11y_autofocus -->
     <input type="search" aria-label={t.findAnything} placeholder={t.findAnything} bind:value={text} {onkeydown} autofocus autocomplete="off" spellcheck="false"
-      aria-controls="{id}-list" aria-activedescendant={choices.length ? `${id}-${chosen}` : undefined} />
+      aria-controls="{id}-list" aria-activedescendant={highlighted.item && `${id}-${choices.indexOf(highlighted.item)}`} />
     <kbd>Esc</kbd>
   </div>
   <!-- Who can only scroll with the keyboard reaches it with Tab. -->
-  <div class="list" id="{id}-list" role="listbox" aria-label={t.findAnything} tabindex="0" {onkeydown} bind:this={list}>
+  <div class="list" id="{id}-list" role="listbox" aria-label={t.findAnything} tabindex="0" {onkeydown}>
     {#each groups as group (group.name)}
       <div role="group" aria-label={group.name}>
         <p class="group">{group.name}</p>
         {#each group.choices as choice (choice.key)}
           {@const at = choices.indexOf(choice)}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_interactive_supports_focus -->
-          <div class="item" role="option" id="{id}-{at}" data-at={at} aria-label={[choice.label, choice.more, choice.unread ? t.newCount(choice.unread) : ""].filter(Boolean).join(" ")} aria-selected={at === chosen} onpointermove={() => (chosen = at)} onclick={() => run(choice)}>
+          <div class="item" role="option" id="{id}-{at}" aria-label={[choice.label, choice.more, choice.unread ? t.newCount(choice.unread) : ""].filter(Boolean).join(" ")}
+            aria-selected={highlighted.is(choice)} {@attach highlighted.is(choice) && inSight} onpointermove={() => highlighted.goTo(choice)} onclick={() => run(choice)}>
             {#if choice.face}<Avatar size="small" name={choice.face.display_name} colour={choice.face.colour} avatar={choice.face.avatar} />{:else}<span class="sign"><Icon name={choice.icon ?? "hash"} size={16} /><AvatarImage avatar={choice.avatar} width={22} /></span>{/if}
             <span class="name cut" class:unread={!!choice.unread} dir="auto">{choice.text}</span>
             <span class="grow soft tiny cut" dir="auto">{choice.more}</span>
@@ -155,7 +167,7 @@
       </div>
     {/each}
   </div>
-  {#if !choices.length}<p class="soft none" role="status">{failure ? reason(failure) : t.nothingFound}</p>{/if}
+  {#if !choices.length}<p class="soft none" role="status">{t.moment}</p>{/if}
 </dialog>
 
 <style>
@@ -171,8 +183,6 @@
   .list { flex: 1; padding: 0 var(--s2) var(--s2); overflow-y: auto; }
   .group { padding: var(--s3) var(--s3) var(--s1); color: var(--soft); font-size: var(--text-s); }
   .item { cursor: pointer; }
-  .item:hover:not([aria-selected="true"]) { background: none; }
-  .item[aria-selected="true"] { background: var(--accent-wash); }
   .sign { position: relative; display: grid; place-items: center; width: 22px; height: 22px; border-radius: 6px; color: var(--soft); }
   .name { flex: 0 1 auto; max-width: 60%; font-size: var(--text-l); }
   .unread { font-weight: 650; }

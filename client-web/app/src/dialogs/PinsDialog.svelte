@@ -1,9 +1,11 @@
 <script lang="ts">
   import { filesOf, mentionsOf, type Entry, type FileInfo, type ListedRoom } from "@rookery/sdk";
+  import { onMount } from "svelte";
   import Files from "../files/Files.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { textOf } from "../lib/lines.js";
+  import { FixedOrder } from "../lib/order.js";
   import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import { viewer } from "../lib/viewer.svelte.js";
@@ -12,7 +14,11 @@
   import Markup from "../parts/Markup.svelte";
 
   let { room, onclose }: { room: ListedRoom; onclose: () => void } = $props();
-  const pins = $derived(chat.pins.of(room.id) ?? []);
+  const order = new FixedOrder<Entry>(({ seq }) => String(seq));
+  const pins = $derived(order.of(chat.pins.of(room.id) ?? []));
+
+  // Edits may have been missed without a connection.
+  onMount(() => void chat.pins.load(room.id).catch(() => {}));
 
   function open({ seq }: Entry) {
     onclose();

@@ -1,11 +1,11 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { language, LANGUAGES, t } from "../lib/language.svelte.js";
+  import { LANGUAGES, t } from "../lib/language.svelte.js";
   import { reason } from "../lib/reasons.js";
   import { DENSITIES, settings, THEMES } from "../lib/settings.svelte.js";
 
-  /** Settings of this browser, and the people who are blocked. */
+  /** The user's settings, and the people who are blocked. */
   const { rest } = chat.rookery;
   let blocked = $state.raw<Profile[]>([]);
   const id = $props.id();
@@ -27,19 +27,19 @@
   <div class="grid">
     <div class="field">
       <label for="{id}-theme">{t.theme}</label>
-      <select class="input" id="{id}-theme" value={settings.current.theme} onchange={(event) => settings.change({ theme: event.currentTarget.value as (typeof THEMES)[number] })}>
+      <select class="input" id="{id}-theme" value={settings.theme} onchange={(event) => settings.change({ theme: event.currentTarget.value })}>
         {#each THEMES as theme (theme)}<option value={theme}>{t.themes[theme]}</option>{/each}
       </select>
     </div>
     <div class="field">
       <label for="{id}-density">{t.density}</label>
-      <select class="input" id="{id}-density" value={settings.current.density} onchange={(event) => settings.change({ density: event.currentTarget.value as (typeof DENSITIES)[number] })}>
+      <select class="input" id="{id}-density" value={settings.density} onchange={(event) => settings.change({ density: event.currentTarget.value })}>
         {#each DENSITIES as density (density)}<option value={density}>{t.densities[density]}</option>{/each}
       </select>
     </div>
     <div class="field">
       <label for="{id}-language">{t.language}</label>
-      <select class="input" id="{id}-language" value={settings.current.language} onchange={(event) => { settings.change({ language: event.currentTarget.value }); void language.choose(event.currentTarget.value); }}>
+      <select class="input" id="{id}-language" value={settings.language} onchange={(event) => settings.change({ language: event.currentTarget.value })}>
         <option value="">{t.languageOfBrowser}</option>
         {#each Object.entries(LANGUAGES) as [code, { name }] (code)}<option value={code} lang={code}>{name}</option>{/each}
       </select>

@@ -8,6 +8,7 @@
   import Avatar from "../parts/Avatar.svelte";
   import Dialog from "../parts/Dialog.svelte";
   import AvatarField from "./AvatarField.svelte";
+  import ConfirmDialog from "./ConfirmDialog.svelte";
   import EmailSettings from "./EmailSettings.svelte";
   import NotificationPreferences from "./NotificationPreferences.svelte";
   import Preferences from "./Preferences.svelte";
@@ -20,6 +21,7 @@
   let devices = $state.raw<Device[]>([]);
   let oldPassword = $state("");
   let newPassword = $state("");
+  let isAsking = $state(false);
   let told = $state("");
   let failure = $state.raw<unknown>(null);
 
@@ -53,6 +55,9 @@
       await list();
     });
   }
+
+  /** This application names its devices in English. */
+  const labelOf = ({ label }: Device): string => label.replace(/^(\w+) on ([\w ]+)$/, (_, browser: string, system: string) => t.browserOn(browser, system)) || t.aDevice;
 
   const signOutDevice = (device: Device) => attempt("", async () => {
     await rest.signOutDevice(device.device);
@@ -94,14 +99,14 @@
     <ul>
       {#each devices as device (device.device)}
         <li class="line">
-          <span class="grow"><span class="cut">{device.label || t.aDevice}{device.current ? t.thisOne : ""}</span><span class="soft tiny">{t.lastUsed(moment(device.last_used_at))}</span></span>
-          {#if !device.current}<button class="button small danger" type="button" onclick={() => signOutDevice(device)} aria-label={t.signOutDevice(device.label || t.aDevice)}>{t.signOut}</button>{/if}
+          <span class="grow"><span class="cut">{labelOf(device)}{device.current ? t.thisOne : ""}</span><span class="soft tiny">{t.lastUsed(moment(device.last_used_at))}</span></span>
+          {#if !device.current}<button class="button small danger" type="button" onclick={() => signOutDevice(device)} aria-label={t.signOutDevice(labelOf(device))}>{t.signOut}</button>{/if}
         </li>
       {/each}
     </ul>
     <div class="line">
       <button class="button" type="button" onclick={() => attempt("", () => chat.signOut())}>{t.signOut}</button>
-      {#if devices.length > 1}<button class="button danger" type="button" onclick={() => attempt("", () => rest.signOutEverywhere())}>{t.signOutEverywhere}</button>{/if}
+      {#if devices.length > 1}<button class="button danger" type="button" onclick={() => (isAsking = true)}>{t.signOutEverywhere}</button>{/if}
     </div>
   </section>
   <EmailSettings />
@@ -115,13 +120,17 @@
     </form>
   </details>
 </Dialog>
+{#if isAsking}
+  <ConfirmDialog title={t.askSignOutEverywhere} text={t.askSignOutEverywhereWhy} act={t.signOut} onclose={() => (isAsking = false)}
+    onconfirm={() => { isAsking = false; void attempt("", () => rest.signOutEverywhere()); }} />
+{/if}
 
 <style>
   .pair { display: flex; gap: 0.75rem; align-items: flex-end; }
   .colour { width: 64px; padding: 4px; }
   .low { flex: none; min-width: 96px; }
   li { padding: 0.3rem 0; }
-  li .cut, li .soft { display: block; }
+  li .soft { display: block; }
   p:empty { display: none; }
   summary { font-weight: 650; cursor: pointer; }
   details form { margin-top: 0.8rem; }

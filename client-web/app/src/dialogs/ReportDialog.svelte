@@ -31,12 +31,12 @@
 
 <Dialog title={t.reportThis} {onclose}>
   <form class="form" onsubmit={report}>
-    <p class="cut soft" dir="auto">{chat.name(line.from)}: {gist(line.text, line.files)}</p>
+    <p class="cut soft"><bdi>{chat.name(line.from)}</bdi>: <bdi>{gist(line.text, line.files)}</bdi></p>
     <div class="field">
       <label for={id}>{t.reason} <span class="soft">{t.optional}</span></label>
       <!-- svelte-ignore a11y_autofocus -->
       <input class="input" {id} bind:value={why} maxlength="256" autocomplete="off" autofocus dir="auto" />
-      <small>{isConversation(room) ? t.reportToServer : t.reportToRoom}</small>
+      <small>{isConversation(room) ? t.reportToServer : t.reportToRoom}{room.durability === "ephemeral" ? ` ${t.reportIsKept}` : ""}</small>
     </div>
     {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
     <div class="line end">

@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { ListedRoom, MessageReport } from "@rookery/sdk";
+  import { onMount } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { plain } from "../lib/markup.js";
@@ -11,13 +12,19 @@
   let { room, onleave }: { room: ListedRoom; onleave: () => void } = $props();
   const { rest } = chat.rookery;
   let reports = $state.raw<MessageReport[]>([]);
+  let next = $state<string | null>(null);
   let deleting = $state<number | null>(null);
 
   /** Several people may have reported the same message. */
   const messages = $derived([...new Set(reports.map((report) => report.seq))].map((seq) => reports.filter((report) => report.seq === seq)));
 
   // Older servers have no reports.
-  $effect(() => void rest.reports(room.id).then(({ items }) => (reports = items), () => {}));
+  onMount(() => void load().catch(() => {}));
+
+  async function load() {
+    const page = await (next ? rest.moreReports(room.id, next) : rest.reports(room.id));
+    [reports, next] = [[...reports, ...page.items], page.next ?? null];
+  }
 
   function show(seq: number) {
     onleave();
@@ -35,11 +42,12 @@
 
   function remove(seq: number) {
     deleting = null;
-    if (chat.send(room.id, {}, { kind: "deletion", target: seq })) void close(seq);
+    chat.rookery.delete(room.id, seq);
+    void close(seq);
   }
 </script>
 
-{#if messages.length}
+{#if messages.length || next}
   <section class="form part" aria-label={t.reportedMessages}>
     <h3>{t.reportedMessages}</h3>
     <ul>
@@ -57,6 +65,7 @@
         </li>
       {/each}
     </ul>
+    {#if next}<button class="button small" type="button" onclick={() => load().catch((error: unknown) => chat.tell(reason(error)))}>{t.showMore}</button>{/if}
   </section>
 {/if}
 {#if deleting !== null}<ConfirmDialog title={t.deleteThis} text={t.deleteForAll} act={t.delete} onclose={() => (deleting = null)} onconfirm={() => remove(deleting!)} />{/if}

@@ -27,8 +27,7 @@
 </script>
 
 {#snippet picture(file: FileInfo)}
-  {#if onopen}<button type="button" tabindex={stop} aria-label={t.openPicture(file.name)} onclick={() => onopen(file)}><Picture {file} {place} /></button>
-  {:else}<Picture {file} {place} alt={file.name} />{/if}
+  <Picture {file} {place} {stop} {onopen} />
   {@render over?.(file)}
 {/snippet}
 
@@ -48,6 +47,4 @@
   .grid { display: grid; grid-template-columns: repeat(3, minmax(0, 1fr)); gap: 4px; width: 320px; }
   .grid.two { grid-template-columns: repeat(2, minmax(0, 1fr)); }
   li { position: relative; aspect-ratio: 1; border-radius: var(--radius); }
-  button { display: block; width: 100%; height: 100%; padding: 0; border: 0; background: none; cursor: zoom-in; }
-  button:focus-visible { outline-offset: -3px; border-radius: inherit; }
 </style>

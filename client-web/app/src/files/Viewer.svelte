@@ -1,9 +1,12 @@
 <script lang="ts">
+  import type { FileLink } from "@rookery/sdk";
   import type { Attachment } from "svelte/attachments";
+  import { prefersReducedMotion } from "svelte/motion";
   import { chat } from "../lib/chat.svelte.js";
   import { download } from "../lib/download.js";
-  import { kindOf } from "../lib/files.js";
+  import { kindOf, mayMove } from "../lib/files.js";
   import { gist } from "../lib/gist.js";
+  import { shortcutKey } from "../lib/keys.js";
   import { moment, t } from "../lib/language.svelte.js";
   import { layer } from "../lib/layers.js";
   import { playing } from "../lib/playing.js";
@@ -12,6 +15,7 @@
   import { viewer, type Exhibit } from "../lib/viewer.svelte.js";
   import { contained, moved, WHOLE, zoomed, type View } from "../lib/zoom.js";
   import Icon from "../parts/Icon.svelte";
+  import FirstFrame from "./FirstFrame.svelte";
 
   /** Pictures over the whole window: keys, wheel and fingers enlarge them and lead to the others. */
   let { item }: { item: Exhibit } = $props();
@@ -21,13 +25,20 @@
   const CLOSE_UP = 2.5;
   /** Pixels after which a finger leads to another picture, or closes the viewer. */
   const SWIPE_PX = 60;
+  /** Two clicks or taps within this time are a double one. Not every browser sends `dblclick` for a finger. */
+  const DOUBLE_MS = 500;
   /** From this enlargement on, the picture as it was sent is sharper than the server's smaller one. */
   const ORIGINAL_FROM = 1.4;
 
   let view = $state.raw<View>(WHOLE);
   let frame = $state.raw({ width: innerWidth, height: innerHeight });
-  let large = $state("");
+  let link = $state.raw<FileLink | null>(null);
+  let kept = $state("");
   let original = $state("");
+  /** From then on the smaller picture would show through a transparent original. */
+  let hasOriginal = $state(false);
+  /** Whether the user has started or stopped a picture that moves. */
+  let wish = $state<boolean | null>(null);
   let isFailed = $state(false);
   /** How far a finger has moved the whole picture. */
   let pull = $state.raw({ x: 0, y: 0 });
@@ -39,36 +50,38 @@
   const isOnline = $derived(chat.link.state === "ready");
   const shown = $derived(contained({ width: file.width ?? 16, height: file.height ?? 9 }, frame));
   const caption = $derived(item.text && gist(item.text));
+  const isPlaying = $derived(!!link?.animated && (wish ?? !prefersReducedMotion.current));
+  // Only the original moves.
+  const large = $derived(link ? (isPlaying ? link.url : (link.preview_url ?? link.url)) : kept);
+  const isFrozen = $derived(!isPlaying && (link ? !!link.animated : mayMove(file) && prefersReducedMotion.current));
 
   // Another picture begins as a whole.
   $effect(() => {
     void item;
     view = WHOLE;
-    large = original = "";
-    isFailed = false;
+    kept = original = "";
+    link = wish = null;
+    isFailed = hasOriginal = false;
   });
 
   $effect(() => {
     if (!isPicture) return;
-    const { room, seq, file: { id, type } } = item;
+    const { room, seq, file: { id } } = item;
     let isCurrent = true;
-    let kept: string | null = null;
+    let made: string | null = null;
     if (isOnline) {
-      chat.rookery.files.link({ room, seq, file: id }).then((link) => {
-        if (!isCurrent) return;
-        if (!link) return void (isFailed = true);
-        // Only the original moves.
-        large = type === "image/gif" ? link.url : (link.preview_url ?? link.url);
+      chat.rookery.files.link({ room, seq, file: id }).then((found) => {
+        if (isCurrent) [link, isFailed] = [found, !found];
       }, () => isCurrent && (isFailed = true));
     } else {
       keptThumbnail({ room, seq, file: id }).then((url) => {
-        kept = url;
-        if (isCurrent && !large) large = url ?? "";
+        made = url;
+        if (isCurrent) kept = url ?? "";
       }, () => {});
     }
     return () => {
       isCurrent = false;
-      if (kept) URL.revokeObjectURL(kept);
+      if (made) URL.revokeObjectURL(made);
     };
   });
 
@@ -77,8 +90,8 @@
     if (!isPicture || !isClose || !isOnline) return;
     const { room, seq, file: { id } } = item;
     let isCurrent = true;
-    chat.rookery.files.link({ room, seq, file: id }).then((link) => {
-      if (isCurrent && link) original = link.url;
+    chat.rookery.files.link({ room, seq, file: id }).then((found) => {
+      if (isCurrent && found && !found.animated) original = found.url;
     }, () => {});
     return () => (isCurrent = false);
   });
@@ -119,7 +132,7 @@
       ArrowDown: () => (view = moved(view, 0, -pan, shown, frame)),
       PageUp: () => step(-1), PageDown: () => step(1), "+": () => zoom(STEP), "=": () => zoom(STEP), "-": () => zoom(1 / STEP), "0": () => (view = WHOLE),
     };
-    const wanted = act[event.key];
+    const wanted = act[shortcutKey(event)];
     if (!wanted) return;
     event.preventDefault();
     wanted();
@@ -135,6 +148,7 @@
   const fingers = new Map<number, { x: number; y: number }>();
   let begun = { x: 0, y: 0 };
   let wasMoved = false;
+  let tappedAt = -Infinity;
 
   function onpointerdown(event: PointerEvent) {
     if (!isPicture || event.button !== 0) return;
@@ -169,18 +183,21 @@
     if (event.type === "pointercancel") return;
     if (Math.abs(x) > SWIPE_PX) step(x > 0 ? -1 : 1);
     else if (y > SWIPE_PX) viewer.close();
-    // Beside the picture, a click closes; on it, nothing happens before a second one.
-    else if (!wasMoved && !fingers.size && !isOnPicture(event)) viewer.close();
+    else if (!wasMoved && !fingers.size) tap(event);
+  }
+
+  /** Beside the picture, a click closes; on it, nothing happens before a second one. */
+  function tap(event: PointerEvent) {
+    if (!isOnPicture(event)) return viewer.close();
+    const isDouble = event.timeStamp - tappedAt < DOUBLE_MS;
+    tappedAt = isDouble ? -Infinity : event.timeStamp;
+    if (isDouble) view = view.scale > 1 ? WHOLE : zoomed(view, CLOSE_UP, fromMiddle(event), shown, frame);
   }
 
   function isOnPicture(event: MouseEvent): boolean {
     const { x, y } = fromMiddle(event);
     return Math.abs(x - view.x) <= (shown.width * view.scale) / 2 && Math.abs(y - view.y) <= (shown.height * view.scale) / 2;
   }
-
-  const ondblclick = (event: MouseEvent) => {
-    if (isPicture && isOnPicture(event)) view = view.scale > 1 ? WHOLE : zoomed(view, CLOSE_UP, fromMiddle(event), shown, frame);
-  };
 </script>
 
 <svelte:window onresize={() => (frame = { width: innerWidth, height: innerHeight })} />
@@ -189,13 +206,14 @@
 <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
 <dialog aria-label={t.viewer} {@attach show} onclose={() => viewer.close()} {onkeydown}>
   <!-- svelte-ignore a11y_no_static_element_interactions -->
-  <div class="frame" class:enlarged={view.scale > 1} {onwheel} {onpointerdown} {onpointermove} {onpointerup} onpointercancel={onpointerup} {ondblclick}>
+  <div class="frame" class:enlarged={view.scale > 1} {onwheel} {onpointerdown} {onpointermove} {onpointerup} onpointercancel={onpointerup}>
     {#key file.id}
       {#if isPicture}
         <div class="picture" {@attach laid}>
           {#if previews.get(file.id) && !large}<img src={previews.get(file.id)!.url} alt="" draggable="false" />{/if}
-          {#if large}<img src={large} alt={file.name} draggable="false" onerror={() => (isFailed = true)} />{/if}
-          {#if original}<img src={original} alt="" draggable="false" />{/if}
+          {#if large && isFrozen}<FirstFrame src={large} alt={file.name} onerror={() => (isFailed = true)} />
+          {:else if large}<img class:replaced={hasOriginal} src={large} alt={file.name} draggable="false" onerror={() => (isFailed = true)} />{/if}
+          {#if original}<img src={original} alt="" draggable="false" onload={() => (hasOriginal = true)} />{/if}
         </div>
       {:else}
         <!-- svelte-ignore a11y_media_has_caption -->
@@ -209,6 +227,10 @@
       <p class="cut" dir="auto"><strong>{chat.name(item.from)}</strong></p>
       <p class="tiny cut">{moment(item.at)}{#if viewer.items.length > 1}{` · ${t.ofAll(at + 1, viewer.items.length)}`}{/if}</p>
     </div>
+    {#if link?.animated}
+      {@const label = isPlaying ? t.stopPlaying(file.name) : t.play(file.name)}
+      <button class="tool" type="button" aria-label={label} title={label} onclick={() => (wish = !isPlaying)}><Icon name={isPlaying ? "pause" : "play"} /></button>
+    {/if}
     {#if isPicture}
       <button class="tool wide" type="button" aria-label={t.zoomOut} title={t.zoomOut} disabled={view.scale <= 1} onclick={() => zoom(1 / STEP)}><Icon name="zoomOut" /></button>
       <button class="tool wide" type="button" aria-label={t.zoomIn} title={t.zoomIn} onclick={() => zoom(STEP)}><Icon name="zoomIn" /></button>
@@ -231,6 +253,7 @@
   .frame.enlarged { cursor: grab; }
   .picture { position: relative; flex: none; }
   img { position: absolute; inset: 0; width: 100%; height: 100%; }
+  .replaced { opacity: 0; }
   video { max-width: 100vw; max-height: calc(100dvh - 128px); }
   .notice { position: absolute; padding: var(--s2) var(--s4); border-radius: var(--radius); background: rgb(0 0 0 / 70%); }
   header { position: absolute; inset: 0 0 auto; display: flex; align-items: center; gap: var(--s1); padding: var(--s2) var(--s2) var(--s5) var(--s4); background: linear-gradient(rgb(0 0 0 / 70%), transparent); pointer-events: none; }

@@ -3,11 +3,11 @@ import { Refusal, type Body, type Id, type Seq, type UploadLimits } from "@rooke
 import { SvelteMap } from "svelte/reactivity";
 import { chat } from "./chat.svelte.js";
 import { deleteDraftFile, keepDraftFile, readDraftFiles } from "./draftfiles.js";
-import { problemOf, sizeName } from "./files.js";
+import { limitName, problemOf } from "./files.js";
 import { language, t } from "./language.svelte.js";
-import { ownName } from "./place.js";
 import { previews } from "./previews.svelte.js";
 import { steadyNow } from "./steady.js";
+import { browser } from "./storage.js";
 
 export interface Attachment {
   id: string;
@@ -15,7 +15,7 @@ export interface Attachment {
 }
 
 /** Remembers a server that takes no files, so that the button is not shown for a moment each time. */
-const WITHOUT = ownName("rookery.without_files");
+const WITHOUT = "without_files";
 /** What is left of the space changes with every file. */
 const LIMITS_MS = 60_000;
 /** Longest wait for the limits. Without an answer, the server decides about the file when it is there. */
@@ -23,7 +23,7 @@ const PATIENCE_MS = 2_000;
 
 class Attachments {
   /** Whether the server takes files at all. */
-  areAllowed = $state(localStorage.getItem(WITHOUT) === null);
+  areAllowed = $state(browser.text(WITHOUT) === null);
   readonly #chosen = new SvelteMap<string, readonly Attachment[]>();
   readonly #limits = new Map<Id, { at: number; limits: UploadLimits }>();
   #isKnown = false;
@@ -64,7 +64,7 @@ class Attachments {
       const chosen = this.of(place);
       const problem = limits ? problemOf(file, chosen.map((one) => one.file), limits) : file.size === 0 ? "empty" : null;
       if (problem) {
-        const most = problem === "too_many" ? limits!.files : sizeName(problem === "too_large" ? limits!.file_bytes : (limits?.left_bytes ?? 0), language.locale);
+        const most = problem === "too_many" ? limits!.files : limitName(problem === "too_large" ? limits!.file_bytes : (limits?.left_bytes ?? 0), language.locale);
         complaints.push(t.fileProblems[problem](file.name, most));
         continue;
       }
@@ -85,7 +85,7 @@ class Attachments {
   /** Queues the message of a writing field, with its files if there are some. */
   send(place: string, room: Id, body: Body, options: { target?: Seq }): void {
     const chosen = this.of(place);
-    if (!chosen.length) return void chat.send(room, body, options);
+    if (!chosen.length) return void chat.rookery.send(room, body, options);
     this.#chosen.delete(place);
     const local = chat.rookery.files.send(room, chosen.map(({ file }) => file), body, options);
     const { uploads = [] } = chat.rookery.pending(room).find((one) => one.local === local) ?? {};
@@ -116,8 +116,7 @@ class Attachments {
 
   #allow(areAllowed: boolean): void {
     this.areAllowed = areAllowed;
-    if (areAllowed) localStorage.removeItem(WITHOUT);
-    else localStorage.setItem(WITHOUT, "yes");
+    browser.set(WITHOUT, areAllowed ? null : true);
   }
 }
 

@@ -6,6 +6,7 @@ import type { Id, ListedRoom, OwnProfile, Profile } from "@rookery/sdk";
 import { within } from "./database.js";
 import type { Past } from "./past.js";
 import { ownName } from "./place.js";
+import { openCache } from "./storage.js";
 
 const DATABASE = ownName("rookery.cache");
 const KEY = "last";
@@ -24,5 +25,4 @@ export interface Copy {
 export const readCopy = (): Promise<Copy | null> => within(DATABASE, "readonly", (table) => table.get(KEY) as IDBRequest<Copy | undefined>).then((copy) => copy ?? null, () => null);
 export const writeCopy = (copy: Copy): Promise<unknown> => within(DATABASE, "readwrite", (table) => table.put(copy, KEY)).catch(() => null);
 export const deleteCopy = (): Promise<unknown> =>
-  // Pages without encryption have no caches.
-  Promise.all([within(DATABASE, "readwrite", (table) => table.clear()), globalThis.caches?.delete(THUMBNAILS)]).catch(() => null);
+  Promise.allSettled([within(DATABASE, "readwrite", (table) => table.clear()), openCache(THUMBNAILS).then(() => caches.delete(THUMBNAILS))]);

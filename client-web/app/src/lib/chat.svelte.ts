@@ -1,32 +1,37 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  Rookery, type ConnectionState, type Entry, type Id, type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type PresenceStatus,
+  reactionKey, Rookery, type ConnectionState, type Id, type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type PresenceStatus,
   type Profile, type Refusal, type Seq, type StatusText, type Timeline,
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
+import { account } from "./account.js";
 import { Batch } from "./batch.js";
 import { deleteDraftFiles } from "./draftfiles.js";
-import { drafts } from "./drafts.svelte.js";
 import { clock } from "./clock.svelte.js";
 import { deleteCopy, readCopy, writeCopy, type Copy } from "./cache.js";
 import { chosenName, isConversation } from "./conversations.js";
 import { t } from "./language.svelte.js";
 import type { MessageLine } from "./lines.js";
 import { RoomLog } from "./log.svelte.js";
+import { MarkedCounts } from "./marks.svelte.js";
 import { closeNotifications, notifications } from "./notifications.svelte.js";
 import { Pins } from "./pins.svelte.js";
-import { ownName, server } from "./place.js";
+import { server } from "./place.js";
+import { preferences } from "./preferences.svelte.js";
 import { forgetSubscription } from "./push.js";
+import { reason } from "./reasons.js";
 import { isForServer, roomHref, router } from "./route.svelte.js";
 import { settings } from "./settings.svelte.js";
+import { steadyNow } from "./steady.js";
+import { browser, tab } from "./storage.js";
 import { Threads } from "./threads.svelte.js";
 
 /** Set while somebody is signed in, so that the page does not try to refresh a session that does not exist. */
-const SIGNED_IN = ownName("rookery.signed_in");
+const SIGNED_IN = "signed_in";
 /** Set when somebody has signed in in this browser, and kept. */
-const KNOWN = ownName("rookery.known");
-/** Why the user was signed out, for the page after the reload. */
-const FAREWELL = ownName("rookery.farewell");
+const KNOWN = "known";
+/** Set for the page after the reload, when the session has ended by itself. */
+const FAREWELL = "farewell";
 /** The server does not announce invitations, so a visible page loads the list again at this interval. */
 const LIST_EVERY_MS = 60_000;
 /** Without a server, the page tries again at this interval, and when the network comes back. */
@@ -40,6 +45,7 @@ const NOTICE_MS = 6_000;
 
 interface Link {
   state: ConnectionState;
+  /** The next attempt, by `steadyNow`. */
   retryAt?: number;
   reason?: string;
 }
@@ -47,8 +53,8 @@ interface Link {
 class Chat {
   readonly rookery = new Rookery({ server, deviceLabel: deviceLabel(), spread: true });
   phase = $state<"starting" | "signed_out" | "ready">("starting");
-  /** Why the user has to sign in again, if the page should say it. */
-  farewell = $state("");
+  /** The session has ended, though the user did not sign out here. */
+  wasSignedOut = $state(tab.get(FAREWELL) === true);
   startError = $state.raw<unknown>(null);
   me = $state.raw<OwnProfile | null>(null);
   status = $state<PresenceStatus>("online");
@@ -69,8 +75,7 @@ class Chat {
   readonly #byId = $derived(new Map(this.rooms.map((room) => [room.id, room])));
   readonly #batch = new Batch();
   readonly #logs = new Map<Id, RoomLog>();
-  /** The edits of last messages. */
-  readonly #edited = new SvelteMap<Id, Entry>();
+  readonly #marked = new MarkedCounts(this.rookery.rest);
   /** The SDK has signed in and loaded the rooms. Before that, a copy of the last visit may be shown. */
   started = $state(false);
   card = $state.raw<{ user: Id; anchor: HTMLElement } | null>(null);
@@ -82,7 +87,11 @@ class Chat {
     const { rookery } = this;
     rookery.on("session", (session) => this.#signedIn(session.user));
     rookery.on("signed_out", ({ reason }) => void this.#signedOut(reason));
-    rookery.on("state", (link) => (this.link = link));
+    rookery.on("state", ({ retryAt, ...link }) => {
+      this.link = { ...link, ...(retryAt !== undefined && { retryAt: steadyNow() + retryAt - Date.now() }) };
+      if (link.state === "ready") for (const log of this.#logs.values()) log.present.refresh();
+    });
+    preferences.begin(rookery, (error) => this.tell(reason(error)));
     rookery.on("rooms", (rooms) => {
       if (!this.started) return;
       const show = () => (this.rooms = rooms);
@@ -105,16 +114,22 @@ class Chat {
     });
     rookery.on("status", ({ status }) => (this.status = status));
     rookery.on("closed", ({ room, code }) => this.#closed(room, code));
-    rookery.on("skipped", () => this.tell(t.missedMany));
+    rookery.on("skipped", ({ room }) => {
+      this.tell(t.missedMany);
+      this.#logs.get(room)?.present.refresh();
+    });
     rookery.timelines.on("entries", ({ room, entries }) => {
       this.#logs.get(room)?.heard(entries);
       this.pins.heard(room, entries);
       for (const entry of entries) {
-        const { last, read_seq = Infinity } = rookery.room(room) ?? {};
+        const { read_seq = Infinity } = rookery.room(room) ?? {};
         // Whoever writes has read what is above.
         if ((entry.kind === "message" || entry.kind === "reply") && entry.from === this.me?.id && entry.seq > read_seq) this.markRead(room, entry.seq);
-        if (entry.kind === "edit" && last && entry.target === last.seq && entry.from === last.from) this.#edited.set(room, entry);
       }
+    });
+    // A tab that shows only the copy has no session whose end it could hear of.
+    browser.onchange((name, value) => {
+      if (name === SIGNED_IN && value === null && this.phase === "ready" && !rookery.auth.session) void this.#signedOut("ended");
     });
     addEventListener("online", () => void this.again());
     rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));
@@ -127,17 +142,18 @@ class Chat {
 
   /** Whether somebody has signed in here before. */
   get isKnown(): boolean {
-    return localStorage.getItem(KNOWN) !== null;
+    return browser.text(KNOWN) !== null;
   }
 
   /** Continues the session of this browser, if it has one. Done when there may be something to show. */
   async begin(): Promise<void> {
-    if (!localStorage.getItem(SIGNED_IN)) {
+    if (browser.text(SIGNED_IN) === null) {
+      account.leave(true);
       this.phase = "signed_out";
       return;
     }
     const copy = await readCopy();
-    if (copy) this.#restore(copy);
+    if (copy && copy.me.id === (account.user ?? copy.me.id)) this.#restore(copy);
     void this.#start();
   }
 
@@ -183,23 +199,10 @@ class Chat {
     this.card = this.card?.anchor === anchor ? null : { user, anchor };
   }
 
-  /** Queues a message. Returns false while only a copy of the last visit is shown. */
-  send(...message: Parameters<Rookery["send"]>): boolean {
-    if (this.started) this.rookery.send(...message);
-    else this.tell(t.notConnected);
-    return this.started;
-  }
-
   /** Adds a reaction to a message, or takes it back. */
   react(room: Id, { seq, reactions }: MessageLine, emoji: string): void {
-    const had = reactions.some((reaction) => reaction.emoji === emoji && reaction.users.includes(this.me?.id ?? ""));
-    this.send(room, { emoji, ...(had && { remove: true }) }, { kind: "reaction", target: seq });
-  }
-
-  /** The last message of a room, or its edit, if there was one while the page was open. */
-  lastNow(room: Id, last: Entry): Entry {
-    const edit = this.#edited.get(room);
-    return edit?.target === last.seq ? edit : last;
+    const known = reactions.find((reaction) => reactionKey(reaction.emoji) === reactionKey(emoji));
+    this.rookery.react(room, seq, known?.emoji ?? emoji, known?.users.includes(this.me?.id ?? ""));
   }
 
   room(id: Id): ListedRoom | undefined {
@@ -257,9 +260,9 @@ class Chat {
   }
 
   unreadOf(room: ListedRoom): number {
-    const mark = settings.current.marks[room.id];
+    const mark = settings.marks.get(room.id);
     const unread = room.id === this.reading ? 0 : room.unread;
-    return mark === undefined ? unread : Math.max(unread, room.head - mark);
+    return mark === undefined ? unread : Math.max(unread, this.#marked.of(room, mark));
   }
 
   /** How many unread messages are for the user: all in a conversation, and mentions in a room. */
@@ -271,8 +274,9 @@ class Chat {
 
   /** The unread entries of a room that is being opened; null if there are none. */
   unreadIn(room: ListedRoom): { after: Seq; upto: Seq } | null {
-    const after = Math.min(room.read_seq, settings.current.marks[room.id] ?? Infinity);
-    settings.mark(room.id, undefined);
+    const after = Math.min(room.read_seq, settings.marks.get(room.id) ?? Infinity);
+    // The list opens again when the server has answered.
+    if (this.started) settings.mark(room.id, undefined);
     return after < room.head && room.head > 0 ? { after, upto: room.head } : null;
   }
 
@@ -324,12 +328,15 @@ class Chat {
 
   #startLater(): void {
     clearTimeout(this.#startTimer);
-    this.link = { state: "waiting", retryAt: Date.now() + START_AGAIN_MS };
+    this.link = { state: "waiting", retryAt: steadyNow() + START_AGAIN_MS };
     this.#startTimer = setTimeout(() => void this.#start(), START_AGAIN_MS);
   }
 
-  /** Shows what was there at the last visit, until the server has answered. */
+  /** Shows what was there at the last visit, with the messages that wait, until the server has answered. */
   #restore({ me, rooms, profiles, logs }: Copy): void {
+    account.enter(me.id, true);
+    // `start` reports a failure.
+    this.rookery.restore(me.id).catch(() => {});
     this.me = me;
     this.rooms = rooms;
     for (const profile of profiles) this.profiles.set(profile.id, profile);
@@ -355,38 +362,35 @@ class Chat {
   }
 
   #signedIn(user: OwnProfile): void {
-    localStorage.setItem(SIGNED_IN, "yes");
-    localStorage.setItem(KNOWN, "yes");
+    const before = account.enter(user.id, this.phase !== "signed_out");
+    browser.set(SIGNED_IN, true);
+    browser.set(KNOWN, true);
+    const forgotten = before && Promise.all([this.#forgetUnsent(before), deleteCopy()]);
+    // The page shows the copy of somebody else.
+    if (this.me && this.me.id !== user.id) return void Promise.resolve(forgotten).then(restart);
     this.me = user;
-    this.farewell = "";
+    this.wasSignedOut = false;
   }
 
   async #signedOut(reason: string): Promise<void> {
-    localStorage.removeItem(SIGNED_IN);
+    // If another user has signed in in this browser, the page reloads with their session.
+    if (reason !== "other_user") browser.set(SIGNED_IN, null);
     const known = this.phase === "ready";
     // Nothing on the page may ask the server any more.
     if (known) this.phase = "starting";
     this.started = false;
     clearTimeout(this.#copyTimer);
-    if (reason !== "ended") {
-      settings.forget();
-      notifications.forget();
-    }
-    await Promise.all([deleteCopy(), closeNotifications(), forgetSubscription()]);
     // After a session has ended by itself, the same user may come back, and finds what was not sent.
-    if (reason !== "ended") {
-      drafts.clear();
-      await deleteDraftFiles();
-    }
-    // Another user has signed in in this browser: the page reloads with their session.
-    if (reason === "other_user") localStorage.setItem(SIGNED_IN, "yes");
-    if (known) {
-      if (reason !== "asked") sessionStorage.setItem(FAREWELL, reason);
-      location.hash = "";
-      location.reload();
-      return;
-    }
-    this.phase = "signed_out";
+    const { user } = account;
+    account.leave(reason === "ended");
+    await Promise.all([deleteCopy(), closeNotifications(), forgetSubscription(), reason !== "ended" && user && this.#forgetUnsent(user)]);
+    if (known && reason === "ended") tab.set(FAREWELL, true);
+    if (known) restart();
+    else this.phase = "signed_out";
+  }
+
+  #forgetUnsent(user: Id): Promise<unknown> {
+    return Promise.all([this.rookery.forgetUser(user), deleteDraftFiles()]);
   }
 
   #closed(room: Id, code: string): void {
@@ -396,6 +400,12 @@ class Chat {
     this.tell(t.noLongerHere);
     router.go("#/");
   }
+}
+
+/** Loads the page anew, so that it has nothing of the last user. */
+function restart(): void {
+  location.hash = "";
+  location.reload();
 }
 
 /** Such as "Firefox on Linux", for the list of signed-in devices. */
@@ -408,6 +418,4 @@ function deviceLabel(): string {
 }
 
 export const chat = new Chat();
-const farewell = sessionStorage.getItem(FAREWELL);
-sessionStorage.removeItem(FAREWELL);
-if (farewell === "ended") chat.farewell = t.signedOut;
+tab.set(FAREWELL, null);

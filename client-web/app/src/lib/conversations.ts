@@ -1,5 +1,5 @@
 /** Conversations between people, which the list names after them: direct rooms and group conversations. Functions without side effects. */
-import type { MyRoom } from "@rookery/sdk";
+import { bodyOf, type Entry, type Id, type MyRoom } from "@rookery/sdk";
 
 /** People in one group conversation, besides the user. */
 export const MOST_OTHERS = 19;
@@ -17,4 +17,10 @@ export const iconOf = (room: Pick<MyRoom, "visibility" | "people">): "people" | 
 export function chosenName({ name, people = [] }: Pick<MyRoom, "name" | "people">, me: string): string {
   const listed = [me, ...people.map((one) => one.display_name)].filter((one) => `, ${name}, `.includes(`, ${one}, `));
   return listed.length > 1 ? "" : (name ?? "");
+}
+
+/** The people who are invited in these entries, and have not answered. */
+export function invitedIn(entries: readonly Entry[]): Id[] {
+  const changes = new Map(entries.flatMap((entry) => bodyOf(entry, "membership") ?? []).map(({ user, change }) => [user, change]));
+  return [...changes].flatMap(([user, change]) => (change === "invited" ? user : []));
 }

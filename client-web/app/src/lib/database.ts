@@ -24,3 +24,8 @@ export async function within<T>(name: string, mode: IDBTransactionMode, work: (t
     database.close();
   }
 }
+
+/** A file that outlives its record. Firefox can't read a stored one once that is deleted. */
+export async function ownCopy(stored: Blob, { name, type }: Pick<File, "name" | "type">): Promise<File> {
+  return new File([await new Response(stored.stream()).blob().catch(() => stored)], name, { type });
+}

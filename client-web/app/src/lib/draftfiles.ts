@@ -1,6 +1,6 @@
 /** Files that were chosen for messages and not sent. As the texts of drafts, they survive a reload, and are gone after signing out. */
 import type { Id, Millis } from "@rookery/sdk";
-import { within } from "./database.js";
+import { ownCopy, within } from "./database.js";
 import { ownName } from "./place.js";
 
 const DATABASE = ownName("rookery.drafts");
@@ -38,7 +38,7 @@ export const keepDraftFile = (file: DraftFile): Promise<unknown> => next(async (
 export const readDraftFiles = async (user: Id): Promise<DraftFile[]> => (await next(async () => {
   const files = await all();
   for (const file of files) if (file.user !== user) await remove(file.id);
-  return files.filter((file) => file.user === user);
+  return Promise.all(files.filter((one) => one.user === user).map(async (one) => ({ ...one, file: await ownCopy(one.file, one.file) })));
 })) ?? [];
 
 export const deleteDraftFile = (id: string): Promise<unknown> => next(() => remove(id));

@@ -1,34 +1,84 @@
-/** What was written and not sent, for each room. It survives a reload, and is gone after signing out. */
-import type { Id } from "@rookery/sdk";
+/** What was written and not sent, for each writing field, and what it answers or corrects. It survives a reload, and all tabs have it. */
+import type { FileInfo, Id, Mentions, Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
-import { ownName } from "./place.js";
+import { account, UNSENT } from "./account.js";
+import { steadyNow } from "./steady.js";
 
-const PREFIX = ownName("rookery.draft.");
+const PREFIX = `${UNSENT}draft.`;
+/** For this long after a key, another tab does not replace the text. */
+const TYPING_MS = 3_000;
+
+/** A message that is being corrected. */
+export interface Edit {
+  seq: Seq;
+  text: string;
+  /** Those that it keeps. */
+  files: readonly FileInfo[];
+  before: { text: string; files: number; mentions: Mentions };
+}
+
+export interface Draft {
+  /** Of the new message. It stays while another one is corrected. */
+  text: string;
+  reply?: { seq: Seq; from: Id } | undefined;
+  edit?: Edit | undefined;
+}
+
+/** `sent`: the text of the message that has just left this field. */
+type Stored = Draft & { sent?: string };
+
+const NONE: Draft = { text: "" };
+const isEmpty = ({ text, reply, edit }: Draft): boolean => !text && !reply && !edit;
 
 class Drafts {
-  #texts = new SvelteMap<Id, string>();
+  readonly #drafts = new SvelteMap<string, Draft>();
+  readonly #changedAt = new Map<string, number>();
 
   constructor() {
-    for (const key of Object.keys(localStorage)) if (key.startsWith(PREFIX)) this.#texts.set(key.slice(PREFIX.length), localStorage.getItem(key)!);
+    account.onenter(() => {
+      this.#drafts.clear();
+      for (const name of account.names(PREFIX)) this.#put(name.slice(PREFIX.length), account.get(name) as Stored | null);
+    });
+    account.onchange((name, value) => {
+      if (name.startsWith(PREFIX)) this.#heard(name.slice(PREFIX.length), value as Stored | null);
+    });
   }
 
-  get(room: Id): string {
-    return this.#texts.get(room) ?? "";
+  get(place: string): Draft {
+    return this.#drafts.get(place) ?? NONE;
   }
 
-  set(room: Id, text: string): void {
-    if (text.trim()) {
-      this.#texts.set(room, text);
-      // A full storage keeps it until the page is closed.
-      try { localStorage.setItem(PREFIX + room, text); } catch { /* See above. */ }
-    } else {
-      this.#texts.delete(room);
-      localStorage.removeItem(PREFIX + room);
-    }
+  /** Whether the user has begun something there. */
+  has(place: string): boolean {
+    const { text, edit } = this.get(place);
+    return !!text.trim() || !!edit;
   }
 
-  clear(): void {
-    for (const room of [...this.#texts.keys()]) this.set(room, "");
+  change(place: string, change: Partial<Draft>): void {
+    const draft = { ...this.get(place), ...change };
+    this.#put(place, draft);
+    this.#changedAt.set(place, steadyNow());
+    account.set(PREFIX + place, isEmpty(draft) ? null : draft);
+  }
+
+  /** The text of a field has become a message, or a correction. */
+  sent(place: string): void {
+    const { text, edit } = this.get(place);
+    const left: Partial<Draft> = edit ? { edit: undefined } : { text: "", reply: undefined };
+    account.set(PREFIX + place, { ...this.get(place), ...left, sent: edit?.text ?? text } satisfies Stored);
+    this.change(place, left);
+  }
+
+  #heard(place: string, stored: Stored | null): void {
+    const { text, edit } = this.get(place);
+    const isTyping = steadyNow() - (this.#changedAt.get(place) ?? -Infinity) < TYPING_MS;
+    if (!isTyping || stored?.sent?.startsWith(edit?.text ?? text)) this.#put(place, stored);
+  }
+
+  #put(place: string, stored: Stored | null): void {
+    const { text, reply, edit } = stored ?? NONE;
+    if (typeof text !== "string" || isEmpty({ text, reply, edit })) this.#drafts.delete(place);
+    else this.#drafts.set(place, { text, reply, edit });
   }
 }
 

@@ -1,6 +1,6 @@
 /** Emoji by name, and those that the user likes. */
 import { language } from "./language.svelte.js";
-import { ownName } from "./place.js";
+import { preferences } from "./preferences.svelte.js";
 
 export interface Emoji {
   emoji: string;
@@ -11,8 +11,8 @@ export interface Emoji {
   toned: boolean;
 }
 
-const RECENT = ownName("rookery.emoji");
-const TONE = ownName("rookery.tone");
+const RECENT = "emoji.recent";
+const TONE = "emoji.tone";
 const MOST_RECENT = 16;
 const FIRST = ["👍", "❤️", "😂", "🎉", "👀", "🙏", "🚀", "✅"];
 
@@ -49,9 +49,9 @@ export function findEmoji(groups: readonly Emoji[][], text: string, most: number
 }
 
 class Likes {
-  recent = $state.raw<string[]>(read(RECENT));
+  readonly recent = $derived([preferences.values[RECENT]].flat().filter((one): one is string => typeof one === "string"));
   /** From 0, yellow, to 5, the darkest. */
-  tone = $state(Number(localStorage.getItem(TONE)) || 0);
+  readonly tone = $derived([1, 2, 3, 4, 5].find((one) => one === preferences.values[TONE]) ?? 0);
 
   /** The most recent ones, filled up with common ones. */
   get quick(): string[] {
@@ -59,13 +59,11 @@ class Likes {
   }
 
   used(emoji: string): void {
-    this.recent = [emoji, ...this.recent.filter((one) => one !== emoji)].slice(0, MOST_RECENT);
-    localStorage.setItem(RECENT, JSON.stringify(this.recent));
+    if (this.recent[0] !== emoji) preferences.change({ [RECENT]: [emoji, ...this.recent.filter((one) => one !== emoji)].slice(0, MOST_RECENT) });
   }
 
   choose(tone: number): void {
-    this.tone = tone;
-    localStorage.setItem(TONE, String(tone));
+    preferences.change({ [TONE]: tone });
   }
 
   /** An emoji in the chosen skin tone, if it has some. */
@@ -73,15 +71,6 @@ class Likes {
     if (!toned || !this.tone) return emoji;
     const [person = "", ...rest] = [...emoji];
     return `${person}${String.fromCodePoint(0x1f3fa + this.tone)}${rest.join("").replace(/^\ufe0f/, "")}`;
-  }
-}
-
-function read(name: string): string[] {
-  try {
-    const stored: unknown = JSON.parse(localStorage.getItem(name) ?? "[]");
-    return Array.isArray(stored) ? stored.filter((one): one is string => typeof one === "string") : [];
-  } catch {
-    return [];
   }
 }
 

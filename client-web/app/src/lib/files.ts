@@ -28,12 +28,11 @@ export function fit(file: Pick<FileInfo, "type" | "width" | "height">, most = PI
   return { width: Math.max(least, Math.round(width * scale)), height: Math.max(least, Math.round(height * scale)) };
 }
 
-/** Larger ones don't move in the list. */
-const MOVING_BYTES = 8_000_000;
+/** Larger pictures move in the list only when somebody asks for it. */
+export const MOVING_BYTES = 8_000_000;
 
-/** Whether the picture itself is shown in the list, and not a small copy, because only it moves. */
-export const isMoving = ({ type, size }: { type: string; size: number }): boolean =>
-  type === "image/gif" && size < MOVING_BYTES && !matchMedia("(prefers-reduced-motion: reduce)").matches;
+/** Whether pictures of this type can move. Their links say which do. */
+export const mayMove = ({ type }: Pick<FileInfo, "type">): boolean => ["image/gif", "image/png", "image/webp"].includes(type);
 
 /** Pictures beside each other, if there are several. */
 export const columnsOf = (count: number): number => (count === 2 || count === 4 ? 2 : 3);
@@ -56,6 +55,12 @@ export function sizeName(bytes: number, locale?: string): string {
   const power = Math.min(UNITS.length - 1, Math.floor(Math.log10(Math.max(1, bytes)) / 3));
   const value = bytes / 1000 ** power;
   return new Intl.NumberFormat(locale, { style: "unit", unit: UNITS[power]!, unitDisplay: power ? "short" : "long", maximumFractionDigits: value < 10 && power ? 1 : 0 }).format(value);
+}
+
+/** A limit, or what is left of one, in the unit in which operators set it: "100 MiB". Never rounded up. */
+export function limitName(bytes: number, locale?: string): string {
+  const [unit, value] = bytes >= 2 ** 20 ? ["MiB", bytes / 2 ** 20] : ["KiB", bytes / 2 ** 10];
+  return `${new Intl.NumberFormat(locale).format(Math.floor(value * 10) / 10)} ${unit}`;
 }
 
 /** Such as "1:05". */

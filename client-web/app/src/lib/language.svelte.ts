@@ -1,6 +1,8 @@
 /** The texts of the application, and times, in the user's language. */
 import { en, type Texts } from "../texts/en.js";
 import { daysBefore, midnight } from "./calendar.js";
+import { ownName } from "./place.js";
+import { openCache } from "./storage.js";
 
 /** The languages of the texts. Others than English are loaded when they are chosen. */
 export const LANGUAGES: Record<string, { name: string; load: () => Promise<Texts> }> = {
@@ -8,23 +10,29 @@ export const LANGUAGES: Record<string, { name: string; load: () => Promise<Texts
   de: { name: "Deutsch", load: () => import("../texts/de.js").then(({ de }) => de) },
 };
 
+/** Where the service worker finds the language of its notifications. */
+const FOR_WORKER = ownName("rookery.language");
+
 class Language {
   code = $state("en");
   /** Of dates and numbers: the browser's, if it fits the texts. */
   locale = $state<string | undefined>(undefined);
   texts = $state.raw<Texts>(en);
+  #wanted = "";
 
   /** Changes the language; without `wanted`, to the first one of the browser that there are texts in. */
   async choose(wanted: string): Promise<void> {
+    this.#wanted = wanted;
     const codes = navigator.languages.map((locale) => locale.slice(0, 2).toLowerCase());
-    const code = [wanted, ...codes].find((one) => one in LANGUAGES) ?? "en";
+    const code = [wanted, ...codes].find((one) => Object.hasOwn(LANGUAGES, one)) ?? "en";
     // Without a connection, the texts may be missing: then it stays as it is.
     const texts = await LANGUAGES[code]!.load().catch(() => null);
-    if (!texts) return;
+    if (!texts || wanted !== this.#wanted) return;
     this.code = code;
     this.texts = texts;
     this.locale = navigator.languages.find((locale) => locale.toLowerCase().startsWith(code)) ?? code;
     document.documentElement.lang = code;
+    void openCache(FOR_WORKER).then((cache) => cache?.put("/language", new Response(code))).catch(() => {});
   }
 }
 

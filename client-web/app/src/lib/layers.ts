@@ -1,5 +1,6 @@
 /** On a phone, Back closes what is open on top: each layer is an entry of the browser's history. What fills the window does so everywhere. */
 import { isNarrow } from "./platform.js";
+import { router } from "./route.svelte.js";
 
 /** Larger than the numbers before a reload, which the history still has. */
 let last = Date.now();
@@ -9,7 +10,7 @@ const topmost = (): number | undefined => (history.state as { layer?: number } |
 // A layer that another one has replaced leaves its entry behind: Back passes it.
 addEventListener("popstate", () => {
   const id = topmost();
-  if (id !== undefined && !open.has(id)) history.back();
+  if (id !== undefined && !open.has(id)) router.back();
 });
 
 /** Adds an entry for something that has opened. Returns what has to be called when it has closed. `always`: in wide windows, too. */
@@ -30,6 +31,6 @@ export function layer(onback: () => void, always = false): () => void {
     removeEventListener("popstate", listen);
     open.delete(id);
     // Later, because something else may open now. Another page has taken the place of the entry, if one was chosen inside.
-    setTimeout(() => { if (topmost() === id) history.back(); });
+    setTimeout(() => { if (topmost() === id) router.back(); });
   };
 }

@@ -1,5 +1,5 @@
 /** The lines of the message list. They are kept up to date entry by entry, so that a message costs the same in a long list. */
-import { filesOf, isOnlyInThread, mentionsOf, threadOf, type Entry, type FileInfo, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq } from "@rookery/sdk";
+import { filesOf, isOnlyInThread, mentionsOf, reactionKey, threadOf, type Entry, type FileInfo, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq } from "@rookery/sdk";
 import { midnight } from "./calendar.js";
 import type { Shown } from "./past.js";
 
@@ -24,7 +24,8 @@ export interface MessageLine {
   files: readonly FileInfo[];
   mentions: Mentions;
   masked: "deleted" | "erased" | null;
-  /** What it said before, oldest first, each with the time when it was written. */
+  isEdited: boolean;
+  /** What it said before as far as that is loaded, oldest first, each with the time when it was written. */
   versions: readonly { at: number; text: string; files: readonly FileInfo[] }[];
   /** Whether it begins a group, and so shows author and time. */
   heading: boolean;
@@ -174,6 +175,7 @@ export class Lines {
     this.list.push({ type: "top", key: "top", beginning });
     this.#places.clear();
     this.#threads.clear();
+    this.#editedAt.clear();
     this.#group = null;
     this.#day = { from: 0, upto: 0 };
     this.#marked = false;
@@ -230,9 +232,10 @@ export class Lines {
     const group = join(this.#group, entry);
     const heading = group !== this.#group;
     this.#group = group;
+    if (entry.edited_at !== undefined) this.#editedAt.set(entry.seq, entry.edited_at);
     this.#push({
       type: "message", key: `e${entry.seq}`, seq: entry.seq, at: entry.at, from: entry.from, text: textOf(entry), files: filesOf(entry), mentions: mentionsOf(entry), masked: entry.masked ?? null,
-      versions: [], heading, reactions: [], replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null,
+      isEdited: entry.edited_at !== undefined, versions: [], heading, reactions: [], replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null,
       root: threadOf(entry), thread: null,
     });
   }
@@ -263,9 +266,11 @@ export class Lines {
   #edit(entry: Entry): void {
     this.#amend(entry.target, (line) => {
       if (line.from !== entry.from || line.masked) return line;
+      // It came with this edit, or a later one.
+      if (entry.at <= (this.#editedAt.get(line.seq) ?? -1) && !line.versions.length) return line;
       const before = { at: line.versions.length ? this.#editedAt.get(line.seq)! : line.at, text: line.text, files: line.files };
       this.#editedAt.set(line.seq, entry.at);
-      return { ...line, text: textOf(entry), files: filesOf(entry), versions: [...line.versions, before] };
+      return { ...line, text: textOf(entry), files: filesOf(entry), isEdited: true, versions: [...line.versions, before] };
     });
   }
   #editedAt = new Map<Seq, number>();
@@ -279,10 +284,12 @@ export class Lines {
 }
 
 function reacted(reactions: readonly Reaction[], emoji: string, user: Id, remove: boolean): Reaction[] {
-  const known = reactions.find((reaction) => reaction.emoji === emoji);
+  const known = reactions.find((reaction) => reactionKey(reaction.emoji) === reactionKey(emoji));
   const others = known?.users.filter((one) => one !== user) ?? [];
   const users = remove ? others : known?.users.includes(user) ? known.users : [...others, user];
-  const next = known ? reactions.map((one) => (one === known ? { emoji, users } : one)) : [...reactions, { emoji, users }];
+  // The longer form has the colours.
+  const shown = known && known.emoji.length > emoji.length ? known.emoji : emoji;
+  const next = known ? reactions.map((one) => (one === known ? { emoji: shown, users } : one)) : [...reactions, { emoji, users }];
   return next.filter((reaction) => reaction.users.length > 0);
 }
 
@@ -304,13 +311,13 @@ function emojiOf(item: PendingMessage): string {
 }
 
 /**
- * What the writing field is for. `text` is what it begins with, if that is not the text of the edited message; `files`, if it begins
+ * What the user wants to write next. `text` is what it begins with, if that is not the text of the edited message; `files`, if it begins
  * with some.
  */
-export type Draft = ({ type: "new" } | { type: "reply" | "edit"; line: MessageLine }) & { text?: string; files?: readonly File[] };
+export type Intent = ({ type: "new" } | { type: "reply" | "edit"; line: MessageLine }) & { text?: string; files?: readonly File[] };
 
-/** The draft from which a message that was not sent can be written again; null if that is impossible. */
-export function draftOf({ pending, text }: PendingLine, message: (seq: Seq) => MessageLine | undefined): Draft | null {
+/** How a message that was not sent can be written again; null if that is impossible. */
+export function intentOf({ pending, text }: PendingLine, message: (seq: Seq) => MessageLine | undefined): Intent | null {
   const { kind, target } = pending;
   if (kind === "message") return { type: "new", text };
   if (kind !== "reply" && kind !== "edit") return null;
@@ -328,7 +335,7 @@ function happening(entry: Entry): Happening | null {
   }
   if (entry.kind === "pins" && entry.body) {
     const { pins, changed } = entry.body;
-    return Array.isArray(pins) && typeof changed === "number" ? { type: "pin", seq: changed, isPinned: pins.includes(changed) } : null;
+    return Array.isArray(pins) && typeof changed === "number" && changed > 0 ? { type: "pin", seq: changed, isPinned: pins.includes(changed) } : null;
   }
   if (entry.kind === "ban_reason") {
     const reason = entry.body?.["reason"];

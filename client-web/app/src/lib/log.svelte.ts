@@ -1,8 +1,8 @@
 /** Loads what the message list of a room shows, besides the SDK's live timeline. */
 import { filesOf, type Entry, type FileInfo, type Id, type PageOfLog, type Rookery, type Seq, type Timeline } from "@rookery/sdk";
-import { SvelteMap } from "svelte/reactivity";
-import { textOf } from "./lines.js";
+import { textOf, type MessageLine } from "./lines.js";
 import { fromPage, grow, hide, show, type Past, type Shown } from "./past.js";
+import { PresentMessages } from "./present.svelte.js";
 
 /** Entries of a page: some five screens. */
 const PAGE = 100;
@@ -21,8 +21,7 @@ export class RoomLog {
   #loading: Promise<void> | null = null;
   /** The last page could not be loaded. */
   failed = $state(false);
-  /** Null while it is being loaded, and where it can't be. */
-  readonly #quotations = new SvelteMap<Seq, Quotation | null>();
+  readonly present: PresentMessages;
 
   /** It shows a copy of the last visit, until the server has answered. */
   #copied: boolean;
@@ -30,6 +29,7 @@ export class RoomLog {
   constructor(private readonly rookery: Rookery, readonly room: Id, copy: Past | null = null) {
     this.#past = copy;
     this.#copied = copy !== null;
+    this.present = new PresentMessages(rookery.rest, room);
   }
 
   shown(timeline: Timeline): Shown {
@@ -73,22 +73,20 @@ export class RoomLog {
   heard(entries: readonly Entry[]): void {
     const deleted = new Set(entries.filter((entry) => entry.kind === "deletion").map((entry) => entry.target));
     if (deleted.size && this.#past) this.#past = hide(this.#past, deleted);
-    for (const seq of deleted) if (seq !== undefined) this.#quotations.delete(seq);
+    this.present.heard(entries);
   }
 
-  /** A message that is not in the list. Loads it, if it has to. */
-  quotation(seq: Seq): Quotation | null {
-    const known = this.#quotations.get(seq);
-    if (known === undefined) queueMicrotask(() => void this.#quote(seq));
-    return known ?? null;
+  /** A message that is not in the list, as it is now. Undefined while it is being loaded; null if the user can't read it. */
+  quotation(seq: Seq): Quotation | null | undefined {
+    const entry = this.present.get(seq);
+    return entry && { from: entry.from, text: textOf(entry), files: filesOf(entry), masked: !!entry.masked };
   }
 
-  async #quote(seq: Seq): Promise<void> {
-    if (this.#quotations.has(seq)) return;
-    this.#quotations.set(seq, null);
-    const page = await this.rookery.rest.entries(this.room, { around: seq }, 1).catch(() => null);
-    const entry = page?.entries.find((one) => one.seq === seq);
-    if (entry) this.#quotations.set(seq, { from: entry.from, text: textOf(entry), files: filesOf(entry), masked: !!entry.masked });
+  /** A line with the edit or deletion that is behind the loaded entries, if there is one. */
+  asNow(line: MessageLine): MessageLine {
+    const now = line.masked ? null : this.present.get(line.seq);
+    if (now?.masked) return { ...line, text: "", files: [], masked: now.masked, versions: [], reactions: [] };
+    return now?.edited_at === undefined ? line : { ...line, text: textOf(now), files: filesOf(now), isEdited: true };
   }
 
   #load(from: Parameters<Rookery["rest"]["entries"]>[1], take: (page: PageOfLog) => Past | null): Promise<void> {

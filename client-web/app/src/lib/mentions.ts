@@ -24,7 +24,7 @@ const ofAll = (nodes: Inline[]): string[] =>
 function ofBlock(block: Block): string[] {
   switch (block.type) {
     case "text": case "heading": return ofAll(block.children);
-    case "list": return block.items.flat().flatMap(ofBlock);
+    case "list": return block.items.flatMap((item) => item.blocks).flatMap(ofBlock);
     case "table": return [block.head, ...block.rows].flat().flatMap(ofAll);
     // Who is quoted was mentioned before.
     case "quote": case "code": case "rule": return [];

@@ -1,42 +1,39 @@
 /** What the user wants to be notified of. The server has it for all devices, and this browser a copy. */
 import { Refusal, type Id, type Rest, type Rookery, type Seq } from "@rookery/sdk";
+import { account, UNSENT } from "./account.js";
 import { isMuted, type QuietHours, type RoomChoice } from "./attention.js";
 import { ALL_ROOMS, DEFAULT_CHOICE, merge, roomSettingsFor, settingsFor, type Choices } from "./choices.js";
 import { clock } from "./clock.svelte.js";
-import { ownName } from "./place.js";
 import { subscribe, unsubscribe } from "./push.js";
+import { browser, workerRegistration } from "./storage.js";
 
-const KEY = ownName("rookery.notifications");
+const CHOICES = `${UNSENT}notifications`;
+/** Whether this browser shows notifications; missing if nobody has been asked. */
+const ON = "notify";
 /** The server does not announce what was chosen on another device, so the page asks for it at this interval. */
 const SYNC_EVERY_MS = 300_000;
 
-interface Stored extends Choices {
-  /** Whether this browser shows notifications; null: the user has not been asked. */
-  on: boolean | null;
-  /** Whose choices they are; null while nobody knows. */
-  user: Id | null;
-}
-
-const NO_CHOICES: Omit<Stored, "on"> = {
-  quiet: { from: 0, until: 0 }, show_text: null, rooms: {}, utc_offset: null, unsent: [], is_old: false, user: null,
-};
-const DEFAULTS: Stored = { on: null, ...NO_CHOICES };
+const NO_CHOICES: Choices = { quiet: { from: 0, until: 0 }, show_text: null, rooms: {}, utc_offset: null, unsent: [], is_old: false };
 
 const utcOffset = (): number => -new Date().getTimezoneOffset();
 /** Whether the server would refuse the same request again. An older one answers 404. */
 const isFinal = (error: unknown): boolean => error instanceof Refusal && [400, 403, 422].includes(error.status);
 
 class Notifications {
-  #stored = $state.raw<Stored>(read());
+  #stored = $state.raw(NO_CHOICES);
+  #on = $state(browser.get(ON));
   #rookery: Rookery | null = null;
   /** Exchanges with the server follow one another. */
   #syncing: Promise<void> = Promise.resolve();
   #subscribing: Promise<void> = Promise.resolve();
 
   constructor() {
-    // Another tab has changed them.
-    addEventListener("storage", ({ key }) => {
-      if (key === KEY) this.#stored = read();
+    account.onenter(() => ([this.#stored, this.#on] = [read(), browser.get(ON)]));
+    account.onchange((name) => {
+      if (name === CHOICES) this.#stored = read();
+    });
+    browser.onchange((name, on) => {
+      if (name === ON) this.#on = on;
     });
   }
 
@@ -60,18 +57,19 @@ class Notifications {
 
   /** Whether this browser shows notifications. It may not allow that any more. */
   get on(): boolean {
-    return !!this.#stored.on && "Notification" in globalThis && Notification.permission === "granted";
+    return !!this.#on && "Notification" in globalThis && Notification.permission === "granted";
   }
 
   /** Whether the user may be asked for notifications. */
   get mayAsk(): boolean {
-    return this.#stored.on === null && "Notification" in globalThis && Notification.permission === "default";
+    return this.#on === null && "Notification" in globalThis && Notification.permission === "default";
   }
 
   /** Asks the browser for its permission, if that is necessary: only after a click. Returns whether they are shown. */
   async enable(on: boolean): Promise<boolean> {
     const allowed = on && "Notification" in globalThis && (await Notification.requestPermission()) === "granted";
-    this.#change({ on: allowed });
+    this.#on = allowed;
+    browser.set(ON, allowed);
     this.subscribe();
     return allowed;
   }
@@ -117,40 +115,33 @@ class Notifications {
     this.#choose(room, { rooms: { ...this.#stored.rooms, [room]: { ...this.of(room), ...change } } });
   }
 
-  /** Forgets what belongs to a user who has signed out; the browser's permission stays. */
-  forget(): void {
-    this.#change(NO_CHOICES);
-  }
-
   #choose(what: Id, change: Partial<Choices>): void {
     this.#change({ ...change, unsent: [...new Set([...this.#stored.unsent, what])] });
     this.#sync();
   }
 
-  #change(change: Partial<Stored>): void {
+  #change(change: Partial<Choices>): void {
     this.#stored = { ...this.#stored, ...change };
-    localStorage.setItem(KEY, JSON.stringify(this.#stored));
+    account.set(CHOICES, this.#stored);
   }
 
   #sync(): void {
     const rookery = this.#rookery;
     if (!rookery || rookery.connection.state !== "ready") return;
     // What could not be sent stays for the next time. With an older server, that is after its update.
-    this.#syncing = this.#syncing.then(() => this.#exchange(rookery)).catch(() => {});
+    this.#syncing = this.#syncing.then(() => this.#exchange(rookery.rest)).catch(() => {});
   }
 
   /** Takes over what the server has, and sends what it lacks. */
-  async #exchange({ rest, me }: Rookery): Promise<void> {
-    // After a session has ended by itself, somebody else may have signed in.
-    if (this.#stored.user !== null && this.#stored.user !== me) this.forget();
-    let known: Stored;
+  async #exchange(rest: Rest): Promise<void> {
+    let known: Choices;
     let theirs;
     do {
       known = this.#stored;
       theirs = await rest.notifications();
       // The user has changed something meanwhile: the answer may be from before that.
     } while (known !== this.#stored);
-    this.#change({ ...merge(known, theirs, utcOffset()), user: me });
+    this.#change(merge(known, theirs, utcOffset()));
     for (const what of this.#stored.unsent) await this.#send(rest, what);
   }
 
@@ -168,21 +159,17 @@ class Notifications {
   }
 }
 
-function read(): Stored {
-  try {
-    const stored = JSON.parse(localStorage.getItem(KEY) ?? "{}") as Partial<Stored>;
-    return {
-      ...DEFAULTS, ...stored,
-      quiet: { ...DEFAULTS.quiet, ...stored.quiet }, rooms: { ...stored.rooms }, unsent: stored.unsent ?? [], is_old: stored.is_old ?? !stored.unsent,
-    };
-  } catch {
-    return DEFAULTS;
-  }
+function read(): Choices {
+  const stored = (account.get(CHOICES) ?? {}) as Partial<Choices>;
+  return {
+    ...NO_CHOICES, ...stored,
+    quiet: { ...NO_CHOICES.quiet, ...stored.quiet }, rooms: { ...stored.rooms }, unsent: stored.unsent ?? [], is_old: stored.is_old ?? !stored.unsent,
+  };
 }
 
 /** Closes the notifications that are still shown: all, or that of a room, unless it is for a message behind `upto`. */
 export async function closeNotifications(tag?: Id, upto: Seq = Infinity): Promise<void> {
-  const registration = await navigator.serviceWorker?.getRegistration();
+  const registration = await workerRegistration();
   const shown = (await registration?.getNotifications(tag === undefined ? {} : { tag })) ?? [];
   for (const one of shown) if ((one.data as { seq: Seq }).seq <= upto) one.close();
 }

@@ -7,6 +7,7 @@ import { t } from "./language.svelte.js";
 import { closeNotifications, notifications } from "./notifications.svelte.js";
 import { ownName } from "./place.js";
 import { roomHref, router } from "./route.svelte.js";
+import { browser, serviceWorker, workerRegistration } from "./storage.js";
 
 /** The tab that has this lock shows the notifications. When it closes, the next one does. */
 const LEADER = ownName("rookery.notifier");
@@ -43,7 +44,9 @@ class Notifier {
   begin(): void {
     // Pages without encryption have neither locks nor notifications.
     if (!navigator.locks) return;
-    void navigator.locks.request(LEADER, async () => {
+    // Without site data, each tab has a session of its own.
+    if (!browser.isKept) this.#isLeader = true;
+    else void navigator.locks.request(LEADER, async () => {
       this.#isLeader = true;
       await this.#takeOver();
       return new Promise(() => {});
@@ -57,7 +60,7 @@ class Notifier {
       }
     });
     notifications.begin(chat.rookery);
-    navigator.serviceWorker?.addEventListener("message", ({ data, ports }: MessageEvent<WorkerMessage>) => {
+    serviceWorker()?.addEventListener("message", ({ data, ports }: MessageEvent<WorkerMessage>) => {
       const { current } = router;
       if (data.open) router.go(data.open);
       if (data.shows) ports[0]?.postMessage(current.page === "room" && current.room === data.shows);
@@ -68,7 +71,7 @@ class Notifier {
 
   /** The tab that showed them before can't close them any more. */
   async #takeOver(): Promise<void> {
-    const registration = await navigator.serviceWorker?.getRegistration();
+    const registration = await workerRegistration();
     for (const { tag, data } of (await registration?.getNotifications()) ?? []) this.#shown.set(tag, data as NotificationData);
     this.#closeRead();
   }
@@ -94,9 +97,12 @@ class Notifier {
     if (entry?.seq === seq && entry.from !== chat.rookery.me && !entry.masked) await this.#show(room, entry, root);
   }
 
-  async #show(room: MyRoom, entry: Entry, thread?: Seq): Promise<void> {
-    if (!notifications.on || !this.#isLeader) return;
+  async #show(room: MyRoom, sent: Entry, thread?: Seq): Promise<void> {
     const { id } = room;
+    if (!notifications.on || !this.#isLeader || !isUnread(id, sent.seq, thread)) return;
+    // It may have been edited or deleted meanwhile.
+    const entry = await chat.rookery.rest.messages(id, [sent.seq]).then(({ items }) => items[0] ?? sent, () => sent);
+    if (entry.masked) return;
     const author = chat.profiles.get(entry.from) ?? (await chat.rookery.rest.user(entry.from).catch(() => null));
     if (!isUnread(id, entry.seq, thread) || (this.#shown.get(id)?.seq ?? 0) >= entry.seq) return;
     const name = author?.display_name ?? "";
@@ -104,14 +110,15 @@ class Notifier {
     const data: NotificationData = { open: roomHref(id, entry.seq), seq: entry.seq, ...(thread !== undefined && { thread }) };
     this.#shown.set(id, data);
     await show(room.visibility === "direct" ? name : t.nameInRoom(name, chat.title(room)), {
-      body: text.length > MAX_LETTERS ? `${text.slice(0, MAX_LETTERS)}…` : text, tag: id, data,
+      body: [...text].length > MAX_LETTERS ? `${[...text].slice(0, MAX_LETTERS).join("")}…` : text, tag: id, data,
     });
   }
 
-  /** Closes what was read, here or elsewhere. */
+  /** Closes what was read, here or elsewhere, or deleted. */
   #closeRead(): void {
     for (const [room, { seq, thread }] of this.#shown) {
-      if (!chat.started || isUnread(room, seq, thread)) continue;
+      const last = chat.rookery.room(room)?.last;
+      if (!chat.started || (isUnread(room, seq, thread) && !(last?.seq === seq && last.masked))) continue;
       this.#shown.delete(room);
       void closeNotifications(room, seq);
     }
@@ -130,7 +137,7 @@ function isUnread(id: Id, seq: Seq, thread?: Seq): boolean {
 
 /** The service worker shows it, so that a click on it leads to the message even when the tab is closed. */
 async function show(title: string, options: NotificationOptions & { data: NotificationData }): Promise<void> {
-  const registration = await navigator.serviceWorker?.getRegistration();
+  const registration = await workerRegistration();
   if (registration?.active) return registration.showNotification(title, { ...options, ...{ renotify: true } });
   // While developing, there is no worker.
   const shown = new Notification(title, options);

@@ -1,5 +1,5 @@
 /** The people of a room whom a message can mention. They are loaded when somebody first writes `@` there. */
-import type { Id, ListedRoom, Mentions, Profile } from "@rookery/sdk";
+import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "./chat.svelte.js";
 import { fold } from "./fold.js";
 import { namesIn, personIn } from "./mentions.js";
@@ -10,12 +10,18 @@ const MOST_MENTIONED = 50;
 const SMALL_ROOM = 20;
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
 const RECENT_ENTRIES = 200;
+/** Names in one message that are looked up among all people. */
+const MOST_LOOKED_UP = 5;
+/** After these changes, somebody is no member. */
+const OUTSIDE = ["left", "kicked", "banned", "unbanned", "invited"];
 /** Stands for everybody, as in `@room`. */
 export const EVERYBODY = "room";
 
 export class RoomPeople {
   #members: Profile[] = [];
   #first: Promise<void> | null = null;
+  /** The page behind the last one that has come. */
+  #next: Promise<void> | null = null;
 
   constructor(private readonly room: () => ListedRoom) {}
 
@@ -42,11 +48,28 @@ export class RoomPeople {
   mentionsIn(text: string): Partial<Mentions> {
     const names = namesIn(text);
     if (!names.length) return {};
-    const people = new Map<string, Id>(this.#all().map(({ name, id }) => [name, id]));
+    // Before the members are loaded, such as without a connection, all people whom this page knows count.
+    const known = this.#members.length ? this.#all() : [...chat.profiles.values()].filter(({ id }) => id !== chat.me?.id);
+    const people = new Map<string, Id>(known.map(({ name, id }) => [name, id]));
     if (this.mayCallAll) people.set(EVERYBODY, EVERYBODY);
     const found = new Set(names.flatMap((name) => personIn(name, (one) => people.get(one))?.person ?? []));
     const room = found.delete(EVERYBODY);
     return { users: [...found].slice(0, MOST_MENTIONED), room };
+  }
+
+  /** The people whom a text names, and who are not in the room. */
+  async outsidersIn(text: string): Promise<Profile[]> {
+    const names = namesIn(text);
+    if (!names.length) return [];
+    await this.load();
+    while (this.#next) await this.#next;
+    const inside = new Set([EVERYBODY, chat.me?.name, ...this.#all().map(({ name }) => name)]);
+    const unknown = [...new Set(names)].filter((name) => !personIn(name, (one) => inside.has(one) || undefined));
+    const found = await Promise.all(unknown.slice(0, MOST_LOOKED_UP).map(async (name) => {
+      const { items } = await chat.rookery.rest.findUsers(name.slice(1).replace(/[._-]+$/, "").toLowerCase());
+      return personIn(name, (one) => items.find((profile) => profile.name === one))?.person ?? [];
+    }));
+    return this.#members.length ? [...new Map(found.flat().map((profile) => [profile.id, profile])).values()] : [];
   }
 
   async #page(cursor: string | null): Promise<void> {
@@ -54,14 +77,19 @@ export class RoomPeople {
     const profiles = page.items.map((member) => member.user);
     chat.rookery.people.learn(profiles);
     this.#members = [...this.#members, ...profiles];
-    if (page.next) void this.#page(page.next).catch(() => {});
+    this.#next = page.next ? this.#page(page.next).catch(() => void (this.#next = null)) : null;
   }
 
   /** Everybody but the user, each once. */
   #all(): Profile[] {
-    const entries = chat.rookery.timeline(this.room().id).entries.slice(-RECENT_ENTRIES).reverse();
-    const recent = entries.flatMap(({ kind, from, body }) => chat.profiles.get(kind === "membership" ? String(body?.["user"]) : from) ?? []);
-    const all = new Map([...recent, ...this.#members].map((profile) => [profile.id, profile]));
+    const { entries } = chat.rookery.timeline(this.room().id);
+    const recent = entries.slice(-RECENT_ENTRIES).reverse().flatMap(({ kind, from, body }) => chat.profiles.get(kind === "membership" ? String(body?.["user"]) : from) ?? []);
+    const all = new Map([...recent, ...this.#members].map((profile) => [profile.id, chat.profiles.get(profile.id) ?? profile]));
+    const isOutside = new Map<Id, boolean>();
+    for (const { user, change } of entries.flatMap((entry) => bodyOf(entry, "membership") ?? [])) {
+      if (change === "joined" || OUTSIDE.includes(change)) isOutside.set(user, change !== "joined");
+    }
+    for (const [user, is] of isOutside) if (is) all.delete(user);
     all.delete(chat.me?.id ?? "");
     return [...all.values()];
   }

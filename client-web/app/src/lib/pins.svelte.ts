@@ -1,5 +1,5 @@
 /** The pinned messages of the rooms that were opened. */
-import type { Entry, Id, Rest, Seq } from "@rookery/sdk";
+import { editedBody, type Entry, type Id, type Rest, type Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 
 /** A list that differs from the announced one is loaded again so often: it leaves out deleted messages. */
@@ -51,7 +51,7 @@ export class Pins {
       }
       if (target === undefined || !this.has(room, target)) continue;
       if (kind === "deletion") this.#rooms.set(room, pins.filter((entry) => entry.seq !== target));
-      if (kind === "edit" && body) this.#rooms.set(room, pins.map((entry) => (entry.seq === target ? { ...entry, body } : entry)));
+      if (kind === "edit" && body) this.#rooms.set(room, pins.map((entry) => (entry.seq === target ? { ...entry, body: editedBody(entry.body, body) } : entry)));
     }
   }
 }

@@ -1,13 +1,15 @@
 /** The user's own status: what they choose, for all tabs of this browser, and that they are away when none of these is used. */
 import type { PresenceStatus } from "@rookery/sdk";
+import { account } from "./account.js";
 import { chat } from "./chat.svelte.js";
 import { Idle } from "./idle.js";
 import { ownName } from "./place.js";
 import { steadyNow } from "./steady.js";
+import { browser } from "./storage.js";
 
 const CHANNEL = ownName("rookery.presence");
 /** Set while the user is away by itself: a tab that opens then inherits the status, and must not take it for a choice. */
-const AWAY = ownName("rookery.away");
+const AWAY = "away";
 const CHECK_EVERY_MS = 30_000;
 /** Other tabs hear of input at most this often. */
 const TELL_EVERY_MS = 20_000;
@@ -18,17 +20,17 @@ interface Told {
 }
 
 class Presence {
-  #idle = new Idle(steadyNow(), localStorage.getItem(AWAY) !== null);
-  #channel = new BroadcastChannel(CHANNEL);
+  #idle = new Idle(steadyNow(), account.get(AWAY) !== null);
+  #channel = browser.isKept ? new BroadcastChannel(CHANNEL) : null;
   #toldAt = 0;
 
   begin(): void {
     for (const type of ["pointerdown", "pointermove", "keydown", "wheel"]) addEventListener(type, () => this.#used(), { capture: true, passive: true });
-    this.#channel.onmessage = ({ data: { chosen } }: MessageEvent<Told>) => {
+    this.#channel?.addEventListener("message", ({ data: { chosen } }: MessageEvent<Told>) => {
       if (chosen) this.#take(chosen);
       else this.#idle.input(steadyNow());
       this.#check();
-    };
+    });
     setInterval(() => this.#check(), CHECK_EVERY_MS);
     // A new connection may begin with the status that other devices have.
     chat.rookery.on("state", ({ state }) => {
@@ -41,12 +43,12 @@ class Presence {
 
   choose(status: PresenceStatus): void {
     this.#take(status);
-    this.#channel.postMessage({ chosen: status } satisfies Told);
+    this.#channel?.postMessage({ chosen: status } satisfies Told);
   }
 
   #take(status: PresenceStatus): void {
     this.#idle.chosen(steadyNow());
-    localStorage.removeItem(AWAY);
+    account.set(AWAY, null);
     chat.rookery.setStatus(status);
   }
 
@@ -55,7 +57,7 @@ class Presence {
     this.#idle.input(now);
     if (this.#idle.isAway || now - this.#toldAt >= TELL_EVERY_MS) {
       this.#toldAt = now;
-      this.#channel.postMessage({} satisfies Told);
+      this.#channel?.postMessage({} satisfies Told);
     }
     if (this.#idle.isAway) this.#check();
   }
@@ -63,8 +65,7 @@ class Presence {
   #check(): void {
     const status = chat.link.state === "ready" ? this.#idle.next(chat.status, steadyNow()) : null;
     if (!status) return;
-    if (status === "away") localStorage.setItem(AWAY, "yes");
-    else localStorage.removeItem(AWAY);
+    account.set(AWAY, status === "away" || null);
     chat.rookery.setStatus(status);
   }
 }

@@ -1,10 +1,9 @@
 /**
  * Small copies of the pictures that the user is sending: they are there before the server has the files, and stay when it has them.
- * Each has the names of its file: here, in the message that waits, and on the server.
+ * They never move. Each has the names of its file: here, in the message that waits, and on the server.
  */
 import type { Rookery } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
-import { isMoving } from "./files.js";
 
 export interface Preview {
   url: string;
@@ -72,7 +71,6 @@ async function shrink(file: Blob): Promise<Preview | null> {
     picture.src = url;
     await picture.decode();
     const { naturalWidth, naturalHeight } = picture;
-    if (isMoving(file)) return { url: URL.createObjectURL(file), width: naturalWidth, height: naturalHeight };
     const scale = Math.min(1, SIDE_PX / Math.max(naturalWidth, naturalHeight));
     const canvas = document.createElement("canvas");
     [canvas.width, canvas.height] = [Math.max(1, Math.round(naturalWidth * scale)), Math.max(1, Math.round(naturalHeight * scale))];

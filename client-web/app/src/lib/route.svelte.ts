@@ -48,9 +48,18 @@ class Router {
   current = $state.raw<Route>(parseRoute(location.hash));
   /** The hash that `current` is from. */
   #hash = location.hash;
+  /** The browser goes back a moment after it was told to, and would leave a page that was opened meanwhile. */
+  #isGoingBack = false;
+  #postponed: string | null = null;
 
   constructor() {
     addEventListener("hashchange", () => this.#read());
+    addEventListener("popstate", () => {
+      const hash = this.#postponed;
+      [this.#isGoingBack, this.#postponed] = [false, null];
+      // Later: another listener may go back once more.
+      if (hash !== null) setTimeout(() => this.go(hash));
+    });
   }
 
   #read(): void {
@@ -59,11 +68,18 @@ class Router {
   }
 
   go(hash: string): void {
+    if (this.#isGoingBack) this.#postponed = hash;
     // The same address again: no event follows.
-    if (location.hash === hash) this.#read();
+    else if (location.hash === hash) this.#read();
     // What is open on top has an entry of its own, which the page takes.
     else if (this.recall("layer") !== undefined) this.replace(hash);
     else location.hash = hash;
+  }
+
+  /** Leaves the entry of the history of something that was open on top. */
+  back(): void {
+    this.#isGoingBack = true;
+    history.back();
   }
 
   /** Takes the place of the current page in the history. */

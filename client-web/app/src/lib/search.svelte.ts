@@ -10,7 +10,7 @@ export const searchPanel = new SearchPanel();
 /** The beginning of a search in one room. A conversation without a name has only its id. */
 export function searchIn({ id, name, peer, people }: ListedRoom): string {
   if (peer) return `in:@${peer.name} `;
-  return name && !people && !name.includes('"') ? `in:"${name}" ` : `in:${id} `;
+  return name && !people && !/^@|"/.test(name) ? `in:"${name}" ` : `in:${id} `;
 }
 
 /** After the last key, before the server is asked. */
@@ -41,8 +41,10 @@ export class MessageSearch {
   begin(text: string, sort: FoundOrder): void {
     [this.#text, this.#sort] = [text, sort];
     this.end();
+    // The next page of another search is none of this one.
+    [this.failure, this.#next] = [null, null];
     if (text.trim()) this.#timer = setTimeout(() => void this.#ask(null), PAUSE_MS);
-    else [this.found, this.failure, this.answered, this.#next] = [[], null, false, null];
+    else [this.found, this.answered] = [[], false];
   }
 
   more(): Promise<void> {

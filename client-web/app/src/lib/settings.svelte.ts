@@ -1,102 +1,76 @@
-/** What the user has chosen for this browser: colours, density, language, favourite rooms, where to continue reading. */
+/** What the user has chosen, on all devices: colours, density, language, favourite rooms, saved messages, where to continue reading. */
 import type { Id, Seq } from "@rookery/sdk";
-import { ownName } from "./place.js";
-
-const KEY = ownName("rookery.settings");
+import { preferences } from "./preferences.svelte.js";
 
 export const THEMES = ["system", "light", "dark"] as const;
 export const DENSITIES = ["comfortable", "compact"] as const;
 
-interface Stored {
-  theme: (typeof THEMES)[number];
-  density: (typeof DENSITIES)[number];
-  /** Of the texts; empty for the browser's. */
-  language: string;
-  /** In the order of the list. */
-  favourites: Id[];
-  /** Messages for later, newest first. Only where they are: their text stays with the server. */
-  saved: { room: Id; seq: Seq }[];
-  /** Rooms that the user wants to continue reading behind this entry, though the server has them as read. */
-  marks: Record<Id, Seq>;
+/** The numbers whose names begin with `kind`, the smallest first, each with the rest of its name. */
+function numbers(kind: string): [name: string, value: number][] {
+  const prefix = `${kind}.`;
+  return Object.entries(preferences.values)
+    .flatMap(([name, value]): [string, number][] => (name.startsWith(prefix) && typeof value === "number" ? [[name.slice(prefix.length), value]] : []))
+    .sort(([a, first], [b, second]) => first - second || (a < b ? -1 : 1));
 }
 
-const DEFAULTS: Stored = { theme: "system", density: "comfortable", language: "", favourites: [], saved: [], marks: {} };
+/** Adds something at the end of a list, or removes it. */
+function toggle(kind: string, name: string): void {
+  const all = numbers(kind);
+  preferences.change({ [`${kind}.${name}`]: all.some(([one]) => one === name) ? null : (all.at(-1)?.[1] ?? 0) + 1 });
+}
 
 class Settings {
-  #stored = $state.raw<Stored>(read());
+  readonly theme = $derived(THEMES.find((one) => one === preferences.values["theme"]) ?? "system");
+  readonly density = $derived(DENSITIES.find((one) => one === preferences.values["density"]) ?? "comfortable");
+  /** Of the texts; empty for the browser's. */
+  readonly language = $derived(String(preferences.values["language"] ?? ""));
+  /** In the order of the list. */
+  readonly favourites: readonly Id[] = $derived(numbers("favourite").map(([room]) => room));
+  /** Messages for later, newest first. Only where they are: their text stays in their room. */
+  readonly saved = $derived(numbers("saved").reverse().map(([name]) => {
+    const [room = "", seq] = name.split(".");
+    return { room, seq: Number(seq) };
+  }));
+  /** Rooms that the user wants to continue reading behind this entry, though the server has them as read. */
+  readonly marks: ReadonlyMap<Id, Seq> = $derived(new Map(numbers("unread")));
 
-  constructor() {
-    this.#apply();
-    // Another tab has changed them.
-    addEventListener("storage", ({ key }) => {
-      if (key !== KEY) return;
-      this.#stored = read();
-      this.#apply();
-    });
-  }
-
-  get current(): Stored {
-    return this.#stored;
-  }
-
-  change(change: Partial<Stored>): void {
-    this.#stored = { ...this.#stored, ...change };
-    localStorage.setItem(KEY, JSON.stringify(this.#stored));
-    this.#apply();
+  change(change: Partial<Record<"theme" | "density" | "language", string>>): void {
+    preferences.change(change);
   }
 
   isFavourite(room: Id): boolean {
-    return this.#stored.favourites.includes(room);
+    return this.favourites.includes(room);
   }
 
   toggleFavourite(room: Id): void {
-    const { favourites } = this.#stored;
-    this.change({ favourites: favourites.includes(room) ? favourites.filter((one) => one !== room) : [...favourites, room] });
-  }
-
-  isSaved(room: Id, seq: Seq): boolean {
-    return this.#stored.saved.some((one) => one.room === room && one.seq === seq);
-  }
-
-  toggleSaved(room: Id, seq: Seq): void {
-    const rest = this.#stored.saved.filter((one) => one.room !== room || one.seq !== seq);
-    this.change({ saved: this.isSaved(room, seq) ? rest : [{ room, seq }, ...rest] });
-  }
-
-  /** Forgets what belongs to a user who has signed out; colours and language stay. */
-  forget(): void {
-    this.change({ favourites: [], saved: [], marks: {} });
-  }
-
-  /** Sets where to continue reading a room, or removes that. */
-  mark(room: Id, seq: Seq | undefined): void {
-    const { [room]: known, ...others } = this.#stored.marks;
-    if (known !== seq) this.change({ marks: seq === undefined ? others : { ...others, [room]: seq } });
+    toggle("favourite", room);
   }
 
   /** Puts a favourite in the place of another one. */
   moveFavourite(room: Id, to: Id): void {
-    const { favourites } = this.#stored;
-    const rest = favourites.filter((one) => one !== room);
-    const at = favourites.indexOf(to);
-    if (at >= 0 && room !== to) this.change({ favourites: [...rest.slice(0, at), room, ...rest.slice(at)] });
+    const rest = this.favourites.filter((one) => one !== room);
+    const at = this.favourites.indexOf(to);
+    if (at < 0 || room === to) return;
+    const order = [...rest.slice(0, at), room, ...rest.slice(at)];
+    preferences.change(Object.fromEntries(order.map((one, place) => [`favourite.${one}`, place + 1])));
   }
 
-  #apply(): void {
-    const { dataset } = document.documentElement;
-    dataset["theme"] = this.#stored.theme;
-    dataset["density"] = this.#stored.density;
+  isSaved(room: Id, seq: Seq): boolean {
+    return `saved.${room}.${seq}` in preferences.values;
   }
-}
 
-function read(): Stored {
-  try {
-    const stored = JSON.parse(localStorage.getItem(KEY) ?? "{}") as Partial<Stored>;
-    const list = <T>(value: T[] | undefined): T[] => (Array.isArray(value) ? value : []);
-    return { ...DEFAULTS, ...stored, favourites: list(stored.favourites), saved: list(stored.saved), marks: { ...stored.marks } };
-  } catch {
-    return DEFAULTS;
+  toggleSaved(room: Id, seq: Seq): void {
+    toggle("saved", `${room}.${seq}`);
+  }
+
+  /** Sets where to continue reading a room, or removes that. */
+  mark(room: Id, seq: Seq | undefined): void {
+    if (this.marks.get(room) !== seq) preferences.change({ [`unread.${room}`]: seq ?? null });
   }
 }
 
 export const settings = new Settings();
+
+$effect.root(() => {
+  $effect(() => void Object.assign(document.documentElement.dataset, { theme: settings.theme, density: settings.density }));
+});

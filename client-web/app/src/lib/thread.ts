@@ -8,7 +8,9 @@ export function mergeThread(root: Seq, loaded: readonly Entry[], live: readonly 
   const all = new Map(loaded.map((entry) => [entry.seq, entry]));
   for (const entry of live) {
     const isAbout = AMENDS.has(entry.kind) && entry.target !== undefined && all.has(entry.target);
-    if (isAbout || all.has(entry.seq) || threadOf(entry) === root) all.set(entry.seq, entry);
+    // The room has a message as it was sent, and perhaps not its edit.
+    const isOlder = !entry.masked && all.get(entry.seq)?.edited_at !== undefined;
+    if (!isOlder && (isAbout || all.has(entry.seq) || threadOf(entry) === root)) all.set(entry.seq, entry);
   }
   return [...all.values()].sort((a, b) => a.seq - b.seq);
 }

@@ -24,6 +24,8 @@ export class Threads {
       for (const { room, root, head, read } of heads) {
         if (read !== undefined) this.#readUpto(room, root, read);
         if (head !== undefined) this.#replied(room, root, head);
+        // A reply was deleted.
+        if (head === undefined && read === undefined) this.#loadSoon();
       }
     });
   }

@@ -1,12 +1,12 @@
 /** Keeps the small pictures that were seen last, so that they are there without a connection. Signing out deletes them. */
 import type { FilePlace, Id, Seq } from "@rookery/sdk";
 import { THUMBNAILS } from "./cache.js";
+import { openCache } from "./storage.js";
 
 /** Some 6 MB. */
 const MOST = 300;
 
-/** Pages without encryption have no caches. */
-const open = (): Promise<Cache> | undefined => globalThis.caches?.open(THUMBNAILS);
+const open = (): Promise<Cache | undefined> => openCache(THUMBNAILS);
 const folder = (room: Id, seq: Seq): string => `/thumbnails/${room}/${seq}/`;
 const key = ({ room, seq, file }: FilePlace): string => folder(room, seq) + file;
 

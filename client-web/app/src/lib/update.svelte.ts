@@ -1,4 +1,5 @@
 import { steadyNow } from "./steady.js";
+import { serviceWorker } from "./storage.js";
 
 /** Keeps the application in the browser, so that it opens offline, and offers a new version without forcing it. */
 class Update {
@@ -9,9 +10,8 @@ class Update {
   static readonly #EVERY_MS = 3_600_000;
 
   async begin(): Promise<void> {
-    if (!import.meta.env.PROD || !("serviceWorker" in navigator)) return;
-    const { serviceWorker } = navigator;
-    const registration = await serviceWorker.register("sw.js").catch(() => null);
+    if (!import.meta.env.PROD) return;
+    const registration = await serviceWorker()?.register("sw.js").catch(() => null);
     if (!registration) return;
     registration.addEventListener("updatefound", () => {
       const { installing } = registration;

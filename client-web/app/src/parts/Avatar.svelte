@@ -30,6 +30,8 @@
   .dot { position: absolute; right: -2px; bottom: -2px; width: 12px; height: 12px; border: 2px solid var(--under, var(--page)); border-radius: 50%; background: var(--online); }
   .small .dot { width: 10px; height: 10px; }
   .large .dot { right: 3px; bottom: 3px; }
+  /* These colours say who it is, and whether they are there. */
+  .face, .dot { forced-color-adjust: none; }
   .dot.away { background: var(--away); }
   .dot.dnd { background: var(--danger); }
 </style>

@@ -6,6 +6,15 @@
 
   let { text, language, stop }: { text: string; language: string; stop: 0 | -1 } = $props();
   let pieces = $state.raw<Piece[] | null>(null);
+  let pre: HTMLElement;
+  let width = $state(0);
+  /** Only code that scrolls needs the focus, for the arrow keys. */
+  let scrolls = $state(false);
+
+  $effect(() => {
+    void [width, text];
+    scrolls = pre.scrollWidth > pre.clientWidth;
+  });
 
   $effect(() => {
     const [code, name] = [text, language];
@@ -16,15 +25,16 @@
 </script>
 
 <div class="code" dir="ltr">
-  <pre><code>{#if pieces}{#each pieces as { kind, text }}{#if kind}<span class={kind}>{text}</span>{:else}{text}{/if}{/each}{:else}{text}{/if}</code></pre>
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+  <pre bind:this={pre} bind:clientWidth={width} tabindex={scrolls ? stop : undefined}><code>{#if pieces}{#each pieces as { kind, text }}{#if kind}<span class={kind}>{text}</span>{:else}{text}{/if}{/each}{:else}{text}{/if}</code></pre>
   <button class="icon-button small" type="button" tabindex={stop} aria-label={t.copyCode} title={t.copyCode} onclick={() => chat.copy(text)}><Icon name="copy" size={15} /></button>
 </div>
 
 <style>
   .code { position: relative; margin: var(--s1) 0; border: 1px solid var(--line); border-radius: var(--radius); background: var(--code); }
-  pre { margin: 0; padding: var(--s2) 40px var(--s2) var(--s3); font-family: var(--mono); font-size: var(--text-m); line-height: 1.5; tab-size: 4; white-space: pre-wrap; overflow-wrap: anywhere; }
+  pre { margin: 0; padding: var(--s2) 40px var(--s2) var(--s3); font-family: var(--mono); font-size: var(--text-m); line-height: 1.5; tab-size: 4; white-space: pre; overflow-x: auto; }
   code { font: inherit; }
-  button { position: absolute; top: 4px; right: 4px; opacity: 0; }
+  button { position: absolute; top: 4px; right: 4px; background: var(--code); opacity: 0; user-select: none; -webkit-user-select: none; }
   .code:hover button, button:focus-visible { opacity: 1; }
   .keyword, .built_in, .meta, .selector-tag, .name { color: var(--code-word); }
   .string, .regexp, .addition, .symbol, .char { color: var(--code-text); }

@@ -1,11 +1,12 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
+  import { steadyNow } from "../lib/steady.js";
 
   /** Shorter interruptions are not shown. */
   const GRACE_MS = 1_200;
   let lost = $state(false);
-  let now = $state(Date.now());
+  let now = $state(steadyNow());
   const up = $derived(chat.link.state === "ready");
   const wait = $derived(Math.max(0, Math.ceil(((chat.link.retryAt ?? 0) - now) / 1000)));
 
@@ -19,10 +20,10 @@
   });
   $effect(() => {
     if (!lost || chat.link.retryAt === undefined) return;
-    const second = setInterval(() => (now = Date.now()), 500);
+    now = steadyNow();
+    const second = setInterval(() => (now = steadyNow()), 500);
     return () => clearInterval(second);
   });
-
 </script>
 
 <div role="status" aria-live="polite" data-connection={chat.link.state}>

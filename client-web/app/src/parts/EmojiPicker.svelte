@@ -11,6 +11,8 @@
   let groups = $state.raw<Emoji[][]>([]);
   let failed = $state(false);
   let text = $state("");
+  /** Then Enter takes the first one that was found. */
+  let isTyping = $state(true);
   let group = $state(0);
   let grid = $state<HTMLElement>();
   const shown = $derived(text.trim() ? findEmoji(groups, text, FOUND) : (groups[group] ?? []));
@@ -25,7 +27,7 @@
   function onkeydown(event: KeyboardEvent) {
     const buttons = [...(grid?.querySelectorAll("button") ?? [])];
     const at = buttons.indexOf(document.activeElement as HTMLButtonElement);
-    if (event.key === "Enter" && at < 0 && shown[0] && text.trim() && !event.isComposing) {
+    if (event.key === "Enter" && event.target instanceof HTMLInputElement && shown[0] && text.trim()) {
       event.preventDefault();
       return pick(likes.toned(shown[0]));
     }
@@ -39,7 +41,7 @@
 </script>
 
 {#snippet choice(emoji: string, name: string, stop: boolean)}
-  <button type="button" tabindex={stop ? 0 : -1} aria-label={name} title={name} onclick={() => pick(emoji)}>{emoji}</button>
+  <button type="button" tabindex={stop ? 0 : -1} data-highlighted={stop && isTyping && !!text.trim()} aria-label={name} title={name} onclick={() => pick(emoji)}>{emoji}</button>
 {/snippet}
 
 <Popover {anchor} {label} role="dialog" {onclose}>
@@ -47,7 +49,8 @@
   <!-- svelte-ignore a11y_no_static_element_interactions -->
   <div class="picker" {onkeydown}>
     <!-- svelte-ignore a11y_autofocus -->
-    <input class="input" type="search" aria-label={t.searchEmoji} placeholder={t.searchEmoji} bind:value={text} autofocus autocomplete="off" spellcheck="false" />
+    <input class="input" type="search" aria-label={t.searchEmoji} placeholder={t.searchEmoji} bind:value={text} autofocus autocomplete="off" spellcheck="false"
+      onfocus={() => (isTyping = true)} onblur={() => (isTyping = false)} />
     {#if !text.trim()}
       <div class="recent" role="group" aria-label={t.recentEmoji}>{#each likes.quick as emoji (emoji)}{@render choice(emoji, emoji, true)}{/each}</div>
       <div class="tabs" role="group" aria-label={t.emojiGroups}>
@@ -73,6 +76,7 @@
   .tones { justify-content: flex-end; }
   button { display: grid; place-items: center; min-width: 34px; height: 34px; padding: 0; border: 0; border-radius: var(--radius); background: none; font: 1.25rem / 1 var(--emoji), var(--font); }
   button:hover { background: var(--press); }
+  button[data-highlighted="true"] { background: var(--accent-wash); }
   .tabs button, .tones button { font-size: var(--text-l); filter: grayscale(0.7); }
   .tones button { min-width: 28px; height: 28px; }
   .tabs button[aria-pressed="true"], .tones button[aria-pressed="true"] { background: var(--accent-wash); filter: none; }

@@ -36,6 +36,7 @@
   import Pencil from "lucide/dist/esm/icons/pencil.mjs";
   import Pin from "lucide/dist/esm/icons/pin.mjs";
   import PinOff from "lucide/dist/esm/icons/pin-off.mjs";
+  import Pause from "lucide/dist/esm/icons/pause.mjs";
   import Play from "lucide/dist/esm/icons/play.mjs";
   import Plus from "lucide/dist/esm/icons/plus.mjs";
   import Search from "lucide/dist/esm/icons/search.mjs";
@@ -57,7 +58,7 @@
   const ICONS = {
     attach: Paperclip, back: ArrowLeft, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
     down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, fold: ChevronDown, flag: Flag, forward: Forward, globe: Globe, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
-    link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
+    link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
     right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, write: SquarePen, zoomIn: ZoomIn, zoomOut: ZoomOut,
   };
   export type IconName = keyof typeof ICONS;

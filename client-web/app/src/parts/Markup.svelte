@@ -2,9 +2,10 @@
   import type { Mentions } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { isEmojiOnly, parseMarkup, type Block, type Inline } from "../lib/markup.js";
+  import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup.js";
   import { personIn } from "../lib/mentions.js";
   import { EVERYBODY } from "../lib/people.js";
+  import { parseRoute, router } from "../lib/route.svelte.js";
   import Code from "./Code.svelte";
 
   /** `mentions`: whose names are highlighted. `stop`: the `tabindex` of links and buttons. */
@@ -20,9 +21,31 @@
     }
     return mentions?.room ? all.set(EVERYBODY, { title: t.everybodyHere, me: true }) : all;
   });
+
+  /** The hash of an address that leads to a room, a message or an invitation of this server. */
+  function ownHash(href: string): string | null {
+    const page = (address: string) => address.split(/[?#]/)[0]!.replace(/\/(?:index\.html)?$/, "").toLowerCase();
+    const hash = href.slice(href.indexOf("#"));
+    return page(href) === page(location.href) && ["room", "invite"].includes(parseRoute(hash).page) ? hash : null;
+  }
+
+  /** The router also follows a link to the place that the address bar has already. */
+  function follow(event: MouseEvent, hash: string) {
+    if (event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
+    event.preventDefault();
+    router.go(hash);
+  }
 </script>
 
-{#snippet run(nodes: Inline[])}{#each nodes as node}{#if node.type === "text"}{node.text}{:else if node.type === "name"}{@render name(node.text)}{:else if node.type === "code"}<code dir="ltr">{node.text}</code>{:else if node.type === "bold"}<strong>{@render run(node.children)}</strong>{:else if node.type === "italic"}<em>{@render run(node.children)}</em>{:else if node.type === "struck"}<s>{@render run(node.children)}</s>{:else if node.type === "link"}<a href={node.href} tabindex={stop} target="_blank" rel="noopener noreferrer nofollow">{@render run(node.children)}</a>{/if}{/each}{/snippet}
+{#snippet run(nodes: Inline[])}{#each nodes as node}{#if node.type === "text"}{node.text}{:else if node.type === "name"}{@render name(node.text)}{:else if node.type === "code"}<code dir="ltr">{node.text}</code>{:else if node.type === "bold"}<strong>{@render run(node.children)}</strong>{:else if node.type === "italic"}<em>{@render run(node.children)}</em>{:else if node.type === "struck"}<s>{@render run(node.children)}</s>{:else if node.type === "link"}{@render link(node.href, node.children)}{/if}{/each}{/snippet}
+
+{#snippet link(href: string, children: Inline[])}{@const hash = ownHash(href)}<a {href} title={href} tabindex={stop} target={hash ? undefined : "_blank"} rel="noopener noreferrer nofollow" onclick={hash ? (event) => follow(event, hash) : undefined}>{@render run(children)}</a>{/snippet}
+
+<!-- The marker is text, so that it is copied with its item. -->
+{#snippet item({ marker, blocks }: Item)}
+  {@const first = marker && blocks[0]?.type === "text" ? blocks[0] : null}
+  <li dir="auto" class:marked={marker}>{#if marker}<p><span class="marker">{`${marker} `}</span>{@render run(first?.children ?? [])}</p>{/if}{@render all(first ? blocks.slice(1) : blocks)}</li>
+{/snippet}
 
 {#snippet name(text: string)}{@const found = personIn(text, (name) => people.get(name))}{#if found}<span class="mention" class:me={found.person.me} title={found.person.title}>{text.slice(0, found.length)}</span>{text.slice(found.length)}{:else}{text}{/if}{/snippet}
 
@@ -33,8 +56,8 @@
     {:else if block.type === "quote"}<blockquote dir="auto">{@render all(block.blocks)}</blockquote>
     {:else if block.type === "heading"}<p class="heading level{block.level}" role="heading" aria-level={Math.min(6, block.level + 2)} dir="auto">{@render run(block.children)}</p>
     {:else if block.type === "rule"}<hr />
-    {:else if block.type === "list" && block.start === null}<ul>{#each block.items as item}<li dir="auto">{@render all(item)}</li>{/each}</ul>
-    {:else if block.type === "list"}<ol start={block.start}>{#each block.items as item}<li dir="auto">{@render all(item)}</li>{/each}</ol>
+    {:else if block.type === "list" && block.numbered}<ol start={parseInt(block.items[0]!.marker, 10)}>{#each block.items as one}{@render item(one)}{/each}</ol>
+    {:else if block.type === "list"}<ul>{#each block.items as one}{@render item(one)}{/each}</ul>
     {:else if block.type === "table"}
       <table>
         <thead><tr>{#each block.head as cell, at}<th class={block.align[at]} dir="auto">{@render run(cell)}</th>{/each}</tr></thead>
@@ -44,10 +67,12 @@
   {/each}
 {/snippet}
 
-{@render all(blocks)}
+{#if text && isBlank(text)}<p class="soft"><em>{t.blankMessage}</em></p>{:else}{@render all(blocks)}{/if}
 
 <style>
-  p { white-space: pre-wrap; overflow-wrap: anywhere; }
+  p { white-space: pre-wrap; overflow-wrap: anywhere; tab-size: 4; }
+  /* A character before them that turns the direction must not change how an address or code reads. */
+  a, code { unicode-bidi: isolate; }
   .large { font-size: 2rem; line-height: 1.3; }
   .heading { margin: var(--s2) 0 2px; font-weight: 650; }
   .level1 { font-size: 1.3rem; line-height: 1.3; }
@@ -56,8 +81,11 @@
   .mention { padding: 0 0.2em; border-radius: 4px; background: var(--accent-wash); color: var(--accent); font-weight: 550; }
   .mention.me { background: var(--found); color: var(--ink); font-weight: 650; }
   code { padding: 0.1em 0.35em; border-radius: 5px; background: var(--code); font-family: var(--mono); font-size: 0.88em; }
-  ul, ol { margin: 2px 0; padding-inline-start: 1.6em; }
+  ul, ol { margin: 2px 0; padding: 0; }
   ul { list-style: disc; }
+  li { margin-inline-start: 1.6em; }
+  .marked { list-style: none; }
+  .marker { display: inline-block; min-width: 1.6em; margin-inline-start: -1.6em; white-space: pre; }
   hr { margin: var(--s2) 0; border: 0; border-top: 1px solid var(--line); }
   table { display: block; max-width: 100%; margin: var(--s1) 0; border-collapse: collapse; font-size: var(--text-m); }
   th, td { padding: var(--s1) var(--s3); border: 1px solid var(--line); text-align: start; overflow-wrap: anywhere; }

@@ -1,12 +1,15 @@
 <script lang="ts">
   import type { Id, Profile } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
+  import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { reason } from "../lib/reasons.js";
   import Avatar from "./Avatar.svelte";
 
-  /** `without`: people who are not listed. `full`: nobody else can be chosen. */
-  let { act, onchoose, without = [], full = false }: { act: string; onchoose: (profile: Profile) => void; without?: Id[]; full?: boolean } = $props();
+  /** `without`: people who are not listed. `full`: nobody else can be chosen. `ondone`: Enter in the empty field. */
+  let { act, onchoose, ondone, without = [], full = false }: {
+    act: string; onchoose: (profile: Profile) => void; ondone?: () => void; without?: Id[]; full?: boolean;
+  } = $props();
   let prefix = $state("");
   let found = $state.raw<Profile[]>([]);
   let searched = $state("");
@@ -14,9 +17,15 @@
   let field: HTMLInputElement;
   const shown = $derived(found.filter((profile) => !without.includes(profile.id)));
   const id = $props.id();
+  const wanted = $derived(prefix.trim().replace(/^@/, "").toLowerCase());
+  /** The answer to an earlier text has nobody whom Enter would take. */
+  const highlighted = new Highlighted(() => (searched === wanted ? shown : []), ({ id }) => id);
+  /** Enter came before the answer. */
+  let isEntered = false;
 
   $effect(() => {
-    const wanted = prefix.trim().replace(/^@/, "").toLowerCase();
+    isEntered = false;
+    highlighted.goTo(null);
     if (!wanted) {
       found = [];
       searched = "";
@@ -32,13 +41,24 @@
     field.focus();
   }
 
-  async function search(wanted: string) {
+  function onkeydown(event: KeyboardEvent) {
+    if (highlighted.onkeydown(event, onchoose) || event.key !== "Enter") return;
+    event.preventDefault();
+    if (wanted) isEntered = true;
+    else ondone?.();
+  }
+
+  async function search(text: string) {
     try {
-      const page = await chat.rookery.rest.findUsers(wanted);
+      const page = await chat.rookery.rest.findUsers(text);
+      if (text !== wanted) return;
       found = page.items.filter((profile) => profile.id !== chat.me?.id);
       chat.rookery.people.learn(found);
-      searched = wanted;
+      searched = text;
       failure = null;
+      // Only where there is no doubt who was meant.
+      const meant = shown.length === 1 ? shown[0] : shown.find(({ name }) => name === text);
+      if (isEntered && meant) onchoose(meant);
     } catch (error) {
       failure = error;
     }
@@ -48,15 +68,16 @@
 <div class="field">
   <label for={id}>{t.name}</label>
   <!-- svelte-ignore a11y_autofocus -->
-  <input class="input" {id} type="search" bind:this={field} disabled={full} bind:value={prefix} placeholder={t.searchByName} autocomplete="off" autocapitalize="none" spellcheck="false" autofocus />
+  <input class="input" {id} type="search" bind:this={field} disabled={full} bind:value={prefix} {onkeydown} placeholder={t.searchByName} autocomplete="off" autocapitalize="none" spellcheck="false" autofocus />
 </div>
 {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
 <ul aria-live="polite">
   {#each shown as profile (profile.id)}
     <li>
-      <button class="item" type="button" onclick={() => onchoose(profile)} aria-label="{act} {profile.display_name} (@{profile.name})">
+      <button class="item" type="button" data-highlighted={highlighted.is(profile)} {@attach highlighted.is(profile) && inSight}
+        onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)} aria-label="{act} {profile.display_name} (@{profile.name})">
         <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} />
-        <span class="grow"><span class="cut name">{profile.display_name}</span><span class="soft tiny">@{profile.name}</span></span>
+        <span class="grow"><span class="cut name" dir="auto">{profile.display_name}</span><span class="soft tiny">@{profile.name}</span></span>
         <span class="soft tiny">{act}</span>
       </button>
     </li>
@@ -67,5 +88,5 @@
 
 <style>
   .item { min-height: 48px; }
-  .name { display: block; font-size: var(--text-l); font-weight: 550; }
+  .name { font-size: var(--text-l); font-weight: 550; }
 </style>

@@ -14,7 +14,7 @@
     popover = element;
     element.showPopover();
     place();
-    element.querySelector<HTMLElement>("input, [role=menuitem], button")?.focus({ preventScroll: true });
+    (element.querySelector<HTMLElement>("input, [role=menuitem], button") ?? element).focus({ preventScroll: true });
     const observer = new ResizeObserver(place);
     observer.observe(element);
     const closed = layer(onclose);
@@ -57,14 +57,14 @@
 <svelte:window onpointerdowncapture={onpointerdown} onresize={place} />
 
 <!-- The keys are for what is inside. -->
-<!-- svelte-ignore a11y_interactive_supports_focus -->
-<div class="popover" popover="manual" {role} aria-label={label} {onkeydown} {@attach show}>{@render children()}</div>
+<div class="popover" popover="manual" tabindex="-1" {role} aria-label={label} {onkeydown} {@attach show}>{@render children()}</div>
 
 <style>
   .popover {
     position: fixed; inset: auto; max-width: calc(100vw - 12px); max-height: calc(100dvh - 12px); margin: 0; padding: var(--s1); overflow: auto;
     border: 1px solid var(--line); border-radius: var(--radius-l); background: var(--raised); color: var(--ink); box-shadow: var(--shadow); animation: open 110ms ease-out;
   }
+  .popover:focus { outline: none; }
   .popover[role="menu"] { min-width: 200px; }
   @keyframes open { from { opacity: 0; transform: translateY(-4px); } }
 </style>

@@ -37,7 +37,7 @@
       {@const status = me ? chat.status : (chat.presence.get(user) ?? "offline")}
       <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} size="large" {status} />
       <div>
-        <h2 dir="auto">{profile.display_name}{me ? t.isYou : ""}</h2>
+        <h2><bdi>{profile.display_name}</bdi>{me ? t.isYou : ""}</h2>
         <p class="soft">@{profile.name} · {t.status[status]}</p>
         {#if doing}<p dir="auto">{doing.text}{#if doing.until}<span class="soft tiny"> · {t.untilWhen(shortMoment(doing.until))}</span>{/if}</p>{/if}
         {#if profile.disabled}<p class="soft">{t.isDisabled}</p>{/if}
@@ -63,8 +63,9 @@
 </Popover>
 
 <style>
-  .card { --under: var(--raised); display: grid; gap: var(--s3); width: min(300px, calc(100vw - 40px)); padding: var(--s4); }
-  h2 { overflow-wrap: anywhere; }
+  .card { --under: var(--raised); display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s3); width: min(300px, calc(100vw - 40px)); padding: var(--s4); }
+  h2, p { overflow-wrap: anywhere; }
+  .line { flex-wrap: wrap; }
   p { font-size: var(--text-m); }
   .shared { padding-top: var(--s3); border-top: 1px solid var(--line); }
   .shared h3 { color: var(--soft); font-size: var(--text-s); }

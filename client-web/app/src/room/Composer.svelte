@@ -1,64 +1,62 @@
 <script lang="ts">
-  import { inThread, withMentions, type FileInfo, type ListedRoom, type Seq } from "@rookery/sdk";
-  import { untrack } from "svelte";
+  import { inThread, withMentions, type ListedRoom, type Seq } from "@rookery/sdk";
+  import { onMount, untrack } from "svelte";
   import { attachments } from "../lib/attachments.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { drafts } from "../lib/drafts.svelte.js";
-  import { emojiGroups, findEmoji, likes } from "../lib/emoji.svelte.js";
+  import { wordToComplete } from "../lib/completion.js";
+  import { drafts, type Edit } from "../lib/drafts.svelte.js";
+  import { likes } from "../lib/emoji.svelte.js";
   import { gist } from "../lib/gist.js";
+  import { isShortcut } from "../lib/keys.js";
   import { t } from "../lib/language.svelte.js";
-  import type { Draft } from "../lib/lines.js";
+  import type { Intent, MessageLine } from "../lib/lines.js";
+  import { isBlank, isInOpenCode } from "../lib/markup.js";
+  import { pasted } from "../lib/paste.js";
   import { EVERYBODY, RoomPeople } from "../lib/people.js";
-  import { richToMarkdown } from "../lib/rich.js";
+  import { Suggester, type Suggestion } from "../lib/suggestions.svelte.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import Icon from "../parts/Icon.svelte";
   import AttachButton from "./AttachButton.svelte";
   import Attachments from "./Attachments.svelte";
-  import Suggestions, { type Suggestion } from "./Suggestions.svelte";
+  import Outsiders from "./Outsiders.svelte";
+  import Suggestions from "./Suggestions.svelte";
 
   /**
    * `thread`: the first message of the thread that is answered. `oneditlast`: begins to edit the last message, and returns whether there
    * is one.
    */
-  let { room, thread, draft, disabled = false, ondone, oneditlast }: { room: ListedRoom; thread?: Seq; draft: Draft; disabled?: boolean; ondone: () => void; oneditlast: () => boolean } = $props();
+  let { room, thread, disabled = false, oneditlast }: { room: ListedRoom; thread?: Seq; disabled?: boolean; oneditlast: () => boolean } = $props();
 
-  const SUGGESTIONS = 8;
   /** What the server adds to the name and size of a file. */
   const FILE_BYTES = 250;
   const id = $props.id();
   /** Drafts of threads have names of their own. */
   const place = $derived(thread === undefined ? room.id : `${room.id}.${thread}`);
   const label = $derived(thread === undefined ? t.messageTo(chat.title(room)) : t.replyInThread);
+  const { reply, edit } = $derived(drafts.get(place));
+  const text = $derived(edit?.text ?? drafts.get(place).text);
   let alsoInRoom = $state(false);
   let area: HTMLTextAreaElement;
-  let text = $state(untrack(() => drafts.get(place)));
   let picker = $state<HTMLElement | null>(null);
-  /** For the `:name` or `@name` before the cursor. */
-  let suggestions = $state.raw<Suggestion[]>([]);
-  let chosen = $state(0);
   const people = new RoomPeople(() => room);
-  /** Those that the edited message keeps. */
-  let kept = $state.raw<readonly FileInfo[]>([]);
+  const suggester = new Suggester(people, complete);
+  /** The message that is answered, as it was on the screen. After a reload, the server has it. */
+  let answered = $state.raw<MessageLine | null>(null);
+  const quotation = $derived(reply && (chat.log(room.id).quotation(reply.seq) ?? (answered?.seq === reply.seq ? answered : null)));
+  /** The text of the last message from here. */
+  let lastSent = $state("");
   /** Why files were not taken. */
   let complaints = $state.raw<string[]>([]);
-  const files = $derived(draft.type === "edit" ? kept : attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
-  const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && draft.type !== "edit");
+  const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
+  const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit);
   const bytes = $derived(new TextEncoder().encode(JSON.stringify({ text, files })).length + files.length * FILE_BYTES);
   const limit = $derived(chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384);
   const tooLong = $derived(bytes > limit);
+  const isEmpty = $derived(isBlank(text) && !files.length);
   /** On a touch screen, Enter begins a new line instead of sending. */
   const touch = matchMedia("(pointer: coarse)").matches;
 
-  $effect(() => {
-    if (draft.text !== undefined) untrack(() => rewrite(draft.text!));
-    // The draft of the room is kept, and is there again afterwards.
-    else if (draft.type === "edit") text = draft.line.text;
-    else text = untrack(() => drafts.get(place));
-    if (draft.files?.length) untrack(() => void attach(draft.files!));
-    kept = draft.type === "edit" ? draft.line.files : [];
-    if (draft.type !== "new" || draft.text !== undefined) area.focus();
-  });
-  $effect(() => {
+  onMount(() => {
     if (!touch) area.focus({ preventScroll: true });
   });
   const isOnline = $derived(chat.link.state === "ready");
@@ -81,85 +79,86 @@
     area.focus();
   }
 
+  /** Begins a reply or an edit, or takes back a message that was not sent. What is written already is kept. */
+  export function begin(intent: Intent) {
+    if (intent.type === "edit") {
+      const { seq, text, files, mentions } = intent.line;
+      if (edit?.seq !== seq || intent.text !== undefined) drafts.change(place, { edit: { seq, text: intent.text ?? text, files, before: { text, files: files.length, mentions } } });
+    } else {
+      const written = drafts.get(place).text;
+      answered = intent.type === "reply" ? intent.line : null;
+      drafts.change(place, {
+        text: [intent.text, written].filter((part) => part?.trim()).join("\n"), edit: undefined, reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
+      });
+    }
+    if (intent.files?.length) void attach(intent.files);
+    area.focus();
+  }
+
   /** Adds files to the message. */
   export async function attach(chosen: readonly File[]) {
-    if (!mayAttach) return void (complaints = [draft.type === "edit" ? t.noFilesInEdit : t.noFilesHere]);
+    if (!mayAttach) return void (complaints = [edit ? t.noFilesInEdit : t.noFilesHere]);
     complaints = await attachments.add(room.id, place, chosen);
     if (!touch) area.focus();
   }
 
   function detach(id: string) {
     complaints = [];
-    if (draft.type === "edit") kept = kept.filter((file) => file.id !== id);
+    if (edit) drafts.change(place, { edit: { ...edit, files: edit.files.filter((file) => file.id !== id) } });
     else attachments.remove(place, id);
   }
 
-  /** Takes the text of a message that was not sent, and keeps what is in the field. */
-  function rewrite(unsent: string) {
-    text = draft.type !== "edit" && text.trim() ? `${unsent}\n${text}` : unsent;
-    if (draft.type !== "edit") drafts.set(place, text);
-  }
+  const write = (text: string) => drafts.change(place, edit ? { edit: { ...edit, text } } : { text });
 
   function submit() {
+    if (isEmpty || tooLong) return;
     // Indentation belongs to the text; empty lines around it do not.
-    const said = text.replace(/^(?:[ \t]*\n)+/, "").trimEnd();
-    if ((!said && !files.length) || tooLong) return;
-    // A copy of the last visit is shown: what was written stays in the field.
-    if (!chat.started) return void chat.tell(t.notConnected);
-    if (draft.type === "edit") {
-      const isChanged = said !== draft.line.text || kept.length !== draft.line.files.length;
-      if (isChanged) chat.send(room.id, { text: said, ...(kept.length && { files: kept }) }, { kind: "edit", target: draft.line.seq });
-    } else {
-      const body = withMentions(said, people.mentionsIn(said));
-      const target = thread ?? (draft.type === "reply" ? draft.line.seq : undefined);
-      attachments.send(place, room.id, thread === undefined ? body : inThread(body, alsoInRoom), target === undefined ? {} : { target });
-      alsoInRoom = false;
-      drafts.set(place, "");
-    }
+    const said = isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd();
+    if (edit) correct(edit, said);
+    else say(said);
+    drafts.sent(place);
     finish();
   }
 
-  /** Ends a reply or an edit. The field has the draft of the room again. */
+  function correct({ seq, files, before }: Edit, text: string) {
+    if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, { text, ...(files.length && { files }) }, { kind: "edit", target: seq });
+  }
+
+  function say(text: string) {
+    const body = withMentions(text, people.mentionsIn(text));
+    const target = thread ?? reply?.seq;
+    attachments.send(place, room.id, thread === undefined ? body : inThread(body, alsoInRoom), target === undefined ? {} : { target });
+    alsoInRoom = false;
+    lastSent = text;
+  }
+
+  /** Ends an edit, or else a reply. The text of the new message stays. */
+  function cancel() {
+    drafts.change(place, edit ? { edit: undefined } : { reply: undefined });
+    finish();
+  }
+
   function finish() {
-    suggestions = [];
+    suggester.close();
     complaints = [];
-    text = drafts.get(place);
-    if (draft.type !== "new") ondone();
     area.focus();
   }
 
+  const beforeCursor = (): string => area.value.slice(0, area.selectionStart);
+
   function oninput() {
-    if (draft.type !== "edit") drafts.set(place, text);
-    if (text.trim()) chat.rookery.typing(room.id);
-    void suggest();
+    if (area.value.trim()) chat.rookery.typing(room.id);
+    void suggester.suggest(wordToComplete(beforeCursor()), edit?.before.mentions);
   }
 
-  const nameBefore = (): string => /(?:^|[\s(])(:[\p{L}\p{N}_+-]{2,}:?|@[\p{L}\p{N}_.-]{0,32})$/u.exec(text.slice(0, area.selectionStart))?.[1] ?? "";
-
-  async function suggest() {
-    const asked = nameBefore();
-    const found = asked.startsWith("@") ? await findPeople(asked.slice(1)) : asked ? findEmoji(await emojiGroups().catch(() => []), asked, SUGGESTIONS).map((emoji): Suggestion => ({ type: "emoji", emoji })) : [];
-    // Something else may have been written meanwhile.
-    if (nameBefore() !== asked) return;
-    const isWhole = asked.endsWith(":");
-    const exact = isWhole ? found.find((one) => one.type === "emoji" && one.emoji.codes.includes(asked.slice(1, -1))) : undefined;
-    if (exact) return complete(exact);
-    suggestions = isWhole ? [] : found;
-    chosen = 0;
-  }
-
-  /** Edits mention nobody who was not mentioned before. */
-  async function findPeople(name: string): Promise<Suggestion[]> {
-    await people.load();
-    const before = draft.type === "edit" ? draft.line.mentions : null;
-    const found = people.find(name, before ? Infinity : SUGGESTIONS).filter(({ id }) => !before || before.users.includes(id)).map((person): Suggestion => ({ type: "person", person }));
-    const all = EVERYBODY.startsWith(name.toLowerCase()) && (before ? before.room : people.mayCallAll);
-    return all ? [...found.slice(0, SUGGESTIONS - 1), { type: "room" }] : found;
+  /** Suggestions are for the word at which the cursor was. */
+  function oncursor() {
+    if (suggester.word && wordToComplete(beforeCursor()) !== suggester.word) suggester.close();
   }
 
   /** Puts what was chosen where its name stands. */
   function complete(suggestion: Suggestion) {
-    area.setSelectionRange(area.selectionStart - nameBefore().length, area.selectionStart);
+    area.setSelectionRange(area.selectionStart - wordToComplete(beforeCursor()).length, area.selectionStart);
     if (suggestion.type === "emoji") {
       insert(likes.toned(suggestion.emoji));
       likes.used(likes.toned(suggestion.emoji));
@@ -168,7 +167,7 @@
       insert(`@${suggestion.type === "room" ? EVERYBODY : suggestion.person.name}${next ? "" : " "}`);
       if (next) area.setSelectionRange(area.selectionEnd + 1, area.selectionEnd + 1);
     }
-    suggestions = [];
+    suggester.close();
   }
 
   /** Takes the place of the selection. The browser does it, so that Undo works. */
@@ -192,67 +191,50 @@
   }
 
   function onpaste(event: ClipboardEvent) {
-    const copied = [...(event.clipboardData?.files ?? [])];
-    // Office programs add a picture of a text that was copied.
-    if (copied.length && !event.clipboardData!.getData("text/plain")) {
-      event.preventDefault();
-      return void attach(copied);
-    }
-    const html = event.clipboardData?.getData("text/html");
-    const markdown = html ? richToMarkdown(html) : null;
-    if (markdown === null) return;
+    const what = event.clipboardData && pasted(event.clipboardData, beforeCursor());
+    if (!what) return;
     event.preventDefault();
-    insert(markdown);
+    if ("files" in what) void attach(what.files);
+    else insert(what.text);
   }
 
-  /**
-   * Whether a key belongs to an input method, such as the Enter that confirms a conversion. Safari ends the composition
-   * before it reports that key, and marks it with the code 229 alone.
-   */
-  const isComposing = (event: KeyboardEvent): boolean => event.isComposing || event.keyCode === 229;
+  /** In a block of code, Enter begins a new line; with Ctrl or ⌘ it sends there, too. */
+  const sends = ({ key, shiftKey, ctrlKey, metaKey }: KeyboardEvent): boolean =>
+    key === "Enter" && !shiftKey && (ctrlKey || metaKey || (!touch && !isInOpenCode(beforeCursor())));
 
   function onkeydown(event: KeyboardEvent) {
-    if (isComposing(event)) return;
-    if (suggestions.length && choose(event)) return event.preventDefault();
-    if (event.key === "Enter" && !event.shiftKey && !touch) submit();
-    else if (event.key === "Escape" && draft.type !== "new") finish();
-    else if (event.key === "ArrowUp" && !text && oneditlast()) { /* The draft has changed. */ }
-    else if ((event.ctrlKey || event.metaKey) && !event.altKey && { b: 1, i: 1 }[event.key]) wrap(event.key === "b" ? "**" : "*");
+    oncursor();
+    if (suggester.onkeydown(event)) { /* The list has taken it. */ }
+    else if (sends(event)) submit();
+    else if (event.key === "Escape" && (edit || reply)) cancel();
+    else if (event.key === "ArrowUp" && !event.altKey && !text && !edit && oneditlast()) { /* The draft has changed. */ }
+    else if (isShortcut(event, "b")) wrap("**");
+    else if (isShortcut(event, "i")) wrap("*");
     else return;
     event.preventDefault();
-  }
-
-  /** The keys of the list of suggestions. */
-  function choose(event: KeyboardEvent): boolean {
-    const count = suggestions.length;
-    if (event.key === "ArrowDown") chosen = (chosen + 1) % count;
-    else if (event.key === "ArrowUp") chosen = (chosen + count - 1) % count;
-    else if (event.key === "Escape") suggestions = [];
-    else if ((event.key === "Enter" && !event.shiftKey) || event.key === "Tab") complete(suggestions[chosen]!);
-    else return false;
-    return true;
   }
 </script>
 
 <form class="composer" onsubmit={(event) => { event.preventDefault(); submit(); }}>
-  {#if suggestions.length}<Suggestions id="{id}-list" {suggestions} {chosen} onchoose={complete} />{/if}
+  {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}
+  {#if lastSent.includes("@")}<Outsiders {room} {people} text={lastSent} />{/if}
   <div class="box">
-    {#if draft.type !== "new"}
+    {#if edit || reply}
       <div class="about">
-        <Icon name={draft.type} size={15} />
-        <span class="grow cut" dir="auto">{#if draft.type === "reply"}{t.replyTo} <strong>{chat.name(draft.line.from)}</strong>: {gist(draft.line.text, draft.line.files)}{:else}{t.editing}{/if}</span>
-        <button class="icon-button small" type="button" aria-label={t.cancel} title="{t.cancel} (Esc)" onclick={finish}><Icon name="close" size={16} /></button>
+        <Icon name={edit ? "edit" : "reply"} size={15} />
+        <span class="grow cut">{#if edit}{t.editing}{:else if reply}{t.replyTo} <strong dir="auto">{chat.name(reply.from)}</strong>{#if quotation}: <bdi>{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</bdi>{/if}{/if}</span>
+        <button class="icon-button small" type="button" aria-label={t.cancel} title="{t.cancel} (Esc)" onclick={cancel}><Icon name="close" size={16} /></button>
       </div>
     {/if}
     {#if files.length}<Attachments {files} onremove={detach} />{/if}
     <div class="line">
-      <textarea bind:this={area} bind:value={text} {disabled} rows="1" dir="auto" aria-label={label} placeholder={label}
-        {oninput} {onkeydown} {onpaste} onblur={() => (suggestions = [])} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : undefined}
-        aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggestions.length ? `${id}-list` : undefined} aria-activedescendant={suggestions.length ? `${id}-list-${chosen}` : undefined}></textarea>
+      <textarea bind:this={area} bind:value={() => text, write} {disabled} rows="1" dir="auto" aria-label={label} placeholder={label}
+        {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : undefined}
+        aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
       {#if mayAttach}<AttachButton {disabled} onfiles={attach} />{/if}
       <button class="icon-button" type="button" aria-label={t.emoji} title={t.emoji} {disabled} aria-expanded={!!picker} onclick={(event) => (picker = picker ? null : event.currentTarget)}><Icon name="smile" /></button>
-      <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || (!text.trim() && !files.length) || tooLong}><Icon name="send" /></button>
+      <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || isEmpty || tooLong}><Icon name="send" /></button>
     </div>
   </div>
   {#if thread !== undefined}<label class="line tiny also"><input type="checkbox" bind:checked={alsoInRoom} />{t.alsoInRoom}</label>{/if}
@@ -271,5 +253,6 @@
   .about { display: flex; align-items: center; gap: var(--s2); padding: var(--s1) var(--s1) var(--s1) var(--s3); border-bottom: 1px solid var(--line); color: var(--soft); font-size: var(--text-m); }
   .also { padding: var(--s1) var(--s1) 0; }
   .long { padding: var(--s1) var(--s3) 0; color: var(--danger); }
+  @media (forced-colors: active) { .box:focus-within { outline: 2px solid Highlight; } }
   @media (max-width: 720px) { .composer { padding-inline: var(--s2); } }
 </style>

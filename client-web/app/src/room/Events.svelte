@@ -1,5 +1,6 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
+  import { isolated } from "../lib/direction.js";
   import { clockTime, t } from "../lib/language.svelte.js";
   import type { EventsLine, RoomEvent } from "../lib/lines.js";
   import { roomHref } from "../lib/route.svelte.js";
@@ -8,7 +9,7 @@
 
   /** Names in one sentence. */
   const NAMED = 3;
-  const name = (user: string) => chat.name(user);
+  const name = (user: string) => isolated(chat.name(user));
   const is = (event: RoomEvent, change: string) => event.what.type === "membership" && event.what.change === change;
   const who = (event: RoomEvent) => (event.what.type === "membership" ? event.what.user : "");
 
@@ -32,7 +33,7 @@
 </script>
 
 <p class="soft">
-  {#each told as { seq, text, href }, index (seq)}{index ? " · " : ""}{#if href}<a {href} tabindex="-1" dir="auto">{text}</a>{:else}<span dir="auto">{text}</span>{/if}{/each} <time datetime={new Date(at).toISOString()}>{clockTime(at)}</time>
+  {#each told as { seq, text, href }, index (seq)}{index ? " · " : ""}{#if href}<a {href} tabindex="-1">{text}</a>{:else}<span>{text}</span>{/if}{/each} <time datetime={new Date(at).toISOString()}>{clockTime(at)}</time>
 </p>
 
 <style>

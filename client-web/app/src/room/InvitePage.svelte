@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Id, InvitePreview } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
+  import { isolated } from "../lib/direction.js";
   import { isForServer, roomHref, router } from "../lib/route.svelte.js";
   import { moment, t } from "../lib/language.svelte.js";
   import { reason } from "../lib/reasons.js";
@@ -11,11 +12,11 @@
   let failure = $state.raw<unknown>(null);
   let busy = $state(false);
 
-  // Whoever created an account with this link is a member already.
+  // Whoever created an account with this link is a member already. Back does not lead here again.
   const leadsTo = $derived(isForServer(room) ? "#/" : chat.room(room)?.role ? roomHref(room) : null);
 
   $effect(() => {
-    if (leadsTo) return router.go(leadsTo);
+    if (leadsTo) return router.replace(leadsTo);
     chat.rookery.rest.previewInvite(room, secret).then((told) => (preview = told), (error) => (failure = error));
   });
 
@@ -23,7 +24,6 @@
     busy = true;
     try {
       chat.rookery.learnRoom(await chat.rookery.rest.join(room, secret));
-      router.go(roomHref(room));
     } catch (error) {
       failure = error;
     } finally {
@@ -40,9 +40,9 @@
       <a class="button" href="#/">{t.backToYourRooms}</a>
     {:else if preview}
       <span class="sign"><Icon name="link" size={28} /></span>
-      <p class="soft" dir="auto">{preview.invited_by ? t.invitesYou(preview.invited_by.display_name) : t.invitedTo}</p>
-      <h1>{preview.room.name ?? t.aRoom}</h1>
-      {#if preview.room.topic}<p>{preview.room.topic}</p>{/if}
+      <p class="soft">{preview.invited_by ? t.invitesYou(isolated(preview.invited_by.display_name)) : t.invitedTo}</p>
+      <h1 dir="auto">{preview.room.name ?? t.aRoom}</h1>
+      {#if preview.room.topic}<p dir="auto">{preview.room.topic}</p>{/if}
       {#if preview.room.member_count}<p class="soft tiny">{t.members(preview.room.member_count)}</p>{/if}
       <div class="line">
         <a class="button" href="#/">{t.notNow}</a>

@@ -7,8 +7,10 @@
   import { fold } from "../lib/fold.js";
   import { language, moment, t } from "../lib/language.svelte.js";
   import { layer } from "../lib/layers.js";
+  import { FixedOrder } from "../lib/order.js";
   import { reason } from "../lib/reasons.js";
   import { Scroller } from "../lib/scroller.svelte.js";
+  import { watchUsers } from "../lib/watch.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
@@ -26,7 +28,7 @@
   let text = $state("");
   let failure = $state.raw<unknown>(null);
   let menu = $state.raw<{ member: Member; anchor: HTMLElement } | null>(null);
-  let asking = $state.raw<{ member: Member; act: "ban" | "owner" } | null>(null);
+  let asking = $state.raw<{ member: Member; act: "kick" | "ban" | "owner" } | null>(null);
   let seen = $state.raw<string[]>([]);
   const { rest, people } = chat.rookery;
   const admin = $derived(room.role === "admin" || room.role === "owner");
@@ -34,7 +36,14 @@
   const mayRule = (member: Member) => admin && member.user.id !== chat.me?.id && (rank > RANK[member.role] || room.role === "owner");
 
   const compare = $derived(new Intl.Collator(language.locale, { sensitivity: "base", numeric: true }).compare);
-  const sorted = $derived([...members].sort((a, b) => RANK[b.role] - RANK[a.role] || compare(a.user.display_name, b.user.display_name)));
+  /** The pointer is in the list, which stands still meanwhile. */
+  let isHeld = $state(false);
+  const order = new FixedOrder<Member>(({ user }) => user.id);
+  const sorted = $derived.by(() => {
+    if (!isHeld && !menu) order.reset();
+    const current = members.map((member) => ({ ...member, user: chat.profiles.get(member.user.id) ?? member.user }));
+    return order.of(current.sort((a, b) => RANK[b.role] - RANK[a.role] || compare(a.user.display_name, b.user.display_name)));
+  });
   const lines = $derived.by((): Line[] => {
     const wanted = fold(text.trim().replace(/^@/, ""));
     const fits = ({ user }: Member) => fold(`${user.display_name}\n${user.name}`).includes(wanted);
@@ -59,7 +68,7 @@
     const frame = requestAnimationFrame(() => scroller.update(all, 0, [], false));
     return () => cancelAnimationFrame(frame);
   });
-  $effect(() => people.watch(seen));
+  watchUsers(() => seen);
 
   // Loads the list again after every change of a membership.
   const changes = $derived(chat.timelines.get(room.id)?.entries.findLast((entry) => entry.kind === "membership")?.seq ?? 0);
@@ -115,13 +124,14 @@
   {#if failure}<p class="note danger">{reason(failure)}</p>{/if}
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <div class="box" bind:this={box} tabindex="0" role="group" aria-label={t.memberList}>
+  <div class="box" bind:this={box} tabindex="0" role="group" aria-label={t.memberList} onpointermove={() => (isHeld = complete)} onpointerleave={() => (isHeld = false)}>
     <div bind:this={before}></div>
     <div bind:this={rows}>
       {#each scroller.rendered as line (line.key)}
         {#if line.type === "heading"}<h3>{line.text}</h3>
         {:else}
           {@const { member } = line}
+          {@const isOpen = menu?.member.user.id === member.user.id}
           {@const me = member.user.id === chat.me?.id}
           <div class="member">
             <button class="who" type="button" onclick={(event) => chat.showProfile(member.user.id, event.currentTarget)}>
@@ -131,8 +141,8 @@
               {#if isMuted(member)}<span class="soft tiny" title={t.mutedUntil(moment(member.muted_until!))}>{t.muted}</span>{/if}
             </button>
             {#if mayRule(member)}
-              <button class="icon-button small" type="button" aria-label={t.actionsFor(member.user.display_name)} aria-haspopup="menu" aria-expanded={menu?.member === member}
-                onclick={(event) => (menu = menu?.member === member ? null : { member, anchor: event.currentTarget })}><Icon name="more" size={16} /></button>
+              <button class="icon-button small" type="button" aria-label={t.actionsFor(member.user.display_name)} aria-haspopup="menu" aria-expanded={isOpen}
+                onclick={(event) => (menu = isOpen ? null : { member, anchor: event.currentTarget })}><Icon name="more" size={16} /></button>
             {/if}
           </div>
         {/if}
@@ -164,7 +174,7 @@
         {/each}
         {#if member.role !== "owner"}<button class="item" role="menuitem" type="button" onclick={() => { asking = { member, act: "owner" }; menu = null; }}>{t.makeOwner}</button>{/if}
       {/if}
-      <button class="item danger" role="menuitem" type="button" onclick={() => act(() => rest.kick(room.id, id))}>{t.remove}</button>
+      <button class="item danger" role="menuitem" type="button" onclick={() => { asking = { member, act: "kick" }; menu = null; }}>{t.remove}</button>
       <button class="item danger" role="menuitem" type="button" onclick={() => { asking = { member, act: "ban" }; menu = null; }}>{t.ban}</button>
     {/if}
   </Popover>
@@ -174,6 +184,8 @@
   {@const onclose = () => (asking = null)}
   {#if asking.act === "ban"}
     <BanDialog {name} {onclose} onconfirm={(why) => void act(() => (why ? rest.banBecause(room.id, id, why) : rest.ban(room.id, id)))} />
+  {:else if asking.act === "kick"}
+    <ConfirmDialog title={t.askRemove(name)} text={t.askRemoveWhy} act={t.remove} {onclose} onconfirm={() => void act(() => rest.kick(room.id, id))} />
   {:else}
     <ConfirmDialog title={t.askOwner(name)} text={t.askOwnerWhy} act={t.makeOwner} {onclose} onconfirm={() => void act(() => rest.setRole(room.id, id, "owner"))} />
   {/if}

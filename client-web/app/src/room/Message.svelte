@@ -6,6 +6,8 @@
   export interface MessageActions {
     react(line: MessageLine, emoji: string): void;
     pick(line: MessageLine, anchor: HTMLElement): void;
+    /** Shows who has reacted. */
+    reactions(line: MessageLine, anchor: HTMLElement): void;
     /** Missing in a thread, where everything answers its first message. */
     reply?(line: MessageLine): void;
     thread?(line: MessageLine): void;
@@ -19,10 +21,12 @@
 <script lang="ts">
   import Files from "../files/Files.svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { isRightToLeft } from "../lib/direction.js";
   import { likes } from "../lib/emoji.svelte.js";
   import { gist } from "../lib/gist.js";
   import { bareTime, clockTime, shortMoment, t, wholeMoment } from "../lib/language.svelte.js";
   import type { Quotation } from "../lib/log.svelte.js";
+  import { longPress } from "../lib/press.js";
   import { roomHref } from "../lib/route.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import Icon from "../parts/Icon.svelte";
@@ -41,6 +45,7 @@
   const isForMe = $derived(line.from !== me && !line.masked && (line.mentions.room || line.mentions.users.includes(me)));
   /** Only the active message has places where the Tab key stops. */
   const stop = $derived(active ? 0 : -1);
+  const showsWho = longPress((anchor) => actions.reactions(line, anchor));
 </script>
 
 <article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label="{name}, {clockTime(line.at)}">
@@ -54,18 +59,19 @@
     {/if}
     {#if line.replyTo !== null}
       <a class="quoted" href={roomHref(room, line.replyTo)} tabindex={stop}>
-        <span class="cut"><span class="unseen">{t.inReplyTo}</span>{#if quotation}<strong>{chat.name(quotation.from)}</strong> <span dir="auto">{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</span>{:else}{t.originalMissing}{/if}</span>
+        <span class="cut"><span class="unseen">{t.inReplyTo}</span>{#if quotation}<strong dir="auto">{chat.name(quotation.from)}</strong> <span dir="auto">{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</span>{:else}{t.originalMissing}{/if}</span>
       </a>
     {/if}
     {#if line.masked}<p class="masked">{line.masked === "deleted" ? t.messageDeleted : t.messageErased}</p>
     {:else}
-      {#if line.text || line.versions.length}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} {stop} />{#if line.versions.length}<span class="soft tiny">{t.edited}</span>{/if}</div>{/if}
+      {#if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} {stop} />{#if line.isEdited}<span class="soft tiny">{t.edited}</span>{/if}</div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
     {/if}
     {#if line.reactions.length}
       <ul class="reactions" aria-label={t.reactions}>
         {#each line.reactions as reaction (reaction.emoji)}
-          <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={reaction.users.slice(0, 30).map((user) => chat.name(user)).join(", ")} onclick={() => actions.react(line, reaction.emoji)}>{reaction.emoji} <span>{reaction.users.length}</span></button></li>
+          <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={reaction.users.slice(0, 30).map((user) => chat.name(user)).join(", ")} onclick={() => actions.react(line, reaction.emoji)}
+            {@attach showsWho}>{reaction.emoji} <span>{reaction.users.length}</span></button></li>
         {/each}
       </ul>
     {/if}
@@ -74,7 +80,7 @@
     {/if}
   </div>
   {#if active && !line.masked}
-    <div class="tools">
+    <div class="tools" class:left={isRightToLeft(line.text)}>
       {#each likes.quick.slice(0, 3) as emoji (emoji)}
         <button class="icon-button small quick" type="button" aria-label={t.reactWith(emoji)} onclick={() => actions.react(line, emoji)}>{emoji}</button>
       {/each}
@@ -118,7 +124,14 @@
   .thread:hover { background: var(--accent-wash); }
   .thread strong { font-weight: 600; }
   .tools { position: absolute; z-index: 1; top: -16px; right: var(--s2); display: flex; padding: 2px; border: 1px solid var(--line); border-radius: var(--radius-l); background: var(--raised); box-shadow: 0 2px 8px rgb(0 0 0 / 8%); }
+  /* Such a text begins at the right. */
+  .tools.left { right: auto; left: calc(var(--gutter) + var(--s3)); }
+  .heading .tools.left { top: -26px; }
+  /* Whoever copies messages gets names, times and texts. */
+  .gutter, .reactions, .thread, .tools { -webkit-user-select: none; user-select: none; -webkit-touch-callout: none; }
+  .head .who { -webkit-user-select: text; user-select: text; }
   .quick { font: var(--text-l) / 1 var(--emoji), var(--font); }
+  @media (forced-colors: active) { .for-me::before { background: Highlight; } .found { outline: 2px solid Highlight; outline-offset: -2px; } }
   @media (max-width: 720px) { article { padding-right: var(--s2); } }
-  @media (pointer: coarse) { .tools .icon-button { width: 40px; height: 40px; } .tools { top: -36px; } }
+  @media (pointer: coarse) { .tools .icon-button { width: 40px; height: 40px; } .tools, .heading .tools.left { top: -36px; } }
 </style>

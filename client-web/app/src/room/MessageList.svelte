@@ -5,11 +5,12 @@
   import { heightOf } from "../lib/files.js";
   import { gist } from "../lib/gist.js";
   import { dayName, t } from "../lib/language.svelte.js";
-  import { draftOf, Lines, type Draft, type Line, type LineOptions, type MessageLine } from "../lib/lines.js";
+  import { intentOf, Lines, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/lines.js";
   import type { Quotation } from "../lib/log.svelte.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import { Scroller, type Place } from "../lib/scroller.svelte.js";
   import { viewer } from "../lib/viewer.svelte.js";
+  import { watchUsers } from "../lib/watch.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import Events from "./Events.svelte";
   import Message, { type MessageActions } from "./Message.svelte";
@@ -18,12 +19,12 @@
   import StartCard from "./StartCard.svelte";
 
   /** `target`: the message that the address names. */
-  let { room, timeline, pending: unsent, target, threads, onthread, onreply, onedit, onrewrite, onwrite, oninvite, onsettings }: {
+  let { room, timeline, pending: unsent, target, threads, onthread, onbegin, onwrite, oninvite, onsettings }: {
     room: ListedRoom; timeline: Timeline; pending: PendingMessage[]; target: Seq | undefined;
     /** Whether messages can have threads here. */
     threads: boolean;
     onthread: (root: Seq) => void;
-    onreply: (line: MessageLine) => void; onedit: (line: MessageLine) => void; onrewrite: (draft: Draft) => void;
+    onbegin: (intent: Intent) => void;
     /** Gives the keyboard to the writing field. */
     onwrite: () => void;
     oninvite: () => void; onsettings: () => void;
@@ -37,6 +38,8 @@
   const POINT_MS = 150;
   /** The server counts the replies to so many entries at once. */
   const MOST_COUNTED = 1_000;
+  /** Authors whose names and pictures stay current. */
+  const MOST_WATCHED = 100;
 
   /** Without replies that only their thread shows, unless one has failed: the thread may be closed. */
   const pending = $derived(unsent.filter((item) => !isOnlyInThread(item) || item.state === "failed" || item.state === "unknown"));
@@ -65,6 +68,18 @@
   let placed = false;
   let waiting = false;
   let gone = false;
+
+  // Those who were on the screen stay among them, so that scrolling costs few frames.
+  let authors: string[] = [];
+  watchUsers(() => {
+    const seen = scroller.rendered.flatMap((line) => (line.type === "message" ? line.from : line.type === "events" ? line.events.map(({ from }) => from) : []));
+    return (authors = [...new Set([...seen, ...authors])].slice(0, MOST_WATCHED));
+  });
+
+  // Edits and deletions may be among the entries that are not loaded.
+  const asNow = (line: MessageLine): MessageLine => (shown.hasNewer ? log.asNow(line) : line);
+  // The room may have changed while it was not open.
+  onMount(() => log.present.refresh());
 
   // While newer entries are not loaded, the server counts the replies.
   let longThreads = $state.raw<ReadonlyMap<Seq, number>>(new Map());
@@ -267,7 +282,9 @@
     if (seq === null) return null;
     void scroller.rendered;
     const line = lines.message(seq);
-    return line ? { from: line.from, text: line.text, files: line.files, masked: !!line.masked } : log.quotation(seq);
+    if (!line) return log.quotation(seq) ?? null;
+    const { from, text, files, masked } = asNow(line);
+    return { from, text, files, masked: !!masked };
   }
 
   /** The height of a line in pixels, as well as one can tell without rendering it. */
@@ -286,8 +303,9 @@
     pick: (line, anchor) => toggle("picker", line, anchor),
     menu: (line, anchor) => toggle("menu", line, anchor),
     thread: (line) => onthread(line.root ?? line.seq),
-    reply: (line) => onreply(line),
-    edit: (line) => onedit(line),
+    reactions: (line, anchor) => (opened = { what: "reactions", line, anchor }),
+    reply: (line) => onbegin({ type: "reply", line }),
+    edit: (line) => onbegin({ type: "edit", line }),
     view: (line, file) => viewer.open(room.id, messageLines(), line.seq, file.id),
   };
   const messageLines = () => lines.list.filter((line): line is MessageLine => line.type === "message");
@@ -305,7 +323,7 @@
   /** Begins to edit the last message of the user. Returns whether there is one. */
   export function editLast(): boolean {
     const last = lines.list.findLast((line): line is MessageLine => line.type === "message" && line.from === me && !line.masked);
-    if (last) onedit(last);
+    if (last) onbegin({ type: "edit", line: asNow(last) });
     return !!last;
   }
 
@@ -339,7 +357,7 @@
   function onkeydown(event: KeyboardEvent) {
     if (event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest("button, a")) return;
     // Whoever types wants to write.
-    if (event.key.length === 1 && event.key !== " ") return onwrite();
+    if (([...event.key].length === 1 && event.key !== " ") || event.key === "Dead") return onwrite();
     const line = current === null ? undefined : lines.message(current);
     if (event.key === "ArrowUp" || event.key === "ArrowDown") step(event.key === "ArrowUp" ? -1 : 1);
     else if (event.key === "End") void toEnd();
@@ -356,6 +374,8 @@
     const next = at < 0 ? lowest() : all[at + by];
     if (!next) return;
     current = next.seq;
+    // The keyboard takes over from a pointer that rests on another message.
+    pointed = null;
     scroller.reveal(next.key);
     focusCurrent();
   }
@@ -399,8 +419,8 @@
     <div class="rows" bind:this={rows}>
       {#each scroller.rendered as line (line.key)}
         {#if line.type === "message"}
-          <Message {line} room={room.id} {threads} replies={longThreads.get(line.seq)} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} {actions} />
-        {:else if line.type === "pending"}<Pending {line} draft={threadOf(line.pending) === null ? draftOf(line, (seq) => lines.message(seq)) : null} {onrewrite} />
+          <Message line={asNow(line)} room={room.id} {threads} replies={longThreads.get(line.seq)} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} {actions} />
+        {:else if line.type === "pending"}<Pending {line} intent={threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null} onrewrite={onbegin} />
         {:else if line.type === "events"}<Events {line} room={room.id} />
         {:else if line.type === "day"}<div class="rule day"><h2>{dayName(line.at)}</h2></div>
         {:else if line.type === "new"}<div class="rule new"><p>{t.newMessages}</p></div>
@@ -431,6 +451,7 @@
   .rule h2 { font-size: inherit; font-weight: inherit; }
   .new { color: var(--accent); }
   .new::before, .new::after { background: var(--accent); }
+  @media (forced-colors: active) { .rule::before, .rule::after { background: CanvasText; } }
   .mark { padding: var(--s4); font-size: var(--text-m); text-align: center; }
   .end { position: absolute; left: 50%; bottom: var(--s3); border-radius: 18px; box-shadow: var(--shadow); transform: translateX(-50%); animation: rise 140ms ease-out; }
   @keyframes rise { from { opacity: 0; transform: translate(-50%, 8px); } }

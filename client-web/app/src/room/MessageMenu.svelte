@@ -11,7 +11,7 @@
   import Popover from "../parts/Popover.svelte";
 
   let { line, room, anchor, onclose, onunread, onopen }: {
-    line: MessageLine; room: ListedRoom; anchor: HTMLElement; onclose: () => void; onunread?: (() => void) | undefined; onopen: (what: "delete" | "forward" | "versions" | "report") => void;
+    line: MessageLine; room: ListedRoom; anchor: HTMLElement; onclose: () => void; onunread?: (() => void) | undefined; onopen: (what: "delete" | "forward" | "versions" | "report" | "reactions") => void;
   } = $props();
   const moderates = $derived(!isConversation(room) && (room.role === "admin" || room.role === "owner"));
 
@@ -21,7 +21,7 @@
 
   // The menu closes last: afterwards it has no message.
   function save() {
-    if (!saved) chat.tell(t.savedHere);
+    if (!saved) chat.tell(t.savedForLater);
     settings.toggleSaved(room.id, line.seq);
     onclose();
   }
@@ -43,6 +43,7 @@
   <button class="item" role="menuitem" type="button" onclick={() => onopen("forward")}><Icon name="forward" />{t.forward}</button>
   <button class="item" role="menuitem" type="button" onclick={save}><Icon name={saved ? "bookmarked" : "bookmark"} />{saved ? t.removeSaved : t.saveForLater}</button>
   {#if mayPin}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
+  {#if line.reactions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("reactions")}><Icon name="smile" />{t.whoReacted}</button>{/if}
   {#if line.versions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
   {#if onunread}<button class="item" role="menuitem" type="button" onclick={onunread}><Icon name="unread" />{t.markUnread}</button>{/if}
   {#if line.from !== chat.me?.id}<button class="item" role="menuitem" type="button" onclick={() => onopen("report")}><Icon name="flag" />{t.reportMessage}</button>{/if}

@@ -3,7 +3,7 @@
 
   /** What has been opened for a message, and the button that did it. */
   export interface Opened {
-    what: "menu" | "picker" | "delete" | "forward" | "versions" | "report";
+    what: "menu" | "picker" | "delete" | "forward" | "versions" | "report" | "reactions";
     line: MessageLine;
     anchor: HTMLElement;
   }
@@ -18,6 +18,7 @@
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import DeleteDialog from "./DeleteDialog.svelte";
   import MessageMenu from "./MessageMenu.svelte";
+  import Reactions from "./Reactions.svelte";
 
   /** The menus and dialogs of one message. `onunread` is missing where messages can't be marked as unread. */
   let { opened = $bindable(), room, onreact, onunread }: {
@@ -33,5 +34,6 @@
   {:else if what === "delete"}<DeleteDialog {line} room={room.id} {onclose} />
   {:else if what === "forward"}<ForwardDialog {line} from={room.id} {onclose} />
   {:else if what === "report"}<ReportDialog {line} {room} {onclose} />
+  {:else if what === "reactions"}<Reactions {line} {anchor} {onclose} />
   {:else}<VersionsDialog {line} {onclose} />{/if}
 {/if}

@@ -3,17 +3,18 @@
   import Files from "../files/Files.svelte";
   import UploadProgress from "../files/UploadProgress.svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { ownCopy } from "../lib/database.js";
   import { kindOf } from "../lib/files.js";
   import { t } from "../lib/language.svelte.js";
-  import type { Draft, PendingLine } from "../lib/lines.js";
+  import type { Intent, PendingLine } from "../lib/lines.js";
   import { previews } from "../lib/previews.svelte.js";
   import { fileReasonOf, isFinal, reasonOf } from "../lib/reasons.js";
   import Avatar from "../parts/Avatar.svelte";
   import Icon from "../parts/Icon.svelte";
   import Markup from "../parts/Markup.svelte";
 
-  /** `draft`: how to write the message again, if that is possible. */
-  let { line, draft, onrewrite }: { line: PendingLine; draft: Draft | null; onrewrite: (draft: Draft) => void } = $props();
+  /** `intent`: how to write the message again, if that is possible. */
+  let { line, intent, onrewrite }: { line: PendingLine; intent: Intent | null; onrewrite: (intent: Intent) => void } = $props();
   const { local } = $derived(line.pending);
   const state = $derived(line.pending.state);
   const name = $derived(chat.me?.display_name ?? "");
@@ -37,14 +38,14 @@
   });
 
   /** Back into the writing field, with its files. */
-  async function rewrite(draft: Draft) {
+  async function rewrite(intent: Intent) {
     const unsent = local;
     const files = await Promise.all(uploads.map(async ({ id, name, type }) => {
       const file = await chat.rookery.files.unsent(id);
-      return file ? [new File([file], name, { type })] : [];
+      return file ? [await ownCopy(file, { name, type })] : [];
     }));
     chat.rookery.discard(unsent);
-    onrewrite({ ...draft, files: files.flat() });
+    onrewrite({ ...intent, files: files.flat() });
   }
 </script>
 
@@ -67,7 +68,7 @@
         <Icon name="warn" size={16} />
         <span class="tiny">{state === "failed" ? t.notSentBecause(refused ? fileReasonOf(refused) : reasonOf(line.pending.code)) : t.maybeSent}</span>
         {#if state === "unknown" || !isFinal(line.pending.code) || (uploads.length && !refused)}<button class="button small" type="button" onclick={() => chat.rookery.retry(local)}>{t.sendAgain}</button>{/if}
-        {#if state === "failed" && draft}<button class="button small" type="button" onclick={() => rewrite(draft)}>{t.edit}</button>{/if}
+        {#if state === "failed" && intent}<button class="button small" type="button" onclick={() => rewrite(intent)}>{t.edit}</button>{/if}
         <button class="button small danger" type="button" onclick={() => chat.rookery.discard(local)}>{t.discard}</button>
       </div>
     {:else if state !== "delivered" && (chat.link.state !== "ready" || isHeld || line.pending.code === "rate_limited")}

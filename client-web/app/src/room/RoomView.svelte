@@ -6,10 +6,10 @@
   import PinsDialog from "../dialogs/PinsDialog.svelte";
   import RoomDialog from "../dialogs/RoomDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { chosenName, isConversation } from "../lib/conversations.js";
+  import { chosenName, invitedIn, isConversation } from "../lib/conversations.js";
+  import { isolated } from "../lib/direction.js";
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
-  import type { Draft } from "../lib/lines.js";
   import { reason } from "../lib/reasons.js";
   import { router } from "../lib/route.svelte.js";
   import { searchIn, searchPanel } from "../lib/search.svelte.js";
@@ -23,13 +23,14 @@
   import MessageList from "./MessageList.svelte";
   import ThreadPanel from "./ThreadPanel.svelte";
 
-  let { id, target }: { id: Id; target: Seq | undefined } = $props();
+  /** Another room needs another component. */
+  let { room, target }: { room: Id; target: Seq | undefined } = $props();
+  const id = untrack(() => room);
   const listed = $derived(chat.room(id));
   let visited = $state.raw<MyRoom | null>(null);
   let failure = $state.raw<unknown>(null);
   let panel = $state(false);
   let dialog = $state<"invite" | "room" | "pins" | null>(null);
-  let draft = $state.raw<Draft>({ type: "new" });
   let busy = $state(false);
   let dropping = $state(false);
   let messages = $state<MessageList>();
@@ -53,8 +54,9 @@
   let wasMember = false;
 
   $effect(() => {
+    if (!chat.started) return;
     // A removed member is on the way to another page, and needs no preview of the room.
-    if (!isMember) return untrack(() => void (wasMember || !chat.started || visit()));
+    if (!isMember) return untrack(() => void (wasMember || visit()));
     wasMember = true;
     chat.pins.load(id).catch(() => {});
     chat.rookery.open(id);
@@ -99,7 +101,7 @@
     }
   }
 
-  const typingWords = (users: Id[]): string => (users.length ? t.typing(users.slice(0, 2).map((user) => chat.name(user)), users.length > 2) : "");
+  const typingWords = (users: Id[]): string => (users.length ? t.typing(users.slice(0, 2).map((user) => isolated(chat.name(user))), users.length > 2) : "");
   /** The first message of the thread that is open. */
   const thread = $derived(chat.threads.open?.room === id ? chat.threads.open.root : null);
   const hasThreads = $derived(chat.threads.followed !== null && listed?.durability === "durable");
@@ -116,6 +118,8 @@
     if (visibility === "direct") return [t.status[peer ?? "offline"], doing].filter(Boolean).join(" · ");
     return topic || (visibility === "private" ? t.privateRoom : t.publicRoom);
   });
+  /** The title of a group names them, but they read only what is written after they have joined. */
+  const invited = $derived(listed?.people ? invitedIn(timeline.entries).map((user) => isolated(chat.name(user))) : []);
   /** Nobody reads what is written to a disabled account. */
   const absent = $derived(listed?.peer && (chat.profiles.get(listed.peer.id) ?? listed.peer).disabled ? chat.title(listed) : "");
 </script>
@@ -145,11 +149,14 @@
       </header>
       <div class="phone-note"><ConnectionNote /></div>
       {#if listed.durability === "ephemeral"}<p class="note ephemeral">{t.notStored}</p>{/if}
-      <MessageList bind:this={messages} room={listed} {timeline} {pending} {target} threads={hasThreads} onthread={openThread}
-        onreply={(line) => (draft = { type: "reply", line })} onedit={(line) => (draft = { type: "edit", line })} onrewrite={(unsent) => (draft = unsent)} onwrite={() => composer?.focus()}
-        oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
+      <!-- After a copy of the last visit, the list opens anew: there may be unread messages. -->
+      {#key chat.started}
+        <MessageList bind:this={messages} room={listed} {timeline} {pending} {target} threads={hasThreads} onthread={openThread}
+          onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
+      {/key}
+      {#if invited.length}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}
       {#if absent}<p class="note absent">{t.cantRead(absent)}</p>{/if}
-      <Composer bind:this={composer} room={listed} {draft} disabled={!!absent} ondone={() => (draft = { type: "new" })} oneditlast={() => messages?.editLast() ?? false} />
+      <Composer bind:this={composer} room={listed} disabled={!!absent} oneditlast={() => messages?.editLast() ?? false} />
       <p class="typing soft cut" aria-live="polite">{typingWords(typing)}</p>
     </section>
     {#if thread !== null}{#key thread}<ThreadPanel room={listed} root={thread} {timeline} {pending} onclose={closeThread} />{/key}
@@ -162,7 +169,7 @@
       <RoomSign room={visited} size="large" />
       <h1 dir="auto">{visited.name ? chat.title(visited) : t.aRoom}</h1>
       {#if visited.topic}<p class="soft" dir="auto">{visited.topic}</p>{/if}
-      {#if visited.state === "invited"}<p dir="auto">{visited.invited_by ? t.invitedBy(visited.invited_by.display_name) : t.invitedHere}</p>{/if}
+      {#if visited.state === "invited"}<p>{visited.invited_by ? t.invitedBy(isolated(visited.invited_by.display_name)) : t.invitedHere}</p>{/if}
       {#if visited.member_count}<p class="soft tiny">{t.members(visited.member_count)}</p>{/if}
       <div class="line">
         {#if visited.state === "invited"}<button class="button" type="button" onclick={decline}>{t.decline}</button>
@@ -173,7 +180,7 @@
   {:else if failure}
     <div class="visit">
       <h1>{banned ? t.bannedHere : t.cantOpen}</h1>
-      {#if banReason}<p class="note danger" dir="auto">{t.reason}: {banReason}</p>
+      {#if banReason}<p class="note danger">{t.reason}: <bdi>{banReason}</bdi></p>
       {:else if !banned}<p class="soft">{failure instanceof Refusal && failure.code === "not_found" ? t.cantOpenWhy : reason(failure)}</p>{/if}
       <button class="button" type="button" onclick={() => router.go("#/")}>{t.backToRooms}</button>
     </div>

@@ -2,6 +2,7 @@
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { isConversation } from "../lib/conversations.js";
+  import { isolated } from "../lib/direction.js";
   import { t } from "../lib/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
@@ -16,10 +17,10 @@
   <RoomSign {room} size="large" />
   {#if isConversation(room)}
     <h2 dir="auto">{title}</h2>
-    <p class="soft">{t.startDirect(title)}</p>
+    <p class="soft">{t.startDirect(isolated(title))}</p>
   {:else}
-    <h2 dir="auto">{t.startRoom(title)}</h2>
-    <p class="soft" dir="auto">{room.topic || (admin ? t.startHelp : t.beginningOf(title))}</p>
+    <h2>{t.startRoom(isolated(title))}</h2>
+    <p class="soft" dir="auto">{room.topic || (admin ? t.startHelp : t.beginningOf(isolated(title)))}</p>
     {#if admin}
       <div class="line">
         <button class="button" type="button" onclick={oninvite}><Icon name="invite" size={16} />{t.invitePeople}</button>

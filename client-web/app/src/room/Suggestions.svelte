@@ -1,27 +1,20 @@
-<script lang="ts" module>
-  import type { Profile } from "@rookery/sdk";
-  import type { Emoji } from "../lib/emoji.svelte.js";
-
-  /** What the word before the cursor may stand for. `room`: everybody in it. */
-  export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room" };
-</script>
-
 <script lang="ts">
   import { likes } from "../lib/emoji.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { EVERYBODY } from "../lib/people.js";
+  import type { Suggestion } from "../lib/suggestions.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import Icon from "../parts/Icon.svelte";
 
   /** The keyboard stays in the field: it names the chosen one by its `id`. */
-  let { id, suggestions, chosen, onchoose }: { id: string; suggestions: readonly Suggestion[]; chosen: number; onchoose: (suggestion: Suggestion) => void } = $props();
+  let { id, suggestions, chosen = $bindable(), onchoose }: { id: string; suggestions: readonly Suggestion[]; chosen: number; onchoose: (suggestion: Suggestion) => void } = $props();
 </script>
 
 <ul {id} role="listbox" aria-label={suggestions[0]?.type === "emoji" ? t.emoji : t.people}>
   {#each suggestions as suggestion, at}
     <!-- The keys are those of the field. -->
     <!-- svelte-ignore a11y_click_events_have_key_events -->
-    <li class="item" id="{id}-{at}" role="option" aria-selected={at === chosen} onpointerdown={(event) => event.preventDefault()} onclick={() => onchoose(suggestion)}>
+    <li class="item" id="{id}-{at}" role="option" aria-selected={at === chosen} onpointermove={() => (chosen = at)} onpointerdown={(event) => event.preventDefault()} onclick={() => onchoose(suggestion)}>
       {#if suggestion.type === "emoji"}
         {@const { emoji } = suggestion}
         <span class="emoji">{likes.toned(emoji)}</span><span class="grow cut">{emoji.name}</span>{#if emoji.codes[0]}<span class="soft tiny">:{emoji.codes[0]}:</span>{/if}

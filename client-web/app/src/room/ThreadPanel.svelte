@@ -5,10 +5,11 @@
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
   import { layer } from "../lib/layers.js";
-  import { draftOf, Lines, type Draft, type Line, type MessageLine } from "../lib/lines.js";
+  import { intentOf, Lines, type Line, type MessageLine } from "../lib/lines.js";
   import { reason } from "../lib/reasons.js";
   import { mergeThread } from "../lib/thread.js";
   import { viewer } from "../lib/viewer.svelte.js";
+  import { watchUsers } from "../lib/watch.svelte.js";
   import DropNote from "../parts/DropNote.svelte";
   import Icon from "../parts/Icon.svelte";
   import Composer from "./Composer.svelte";
@@ -23,6 +24,8 @@
   const AT_ONCE = 500;
   /** Pixels from the end within which the newest reply stays in sight. */
   const NEAR_END = 60;
+  /** Authors whose names and pictures stay current. */
+  const MOST_WATCHED = 50;
   const { rest } = chat.rookery;
 
   let loaded = $state.raw<readonly Entry[]>([]);
@@ -31,7 +34,6 @@
   let following = $state(false);
   let read = $state(0);
   let failure = $state.raw<unknown>(null);
-  let draft = $state.raw<Draft>({ type: "new" });
   let opened = $state.raw<Opened | null>(null);
   let pointed = $state<Seq | null>(null);
   let focused = $state(document.hasFocus());
@@ -57,6 +59,7 @@
   const active = $derived(opened?.line.seq ?? pointed);
 
   onMount(() => layer(() => onclose()));
+  watchUsers(() => [...new Set(entries.map(({ from }) => from))].slice(0, MOST_WATCHED));
 
   // After a lost connection, the room may not have all that was missed.
   const isOpen = $derived(timeline.live);
@@ -119,13 +122,14 @@
     },
     pick: (line, anchor) => toggle("picker", line, anchor),
     menu: (line, anchor) => toggle("menu", line, anchor),
-    edit: (line) => (draft = { type: "edit", line }),
+    reactions: (line, anchor) => (opened = { what: "reactions", line, anchor }),
+    edit: (line) => composer.begin({ type: "edit", line }),
     view: (line, file) => viewer.open(room.id, lines.list.filter((one): one is MessageLine => one.type === "message"), line.seq, file.id),
   };
 
   function editLast(): boolean {
     const line = lines.list.findLast((one): one is MessageLine => one.type === "message" && one.from === me && !one.masked && one.seq !== root);
-    if (line) draft = { type: "edit", line };
+    if (line) composer.begin({ type: "edit", line });
     return !!line;
   }
 
@@ -171,12 +175,12 @@
       {#if line.type === "message"}
         <Message {line} room={room.id} active={active === line.seq} {actions} />
         {#if line.seq === root && entries.length > 1}<p class="count soft tiny">{t.replies(entries.filter(({ kind, masked }) => kind === "reply" && !masked).length)}</p>{/if}
-      {:else if line.type === "pending"}<Pending {line} draft={draftOf(line, (seq) => lines.message(seq))} onrewrite={(unsent) => (draft = { type: "new", text: unsent.text ?? "", files: unsent.files ?? [] })} />{/if}
+      {:else if line.type === "pending"}<Pending {line} intent={intentOf(line, (seq) => lines.message(seq))} onrewrite={(unsent) => composer.begin(unsent.type === "edit" ? unsent : { ...unsent, type: "new" })} />{/if}
     {/each}
     {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
     {#if !complete && loaded.length}<button class="button small" type="button" onclick={() => load(AT_ONCE)}>{t.moreReplies}</button>{/if}
   </div>
-  <Composer bind:this={composer} {room} thread={root} {draft} ondone={() => (draft = { type: "new" })} oneditlast={editLast} />
+  <Composer bind:this={composer} {room} thread={root} oneditlast={editLast} />
 </aside>
 <MessageOptions bind:opened {room} onreact={actions.react} />
 

@@ -1,0 +1,51 @@
+/** The filters of a search while they are typed. Functions without side effects. */
+
+export type FilterName = "from" | "in" | "before" | "after" | "on" | "has" | "mentions";
+
+/** A filter whose value is being typed. */
+export interface OpenFilter {
+  name: FilterName;
+  /** What there is of its value, without quotation marks. */
+  value: string;
+  /** Where its name begins in the query, and where its value ends. */
+  start: number;
+  end: number;
+}
+
+const NAMES = "from|in|before|after|on|has|mentions";
+/** As the server reads them. */
+const QUOTES = '"“”„‟«»‹›＂「」『』〝〞';
+const OPEN = new RegExp(`(?<=(?:^|\\s)-?)(${NAMES})[:：]\\s*([${QUOTES}]?)([^${QUOTES}:：]*)$`, "iu");
+const EMPTY = new RegExp(`(?<=^|\\s)-?(?:${NAMES})[:：]\\s*(?:[${QUOTES}]?$|(?=-?(?:${NAMES})[:：]))`, "giu");
+const REST_OF_WORD = /^\S*/u;
+const PART_OF_DAY = /^(\d{0,4}|\d{4}-\d{0,2}|\d{4}-\d{1,2}-0?)$/;
+
+/** The values of filters that take only these. */
+export const FIXED_VALUES: Partial<Record<FilterName, string[]>> = { has: ["file", "link"], mentions: ["me"] };
+
+/** The filter that ends at the caret; null if there is none, or it is complete. Only names have spaces. */
+export function openFilter(query: string, caret = query.length): OpenFilter | null {
+  const found = OPEN.exec(query.slice(0, caret));
+  if (!found) return null;
+  const [name, quote, value] = [found[1]!.toLowerCase() as FilterName, found[2]!, found[3]!];
+  const mayHaveSpaces = (name === "from" || name === "in") && !/^(@|me\s)|\s$/i.test(value);
+  if (!quote && !mayHaveSpaces && /\s/.test(value)) return null;
+  const rest = query.slice(caret);
+  const closing = quote ? rest.search(new RegExp(`[${QUOTES}]`, "u")) + 1 : 0;
+  return { name, value, start: found.index, end: caret + (closing || REST_OF_WORD.exec(rest)![0].length) };
+}
+
+/** What the server is asked: the query without filters that say nothing yet. Empty if nothing is left to look for. */
+export function askable(query: string): string {
+  const open = openFilter(query);
+  const text = (open && isUnfinished(open) ? query.slice(0, open.start).replace(/-$/, "") : query).replace(EMPTY, "");
+  return /[\p{L}\p{N}\p{Extended_Pictographic}\u20e3]|(?![\0-\x7f])\p{S}/u.test(text) ? text : "";
+}
+
+function isUnfinished({ name, value }: OpenFilter): boolean {
+  if (name === "from" || name === "in") return /^[@#]?$/.test(value);
+  return FIXED_VALUES[name]?.some((whole) => whole !== value.toLowerCase() && whole.startsWith(value.toLowerCase())) ?? PART_OF_DAY.test(value);
+}
+
+/** A day as filters take it, by the user's clock. */
+export const dayOf = (date: Date): string => [date.getFullYear(), date.getMonth() + 1, date.getDate()].map((part) => String(part).padStart(2, "0")).join("-");

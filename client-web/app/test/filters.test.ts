@@ -1,0 +1,16 @@
+import { expect, test } from "vitest";
+import { askable, openFilter } from "../src/lib/filters.js";
+
+test("a filter is open until its value is complete", () => {
+  const open = (query: string) => openFilter(query)?.value ?? null;
+  expect(["from:", "plan -From: ch", "from:Chloé Du", "in:“The Lo", "on:2026-"].map(open)).toEqual(["", "ch", "Chloé Du", "The Lo", "2026-"]);
+  expect(["", "login:", "from:ada ", "from:@ada pl", "from:me pl", 'in:"Lobby"', 'in:"Lobby" x', "has:file x"].map(open)).toEqual(Array(8).fill(null));
+  expect(openFilter("a -from:chlo plan", 10)).toEqual({ name: "from", value: "ch", start: 3, end: 12 });
+  expect(openFilter('in:"The Lobby" plan', 6)).toMatchObject({ start: 0, end: 14 });
+});
+
+test("the server is not asked for what says nothing yet", () => {
+  expect(["from:", "-in:", "from: in:", "from:@", 'in:"', "has:li", "before:2026-1", "“", "-", "?!"].map(askable)).toEqual(Array(10).fill(""));
+  expect(["plan from:", "from: has:link", "plan -has:f"].map(askable)).toEqual(["plan ", "has:link", "plan "]);
+  for (const query of ["⭐", "€", "🇫🇷", "from: ada", "has:nonsense", "on:2026-07-01", "-draft", "plan "]) expect(askable(query)).toBe(query);
+});

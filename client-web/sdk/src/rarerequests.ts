@@ -1,0 +1,142 @@
+/** The methods of `Rest` that showing rooms and sending messages don't need. Loaded when the first one is called. */
+import { dayOffsets } from "./days.js";
+import type { FileInfo, FilePlace, UploadLimits } from "./fileinfo.js";
+import type {
+  Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
+  NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, Query, QuietHours, Room, RoomNotifications, StatusText, ThreadPage, ThreadSummary,
+} from "./rest.js";
+import type { Body, Durability, Entry, HistoryAccess, Id, Kind, Millis, Role, Seq } from "./wire.js";
+
+/** See the top of this file. A new method needs its name in `RARE` of `rest.ts`. */
+export class RareRequests {
+  constructor(private readonly ask: Ask, private readonly query: (values: Query) => string) {}
+
+  changeMe = (change: { display_name?: string; full_name?: string; colour?: string }) =>
+    this.ask<OwnProfile>("PATCH", "/v1/me", change);
+  changePassword = (old_password: string, new_password: string) =>
+    this.ask<void>("PUT", "/v1/me/password", { old_password, new_password });
+  /** An empty text ends it. */
+  setStatusText = (status: StatusText) => this.ask<void>("PUT", "/v1/me/status", status);
+  /** Refused with `not_found` by servers that send no mail. */
+  email = () => this.ask<EmailState>("GET", "/v1/me/email");
+  /**
+   * Sends a link to the address, which replaces the present one when the link is opened. An empty text removes the present one.
+   * Without a password it only sends another link to the present address.
+   */
+  changeEmail = (email: string, password?: string) => this.ask<EmailState>("PUT", "/v1/me/email", { email, ...(password && { password }) });
+  /** Chooses mails about unread messages. Needs a confirmed address. */
+  changeDigest = (digest: DigestChoice) => this.ask<void>("PUT", "/v1/me/digest", { digest });
+  devices = () => this.ask<List<Device>>("GET", "/v1/sessions");
+  signOutDevice = (device: Id) => this.ask<void>("DELETE", `/v1/sessions/${device}`);
+  /** A picture of at most 5 MiB. `rookery.setAvatar` changes the session, too. */
+  setAvatar = (picture: Blob) => this.ask<{ avatar: string }>("PUT", "/v1/me/avatar", picture);
+  removeAvatar = () => this.ask<void>("DELETE", "/v1/me/avatar");
+  signOutEverywhere = () => this.ask<void>("DELETE", "/v1/sessions");
+  ticket = () => this.ask<{ ticket: string; expires_at: Millis }>("POST", "/v1/tickets", {});
+
+  /** Sets some preferences, and removes those whose value is null. Answers with all. */
+  changePreferences = (values: Preferences["values"]) => this.ask<Preferences>("PATCH", "/v1/me/preferences", { values });
+  notifications = () => this.ask<NotificationSettings>("GET", "/v1/me/notifications");
+  /** Replaces what counts in all rooms. */
+  setNotifications = (settings: { quiet_hours: QuietHours | null; show_text: boolean }) =>
+    this.ask<void>("PUT", "/v1/me/notifications", settings);
+  setRoomNotifications = (room: Id, settings: RoomNotifications) =>
+    this.ask<void>("PUT", `/v1/rooms/${room}/notifications`, settings);
+  /** The key with which a browser subscribes, null if the server sends no notifications; and the subscriptions of this device. */
+  push = () => this.ask<{ public_key: string | null; items: PushTarget[] }>("GET", "/v1/me/push");
+  /** Takes the result of `PushSubscription.toJSON()`. */
+  subscribePush = (subscription: { endpoint?: string; keys?: Record<string, string> }) =>
+    this.ask<PushTarget>("PUT", "/v1/me/push", subscription);
+  unsubscribePush = (id: string) => this.ask<void>("DELETE", `/v1/me/push/${id}`);
+
+  blocks = () => this.ask<List<Profile>>("GET", "/v1/me/blocks");
+  block = (user: Id) => this.ask<void>("PUT", `/v1/me/blocks/${user}`);
+  unblock = (user: Id) => this.ask<void>("DELETE", `/v1/me/blocks/${user}`);
+  findUsers = (prefix: string, limit = 10) => this.ask<List<Profile>>("GET", `/v1/users${this.query({ prefix, limit })}`);
+  /** The rooms that both the user and this one are members of, without direct rooms. */
+  sharedRooms = (user: Id) => this.ask<List<Room>>("GET", `/v1/users/${user}/rooms`);
+
+  createRoom = (room: {
+    name: string; topic?: string; visibility: "public" | "private"; durability?: Durability; history?: HistoryAccess;
+  }) => this.ask<Room>("POST", "/v1/rooms", room);
+  direct = (user: Id) => this.ask<MyRoom>("PUT", `/v1/direct/${user}`);
+  /** The group conversation with 2 to 19 others. The same people always get the same one. */
+  group = (users: Id[]) => this.ask<MyRoom>("PUT", "/v1/groups", { users });
+  publicRooms = (q = "", cursor?: string | null, limit = 30) =>
+    this.ask<List<Room>>("GET", `/v1/rooms/public${this.query({ q: q || undefined, limit, cursor })}`);
+  changeRoom = (room: Id, change: {
+    name?: string; topic?: string; visibility?: "public" | "private"; history?: HistoryAccess; slow_mode_s?: number;
+  }) => this.ask<Room>("PATCH", `/v1/rooms/${room}`, change);
+  setRoomAvatar = (room: Id, picture: Blob) => this.ask<{ avatar: string }>("PUT", `/v1/rooms/${room}/avatar`, picture);
+  removeRoomAvatar = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/avatar`);
+  deleteRoom = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}`);
+  join = (room: Id, invite_secret?: string) =>
+    this.ask<MyRoom>("POST", `/v1/rooms/${room}/join`, invite_secret ? { invite_secret } : {});
+  leave = (room: Id) => this.ask<void>("POST", `/v1/rooms/${room}/leave`, {});
+
+  members = (room: Id, cursor?: string | null, state?: "invited" | "banned", limit = 100) =>
+    this.ask<List<Member>>("GET", `/v1/rooms/${room}/members${this.query({ limit, cursor, state })}`);
+  invite = (room: Id, user: Id) => this.#member(room, user, "invite");
+  kick = (room: Id, user: Id) => this.#member(room, user, "kick");
+  ban = (room: Id, user: Id) => this.#member(room, user, "ban");
+  /** As `ban`, and the user can read why. */
+  banBecause = (room: Id, user: Id, reason: string) => this.#member(room, user, "ban", { reason });
+  unban = (room: Id, user: Id) => this.#member(room, user, "unban");
+  mute = (room: Id, user: Id, until?: Millis) => this.#member(room, user, "mute", until === undefined ? {} : { until });
+  unmute = (room: Id, user: Id) => this.#member(room, user, "unmute");
+  setRole = (room: Id, user: Id, role: Role) => this.ask<void>("PUT", `/v1/rooms/${room}/members/${user}/role`, { role });
+
+  /** How many messages would be unread if the read mark were at `after`. */
+  unread = (room: Id, after: Seq) => this.ask<{ unread: number }>("GET", `/v1/rooms/${room}/unread${this.query({ after })}`);
+  /** Sends a message without a WebSocket. Only with your own `writer` and `n` is a repeated request stored once. */
+  post = (room: Id, entry: { kind: Kind; target?: Seq; body: Body; writer?: Id; n?: number }) =>
+    this.ask<{ seq: Seq; at: Millis }>("POST", `/v1/rooms/${room}/entries`, entry);
+  markRead = (room: Id, seq: Seq) => this.ask<void>("PUT", `/v1/rooms/${room}/read`, { seq });
+  /** What may be uploaded to a room. Refused with `not_found` by servers that take no files. */
+  uploadLimits = (room: Id) => this.ask<UploadLimits>("GET", `/v1/rooms/${room}/uploads`);
+  /** Makes a file of a message available for one in another room, without sending its bytes again. Its answer goes into `files` there. */
+  shareFile = (room: Id, from: FilePlace) => this.ask<FileInfo>("POST", `/v1/rooms/${room}/files`, from);
+
+  /** The threads whose first messages are in this part of the log: at most 1,000 entries. */
+  threads = (room: Id, from: Seq, to: Seq) => this.ask<List<ThreadSummary>>("GET", `/v1/rooms/${room}/threads${this.query({ from, to })}`);
+  thread = (room: Id, root: Seq, after?: Seq, limit?: number) =>
+    this.ask<ThreadPage>("GET", `/v1/rooms/${room}/threads/${root}${this.query({ after, limit })}`);
+  /** Follows a thread or stops that, and marks it as read up to a reply. */
+  changeThread = (room: Id, root: Seq, change: { following?: boolean; read?: Seq }) =>
+    this.ask<void>("PUT", `/v1/rooms/${room}/threads/${root}`, change);
+  /** The threads that the user follows, the latest reply first: at most 100 on a page. */
+  followedThreads = () => this.ask<List<FollowedThread>>("GET", "/v1/threads");
+  /** The page behind one whose `next` is `cursor`. */
+  moreFollowedThreads = (cursor: string) => this.ask<List<FollowedThread>>("GET", `/v1/threads${this.query({ cursor })}`);
+
+  /**
+   * Finds messages by words, `"phrases"`, and filters such as `from:ada`, `in:general`, `after:2026-12-01`, `has:file` and
+   * `mentions:me`; `-word` excludes. Days are those of this device's time zone. A page may have fewer messages than `limit`, and still not be the last.
+   */
+  searchMessages = (q: string, options: { sort?: "newest" | "best"; cursor?: string | null; limit?: number } = {}) =>
+    this.ask<FoundMessages>("GET", `/v1/search${this.query({ q, utc_offset: -new Date().getTimezoneOffset(), day_offsets: dayOffsets(q), ...options })}`);
+
+  /** The pinned messages, the latest pin first. */
+  pins = (room: Id) => this.ask<List<Entry>>("GET", `/v1/rooms/${room}/pins`);
+  pin = (room: Id, seq: Seq) => this.ask<void>("PUT", `/v1/rooms/${room}/pins/${seq}`);
+  unpin = (room: Id, seq: Seq) => this.ask<void>("DELETE", `/v1/rooms/${room}/pins/${seq}`);
+
+  /** Reports a message to the administrators of its room and of the server. */
+  report = (room: Id, seq: Seq, reason = "") => this.ask<void>("POST", `/v1/rooms/${room}/entries/${seq}/report`, { reason });
+  /** The reported messages of a room, for its administrators. */
+  reports = (room: Id) => this.ask<List<MessageReport>>("GET", `/v1/rooms/${room}/reports`);
+  /** The page behind one whose `next` is `cursor`. */
+  moreReports = (room: Id, cursor: string) => this.ask<List<MessageReport>>("GET", `/v1/rooms/${room}/reports${this.query({ cursor })}`);
+  /** Closes all reports of a message. */
+  closeReports = (room: Id, seq: Seq) => this.ask<void>("DELETE", `/v1/rooms/${room}/reports/${seq}`);
+
+  createInvite = (room: Id, options: { expires_in_s?: number; max_uses?: number } = {}) =>
+    this.ask<NewInvite>("POST", `/v1/rooms/${room}/invites`, options);
+  invites = (room: Id) => this.ask<List<Invite>>("GET", `/v1/rooms/${room}/invites`);
+  revokeInvite = (room: Id, invite: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/invites/${invite}`);
+  previewInvite = (room: Id, secret: string) => this.ask<InvitePreview>("POST", "/v1/invites/preview", { room, secret });
+
+  #member(room: Id, user: Id, act: string, body: object = {}): Promise<void> {
+    return this.ask<void>("POST", `/v1/rooms/${room}/members/${user}/${act}`, body);
+  }
+}
