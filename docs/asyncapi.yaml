@@ -12,6 +12,7 @@ info:
     Two subprotocols carry the same frames: `rookery.v1.json` as JSON in text frames, `rookery.v1.msgpack` as
     MessagePack maps with the same keys in binary frames. Every frame is an object with a `type`. Both sides ignore
     unknown fields. The server answers an unknown `type` with `error` and the code `unsupported`; a client ignores it.
+    `null` in an optional field of a frame means that the field is absent.
     Ids are 32 lowercase hexadecimal digits; every number of the protocol is an integer below 2^53.
 
 servers:
@@ -90,6 +91,7 @@ channels:
       server.typing: { $ref: '#/components/messages/server.typing' }
       server.presence: { $ref: '#/components/messages/server.presence' }
       server.status: { $ref: '#/components/messages/server.status' }
+      server.changed: { $ref: '#/components/messages/server.changed' }
       server.refreshed: { $ref: '#/components/messages/server.refreshed' }
       server.pong: { $ref: '#/components/messages/server.pong' }
       server.goodbye: { $ref: '#/components/messages/server.goodbye' }
@@ -190,6 +192,7 @@ operations:
       - { $ref: '#/channels/socket/messages/server.typing' }
       - { $ref: '#/channels/socket/messages/server.presence' }
       - { $ref: '#/channels/socket/messages/server.status' }
+      - { $ref: '#/channels/socket/messages/server.changed' }
       - { $ref: '#/channels/socket/messages/server.goodbye' }
       - { $ref: '#/channels/socket/messages/server.error' }
 
@@ -207,6 +210,7 @@ components:
           token: { type: string, maxLength: 4096, description: An access token. }
           ticket: { type: string, maxLength: 4096, description: A single-use ticket of POST /v1/tickets. }
           client: { type: string, description: "Name and version of the client, which operators see." }
+          changes: { type: boolean, description: Asks for the frame `changed`. }
           resume:
             type: object
             description: The position of the client in each room.
@@ -519,6 +523,19 @@ components:
         properties:
           type: { const: status }
           status: { type: string, enum: [online, away, dnd, invisible, offline] }
+    server.changed:
+      name: changed
+      summary: Something has changed that clients read through REST. Best effort, and only after `identify` with `changes`.
+      payload:
+        type: object
+        required: [type]
+        properties:
+          type: { const: changed }
+          profiles:
+            type: array
+            description: Users whose profile has changed. They are watched and may be seen, or are the user of this connection.
+            items: { $ref: '#/components/schemas/UserId' }
+          preferences: { type: boolean, description: Whether the user's preferences have changed. }
     server.refreshed:
       name: refreshed
       summary: The server has accepted the new access token.
@@ -651,6 +668,7 @@ components:
         mentions: { $ref: '#/components/schemas/AnyCounter' }
     ThreadHead:
       type: object
+      description: Without `head` and `read`, a reply of the thread was deleted.
       required: [room, root]
       properties:
         room: { $ref: '#/components/schemas/RoomId' }

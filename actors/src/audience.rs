@@ -6,14 +6,14 @@
 //! so they all leave in one write per session.
 
 pub(crate) mod batch;
+mod leaving;
 mod replay;
 mod spans;
 pub(crate) mod state;
 
 use std::{
-    collections::BTreeSet,
     sync::{
-        Arc, Mutex, MutexGuard,
+        Arc,
         atomic::{AtomicU64, AtomicUsize, Ordering},
     },
     time::{Duration, Instant},
@@ -22,7 +22,7 @@ use std::{
 use protocol::{RoomId, Seq, SessionId, UserId, server::Ack};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, MessagingErr};
 
-use self::state::AudienceState;
+use self::{leaving::Leaving, state::AudienceState};
 use crate::{
     children::{Child, Children},
     counters::RoomCounters,
@@ -40,9 +40,6 @@ use crate::{
 /// Most bytes of bodies that wait in an audience's mailbox: sixteen full groups. Beyond it, sessions read the entries
 /// from the log.
 const MAX_MAILBOX_BYTES: usize = 1024 * 1024;
-/// Sessions served before other tasks get a turn: some 0.3 ms of system calls. A longer turn makes the next message wait,
-/// since an idle thread only hears of it when this one looks for events.
-const BURST: usize = 32;
 /// The resolution of tokio's timer. For a shorter pause the flush is cast at once and waits for its turn in the
 /// mailbox.
 const TIMER_GRAIN: Duration = Duration::from_millis(1);
@@ -55,6 +52,8 @@ pub(crate) enum AudienceMessage {
     Admit { epoch: u64, admit: Box<AdmittedSession> },
     /// A session that was behind has caught up.
     Rejoin { session: Session, at: Seq },
+    /// A session may read the log from this entry on.
+    ReadableFrom { session: SessionId, first: Seq },
     /// A session does not want the room any more.
     Leave(SessionId),
     /// A committed group.
@@ -94,15 +93,10 @@ pub(crate) struct AudienceStatus {
     head: AtomicU64,
     /// The newest epoch of the room that was seen.
     epoch: AtomicU64,
-    /// Sessions whose `Leave` is in the mailbox. Their clients may have `closed` already, so they get no more entries.
-    leaving: Mutex<BTreeSet<SessionId>>,
+    leaving: Leaving,
 }
 
 impl AudienceStatus {
-    fn leaving(&self) -> MutexGuard<'_, BTreeSet<SessionId>> {
-        self.leaving.lock().expect("no holder panics")
-    }
-
     fn position(&self, room: RoomId) -> (RoomId, Seq, u64) {
         (room, self.head.load(Ordering::Relaxed), self.epoch.load(Ordering::Relaxed))
     }
@@ -152,9 +146,15 @@ impl Audiences {
         }
     }
 
+    pub(crate) fn readable_from(&self, room: RoomId, session: SessionId, first: Seq) {
+        if let Some(child) = self.map.get(room) {
+            let _ = child.actor.cast(AudienceMessage::ReadableFrom { session, first }); // it has ended, and has no members
+        }
+    }
+
     pub(crate) fn leave(&self, room: RoomId, session: SessionId) {
         if let Some(child) = self.map.get(room) {
-            child.extra.leaving().insert(session);
+            child.extra.leaving.add(session);
             let _ = child.actor.cast(AudienceMessage::Leave(session)); // it has ended, and has no members
         }
     }
@@ -343,18 +343,27 @@ impl Actor for AudienceActor {
             }
             AudienceMessage::Snapshot(snapshot) => {
                 actor.flush().await;
+                if actor.state.collect_missed(&snapshot) {
+                    actor.flush().await;
+                    // These entries come without their acks.
+                    actor.state.room_ended();
+                }
                 actor.state.snapshot(*snapshot);
             }
             AudienceMessage::Admit { epoch, admit } => {
                 actor.flush().await;
+                // The session may close the room as soon as it is told of it, before its first entries are pushed.
+                let _burst = actor.status.leaving.begin_burst([admit.session.id]);
                 actor.state.admit(epoch, *admit);
             }
             AudienceMessage::Rejoin { session, at } => {
                 actor.flush().await;
-                if !actor.status.leaving().contains(&session.id) {
+                let burst = actor.status.leaving.begin_burst([session.id]);
+                if !burst.skips(session.id) {
                     actor.state.rejoin(&session, at);
                 }
             }
+            AudienceMessage::ReadableFrom { session, first } => actor.state.readable_from(session, first),
             AudienceMessage::Skip { head, acks } => {
                 actor.flush().await;
                 actor.state.skip(head, acks);
@@ -365,7 +374,7 @@ impl Actor for AudienceActor {
             }
             AudienceMessage::Leave(session) => {
                 actor.state.leave(session);
-                actor.status.leaving().remove(&session);
+                actor.status.leaving.remove(session);
             }
             AudienceMessage::Typing(user) => actor.state.typing(user),
             AudienceMessage::DropBelow { below } => actor.state.drop_below(below),
@@ -418,14 +427,8 @@ impl AudienceActorState {
 
     async fn flush(&mut self) {
         while let Some(mut batch) = self.state.next_batch() {
-            self.state.pause(&batch, &self.status.leaving());
-            if !batch.spans.is_empty() {
-                self.state.push_traced(&mut batch);
-                self.state.pause(&batch, &self.status.leaving());
-            }
-            while !self.state.push_some(&mut batch, BURST) {
+            while !self.state.push_burst(&mut batch, &self.status.leaving) {
                 tokio::task::yield_now().await;
-                self.state.pause(&batch, &self.status.leaving());
             }
             self.counters.deliveries.add(batch.deliveries());
             self.state.finish(batch);

@@ -15,18 +15,15 @@ use crate::{peers::Peers, session::FrameEncoder};
 /// | store a date, show it, or compare it with one from another process | [`Self::now`] |
 /// | wait, limit a rate, or let something in memory expire | [`Self::uptime`] |
 /// | delete something because of its age | [`Self::trusted_now`] |
-///
-/// The defaults are for clocks that nobody sets, as in most tests.
 pub trait Clock: Send + Sync + 'static {
     /// The wall clock: milliseconds since 1970.
     fn now(&self) -> Millis;
 
     /// The monotonic clock. Only differences between readings of one process have a meaning.
-    fn uptime(&self) -> Duration {
-        Duration::from_millis(self.now())
-    }
+    fn uptime(&self) -> Duration;
 
-    /// The wall clock, unless it may be far ahead: then deletions for age have to wait.
+    /// The wall clock, unless it may be far ahead: then deletions for age have to wait. The default is for clocks that
+    /// nobody sets, as in most tests.
     fn trusted_now(&self) -> Option<Millis> {
         Some(self.now())
     }

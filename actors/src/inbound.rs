@@ -15,9 +15,9 @@ use telemetry::TraceContext;
 use tokio::{task::JoinHandle, time::Instant};
 
 use crate::{
-    head_update::HeadUpdate,
+    head_update::{Deletions, HeadUpdate},
     messages::OpenAttempt,
-    peers::PeerId,
+    peers::{self, PeerId},
     remote::{
         Location, RemoteNodes, forwarder::ask_to_resend, subscriptions::RENEW_EVERY, wire::PeerMessage,
     },
@@ -77,6 +77,7 @@ impl Inbound {
         let remote = self.remote();
         remote.forwarder.link_lost(peer, Instant::now());
         remote.calls.link_lost(peer);
+        self.users.socket_reports.calls.link_lost(peer);
         self.users.link_lost(peer);
         for room in remote.subscriptions.rooms_of(peer) {
             self.cast_to_room(room, RoomMessage::Unsubscribe(peer));
@@ -266,7 +267,8 @@ impl Inbound {
         let audiences = &self.rooms.context.audiences;
         match message {
             PeerMessage::Snapshot(snapshot) => self.snapshot_received(peer, snapshot),
-            PeerMessage::Admit(admitted) => self.session_admitted(peer, &admitted),
+            PeerMessage::Admit(admission) => self.session_admitted(peer, &admission, admission.start + 1),
+            PeerMessage::AdmitFrom { admission, first } => self.session_admitted(peer, &admission, first),
             PeerMessage::Group(batch) => self.deliver(peer, batch, trace),
             PeerMessage::Head { room, epoch, head } => match audiences.existing(room.0) {
                 Some(link) => link.head_is(epoch, head),
@@ -308,13 +310,29 @@ impl Inbound {
             PeerMessage::UserUpdate { user, nodes, status } => users.home_updated(user.0, nodes, status),
             PeerMessage::Heads { rooms } => {
                 for (room, head) in rooms {
-                    users.unread.remote_head_changed(room.0, HeadUpdate { head, ..HeadUpdate::default() });
+                    let update = HeadUpdate { head, ..HeadUpdate::default() };
+                    users.unread.remote_head_changed(room.0, update, false);
                 }
             }
             PeerMessage::CountedHeads { heads } => {
+                let tells_deletions = self.remote().knows(peer, peers::CHANGES);
                 for head in heads {
-                    users.unread.remote_head_changed(head.room.0, head.into());
+                    users.unread.remote_head_changed(head.room.0, head.into(), tells_deletions);
                 }
+            }
+            PeerMessage::Deletions { head, messages, is_incomplete } => {
+                let (room, deletions) = (head.room.0, Deletions { messages, is_incomplete });
+                users.unread.remote_head_changed(
+                    room,
+                    HeadUpdate { deletions, ..HeadUpdate::from(head) },
+                    true,
+                );
+            }
+            PeerMessage::ProfileChanged { user } => users.show_changed_profile(user.0),
+            PeerMessage::PreferencesChanged { user } => users.show_changed_preferences(user.0),
+            PeerMessage::RequestSocketReport { call, user } => users.send_socket_report(peer, call, user.0),
+            PeerMessage::SocketReport { call, report } => {
+                users.socket_reports.calls.complete(peer, call, report.to_vec());
             }
             PeerMessage::Thread { room, root, head, read, users: followers } => {
                 let followers = followers.into_iter().map(|user| user.0).collect();

@@ -39,7 +39,6 @@ pub mod environment;
 mod flush_scheduler;
 #[cfg(fuzzing)]
 pub mod fuzzing;
-mod groups;
 mod head_update;
 mod inbound;
 mod local_sessions;
@@ -57,11 +56,14 @@ mod test_support;
 mod tests;
 pub mod users;
 
+use store::groups;
+
 pub use changed_rooms::ChangedRooms;
 pub use environment::{Clock, Environment, Now, SecureRandom};
 pub use flush_scheduler::{FlushScheduler, PausedSocket};
 pub use inbound::Inbound;
 pub use peers::{PeerId, Peers};
+pub use recent::recent_entries_bytes;
 pub use rooms::Rooms;
 pub use session::{FrameEncoder, Notice, Outbox, Session};
 pub use start::Actors;

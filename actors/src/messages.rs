@@ -14,6 +14,7 @@ use tokio::sync::oneshot;
 
 use crate::{
     admission::AdmissionPermit,
+    head_update::Deletions,
     session::{Notice, Refusal, Session},
 };
 
@@ -310,6 +311,8 @@ pub(crate) struct Delivery {
     pub(crate) acks: Vec<(ReplyTo, Ack)>,
     /// Users whom these entries mention, with the numbers of the entries.
     pub(crate) mentioned: Vec<(UserId, Seq)>,
+    /// The messages that these entries delete.
+    pub(crate) deletions: Deletions,
     /// The user whose membership ends with this group, and why: they get nothing after it.
     pub(crate) removed: Option<(UserId, ErrorCode)>,
     /// The room was deleted: nobody gets anything after this group.
@@ -327,6 +330,7 @@ impl Delivery {
             entries: Vec::new(),
             acks,
             mentioned: Vec::new(),
+            deletions: Deletions::default(),
             removed: None,
             room_deleted: false,
             trace: TraceContext::NONE,
@@ -346,5 +350,7 @@ pub(crate) struct AdmittedSession {
     pub(crate) gap: Option<Gap>,
     /// The stream begins after this entry.
     pub(crate) start: Seq,
+    /// The session may read the log from this entry on, and perhaps from an earlier one.
+    pub(crate) first: Seq,
     pub(crate) guard: OpenGuard,
 }

@@ -52,7 +52,7 @@ pub struct LinkUnavailable;
 
 /// The newest messages between nodes that this program knows, as it announces them to the others. Rises with each group of
 /// new messages; 0 is version 0.1.0.
-pub const KNOWN_MESSAGES: u32 = DATABASE_CHECKS;
+pub const KNOWN_MESSAGES: u32 = FIRST_READABLE;
 /// From this number on, a node knows the heads of rooms with message counts.
 pub(crate) const COUNTED_HEADS: u32 = 1;
 /// From this number on, a node knows threads.
@@ -65,6 +65,12 @@ pub const HANDOVER_REQUESTS: u32 = 4;
 pub(crate) const RECEIPTS: u32 = 5;
 /// From this number on, a node tells others on request that its database responds.
 pub const DATABASE_CHECKS: u32 = 6;
+/// From this number on, a node tells others of deleted messages, and of changed profiles and preferences.
+pub(crate) const CHANGES: u32 = 7;
+/// From this number on, a node reports on the sockets of a user on request.
+pub(crate) const SOCKET_REPORTS: u32 = 8;
+/// From this number on, a node learns with an admission from which entry on its session may read.
+pub(crate) const FIRST_READABLE: u32 = 9;
 
 /// The cluster as this node sees it. Never blocks.
 pub trait Peers: Send + Sync + 'static {

@@ -1,11 +1,26 @@
 //! The newest entries of a room in memory. They answer requests without the store, and say who wrote what.
 
-use std::collections::VecDeque;
+use std::{
+    collections::VecDeque,
+    sync::atomic::{AtomicUsize, Ordering::Relaxed},
+};
 
-use protocol::{Entry, Kind, Seq, UserId, client::HistoryFrom, entry::Mask};
+use protocol::{Body, Entry, Kind, Seq, UserId, client::HistoryFrom, entry::Mask};
 
 /// Most bytes of bodies that are held. The newest entry is held however large it is.
 const MAX_BYTES: usize = 256 * 1024;
+
+/// The size of one room's entries is added to the total when it has changed by this much, so that few messages touch it.
+const COUNT_STEP: usize = 2 * 1024;
+
+/// Bytes of all [`RecentEntries`] in this process.
+static TOTAL_BYTES: AtomicUsize = AtomicUsize::new(0);
+
+/// About how many bytes the newest entries of all rooms take in this process. A body that a room shares with its audience
+/// counts twice.
+pub fn recent_entries_bytes() -> usize {
+    TOTAL_BYTES.load(Relaxed)
+}
 
 /// Consecutive entries, oldest first. A deletion masks its target here, too.
 #[derive(Debug)]
@@ -13,12 +28,20 @@ pub(crate) struct RecentEntries {
     entries: VecDeque<Entry>,
     bytes: usize,
     max_entries: usize,
+    /// What is included in the total.
+    counted: usize,
+}
+
+impl Drop for RecentEntries {
+    fn drop(&mut self) {
+        TOTAL_BYTES.fetch_sub(self.counted, Relaxed);
+    }
 }
 
 impl RecentEntries {
     /// Holds at most so many entries.
     pub(crate) fn new(max_entries: usize) -> Self {
-        Self { entries: VecDeque::new(), bytes: 0, max_entries }
+        Self { entries: VecDeque::new(), bytes: 0, max_entries, counted: 0 }
     }
 
     /// Adds the next entry and drops the oldest ones beyond the limits.
@@ -29,6 +52,16 @@ impl RecentEntries {
             if let Some(dropped) = self.entries.pop_front() {
                 self.bytes -= size(&dropped);
             }
+        }
+        self.count();
+    }
+
+    fn count(&mut self) {
+        let bytes = self.bytes + self.entries.capacity() * size_of::<Entry>();
+        if bytes.abs_diff(self.counted) >= COUNT_STEP {
+            // Wraps around to a subtraction if there are fewer now.
+            TOTAL_BYTES.fetch_add(bytes.wrapping_sub(self.counted), Relaxed);
+            self.counted = bytes;
         }
     }
 
@@ -48,6 +81,14 @@ impl RecentEntries {
             self.bytes -= size(entry);
             erase(entry);
         }
+    }
+
+    /// Gives an entry another body, if it is held.
+    pub(crate) fn replace_body(&mut self, seq: Seq, body: Body) {
+        let Some(index) = self.index_of(seq) else { return };
+        let entry = &mut self.entries[index];
+        self.bytes = self.bytes - size(entry) + body.as_json().len();
+        entry.body = Some(body);
     }
 
     /// Drops everything below `first`.
@@ -99,13 +140,17 @@ impl RecentEntries {
 pub(crate) fn hidden_by_deletion(target: Seq) -> impl FnMut(&Entry) -> bool {
     let mut hidden = vec![target];
     move |entry| {
-        let amends = matches!(entry.kind, Kind::Edit | Kind::Reaction)
-            && entry.target.is_some_and(|target| hidden.binary_search(&target).is_ok());
+        let amends = amended_by(entry).is_some_and(|target| hidden.binary_search(&target).is_ok());
         if amends {
             hidden.push(entry.seq);
         }
         amends || entry.seq == target
     }
+}
+
+/// The target of an edit or a reaction.
+pub(crate) fn amended_by(entry: &Entry) -> Option<Seq> {
+    entry.target.filter(|_| matches!(entry.kind, Kind::Edit | Kind::Reaction))
 }
 
 /// Whether an erasure of this user's content removes the body of this entry.
@@ -127,8 +172,6 @@ pub(crate) fn size(entry: &Entry) -> usize {
 
 #[cfg(test)]
 mod tests {
-    use protocol::Body;
-
     use super::*;
 
     fn entry(seq: Seq, text: &str) -> Entry {

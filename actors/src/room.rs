@@ -45,7 +45,7 @@ use self::{
     remote_subscribers::RemoteSubscribers,
     state::{
         RoomState,
-        io::{RoomInput, RoomOutput, TargetEntry},
+        io::{ErasedPart, RoomInput, RoomOutput, TargetEntry},
     },
 };
 use crate::{
@@ -105,7 +105,7 @@ pub(crate) enum RoomMessage {
     /// Remove everything that this user has written.
     Erase { user: UserId, reply: Responder<Erased> },
     /// The store has finished a part of the erasure.
-    ErasurePartDone(Result<Erased, EraseError>),
+    ErasurePartDone(Result<ErasedPart, EraseError>),
     /// A run over deleted content has ended. It has to be repeated for these entries.
     DeletedErased { left: Vec<Seq> },
     /// The store has looked up whether this is still the owner: the newest entry in the log, or `None` if not.
@@ -219,6 +219,7 @@ pub(crate) struct RoomActorState {
     turn: Option<AppendPermit>,
     remote_subscribers: RemoteSubscribers,
     commit_times: CommitTimes,
+    bucket_indexer: store::log_index::BucketIndexer,
     /// Set while the room is being handed over.
     handover: Option<Handover>,
     /// Another node owns the room. Set while the append that was under way has no outcome yet.
@@ -255,6 +256,7 @@ impl Actor for RoomActor {
             turn: None,
             remote_subscribers: RemoteSubscribers::default(),
             commit_times: CommitTimes::default(),
+            bucket_indexer: store::log_index::BucketIndexer::default(),
             handover: None,
             is_replaced: false,
             confirmations: Confirmations::default(),

@@ -1,6 +1,7 @@
 //! The handle to all rooms. Callers need not know on which node a room lives: a request goes to the actor on this
 //! node, or through the forwarder to its owner.
 
+mod current;
 mod placement;
 mod read_marks;
 mod requests;
@@ -102,6 +103,11 @@ impl Rooms {
     /// [`crate::Notice::AudienceEnded`].
     pub fn rejoin(&self, room: RoomId, session: &Session, at: Seq) {
         self.context.audiences.rejoin(room, session, at);
+    }
+
+    /// Tells the room's audience from where a session may read, as a page of the log has shown.
+    pub fn readable_from(&self, room: RoomId, session: SessionId, first: Seq) {
+        self.context.audiences.readable_from(room, session, first);
     }
 
     /// Ends the room's stream for a session.

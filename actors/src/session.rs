@@ -8,6 +8,7 @@ use std::{fmt, sync::Arc};
 use bytes::Bytes;
 use protocol::{
     CloseCode, DeviceId, Encoding, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
+    server::Changed,
 };
 use serde::{Deserialize, Serialize};
 use store::StoreError;
@@ -30,6 +31,9 @@ pub trait Outbox: Send + Sync + 'static {
     /// Pushes whole frames in order: all of them or none.
     fn push(&self, frames: &[Bytes], class: FrameClass) -> PushOutcome;
 
+    /// Pushes a `changed` as [`FrameClass::Ephemeral`], if the client has asked for these frames.
+    fn push_changed(&self, _changed: &Changed) {}
+
     /// Removes a send from the session's unanswered ones. `false` if it was not among them; then the answer is not
     /// pushed.
     fn settle(&self, room: RoomId, writer: WriterId, n: u64) -> bool;
@@ -41,6 +45,9 @@ pub trait Outbox: Send + Sync + 'static {
     fn add_span(&self, span: Span) {
         drop(span);
     }
+
+    /// Asks the session to report its state to whoever waits for it on this node.
+    fn request_report(&self) {}
 
     /// The node that holds the socket, if it is another one. Such an outbox takes notices only.
     fn peer(&self) -> Option<PeerId> {

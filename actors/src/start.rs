@@ -81,7 +81,9 @@ impl Actors {
         let users = start_users(environment, &parent, remote, presence, unread).await?;
         let sweeper = tokio::spawn(sweep(rooms.clone()));
         let marking = tokio::spawn(users.unread.authors.clone().run(users.clone()));
-        let telling = tokio::spawn(users.unread.replies.clone().run(users.clone()));
+        let replies = users.unread.replies.clone().run(users.clone());
+        let deleted = users.unread.deleted.clone().run(users.clone());
+        let telling = tokio::spawn(async move { _ = futures_util::future::join(replies, deleted).await });
         let inbound = Inbound { rooms: rooms.clone(), users: users.clone() };
         let ticking = inbound.start();
         Ok(Self { rooms, users, inbound, root, sweeper, marking, telling, ticking })
@@ -177,8 +179,8 @@ async fn start_users(
         unread: unread.clone(),
         leaving: Mutex::default(),
     });
-    let (sign_in_checks, closed) = (Arc::default(), Arc::default());
-    Ok(Users { map, environment, remote, presence, unread, sign_in_checks, closed })
+    let (sign_in_checks, closed, socket_reports) = (Arc::default(), Arc::default(), Arc::default());
+    Ok(Users { map, environment, remote, presence, unread, sign_in_checks, closed, socket_reports })
 }
 
 async fn sweep(rooms: Rooms) {

@@ -12,6 +12,7 @@ use bytes::Bytes;
 use protocol::{
     Body, DeviceId, Encoding, Kind, Millis, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
+    server::Changed,
 };
 use telemetry::TraceContext;
 
@@ -96,6 +97,10 @@ impl Clock for TestClock {
     fn now(&self) -> Millis {
         1_000_000 + u64::try_from(self.began.elapsed().as_millis()).unwrap()
     }
+
+    fn uptime(&self) -> Duration {
+        self.began.elapsed()
+    }
 }
 
 impl SecureRandom for TestClock {
@@ -117,6 +122,7 @@ impl FrameEncoder for PlainFrames {
 #[derive(Default)]
 pub(crate) struct RecordingOutbox {
     pub(crate) frames: Mutex<Vec<ServerFrame>>,
+    pub(crate) changes: Mutex<Vec<Changed>>,
     notices: Mutex<Vec<Notice>>,
 }
 
@@ -129,6 +135,10 @@ impl Outbox for RecordingOutbox {
         let frames = frames.iter().map(|bytes| Encoding::Json.decode_server(bytes).unwrap());
         self.frames.lock().unwrap().extend(frames);
         PushOutcome::Taken
+    }
+
+    fn push_changed(&self, changed: &Changed) {
+        self.changes.lock().unwrap().push(changed.clone());
     }
 
     fn settle(&self, _: RoomId, _: WriterId, _: u64) -> bool {

@@ -2,10 +2,12 @@
 
 pub(crate) mod actor;
 pub(crate) mod authors;
+mod changes;
 pub(crate) mod closed_sessions;
 mod home;
 pub(crate) mod presence;
 pub(crate) mod sign_in_checks;
+pub(crate) mod socket_reports;
 pub(crate) mod threads;
 pub(crate) mod unread;
 
@@ -17,12 +19,14 @@ use protocol::{
 use store::members::MemberState;
 use tokio::{sync::oneshot, time::Instant};
 
+pub use self::socket_reports::{NoSocketReport, SocketReporter};
 use self::{
     actor::{map::UserMap, store_last_seen},
     closed_sessions::ClosedSessions,
     home::AddedSession,
     presence::{PresenceHandle, PresenceMessage, WatchAccess},
     sign_in_checks::SignInChecks,
+    socket_reports::SocketReports,
     unread::UnreadHandle,
 };
 pub use crate::local_sessions::{Allowance, SignOutScope};
@@ -47,6 +51,7 @@ pub struct Users {
     pub(crate) unread: UnreadHandle,
     pub(crate) sign_in_checks: Arc<SignInChecks>,
     pub(crate) closed: Arc<ClosedSessions>,
+    pub(crate) socket_reports: Arc<SocketReports>,
 }
 
 impl Users {

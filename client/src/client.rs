@@ -1,6 +1,8 @@
 //! The handle to a client that connects, resumes, sends and reconnects by itself.
 
-use std::sync::{Arc, MutexGuard};
+mod waits;
+
+use std::sync::Arc;
 
 use anyhow::Result;
 use protocol::{Body, ClientFrame, Entry, Kind, RoomId, Seq};
@@ -10,6 +12,7 @@ pub use crate::shared::Settings;
 use crate::{
     builder::ClientBuilder,
     driver,
+    error::{ConnectError, WaitError},
     events::{Ending, Events},
     observe::Observer,
     pending::PendingMessage,
@@ -24,15 +27,16 @@ use crate::{
 /// learns it, and the client's memory stays bounded.
 pub const WAITING: usize = 4_096;
 
-/// [`WAITING`] messages of this client have no answer yet. Wait for some, then try again.
+/// The client takes no message. Either [`WAITING`] messages have no answer yet: wait for some, then try again. Or it has ended, which
+/// [`Client::ending`] says.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
-#[error("{WAITING} messages of this client wait already")]
+#[error("the client takes no message: it has ended, or {WAITING} wait already")]
 pub struct Busy;
 
-/// A running client. Dropping it disconnects; wait for [`Self::settled`] first so that no message is left without its answer.
+/// A running client. Dropping it disconnects; wait for [`Self::wait_settled`] first so that no message is left without its answer.
 ///
 /// It reconnects after every break, resumes all open rooms where they stopped, and sends unanswered messages again under
-/// their old numbers, so that each is stored once.
+/// their old numbers, so that each is stored once. It keeps to the rates that the server names.
 ///
 /// ```no_run
 /// use rookery_client::{Client, Rest, Settings, net::Server};
@@ -47,11 +51,11 @@ pub struct Busy;
 /// let writer = WriterId::from_u128(0x4d1f_86ca_0b3e_47d5_a92c_70e8_6f15_b3d8); // random, new for each process
 /// let client = Client::start(Settings::new(rest, writer), Instant::now());
 /// let mut entries = client.entries(room, Some(0));
-/// client.try_send(room, Kind::Message, None, Body::text("Hello")?)?;
-/// while let Some(entry) = entries.next().await {
+/// client.send(room, Kind::Message, None, Body::text("Hello")?).await?;
+/// loop {
+///     let entry = entries.wait_next().await?;
 ///     println!("{}: {:?}", entry.seq, entry.body);
 /// }
-/// # Ok(())
 /// # }
 /// ```
 pub struct Client {
@@ -90,7 +94,7 @@ impl Client {
             state.set_observer(observer);
         }
         let shared = Arc::new(ClientShared::new(state, begun));
-        let task = tokio::spawn(driver::run(settings, None, Arc::clone(&shared)));
+        let task = tokio::spawn(driver::run(settings, Arc::clone(&shared)));
         Self { shared, task, saving: None }
     }
 
@@ -98,6 +102,9 @@ impl Client {
     pub(crate) fn run_built(builder: ClientBuilder) -> Result<Self> {
         let ClientBuilder { settings, session_file, queue_file, observer } = builder;
         let user = settings.rest.session().user.id;
+        if let Some(file) = session_file {
+            settings.rest.credentials().keep_in(file);
+        }
         let mut state = ClientState::new(user, settings.writer);
         state.list_unsettled();
         if let Some(observer) = observer {
@@ -111,7 +118,7 @@ impl Client {
         }
         let shared = Arc::new(ClientShared::new(state, Instant::now()));
         let saving = file.map(|file| tokio::spawn(queue_file::run(Arc::clone(&shared), file)));
-        let task = tokio::spawn(driver::run(settings, session_file, Arc::clone(&shared)));
+        let task = tokio::spawn(driver::run(settings, Arc::clone(&shared)));
         Ok(Self { shared, task, saving })
     }
 
@@ -133,14 +140,15 @@ impl Client {
     /// As [`Self::try_send`]. Then it is still among those that have failed.
     pub fn retry(&self, message: usize) -> Result<Option<usize>, Busy> {
         let mut state = self.shared.state();
-        if state.unsettled() >= WAITING {
+        if !takes_messages(&state) {
             return Err(Busy);
         }
         let Some(PendingMessage { room, kind, target, body, .. }) = state.take_failed(message) else {
             return Ok(None);
         };
         let message = state.send(room, kind, target, body);
-        self.queued(state);
+        drop(state);
+        self.queued();
         Ok(Some(message))
     }
 
@@ -153,7 +161,7 @@ impl Client {
 
     /// Waits until the queue file has all unanswered messages: then the client can be dropped without losing any.
     pub async fn saved(&self) {
-        self.until(ClientState::is_saved).await;
+        self.shared.until(|state| state.is_saved().then_some(())).await;
     }
 
     /// Receives everything that happens in a room, over all reconnects. What arrives is kept in [`Self::record`], without
@@ -163,15 +171,17 @@ impl Client {
         self.shared.wake.notify_one();
     }
 
-    /// Opens a room and reads its entries one by one: in order, each once, over all reconnects.
+    /// Opens a room and reads its entries one by one: in order, each once and none left out, over all reconnects. What the
+    /// server does not send by itself is read from the history first.
     ///
     /// `after` is the last entry that the application knows, such as the last one that an earlier process has handled; 0 reads
     /// the whole log, and `None` begins with the first entry after the room was opened. A room has one reader: a second call
     /// replaces the first.
     pub fn entries(&self, room: RoomId, after: Option<Seq>) -> Entries {
-        self.shared.state().read(room, after);
+        let reader = self.shared.state().read(room, after);
         self.shared.wake.notify_one();
-        Entries { shared: Arc::clone(&self.shared), room }
+        self.shared.notify_changed();
+        Entries { shared: Arc::clone(&self.shared), room, reader }
     }
 
     /// Stops receiving a room.
@@ -181,13 +191,34 @@ impl Client {
         self.shared.notify_changed();
     }
 
-    /// Queues a message; it is sent when it can be, and stored once. Returns its index in [`Record::messages`], which
-    /// [`Self::outcome`] and [`Self::answered`] take.
+    /// Queues a message; it is sent when it can be, and stored once. Waits while [`WAITING`] messages have no answer. Returns its
+    /// index in [`Record::messages`], which [`Self::outcome`] and [`Self::wait_answered`] take.
+    ///
+    /// Cancel-safe: when a `select!` drops this, the message is not queued.
     ///
     /// # Errors
-    /// When [`WAITING`] messages have no answer yet.
+    /// When the client has ended.
+    pub async fn send(
+        &self,
+        room: RoomId,
+        kind: Kind,
+        target: Option<Seq>,
+        body: Body,
+    ) -> Result<usize, Ending> {
+        let queue = |state: &mut ClientState| {
+            takes_messages(state).then(|| state.send(room, kind.clone(), target, body.clone()))
+        };
+        let message = self.wait(queue).await?;
+        self.queued();
+        Ok(message)
+    }
+
+    /// As [`Self::send`], but without waiting.
+    ///
+    /// # Errors
+    /// When [`WAITING`] messages have no answer yet, or the client has ended.
     pub fn try_send(&self, room: RoomId, kind: Kind, target: Option<Seq>, body: Body) -> Result<usize, Busy> {
-        self.send(None, room, (kind, target, body))
+        self.try_queue(None, room, (kind, target, body))
     }
 
     /// The same within a trace of the application: `traceparent` is the W3C header of the span that sends it. If the server
@@ -203,31 +234,31 @@ impl Client {
         target: Option<Seq>,
         body: Body,
     ) -> Result<usize, Busy> {
-        self.send(Some(traceparent), room, (kind, target, body))
+        self.try_queue(Some(traceparent), room, (kind, target, body))
     }
 
-    fn send(
+    fn try_queue(
         &self,
         traceparent: Option<&str>,
         room: RoomId,
         (kind, target, body): (Kind, Option<Seq>, Body),
     ) -> Result<usize, Busy> {
         let mut state = self.shared.state();
-        if state.unsettled() >= WAITING {
+        if !takes_messages(&state) {
             return Err(Busy);
         }
         let message = state.send(room, kind, target, body);
         if let Some(traceparent) = traceparent {
             state.trace(room, traceparent);
         }
-        self.queued(state);
+        drop(state);
+        self.queued();
         Ok(message)
     }
 
     /// Has a queued message sent: once the file has it, if there is one.
-    fn queued(&self, state: MutexGuard<'_, ClientState>) {
-        let is_stored = state.is_stored();
-        drop(state);
+    fn queued(&self) {
+        let is_stored = self.shared.state().is_stored();
         if is_stored {
             self.shared.notify_changed();
         } else {
@@ -268,31 +299,14 @@ impl Client {
         self.shared.disconnect.notify_one();
     }
 
-    /// Waits until the client is connected and identified. Without a server that accepts it this never returns: set a
-    /// deadline, as for all that waits here.
-    pub async fn connected(&self) {
-        self.until(|state| state.is_connected()).await;
+    /// Why the client has ended; `None` while it runs. An ended client takes no messages, and all waits return.
+    pub fn ending(&self) -> Option<Ending> {
+        self.shared.state().ending()
     }
 
-    /// Waits until a room is open.
-    pub async fn live(&self, room: RoomId) {
-        self.until(|state| state.is_live(room)).await;
-    }
-
-    /// Waits until every message has an answer.
-    pub async fn settled(&self) {
-        self.until(|state| state.unsettled() == 0).await;
-    }
-
-    /// Waits until a message has an answer, and returns it.
-    pub async fn answered(&self, message: usize) -> Outcome {
-        self.until(|state| state.record.messages[message].outcome != Outcome::Open).await;
-        self.outcome(message)
-    }
-
-    /// Waits until all entries of a room up to `seq` were received, those in gaps included.
-    pub async fn caught_up(&self, room: RoomId, seq: Seq) {
-        self.until(|state| state.position(room).is_some_and(|at| at >= seq) && !state.has_gap(room)).await;
+    /// Why the last attempt to connect has failed; `None` once one has succeeded.
+    pub fn connect_error(&self) -> Option<ConnectError> {
+        self.shared.state().connect_error().cloned()
     }
 
     /// What the client is waiting for: text for the message of a failed test.
@@ -304,10 +318,10 @@ impl Client {
     pub fn record(&self) -> Record {
         self.shared.state().record.clone()
     }
+}
 
-    async fn until(&self, holds: impl Fn(&ClientState) -> bool) {
-        self.shared.until(|state| holds(state).then_some(())).await;
-    }
+fn takes_messages(state: &ClientState) -> bool {
+    state.ending().is_none() && state.unsettled() < WAITING
 }
 
 impl Drop for Client {
@@ -326,17 +340,34 @@ impl Drop for Client {
 pub struct Entries {
     shared: Arc<ClientShared>,
     room: RoomId,
+    reader: u64,
 }
 
 impl Entries {
-    /// Waits for the next entry. `None` when there will be no more: the room was closed, by [`Client::close`] or because the
-    /// user may not read it any more, or the client has ended.
+    /// Waits for the next entry.
     ///
     /// Cancel-safe: no entry is lost when a `select!` drops this.
-    pub async fn next(&mut self) -> Option<Entry> {
-        let entry = self.shared.until(|state| state.next_entry(self.room)).await;
+    ///
+    /// # Errors
+    /// [`WaitError::Missing`] or [`WaitError::Reset`] when the next entry does not follow the last one; the next call goes on.
+    /// Any other error when there will be no more: the room is closed, has another reader, or the client has ended.
+    pub async fn wait_next(&mut self) -> Result<Entry, WaitError> {
+        let entry = self.shared.until(|state| state.next_entry(self.room, self.reader)).await;
         // Reading may have made room for more.
         self.shared.wake.notify_one();
         entry
+    }
+
+    /// As [`Self::wait_next`], but it only logs entries that can't be read any more, and is `None` when there will be no more.
+    pub async fn next(&mut self) -> Option<Entry> {
+        loop {
+            match self.wait_next().await {
+                Ok(entry) => return Some(entry),
+                Err(error @ (WaitError::Missing { .. } | WaitError::Reset { .. })) => {
+                    tracing::warn!(room = %self.room, %error, "entries are left out");
+                }
+                Err(_) => return None,
+            }
+        }
     }
 }

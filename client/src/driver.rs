@@ -2,16 +2,16 @@
 
 use std::{sync::Arc, time::Duration};
 
-use anyhow::Result;
-use protocol::{ClientFrame, CloseCode, Millis, ServerFrame, client::Refresh, close::ComeBack};
+use anyhow::{Result, anyhow};
+use protocol::{CloseCode, Millis, ServerFrame, close::ComeBack};
 use tokio::time::{Instant, sleep, sleep_until, timeout, timeout_at};
 
 use crate::{
     backoff::ReconnectBackoff,
+    error::ConnectError,
     events::Ending,
     net::{Received, Server, Socket},
     rest::{Refusal, Rest},
-    session_file::SessionFile,
     shared::{ClientShared, Settings},
 };
 
@@ -21,34 +21,44 @@ const NAME: &str = concat!("rookery-client/", env!("CARGO_PKG_VERSION"));
 const WELCOME: Duration = Duration::from_secs(10);
 /// Longest wait for the answer of `GET /v1/gateway`. Without one, the asked server is used.
 const ADVICE: Duration = Duration::from_secs(3);
+/// Longest `Retry-After` of a refused handshake that is followed.
+const RETRY_AFTER: Duration = Duration::from_secs(60);
 /// An access token is refreshed after this share of its lifetime.
 const REFRESH_AT: f64 = 0.8;
 
 /// How a connection ended.
 struct Disconnected {
     come_back: ComeBack,
-    /// From `goodbye`: the server asks to wait this long before the next connection.
+    /// From `goodbye` or `Retry-After`: the server asks to wait this long before the next connection.
     not_before: Duration,
     /// The server had sent `welcome`, so the backoff begins anew.
     was_identified: bool,
     /// The code of the close frame, if it is known.
     code: Option<CloseCode>,
+    /// The code and reason of the close frame, as text.
+    reason: Option<String>,
 }
 
 impl Disconnected {
-    const NETWORK: Self =
-        Self { come_back: ComeBack::Resume, not_before: Duration::ZERO, was_identified: false, code: None };
+    const NETWORK: Self = Self {
+        come_back: ComeBack::Resume,
+        not_before: Duration::ZERO,
+        was_identified: false,
+        code: None,
+        reason: None,
+    };
 }
 
 /// Connects and reconnects until a close code says that another attempt is pointless.
-pub(crate) async fn run(mut settings: Settings, session: Option<SessionFile>, shared: Arc<ClientShared>) {
+pub(crate) async fn run(settings: Settings, shared: Arc<ClientShared>) {
     let mut backoff = ReconnectBackoff::new(settings.backoff, settings.seed);
     // An advised server that did not work is not advised again at once: the configured one is tried first.
     let mut advice_failed = false;
     loop {
         let advised = if settings.asks && !advice_failed { advised(&settings.rest).await } else { None };
         let server = advised.clone().unwrap_or_else(|| settings.rest.server().clone());
-        let end = run_connection(&server, &mut settings, session.as_ref(), &shared).await;
+        let mut token = settings.rest.current_session().access_token;
+        let end = run_connection(&server, &settings, &mut token, &shared).await;
         advice_failed = advised.is_some() && !end.was_identified;
         shared.state().lost(shared.now());
         shared.notify_changed();
@@ -58,7 +68,7 @@ pub(crate) async fn run(mut settings: Settings, session: Option<SessionFile>, sh
         match end.come_back {
             ComeBack::Resume => {}
             ComeBack::Reauthenticate => {
-                if !refresh_session(&mut settings.rest, session.as_ref()).await {
+                if !refresh_session(&settings.rest, &token, end.code).await {
                     shared.state().stop(Ending::SignedOut);
                     return shared.notify_changed();
                 }
@@ -87,20 +97,26 @@ async fn advised(rest: &Rest) -> Option<Server> {
     }
 }
 
-/// One connection from connecting to its end.
+/// One connection from connecting to its end. `token` is the access token that the server has got last.
 async fn run_connection(
     server: &Server,
-    settings: &mut Settings,
-    session: Option<&SessionFile>,
+    settings: &Settings,
+    token: &mut String,
     shared: &ClientShared,
 ) -> Disconnected {
-    let Ok(socket) = Socket::connect(server, settings.encoding, "").await else {
-        return Disconnected::NETWORK;
+    let socket = match Socket::connect(server, settings.encoding, "").await {
+        Ok(socket) => socket,
+        Err(error) => {
+            let too_many = error.downcast_ref::<Refusal>().filter(|refusal| refusal.status == 429);
+            let wait = too_many.and_then(|refusal| refusal.retry_after).unwrap_or_default();
+            report_failure(server, error, shared);
+            return Disconnected { not_before: wait.min(RETRY_AFTER), ..Disconnected::NETWORK };
+        }
     };
-    let rest = &mut settings.rest;
+    let identify = shared.state().identify(token.clone(), NAME);
     let mut connection = Connection {
         socket,
-        session,
+        token,
         shared,
         heartbeat: None,
         deadline: Instant::now() + WELCOME,
@@ -108,37 +124,41 @@ async fn run_connection(
         refresh: None,
         end: Disconnected::NETWORK,
     };
-    let identify = shared.state().identify(rest.session().access_token.clone(), NAME);
     if let Ok(Ok(())) = timeout(WELCOME, connection.socket.send(&identify)).await {
-        connection.run(rest).await;
+        connection.run(&settings.rest).await;
+    }
+    if !connection.end.was_identified {
+        let reason = connection.end.reason.as_deref().unwrap_or("the server sends no welcome");
+        report_failure(server, anyhow!("{reason}"), shared);
     }
     connection.end
 }
 
-/// Refreshes the access token after the server has refused it. `false`: the sign-in has ended.
-async fn refresh_session(rest: &mut Rest, session: Option<&SessionFile>) -> bool {
-    match refreshed(rest, session).await {
-        Ok(refreshed) => *rest = refreshed,
-        Err(error) => {
-            // Otherwise the next connection is refused, too, and refreshes again after a longer wait.
-            tracing::debug!(error = format!("{error:#}"), "the access token was not refreshed");
-            return error.downcast_ref::<Refusal>().is_none_or(|refusal| !refusal.ends_sign_in());
-        }
+/// Tells the application why an attempt has failed. Logs a refused handshake once, not at each attempt.
+fn report_failure(server: &Server, error: anyhow::Error, shared: &ClientShared) {
+    let error = ConnectError::of(&error.context(format!("can't connect to {}", server.url())));
+    let is_new = shared.state().connect_error() != Some(&error);
+    if is_new && error.lasting_refusal().is_some() {
+        tracing::warn!(%error, "the client goes on trying to connect");
     }
-    true
+    shared.state().connect_failed(error);
 }
 
-/// The next access token: from the file that other processes use, too, if there is one.
-async fn refreshed(rest: &Rest, session: Option<&SessionFile>) -> Result<Rest> {
-    match session {
-        Some(file) => file.refresh(rest).await,
-        None => rest.refresh().await,
+/// Refreshes the access token after the server has closed the connection with `code`. `false`: the sign-in has ended.
+async fn refresh_session(rest: &Rest, used: &str, code: Option<CloseCode>) -> bool {
+    if !rest.credentials().can_refresh() {
+        // The same token is refused again, unless it only came too late.
+        return code == Some(CloseCode::IdentifyTimeout);
     }
+    let Err(error) = rest.credentials().refresh(rest.server(), used).await else { return true };
+    // Otherwise the next connection is refused, too, and refreshes again after a longer wait.
+    tracing::debug!(error = format!("{error:#}"), "the access token was not refreshed");
+    error.downcast_ref::<Refusal>().is_none_or(|refusal| !refusal.ends_sign_in())
 }
 
 struct Connection<'a> {
     socket: Socket,
-    session: Option<&'a SessionFile>,
+    token: &'a mut String,
     shared: &'a ClientShared,
     /// Longest silence before the connection counts as dead; known from `welcome` on.
     heartbeat: Option<Duration>,
@@ -152,7 +172,7 @@ struct Connection<'a> {
 }
 
 impl Connection<'_> {
-    async fn run(&mut self, rest: &mut Rest) {
+    async fn run(&mut self, rest: &Rest) {
         loop {
             let Ok(due) = self.flush() else { return };
             let due = due.map(|due| self.shared.instant(due));
@@ -204,7 +224,13 @@ impl Connection<'_> {
             Received::End(close) => {
                 if let Some((code, reason)) = close {
                     self.end.code = CloseCode::from_code(code);
-                    self.end.come_back = self.end.code.map_or(ComeBack::Resume, CloseCode::come_back);
+                    // By its range, since newer servers may have more codes.
+                    self.end.come_back = match code {
+                        4100..4200 => ComeBack::Reauthenticate,
+                        4200..4300 => ComeBack::No,
+                        _ => ComeBack::Resume,
+                    };
+                    self.end.reason = Some(format!("{reason} (close code {code})"));
                     self.log_error(&code.to_string(), reason);
                 }
                 return false;
@@ -221,6 +247,7 @@ impl Connection<'_> {
                 self.clock = (welcome.server_time, Instant::now());
                 self.schedule_refresh(welcome.expires_at);
                 self.end.was_identified = true;
+                self.shared.state().set_rates(self.socket.rates());
             }
             ServerFrame::Refreshed(refreshed) => self.schedule_refresh(refreshed.expires_at),
             ServerFrame::Goodbye(goodbye) => {
@@ -240,11 +267,12 @@ impl Connection<'_> {
     }
 
     /// Gets a new access token, and tells the server on this connection before the old one expires.
-    async fn refresh_token(&mut self, rest: &mut Rest) -> Result<()> {
+    async fn refresh_token(&mut self, rest: &Rest) -> Result<()> {
         self.refresh = None;
-        *rest = refreshed(rest, self.session).await?;
-        let token = rest.session().access_token.clone();
-        timeout_at(self.deadline, self.socket.send(&ClientFrame::Refresh(Refresh { id: 0, token }))).await?
+        rest.credentials().refresh(rest.server(), self.token).await?;
+        *self.token = rest.current_session().access_token;
+        self.shared.state().refresh(self.token.clone());
+        Ok(())
     }
 
     fn log_error(&self, code: &str, message: String) {

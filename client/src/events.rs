@@ -5,7 +5,7 @@ use std::sync::Arc;
 use protocol::{CloseCode, ServerFrame};
 use tokio::sync::broadcast::{self, error::RecvError};
 
-use crate::record::Outcome;
+use crate::{error::ConnectError, record::Outcome};
 
 /// Events that one reader may be behind. Beyond that it loses the oldest, and gets [`Event::Missed`].
 const BEHIND: usize = 4_096;
@@ -25,6 +25,8 @@ pub enum Event {
     },
     /// The connection is lost, or an attempt to connect has failed. The client tries again by itself.
     Disconnected,
+    /// Why an attempt to connect has failed; [`Self::Disconnected`] follows.
+    ConnectFailed(ConnectError),
     /// The application has read too slowly: so many events were left out. Read what you show again.
     Missed(u64),
     /// The client has ended, and will not connect again.
@@ -32,14 +34,17 @@ pub enum Event {
 }
 
 /// Why a client does not connect again.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum Ending {
     /// The application has dropped it.
+    #[error("the client was dropped")]
     Dropped,
     /// The sign-in has ended: sign in again.
+    #[error("the sign-in has ended: sign in again")]
     SignedOut,
     /// The server would refuse the same client again.
+    #[error("the server refuses this client: {}", .0.map_or("unknown close code", CloseCode::reason))]
     Refused(Option<CloseCode>),
 }
 

@@ -17,8 +17,7 @@
 //! # }
 //! ```
 //!
-//! Both go on after a broken connection, for as long as it takes: set a deadline. When the access token has expired meanwhile, they
-//! fail with the status 401. Refresh it, and call `finish` again: it goes on where it was.
+//! Both go on after a broken connection, for as long as it takes: set a deadline. They refresh an expired access token.
 
 mod download;
 mod retries;

@@ -4,6 +4,8 @@ use std::collections::BTreeMap;
 
 use protocol::{Entry, Seq};
 
+use crate::error::WaitError;
+
 /// Unread entries of one room at which its stream is paused. The log keeps the rest until the application has caught up.
 const CAPACITY: usize = 1_000;
 
@@ -12,13 +14,17 @@ const CAPACITY: usize = 1_000;
 pub(crate) struct Inbox {
     /// The last entry that was handed over. `None`: reading begins with the first entry after the room was opened.
     after: Option<Seq>,
+    /// Up to here, entries have arrived or are in a known gap.
+    covered: Option<Seq>,
+    /// The newest entry of a new log, until the reader was told.
+    reset: Option<Seq>,
     unread: BTreeMap<Seq, Entry>,
     is_paused: bool,
 }
 
 impl Inbox {
     pub(crate) fn new(after: Option<Seq>) -> Self {
-        Self { after, unread: BTreeMap::new(), is_paused: false }
+        Self { after, covered: after, reset: None, unread: BTreeMap::new(), is_paused: false }
     }
 
     /// The position to open the room with, if the client has received nothing of it yet.
@@ -29,36 +35,56 @@ impl Inbox {
     /// The room is open, and its newest entry is `head`.
     pub(crate) fn opened(&mut self, head: Seq) {
         self.after.get_or_insert(head);
+        self.covered.get_or_insert(head);
+    }
+
+    /// The stream goes on behind `seq`. Returns the gap that this leaves: the last entry before, and the last one inside.
+    pub(crate) fn skip_to(&mut self, seq: Seq) -> Option<(Seq, Seq)> {
+        let covered = self.covered.filter(|covered| *covered < seq)?;
+        self.covered = Some(seq);
+        Some((covered, seq))
     }
 
     /// The room's log is another one now: reading goes on behind `head`.
     pub(crate) fn reset(&mut self, head: Seq) {
         self.unread.clear();
-        (self.after, self.is_paused) = (Some(head), false);
+        (self.after, self.covered, self.reset) = (Some(head), Some(head), Some(head));
+        self.is_paused = false;
     }
 
     /// Whether all entries up to `seq` were handed over, or were never asked for.
-    pub(crate) fn is_past(&self, seq: Seq) -> bool {
+    fn is_past(&self, seq: Seq) -> bool {
         self.after.is_some_and(|after| seq <= after)
     }
 
     pub(crate) fn push(&mut self, entry: Entry) {
         if !self.is_past(entry.seq) {
+            self.covered = self.covered.max(Some(entry.seq));
             self.unread.insert(entry.seq, entry);
             self.is_paused |= self.unread.len() >= CAPACITY;
         }
     }
 
-    /// The next entry. `gap` is the last entry before the first gap that is not filled yet: what lies behind it has to wait.
-    pub(crate) fn pop(&mut self, gap: Option<Seq>) -> Option<Entry> {
+    /// The next entry, or once why it does not follow the last one. `gap` is the last entry before the first gap that is not filled
+    /// yet: what lies behind it has to wait.
+    pub(crate) fn pop(&mut self, gap: Option<Seq>) -> Option<Result<Entry, WaitError>> {
+        if let Some(head) = self.reset.take() {
+            return Some(Err(WaitError::Reset { head }));
+        }
         if !self.has_next(gap) {
             return None;
+        }
+        let upto = self.unread.first_key_value()?.0.saturating_sub(1);
+        // 0 asks for whatever can be read.
+        if let Some(after) = self.after.filter(|after| (1..upto).contains(after)) {
+            self.after = Some(upto);
+            return Some(Err(WaitError::Missing { after, upto }));
         }
         let (seq, entry) = self.unread.pop_first()?;
         self.after = Some(seq);
         // Not at once, so that a slow reader does not close and open the room for every entry.
         self.is_paused &= self.unread.len() > CAPACITY / 2;
-        Some(entry)
+        Some(Ok(entry))
     }
 
     /// Whether [`Self::pop`] has an entry.
@@ -94,7 +120,7 @@ mod tests {
     }
 
     fn read(inbox: &mut Inbox, gap: Option<Seq>) -> Vec<Seq> {
-        std::iter::from_fn(|| inbox.pop(gap)).map(|entry| entry.seq).collect()
+        std::iter::from_fn(|| inbox.pop(gap)).map(|entry| entry.unwrap().seq).collect()
     }
 
     #[test]
@@ -147,6 +173,16 @@ mod tests {
         inbox.push(entry(1));
         inbox.reset(7);
         [7, 8].into_iter().for_each(|seq| inbox.push(entry(seq)));
+        assert_eq!(inbox.pop(None), Some(Err(WaitError::Reset { head: 7 })));
         assert_eq!(read(&mut inbox, None), [8]);
+    }
+
+    #[test]
+    fn entries_that_are_gone_are_named_unless_the_reader_asked_for_whatever_there_is() {
+        let (mut behind_one, mut from_the_start) = (Inbox::new(Some(1)), Inbox::new(Some(0)));
+        behind_one.push(entry(5));
+        from_the_start.push(entry(5));
+        assert_eq!(behind_one.pop(None), Some(Err(WaitError::Missing { after: 1, upto: 4 })));
+        assert_eq!((read(&mut behind_one, None), read(&mut from_the_start, None)), (vec![5], vec![5]));
     }
 }

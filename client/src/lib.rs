@@ -6,11 +6,11 @@
 //! In reading order:
 //!
 //! * [`rest`] and [`net`]: requests and WebSockets, plain or over TLS;
-//! * [`session_file`]: a sign-in for several processes;
+//! * `credentials`: the tokens of a sign-in; [`session_file`]: the same for several processes;
 //! * [`client`]: the handle: open rooms, send, read entries; [`builder`]: sets it up;
-//! * [`events`]: what happens to a client;
+//! * [`events`]: what happens to a client; [`error`]: why a wait fails;
 //! * `driver`: the task behind it, which connects and reconnects after a `backoff`;
-//! * `state`: the client's decisions, without socket or clock: frames in, frames out;
+//! * `state`: the client's decisions, without socket or clock: frames in, frames out; `pacer`: keeps to the server's rates;
 //! * [`send_queue`]: unanswered messages of one room: window, resend, renumbering; `inbox`: entries that are not read yet;
 //! * [`pending`]: messages that are not stored yet; `queue_file`: keeps them over a restart;
 //! * [`timeline`]: the loaded part of a room's log; [`messages`]: the same as people see it;
@@ -27,21 +27,20 @@
 //!   the room's log ─────────────────┘
 //! ```
 
-#[cfg(doctest)]
-#[doc = include_str!("../README.md")]
-mod readme {}
-
 mod backoff;
 pub mod builder;
 pub mod check;
 pub mod client;
+mod credentials;
 mod driver;
+pub mod error;
 pub mod events;
 pub mod files;
 mod inbox;
 pub mod messages;
 pub mod net;
 pub mod observe;
+mod pacer;
 pub mod pending;
 mod queue_file;
 pub mod record;
@@ -59,6 +58,7 @@ pub mod lane {
 
 pub use builder::ClientBuilder;
 pub use client::{Client, Settings};
+pub use error::WaitError;
 pub use events::{Event, Events};
 /// Frames, entries and ids, as this client sends and receives them.
 pub use protocol;

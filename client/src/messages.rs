@@ -55,12 +55,18 @@ struct Text {
 #[derive(Deserialize)]
 struct Reaction {
     emoji: String,
-    #[serde(default)]
+    #[serde(default, deserialize_with = "protocol::input::or_default")]
     remove: bool,
 }
 
 fn text_of(body: &Body) -> String {
     body.parse::<Text>().map(|body| body.text).unwrap_or_default()
+}
+
+/// Whether two reactions are the same. Keyboards differ in whether they add the variation selector U+FE0F, as to ❤.
+pub fn is_same_emoji(one: &str, other: &str) -> bool {
+    let is_kept = |char: &char| *char != '\u{fe0f}';
+    one.chars().filter(is_kept).eq(other.chars().filter(is_kept))
 }
 
 /// The messages of a room, oldest first; behind them those that `me` is sending to it.
@@ -131,10 +137,14 @@ fn collect(
         Kind::Reaction => {
             let Ok(Reaction { emoji, remove }) = body.parse() else { return };
             let reactions = &mut all.entry(target).or_default().reactions;
-            if !reactions.iter().any(|(known, _)| *known == emoji) {
+            if !reactions.iter().any(|(known, _)| is_same_emoji(known, &emoji)) {
                 reactions.push((emoji.clone(), Vec::new()));
             }
-            for (_, users) in reactions.iter_mut().filter(|(known, _)| *known == emoji) {
+            for (known, users) in reactions.iter_mut().filter(|(known, _)| is_same_emoji(known, &emoji)) {
+                // With the selector it is shown in colour.
+                if emoji.len() > known.len() {
+                    known.clone_from(&emoji);
+                }
                 users.retain(|user| *user != from);
                 if !remove {
                     users.push(from);
@@ -197,6 +207,20 @@ mod tests {
         assert_eq!(shown[0].reactions, [("👍".to_owned(), vec![BOB])]);
         assert_eq!(shown[1].thread, Some(ThreadReply { root: 1, also_in_room: false }));
         assert_eq!((shown[2].text.as_str(), shown[2].masked), ("", Some(Mask::Deleted)));
+    }
+
+    #[test]
+    fn an_emoji_with_and_without_its_variation_selector_is_one_reaction() {
+        let (bare, selected) = ("\u{2764}", "\u{2764}\u{fe0f}");
+        let timeline = timeline(&[
+            (ADA, Kind::Message, None, json!({ "text": "one" })),
+            (ADA, Kind::Reaction, Some(1), json!({ "emoji": bare })),
+            (BOB, Kind::Reaction, Some(1), json!({ "emoji": selected })),
+        ]);
+        assert_eq!(messages(&timeline, &[], ADA)[0].reactions, [(selected.to_owned(), vec![ADA, BOB])]);
+        let removal =
+            pending(Kind::Reaction, Some(1), json!({ "emoji": selected, "remove": true }), Outcome::Open);
+        assert_eq!(messages(&timeline, &[removal], ADA)[0].reactions, [(selected.to_owned(), vec![BOB])]);
     }
 
     #[test]

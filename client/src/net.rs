@@ -32,7 +32,7 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use futures_util::{SinkExt, StreamExt};
-use protocol::{ClientFrame, DecodeError, Encoding, ServerFrame};
+use protocol::{ClientFrame, DecodeError, Encoding, ServerFrame, limits::Rates};
 use rustls::{
     ClientConfig, RootCertStore,
     pki_types::{CertificateDer, ServerName, pem::PemObject},
@@ -47,6 +47,8 @@ use tokio_tungstenite::{
     WebSocketStream, client_async,
     tungstenite::{self, client::IntoClientRequest, http::HeaderValue},
 };
+
+use crate::rest::{Answer, Refusal};
 
 pub use tokio_tungstenite::tungstenite::Message;
 
@@ -253,22 +255,34 @@ pub struct Socket {
     encoding: Encoding,
     /// Frames wait because the connection takes no more.
     is_blocked: bool,
+    rates: Option<Rates>,
 }
 
 impl Socket {
     /// Connects and upgrades. `query` is appended to the path, such as `?ticket=…`.
     ///
     /// # Errors
-    /// When the server is unreachable or refuses the upgrade.
+    /// A [`Refusal`] when an HTTP response comes instead of the upgrade. Another error when the server is unreachable.
     pub async fn connect(server: &Server, encoding: Encoding, query: &str) -> Result<Self> {
         let stream = server.connect().await?;
         let url = format!("ws://{}{}{query}", server.authority(), server.with_prefix(SOCKET));
         let mut request = url.into_client_request()?;
         let subprotocol = HeaderValue::from_static(encoding.subprotocol());
         request.headers_mut().insert("sec-websocket-protocol", subprotocol);
-        let (stream, _) =
-            timeout(CONNECT, client_async(request, stream)).await.context("no upgrade in time")??;
-        Ok(Self { stream, encoding, is_blocked: false })
+        match timeout(CONNECT, client_async(request, stream)).await.context("no upgrade in time")? {
+            Ok((stream, _)) => Ok(Self { stream, encoding, is_blocked: false, rates: None }),
+            Err(tungstenite::Error::Http(response)) => {
+                let answer = Answer::of(response.status(), response.body().as_deref().unwrap_or_default());
+                let refusal = Refusal::with_headers(&answer, response.headers());
+                Err(anyhow::Error::new(refusal).context("the WebSocket handshake was refused"))
+            }
+            Err(error) => Err(error.into()),
+        }
+    }
+
+    /// The rates that `welcome` has named, once it was received.
+    pub fn rates(&self) -> Option<Rates> {
+        self.rates
     }
 
     /// Sends a frame.
@@ -347,7 +361,7 @@ impl Socket {
         self.received(message)
     }
 
-    fn received(&self, message: Option<Result<Message, tungstenite::Error>>) -> Received {
+    fn received(&mut self, message: Option<Result<Message, tungstenite::Error>>) -> Received {
         match message {
             Some(Ok(Message::Text(text))) => self.decode(text.as_bytes()),
             Some(Ok(Message::Binary(bytes))) => self.decode(&bytes),
@@ -359,9 +373,14 @@ impl Socket {
         }
     }
 
-    fn decode(&self, bytes: &[u8]) -> Received {
+    fn decode(&mut self, bytes: &[u8]) -> Received {
         match self.encoding.decode_server(bytes) {
-            Ok(frame) => Received::Frame(Box::new(frame)),
+            Ok(frame) => {
+                if matches!(frame, ServerFrame::Welcome(_)) {
+                    self.rates = self.encoding.decode_rates(bytes);
+                }
+                Received::Frame(Box::new(frame))
+            }
             Err(error) => Received::Unreadable(error),
         }
     }

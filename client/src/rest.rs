@@ -1,5 +1,5 @@
 //! Requests to the REST API: accounts, rooms, members and history. Each request has its own connection, so that a restart of the
-//! server needs no special handling.
+//! server needs no special handling. An expired access token is refreshed, and the request repeated.
 //!
 //! ```no_run
 //! use rookery_client::{Rest, net::Server, rest::HttpMethod};
@@ -8,40 +8,51 @@
 //! # async fn run() -> anyhow::Result<()> {
 //! let rest = Rest::new(Server::at("http://127.0.0.1:8080")?).sign_in("ada", "correct horse battery").await?;
 //! let room = rest.create_room("Engines").await?;
-//! // There are methods for what almost every program needs; `call` sends any other request.
+//! // There are methods for what almost every program needs; `fetch` sends any other request.
 //! let path = format!("/v1/rooms/{room}");
-//! let room: Value = rest.call(HttpMethod::PATCH, &path, Some(json!({ "topic": "Steam" }))).await?.parse()?;
+//! let room: Value = rest.fetch(HttpMethod::PATCH, &path, Some(json!({ "topic": "Steam" }))).await?;
 //! # Ok(())
 //! # }
 //! ```
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use anyhow::{Context, Result};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::{
-    Method, Request,
+    HeaderMap, Method, Request, StatusCode,
     body::Incoming,
     client::conn::http1,
     http::{request, response},
 };
 use hyper_util::rt::TokioIo;
-use protocol::{DeviceId, Entry, ErrorCode, RoomId, Seq, UserId, limits, server::Page};
+use protocol::{
+    DeviceId, Entry, ErrorCode, RoomId, Seq, UserId, current::CurrentMessage, limits, server::Page,
+};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
-use tokio::{task::JoinSet, time::timeout};
+use tokio::{
+    task::JoinSet,
+    time::{Instant, sleep, timeout},
+};
 
-use crate::net::Server;
+use crate::{credentials::Credentials, net::Server};
 
 /// Longest wait for an answer.
 const ANSWER: Duration = Duration::from_secs(30);
+/// Longest wait for the server's rate limit to let a request pass.
+const RATE_LIMIT: Duration = Duration::from_secs(30);
+/// Refreshes for one request. The first may take a token from a session file that has expired, too.
+const REFRESHES: usize = 2;
 
-/// Requests to one server, as one user or without credentials. Cheap to clone.
+/// Requests to one server, as one user or without credentials. Cheap to clone: copies share their tokens.
 #[derive(Clone)]
 pub struct Rest {
     server: Server,
-    session: Option<SignedIn>,
+    /// The sign-in as it was when this value was made, and its present tokens.
+    session: Option<(SignedIn, Arc<Credentials>)>,
+    /// Sent instead of the sign-in's access token.
     token: Option<String>,
 }
 
@@ -49,7 +60,7 @@ impl std::fmt::Debug for Rest {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("Rest")
             .field("server", &self.server)
-            .field("session", &self.session)
+            .field("session", &self.session.as_ref().map(|(session, _)| session))
             .finish_non_exhaustive()
     }
 }
@@ -92,6 +103,13 @@ pub struct Answer {
 }
 
 impl Answer {
+    pub(crate) fn of(status: StatusCode, bytes: &[u8]) -> Self {
+        let text = |_| Value::String(String::from_utf8_lossy(bytes).into_owned());
+        let body =
+            if bytes.is_empty() { Value::Null } else { serde_json::from_slice(bytes).unwrap_or_else(text) };
+        Self { status: status.as_u16(), body }
+    }
+
     /// The body of a successful response.
     ///
     /// # Errors
@@ -134,6 +152,14 @@ impl Refusal {
         self.code.is_some_and(|code| codes.contains(&code))
     }
 
+    /// With the `Retry-After` of the response, if its body names no wait.
+    pub(crate) fn with_headers(answer: &Answer, headers: &HeaderMap) -> Self {
+        let seconds = headers.get("retry-after").and_then(|value| value.to_str().ok()?.parse::<u32>().ok());
+        let refusal = Self::of(answer);
+        let retry_after = refusal.retry_after.or(seconds.map(|seconds| Duration::from_secs(seconds.into())));
+        Self { retry_after, ..refusal }
+    }
+
     pub(crate) fn of(answer: &Answer) -> Self {
         let field = |name: &str| answer.body.get(name);
         let text = |name: &str| field(name).and_then(Value::as_str);
@@ -159,7 +185,7 @@ impl Rest {
         Self { server, session: None, token: None }
     }
 
-    /// The same with this bearer token.
+    /// The same with this bearer token, which is never refreshed.
     pub fn with_token(mut self, token: &str) -> Self {
         self.token = Some(token.to_owned());
         self
@@ -170,12 +196,24 @@ impl Rest {
         &self.server
     }
 
-    /// The sign-in whose credentials requests carry.
+    /// The sign-in as it was when this value was made. Its tokens may have been replaced since: see [`Self::current_session`].
     ///
     /// # Panics
     /// Without a sign-in.
     pub fn session(&self) -> &SignedIn {
-        self.session.as_ref().expect("the caller has signed in")
+        &self.session.as_ref().expect("the caller has signed in").0
+    }
+
+    /// The sign-in with the tokens that requests carry now. [`SessionFile`](crate::SessionFile) keeps them for later processes.
+    ///
+    /// # Panics
+    /// Without a sign-in.
+    pub fn current_session(&self) -> SignedIn {
+        self.credentials().session()
+    }
+
+    pub(crate) fn credentials(&self) -> &Arc<Credentials> {
+        &self.session.as_ref().expect("the caller has signed in").1
     }
 
     /// Creates an account and signs in.
@@ -196,14 +234,31 @@ impl Rest {
             .await
     }
 
-    /// Gets a new access token for the same sign-in. Only the returned value can refresh again: each refresh token is valid once,
-    /// and its reuse ends the sign-in.
+    /// Gets a new access token for the same sign-in now, which all copies of this value use, too. Requests do so by themselves when
+    /// the token has expired.
     ///
     /// # Errors
     /// As [`Self::register`].
     pub async fn refresh(&self) -> Result<Self> {
-        let token = self.session().refresh_token.as_deref().context("no refresh token")?;
-        self.authenticate("/v1/sessions/refresh", json!({ "refresh_token": token, "client": "cli" })).await
+        self.refreshed(&self.current_session().access_token).await
+    }
+
+    /// The same sign-in with an access token that is newer than `used`.
+    pub(crate) async fn refreshed(&self, used: &str) -> Result<Self> {
+        let credentials = Arc::clone(self.credentials());
+        credentials.refresh(&self.server, used).await?;
+        Ok(Self {
+            server: self.server.clone(),
+            session: Some((credentials.session(), credentials)),
+            token: None,
+        })
+    }
+
+    /// Gets the next tokens from the server.
+    pub(crate) async fn exchange_refresh_token(&self, token: &str) -> Result<SignedIn> {
+        let body = json!({ "refresh_token": token, "client": "cli" });
+        let request = RestRequest::json(Method::POST, "/v1/sessions/refresh", Some(body));
+        self.exchange_once(&request, None).await?.1.parse()
     }
 
     async fn authenticate(&self, path: &str, body: Value) -> Result<Self> {
@@ -212,10 +267,11 @@ impl Rest {
         Ok(anonymous.signed_in(session))
     }
 
-    /// The same with the credentials of this sign-in.
+    /// The same with the credentials of this sign-in. Call it once for a sign-in, and clone the result: each refresh token is valid
+    /// once, and its reuse ends the sign-in.
     pub fn signed_in(self, session: SignedIn) -> Self {
-        let token = Some(session.access_token.clone());
-        Self { session: Some(session), token, ..self }
+        let credentials = Arc::new(Credentials::new(session.clone()));
+        Self { session: Some((session, credentials)), token: None, ..self }
     }
 
     /// The server that the next WebSocket should connect to, by `GET /v1/gateway`.
@@ -242,7 +298,7 @@ impl Rest {
             id: RoomId,
         }
         let body = json!({ "name": name, "visibility": "public" });
-        let room: Room = self.call(Method::POST, "/v1/rooms", Some(body)).await?.parse()?;
+        let room: Room = self.fetch(Method::POST, "/v1/rooms", Some(body)).await?;
         Ok(room.id)
     }
 
@@ -251,8 +307,7 @@ impl Rest {
     /// # Errors
     /// As [`Self::register`].
     pub async fn join(&self, room: RoomId) -> Result<()> {
-        let _: Value =
-            self.call(Method::POST, &format!("/v1/rooms/{room}/join"), Some(json!({}))).await?.parse()?;
+        let _: Value = self.fetch(Method::POST, &format!("/v1/rooms/{room}/join"), Some(json!({}))).await?;
         Ok(())
     }
 
@@ -262,7 +317,25 @@ impl Rest {
     /// As [`Self::register`].
     pub async fn page_after(&self, room: RoomId, after: Seq) -> Result<Page> {
         let path = format!("/v1/rooms/{room}/entries?after={after}&limit={}", limits::PAGE_ENTRIES);
-        self.call(Method::GET, &path, None).await?.parse()
+        self.fetch(Method::GET, &path, None).await
+    }
+
+    /// Up to 100 messages of a room as they are now, after edits and deletions. What the user may not read is left out.
+    ///
+    /// # Errors
+    /// As [`Self::register`].
+    pub async fn messages(&self, room: RoomId, seqs: &[Seq]) -> Result<Vec<CurrentMessage>> {
+        #[derive(Deserialize)]
+        struct Messages {
+            items: Vec<CurrentMessage>,
+        }
+        if seqs.is_empty() {
+            return Ok(Vec::new());
+        }
+        let seqs: Vec<String> = seqs.iter().map(Seq::to_string).collect();
+        let path = format!("/v1/rooms/{room}/messages?seqs={}", seqs.join(","));
+        let messages: Messages = self.fetch(Method::GET, &path, None).await?;
+        Ok(messages.items)
     }
 
     /// The whole log of a room, page by page.
@@ -281,35 +354,86 @@ impl Rest {
         }
     }
 
-    /// Sends any request.
+    /// Sends any request, and returns the body of its successful response. Waits for up to 30 s where the server's rate limit asks
+    /// for that, as the methods for rooms do.
+    ///
+    /// # Errors
+    /// As [`Self::call`] and [`Answer::parse`].
+    pub async fn fetch<T: DeserializeOwned>(
+        &self,
+        method: Method,
+        path: &str,
+        body: Option<Value>,
+    ) -> Result<T> {
+        let request = RestRequest::json(method, path, body);
+        let begun = Instant::now();
+        loop {
+            let (headers, answer) = self.exchange(&request).await?;
+            let asked = (answer.status == 429).then(|| Refusal::with_headers(&answer, &headers).retry_after);
+            match asked.flatten().filter(|wait| begun.elapsed() + *wait < RATE_LIMIT) {
+                Some(wait) => sleep(wait).await,
+                None => return answer.parse(),
+            }
+        }
+    }
+
+    /// Sends any request, and returns its response, also that of a rate limit.
     ///
     /// # Errors
     /// When there is no response within 30 s. A refusal is a response: see [`Answer::parse`].
     pub async fn call(&self, method: Method, path: &str, body: Option<Value>) -> Result<Answer> {
+        Ok(self.exchange(&RestRequest::json(method, path, body)).await?.1)
+    }
+
+    /// Sends a request; again with a new access token if the server does not accept the present one.
+    pub(crate) async fn exchange(&self, request: &RestRequest<'_>) -> Result<(HeaderMap, Answer)> {
+        let (None, Some((_, credentials))) = (&self.token, &self.session) else {
+            return self.exchange_once(request, self.token.as_deref()).await;
+        };
+        let mut refreshes = if credentials.can_refresh() && !request.is_sign_in() { REFRESHES } else { 0 };
+        loop {
+            let token = credentials.session().access_token;
+            let (headers, answer) = self.exchange_once(request, Some(&token)).await?;
+            if answer.status != 401 || refreshes == 0 {
+                return Ok((headers, answer));
+            }
+            refreshes -= 1;
+            if let Err(error) = credentials.refresh(&self.server, &token).await {
+                let Some(refusal) = error.downcast_ref::<Refusal>() else { return Err(error) };
+                // Why there is no new token says more than that the old one has expired.
+                let wait = refusal.retry_after.map(|wait| wait.as_millis() as u64);
+                let body = json!({ "code": refusal.code, "detail": refusal.detail, "retry_after_ms": wait });
+                return Ok((HeaderMap::new(), Answer { status: refusal.status, body }));
+            }
+        }
+    }
+
+    async fn exchange_once(
+        &self,
+        request: &RestRequest<'_>,
+        token: Option<&str>,
+    ) -> Result<(HeaderMap, Answer)> {
+        let RestRequest { method, path, headers, body, deadline } = request;
+        let mut head = self.request(method.clone(), &self.server.with_prefix(path));
+        if let Some(token) = token {
+            head = head.header("authorization", format!("Bearer {token}"));
+        }
+        let head = headers.iter().fold(head, |head, (name, value)| head.header(*name, value));
+        let exchange = async {
+            let mut response = self.send(head.body(Full::new(body.clone()))?).await?;
+            anyhow::Ok((std::mem::take(&mut response.head.headers), response.read().await?))
+        };
         let what = format!("{method} {}", path.split('?').next().unwrap_or_default());
-        timeout(ANSWER, self.exchange(method, path, body))
+        // Boxed, so that the futures of all callers stay small.
+        timeout(*deadline, Box::pin(exchange))
             .await
             .with_context(|| format!("{what}: no answer in time"))?
             .with_context(|| format!("{what} failed"))
     }
 
-    async fn exchange(&self, method: Method, path: &str, body: Option<Value>) -> Result<Answer> {
-        let path = self.server.with_prefix(path);
-        let mut request = self.request(method, &path);
-        if body.is_some() {
-            request = request.header("content-type", "application/json");
-        }
-        let body = body.map_or_else(Bytes::new, |body| body.to_string().into());
-        self.send(request.body(Full::new(body))?).await?.read().await
-    }
-
-    /// Begins a request with the credentials. `path` has the server's prefix already.
+    /// Begins a request without credentials. `path` has the server's prefix already.
     pub(crate) fn request(&self, method: Method, path: &str) -> request::Builder {
-        let request = Request::builder().method(method).uri(path).header("host", self.server.authority());
-        match &self.token {
-            Some(token) => request.header("authorization", format!("Bearer {token}")),
-            None => request,
-        }
+        Request::builder().method(method).uri(path).header("host", self.server.authority())
     }
 
     /// Sends a request on a connection of its own.
@@ -324,6 +448,30 @@ impl Rest {
     }
 }
 
+/// A request that can be sent several times.
+pub(crate) struct RestRequest<'a> {
+    pub(crate) method: Method,
+    /// Without the server's prefix.
+    pub(crate) path: &'a str,
+    pub(crate) headers: Vec<(&'a str, String)>,
+    pub(crate) body: Bytes,
+    /// Longest wait for the response.
+    pub(crate) deadline: Duration,
+}
+
+impl<'a> RestRequest<'a> {
+    fn json(method: Method, path: &'a str, body: Option<Value>) -> Self {
+        let headers = body.iter().map(|_| ("content-type", "application/json".to_owned())).collect();
+        let body = body.map_or_else(Bytes::new, |body| body.to_string().into());
+        Self { method, path, headers, body, deadline: ANSWER }
+    }
+
+    /// Whether its status 401 is about the credentials in its body.
+    fn is_sign_in(&self) -> bool {
+        self.method == Method::POST && self.path.starts_with("/v1/sessions")
+    }
+}
+
 /// A response whose body may still be on its way. Its connection ends with this value.
 pub(crate) struct OpenResponse {
     pub(crate) head: response::Parts,
@@ -335,14 +483,7 @@ impl OpenResponse {
     /// Waits for the whole body.
     pub(crate) async fn read(self) -> Result<Answer> {
         let Self { head, body, _connection } = self;
-        let bytes = body.collect().await?.to_bytes();
-        let text = || Value::String(String::from_utf8_lossy(&bytes).into_owned());
-        let body = if bytes.is_empty() {
-            Value::Null
-        } else {
-            serde_json::from_slice(&bytes).unwrap_or_else(|_| text())
-        };
-        Ok(Answer { status: head.status.as_u16(), body })
+        Ok(Answer::of(head.status, &body.collect().await?.to_bytes()))
     }
 }
 

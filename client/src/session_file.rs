@@ -73,11 +73,19 @@ impl SessionFile {
         &self.path
     }
 
-    /// Requests with the stored sign-in; `None` if there is no file.
+    /// Requests with the stored sign-in; `None` if there is no file. Their refreshed tokens are written into it.
     ///
     /// # Errors
     /// When the file can't be read, or is not a session.
     pub fn load(&self) -> Result<Option<Rest>> {
+        let Some((server, session)) = self.read()? else { return Ok(None) };
+        let rest = Rest::new(Server::new(&server)?).signed_in(session);
+        rest.credentials().keep_in(self.clone());
+        Ok(Some(rest))
+    }
+
+    /// The server's URL and the sign-in.
+    pub(crate) fn read(&self) -> Result<Option<(String, SignedIn)>> {
         match fs::metadata(&self.path) {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             Ok(file) => {
@@ -90,10 +98,10 @@ impl SessionFile {
             .with_context(|| format!("{} is not a session: remove it, and sign in", self.path.display()))?;
         let StoredSession { server, user: id, name, device, access_token, refresh_token } = stored;
         let session = SignedIn { user: Person { id, name }, device, access_token, refresh_token };
-        Ok(Some(Rest::new(Server::new(&server)?).signed_in(session)))
+        Ok(Some((server, session)))
     }
 
-    /// Writes the sign-in of `rest` into the file.
+    /// Writes the sign-in of `rest` into the file, now and whenever its tokens are refreshed.
     ///
     /// # Errors
     /// When it can't be written. Then the file has its earlier content.
@@ -101,9 +109,14 @@ impl SessionFile {
     /// # Panics
     /// When `rest` is not signed in.
     pub fn save(&self, rest: &Rest) -> Result<()> {
-        let session = rest.session().clone();
+        self.write(rest.server(), rest.current_session())?;
+        rest.credentials().keep_in(self.clone());
+        Ok(())
+    }
+
+    pub(crate) fn write(&self, server: &Server, session: SignedIn) -> Result<()> {
         let stored = StoredSession {
-            server: rest.server().url(),
+            server: server.url(),
             user: session.user.id,
             name: session.user.name,
             device: session.device,
@@ -133,22 +146,12 @@ impl SessionFile {
     /// # Errors
     /// When the server refuses or is unreachable, the file can't be written, or another process keeps it locked.
     pub async fn refresh(&self, used: &Rest) -> Result<Rest> {
-        let _lock = self.lock().await?;
-        let stored = self.load()?.filter(|stored| {
-            stored.session().device == used.session().device
-                && stored.session().access_token != used.session().access_token
-        });
-        if let Some(stored) = stored {
-            // A server that was reached in another way, such as through a tunnel, is kept.
-            return Ok(Rest::new(used.server().clone()).signed_in(stored.session().clone()));
-        }
-        let refreshed = used.refresh().await?;
-        self.save(&refreshed)?;
-        Ok(refreshed)
+        used.credentials().keep_in(self.clone());
+        used.refreshed(&used.session().access_token).await
     }
 
     /// Waits for the lock, which ends when the file is closed.
-    async fn lock(&self) -> Result<File> {
+    pub(crate) async fn lock(&self) -> Result<File> {
         let path = beside(&self.path, "lock");
         let file = private().open(&path).with_context(|| format!("can't open {}", path.display()))?;
         let deadline = Instant::now() + LOCK;

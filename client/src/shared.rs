@@ -16,7 +16,7 @@ use crate::{rest::Rest, state::ClientState};
 /// How a client connects and sends.
 #[derive(Debug, Clone)]
 pub struct Settings {
-    /// The server and the sign-in. The client refreshes its tokens, so don't [`refresh`](Rest::refresh) a copy of this value.
+    /// The server and the sign-in. The client shares its tokens with all copies of this value.
     pub rest: Rest,
     /// JSON or MessagePack.
     pub encoding: Encoding,

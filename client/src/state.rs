@@ -8,15 +8,17 @@ use std::{
 
 use protocol::{
     Body, ClientFrame, Entry, ErrorCode, Incarnation, Kind, RoomId, Seq, UserId, WriterId,
-    client::{Close, History, HistoryFrom, Identify, Open, RequestId, Resume, Send},
+    client::{Close, History, HistoryFrom, Identify, Open, Refresh, RequestId, Resume, Send},
     entry::BodyError,
-    limits::{self, Limits},
+    limits::{self, Limits, Rates},
 };
 
 use crate::{
+    error::{ConnectError, WaitError},
     events::{Ending, Event, EventSender},
     inbox::Inbox,
     observe::{Observed, Observer},
+    pacer::{Pacer, RateKind},
     pending::{PendingMessage, Unsettled},
     record::{Fingerprint, Message, Outcome, Record, Seen},
     send_queue::{SendQueue, Settled, Verdict},
@@ -37,9 +39,12 @@ pub(crate) struct ClientState {
     retired: u128,
     rooms: BTreeMap<RoomId, RoomState>,
     limits: Limits,
+    pacer: Pacer,
     is_connected: bool,
-    /// The client has ended, or the server will not accept it again.
-    is_stopped: bool,
+    /// Why the last attempt to connect has failed.
+    connect_error: Option<ConnectError>,
+    /// Why there will be no more connection.
+    ending: Option<Ending>,
     last_request: RequestId,
     /// The room that sent last: rooms take turns.
     last_served: Option<RoomId>,
@@ -58,6 +63,8 @@ struct RoomState {
     sends_not_before: Duration,
     /// The application wants the room open.
     wanted: bool,
+    /// Why it is not wanted any more.
+    closed: Option<WaitError>,
     stream: StreamState,
     opens_not_before: Duration,
     /// The last received entry, from which the room is resumed.
@@ -68,6 +75,8 @@ struct RoomState {
     page: Option<RequestId>,
     /// Set when the application reads the entries itself; otherwise they go into the record.
     inbox: Option<Inbox>,
+    /// The number of the reader that the inbox is for.
+    reader: u64,
 }
 
 /// State of a room on the current connection.
@@ -86,12 +95,14 @@ impl RoomState {
             saved: (0, 0),
             sends_not_before: Duration::ZERO,
             wanted: false,
+            closed: None,
             stream: StreamState::Closed,
             opens_not_before: Duration::ZERO,
             position: None,
             gaps: Vec::new(),
             page: None,
             inbox: None,
+            reader: 0,
         }
     }
 }
@@ -106,8 +117,10 @@ impl ClientState {
             retired: 0,
             rooms: BTreeMap::new(),
             limits: Limits::default(),
+            pacer: Pacer::default(),
             is_connected: false,
-            is_stopped: false,
+            connect_error: None,
+            ending: None,
             last_request: 0,
             last_served: None,
             requests: VecDeque::new(),
@@ -130,6 +143,16 @@ impl ClientState {
         is_taken
     }
 
+    /// Tells the server of a new access token, before all else.
+    pub(crate) fn refresh(&mut self, token: String) {
+        self.requests.push_front(ClientFrame::Refresh(Refresh { id: 0, token }));
+    }
+
+    /// The rates that the `welcome` of this connection names.
+    pub(crate) fn set_rates(&mut self, rates: Option<Rates>) {
+        self.pacer.set_rates(rates);
+    }
+
     fn observe(&self, observed: Observed<'_>) {
         match observed {
             Observed::Received(frame) => self.events.send(|| Event::Received(Arc::new(frame.clone()))),
@@ -142,41 +165,32 @@ impl ClientState {
     }
 
     pub(crate) fn open(&mut self, room: RoomId) {
-        self.room(room).wanted = true;
+        let room = self.room(room);
+        (room.wanted, room.closed) = (true, None);
     }
 
     pub(crate) fn close(&mut self, room: RoomId) {
-        self.room(room).wanted = false;
-    }
-
-    /// Opens a room whose entries [`Self::next_entry`] returns.
-    pub(crate) fn read(&mut self, room: RoomId, after: Option<Seq>) {
-        let room = self.room(room);
-        // An open room goes on where it is; only a closed one can begin elsewhere.
-        let position = room.position.filter(|_| room.stream != StreamState::Closed);
-        if position.is_none() {
-            room.position = None;
-            room.gaps.clear();
-        }
-        room.wanted = true;
-        room.inbox = Some(Inbox::new(position.map(|(seq, _)| seq).or(after)));
-    }
-
-    /// The next entry of a room that is read: `None` as long as there is none, `Some(None)` when there will be no more.
-    pub(crate) fn next_entry(&mut self, room: RoomId) -> Option<Option<Entry>> {
-        let is_stopped = self.is_stopped;
-        let room = self.room(room);
-        let gap = room.gaps.first().map(|(after, _)| *after);
-        match room.inbox.as_mut().and_then(|inbox| inbox.pop(gap)) {
-            Some(entry) => Some(Some(entry)),
-            None => (is_stopped || !room.wanted).then_some(None),
-        }
+        self.room(room).give_up(None);
     }
 
     /// There will be no more connection.
     pub(crate) fn stop(&mut self, ending: Ending) {
-        self.is_stopped = true;
+        self.ending.get_or_insert(ending);
         self.events.end(ending);
+    }
+
+    pub(crate) fn ending(&self) -> Option<Ending> {
+        self.ending
+    }
+
+    /// An attempt to connect has failed.
+    pub(crate) fn connect_failed(&mut self, error: ConnectError) {
+        self.events.send(|| Event::ConnectFailed(error.clone()));
+        self.connect_error = Some(error);
+    }
+
+    pub(crate) fn connect_error(&self) -> Option<&ConnectError> {
+        self.connect_error.as_ref()
     }
 
     /// Queues a message; returns its index in the record. One that every server would refuse is refused here: it gets no
@@ -247,7 +261,11 @@ impl ClientState {
 
     /// What the client is waiting for, as text.
     pub(crate) fn waiting(&self, now: Duration) -> String {
-        let connection = if self.is_connected { "connected" } else { "not connected" };
+        let connection = match (self.ending, &self.connect_error) {
+            (Some(ending), _) => format!("ended ({ending})"),
+            (None, Some(error)) => format!("not connected ({error})"),
+            (None, None) => if self.is_connected { "connected" } else { "not connected" }.to_owned(),
+        };
         let rooms =
             self.rooms.iter().filter(|(_, room)| !room.sends.is_empty() || room.stream != StreamState::Open);
         let rooms: Vec<String> = rooms
@@ -299,26 +317,30 @@ impl ClientState {
         if !self.is_connected {
             return None;
         }
-        let own = self.requests.pop_front();
+        let own = self.requests.pop_front_if(|frame| self.pacer.allows(RateKind::of(frame), now));
         let frame = own.or_else(|| self.next_request(now)).or_else(|| self.next_send(now))?;
+        self.pacer.take(RateKind::of(&frame), now);
         self.observe(Observed::Sent(&frame));
         Some(frame)
     }
 
     /// When to call [`Self::next_frame`] again even if nothing arrives.
     pub(crate) fn due(&self, now: Duration) -> Option<Duration> {
-        let rooms = self.rooms.values();
-        rooms.flat_map(|room| [room.sends_not_before, room.opens_not_before]).filter(|due| *due > now).min()
+        let rooms = self.rooms.values().flat_map(|room| [room.sends_not_before, room.opens_not_before]);
+        rooms.chain(self.pacer.ready_times()).filter(|due| *due > now).min()
     }
 
     fn next_request(&mut self, now: Duration) -> Option<ClientFrame> {
         let id = self.last_request + 1;
-        let frame = self.rooms.iter_mut().find_map(|(key, room)| room.request(*key, id, now))?;
+        let frame = self.rooms.iter_mut().find_map(|(key, room)| room.request(*key, id, &self.pacer, now))?;
         self.last_request = id;
         Some(frame)
     }
 
     fn next_send(&mut self, now: Duration) -> Option<ClientFrame> {
+        if !self.pacer.allows(RateKind::Sends, now) {
+            return None;
+        }
         let queues = self.rooms.values().map(|room| &room.sends);
         let (count, bytes) = queues.fold((0, 0), |(count, bytes), queue| {
             (count + queue.in_flight(), bytes + queue.bytes_in_flight())
@@ -427,8 +449,16 @@ impl RoomState {
         self.wanted && !self.inbox.as_ref().is_some_and(Inbox::is_paused)
     }
 
+    /// The room is not opened again until the application asks for it. `code`: why the server refuses it.
+    fn give_up(&mut self, code: Option<ErrorCode>) {
+        (self.wanted, self.closed) = (false, Some(WaitError::Closed(code)));
+    }
+
     /// The next request that is due: `open`, `close`, or `history` to fill a gap.
-    fn request(&mut self, room: RoomId, id: RequestId, now: Duration) -> Option<ClientFrame> {
+    fn request(&mut self, room: RoomId, id: RequestId, pacer: &Pacer, now: Duration) -> Option<ClientFrame> {
+        if !pacer.allows(RateKind::Frames, now) {
+            return None;
+        }
         if !self.is_wanted_open() && self.stream == StreamState::Open {
             self.stream = StreamState::Closing;
             return Some(ClientFrame::Close(Close { id, room }));
@@ -436,13 +466,13 @@ impl RoomState {
         if !self.wanted || self.opens_not_before > now {
             return None;
         }
-        if self.is_wanted_open() && self.stream == StreamState::Closed {
+        if self.is_wanted_open() && self.stream == StreamState::Closed && pacer.allows(RateKind::Opens, now) {
             let (after, incarnation) = self.position.unzip();
             let after = after.or_else(|| self.inbox.as_ref()?.after());
             self.stream = StreamState::Opening { id: Some(id), after };
             return Some(ClientFrame::Open(Open { id, room, after, incarnation }));
         }
-        let after = self.gap_to_fill()?;
+        let after = self.gap_to_fill().filter(|_| pacer.allows(RateKind::History, now))?;
         self.page = Some(id);
         let from = Some(HistoryFrom::After(after));
         Some(ClientFrame::History(History { id, room, from, limit: Some(limits::PAGE_ENTRIES as u32) }))
@@ -476,6 +506,8 @@ fn refusal_of(kind: &Kind, target: Option<Seq>, body: &Body) -> Option<ErrorCode
     }
 }
 
+/// The entries that the application reads one by one.
+mod reading;
 /// What each frame of the server changes.
 mod received;
 /// Listing unanswered messages, and keeping them in a file.

@@ -198,7 +198,7 @@ mod tests {
         };
         let me = ("me", NodeState::Ready, [NodeRole::Gateway].as_slice(), Some("wss://me.example/v1/socket"));
         let members = [me].iter().chain(others).map(member).collect();
-        MembershipView { me: name("me"), state: NodeState::Ready, isolated: false, members }
+        MembershipView { me: name("me"), state: NodeState::Ready, isolated: false, members, lost: Vec::new() }
     }
 
     #[test]

@@ -58,7 +58,7 @@ mod tests {
         let name = NodeName::new("new", 1).unwrap();
         let meta = Arc::new(metadata());
         let member = ClusterMember { name: name.clone(), state, meta, load: NodeLoad::default() };
-        MembershipView { me: name, state, isolated: false, members: vec![member] }
+        MembershipView { me: name, state, isolated: false, members: vec![member], lost: Vec::new() }
     }
 
     #[test]

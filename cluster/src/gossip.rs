@@ -13,7 +13,7 @@
 //!
 //! * [`announcement`]: what a node announces about itself;
 //! * [`membership`]: which nodes are members; pure;
-//! * [`secrets`] and [`seal`]: authentication and encryption of datagrams; pure;
+//! * [`secrets`] and [`seal`]: authentication and encryption of datagrams; [`peer_keys`]: the key for each node; pure;
 //! * [`codec`] and [`transport`]: from chitchat to the network; [`unanswered`]: a node that hears nobody
 //!   appears silent;
 //! * [`local_keys`]: the keys that this node publishes, and their limits; pure;
@@ -34,6 +34,7 @@ mod live_tests;
 pub mod local_keys;
 pub mod membership;
 pub mod metrics;
+mod peer_keys;
 pub(crate) mod seal;
 pub mod secrets;
 mod seeds;

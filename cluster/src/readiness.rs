@@ -223,7 +223,13 @@ mod tests {
                 load: NodeLoad::default(),
             };
             let members = self.nodes.iter().map(member).collect();
-            MembershipView { me: name(me), state: self.nodes[me].1, isolated: false, members }
+            MembershipView {
+                me: name(me),
+                state: self.nodes[me].1,
+                isolated: false,
+                members,
+                lost: Vec::new(),
+            }
         }
 
         /// Lets all nodes decide once per second. Each sees the states of the second before.

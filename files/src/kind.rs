@@ -60,6 +60,29 @@ pub fn is_shown_in_place(media_type: &str) -> bool {
     SHOWN_IN_PLACE.contains(&media_type)
 }
 
+/// The name under which files of a media type are found, such as `image/jpeg` for `image/jpg`. `None` if the bytes of no file show
+/// this type: a `text/csv` is only text. A group such as `image/*` stays as it is.
+pub fn detected_type(media_type: &str) -> Option<&str> {
+    Some(match media_type {
+        "image/jpg" | "image/pjpeg" => "image/jpeg",
+        "image/heic" => "image/heif",
+        "image/x-icon" => "image/vnd.microsoft.icon",
+        "audio/mp3" => "audio/mpeg",
+        "audio/wav" | "audio/wave" | "audio/vnd.wave" | "audio/x-wav" => "audio/wav",
+        "audio/flac" | "audio/x-flac" => "audio/flac",
+        "audio/opus" => "audio/ogg",
+        "audio/mp4" | "audio/m4a" | "audio/x-m4a" => "audio/mp4",
+        "video/x-m4v" => "video/mp4",
+        "application/xml" => "text/xml",
+        "application/x-gzip" => "application/gzip",
+        "application/x-rar-compressed" => "application/vnd.rar",
+        "application/x-zip-compressed" => "application/zip",
+        "application/*" | "audio/*" | "image/*" | "text/*" | "video/*" | "text/plain" | UNKNOWN => media_type,
+        known if infer::is_mime_supported(known) => known,
+        _ => return None,
+    })
+}
+
 /// What a file is that begins so.
 pub(crate) fn detect(head: &[u8]) -> Kind {
     let Some(found) = infer::get(head) else { return Kind::Other(text(head)) };

@@ -39,6 +39,6 @@ pub use contents::StoredContent;
 pub use error::FileError;
 pub use file_info::{Dimensions, FinishedFile, Picture, Variant};
 pub use ids::{ContentKey, InvalidId, UploadId};
-pub use kind::is_shown_in_place;
+pub use kind::{detected_type, is_shown_in_place};
 pub use options::{ProcessingOptions, S3Options, ScannerAddress, StorageOptions};
 pub use storage::{FileStorage, OpenFile};

@@ -46,6 +46,11 @@ pub(crate) fn clean(kind: PictureKind, bytes: &[u8]) -> Result<Cleaned, Broken> 
     }
 }
 
+/// Whether a stored picture that begins so may move. A GIF says it only later, so each of them may.
+pub(crate) fn may_move(head: &[u8]) -> bool {
+    webp::announces_animation(head) || png::announces_animation(head) == Ok(true) || head.starts_with(b"GIF")
+}
+
 /// Reads a picture from its beginning to its end.
 struct Cursor<'a>(&'a [u8]);
 

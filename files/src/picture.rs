@@ -2,7 +2,11 @@
 
 use std::io::Cursor;
 
-use fast_image_resize::{PixelType, ResizeOptions, Resizer, images::Image, images::ImageRef};
+use fast_image_resize::{
+    PixelTrait, ResizeOptions, Resizer,
+    images::{TypedImage, TypedImageRef},
+    pixels::{U8x3, U8x4},
+};
 use image::{
     DynamicImage, ImageDecoder, ImageFormat, ImageReader, Limits, RgbImage, RgbaImage, metadata::Orientation,
 };
@@ -138,14 +142,19 @@ impl Pixels {
 
     /// The middle of the picture, in exactly this size and in sRGB.
     fn resize(&self, width: u32, height: u32) -> Result<Self, PictureError> {
-        let kind = if self.has_alpha { PixelType::U8x4 } else { PixelType::U8x3 };
-        let from =
-            ImageRef::new(self.width, self.height, &self.bytes, kind).map_err(|_| PictureError::Encode)?;
-        let mut to = Image::new(width, height, kind);
-        let options = ResizeOptions::new().fit_into_destination(None);
-        Resizer::new().resize(&from, &mut to, &options).map_err(|_| PictureError::Encode)?;
-        let bytes = self.in_srgb(to.into_vec());
+        let resize = if self.has_alpha { Self::resize_as::<U8x4> } else { Self::resize_as::<U8x3> };
+        let bytes = self.in_srgb(resize(self, width, height).ok_or(PictureError::Encode)?);
         Ok(Self { width, height, has_alpha: self.has_alpha, bytes, profile: None })
+    }
+
+    /// `Resizer::resize` would add code for eleven more pixel formats to the program, which is megabytes.
+    fn resize_as<P: PixelTrait>(&self, width: u32, height: u32) -> Option<Vec<u8>> {
+        let from = TypedImageRef::<P>::from_buffer(self.width, self.height, &self.bytes).ok()?;
+        let mut bytes = vec![0; width as usize * height as usize * size_of::<P>()];
+        let mut to = TypedImage::<P>::from_buffer(width, height, &mut bytes).ok()?;
+        let options = ResizeOptions::new().fit_into_destination(None);
+        Resizer::new().resize_typed(&from, &mut to, &options).ok()?;
+        Some(bytes)
     }
 
     /// Converts the colours, because thumbnails have no profile. Without a usable one they stay as they are.

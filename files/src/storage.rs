@@ -3,7 +3,7 @@
 use std::{fmt, ops::Range, sync::Arc, time::SystemTime};
 
 use bytes::Bytes;
-use futures_util::{Stream, stream::BoxStream};
+use futures_util::{Stream, TryStreamExt, stream::BoxStream};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
@@ -11,6 +11,7 @@ use crate::{
     backend::Backend,
     contents,
     finish::Finisher,
+    kind, metadata,
     uploads::{self, Receiver, parts},
 };
 
@@ -56,6 +57,14 @@ impl FileStorage {
         let tasks = TaskTracker::new();
         let finisher = Finisher::new(backend.clone(), processing, tasks.clone())?;
         Ok(Self(Arc::new(Inner { backend, finisher, tasks, stop: CancellationToken::new() })))
+    }
+
+    /// Checks the settings of a bucket, as far as that needs no connection.
+    ///
+    /// # Errors
+    /// [`FileError::Settings`].
+    pub fn check_s3(options: &crate::S3Options) -> Result<(), FileError> {
+        crate::s3::Bucket::open(options).map(drop)
     }
 
     /// Whether the storage is a bucket with versioning, in which deleted files stay until a lifecycle rule removes them.
@@ -138,6 +147,17 @@ impl FileStorage {
     ) -> Result<OpenFile, FileError> {
         let (variant, opened) = contents::read(&self.0.backend, content, variant, range).await?;
         Ok(OpenFile { variant, size: opened.size, range: opened.range, bytes: opened.bytes })
+    }
+
+    /// Whether a stored picture of this size may move, judged by its first bytes: for callers who have not kept
+    /// [`Picture::is_animated`](crate::Picture::is_animated).
+    ///
+    /// # Errors
+    /// As [`Self::read`].
+    pub async fn may_move(&self, content: ContentKey, size: u64) -> Result<bool, FileError> {
+        let opened = self.read(content, Variant::Original, Some(0..size.min(kind::HEAD_BYTES))).await?;
+        let head: Vec<Bytes> = opened.bytes.try_collect().await?;
+        Ok(metadata::may_move(&head.concat()))
     }
 
     /// Removes a file with all its variants, and does nothing if there is none.

@@ -124,6 +124,7 @@ async fn an_animation_loses_its_metadata_and_still_moves() {
         let finished = upload(&storage, &bytes).await.unwrap();
         assert_eq!(finished.media_type, media_type);
         check_picture(&storage, &finished, (600, 400), [RED, GREEN, BLUE, WHITE]).await;
+        assert!(storage.may_move(finished.content, finished.size).await.unwrap(), "{media_type}");
         assert!(finished.picture.unwrap().is_animated);
         let stored = Cursor::new(read(&storage, finished.content, Variant::Original).await.1);
         let frames = match media_type {

@@ -151,6 +151,14 @@ impl Auth {
         server_key::load(&*self.store, &*self.random, self.settings.seal.as_ref(), name, create).await
     }
 
+    /// Reads the signing keys again, from their files or from the store. A file that can't be used is logged.
+    ///
+    /// # Errors
+    /// When the store is unavailable.
+    pub async fn reload_keys(&self) -> Result<(), store::StoreError> {
+        self.keys.reload().await
+    }
+
     /// The public keys, as a JSON web key set.
     pub fn jwks(&self) -> serde_json::Value {
         self.keys.jwks()

@@ -7,10 +7,10 @@ use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use actors::{Clock, rooms::is_group};
 use protocol::{
-    Entry, Kind, Millis, RoomId, Seq, UserId,
+    Entry, Millis, RoomId, Seq, UserId,
     client::HistoryFrom,
+    current::CurrentMessage,
     entry::{Durability, Visibility},
-    files,
     limits::PAGE_ENTRIES,
     mentions::Mentions,
     threads::ThreadReply,
@@ -18,9 +18,12 @@ use protocol::{
 use store::{
     Store, StoreError,
     emails::{Digest, DigestChoice, confirmed_email},
-    members::{RoomRecord, UserRoom},
+    members::{MemberRecord, RoomRecord, UserRoom},
     notifications::NotificationLevel,
+    paging::joined_rooms,
+    readable::Readable,
     reader::{self, ReadAs, ReadError},
+    strangers::{is_from_stranger, know_each_other},
 };
 use tokio_util::sync::CancellationToken;
 
@@ -37,10 +40,10 @@ const CHECK_INTERVAL: Millis = 60 * 60 * 1_000;
 const MIN_AGE: Millis = 60 * 60 * 1_000;
 /// Users who are read from the store at once.
 const BATCH: usize = 100;
-/// Most rooms of a user that are looked at.
-const MAX_ROOMS: usize = 1_000;
 /// Most rooms in a mail. The next one has others, if these were read.
 const MAX_LISTED: usize = 20;
+/// Most direct rooms from strangers among them. They come last.
+const MAX_FROM_STRANGERS: usize = 5;
 /// Most pages of unread entries that are read of a room.
 const MAX_PAGES: usize = 5;
 /// Most messages of a room whose text is in a mail.
@@ -64,7 +67,6 @@ pub struct Digests {
 
 /// An unread message that is for the user.
 struct Unread {
-    seq: Seq,
     from: UserId,
     text: String,
 }
@@ -72,12 +74,15 @@ struct Unread {
 /// A room with unread messages that may be for the user.
 struct Candidate {
     room: RoomRecord,
+    member: MemberRecord,
     /// How far the user has read.
     mark: Seq,
     /// Whether it is a direct room or a group conversation. These have no names of their own.
     is_conversation: bool,
     /// Whether only mentions are for the user, and not all messages.
     only_mentions: bool,
+    /// The unread messages that mention the user by name.
+    by_name: Vec<Seq>,
 }
 
 impl Digests {
@@ -133,32 +138,35 @@ impl Digests {
         let Some(user) = user else { return Ok(None) };
         let Some(email) = confirmed_email(&*self.store, &user).await? else { return Ok(None) };
         let blocked = self.store.blocked_by(user.user).await?;
-        let mut parts = Vec::new();
+        let (mut parts, mut from_strangers) = (Vec::new(), Vec::new());
         for candidate in self.candidates(user.user).await? {
             let unread = self.unread(user.user, &candidate, &blocked).await?;
-            if !unread.is_empty() {
+            let Some(first) = unread.first() else { continue };
+            if !is_from_stranger(&*self.store, &candidate.room, &candidate.member, first.from).await? {
                 parts.push(self.part(&candidate, &unread, digest.choice).await?);
+            } else if from_strangers.len() < MAX_FROM_STRANGERS {
+                from_strangers.push(self.part(&candidate, &unread, digest.choice).await?);
             }
             if parts.len() == MAX_LISTED {
                 break;
             }
         }
+        parts.append(&mut from_strangers);
+        parts.truncate(MAX_LISTED);
         let end = end_token(digest);
         Ok((!parts.is_empty()).then(|| mail::digest(&email, &self.public_url, &parts, &end)))
     }
 
     /// The rooms in which there may be something for the user, by the counts in the store.
     async fn candidates(&self, user: UserId) -> Result<Vec<Candidate>, StoreError> {
-        let rooms = self.store.rooms_of(user, None, MAX_ROOMS).await?.items;
-        let is_read =
-            |item: &UserRoom| item.member.is_joined() && item.room.durability == Durability::Durable;
-        let rooms: Vec<_> = rooms.into_iter().filter(is_read).collect();
+        let is_stored = |item: &UserRoom| item.room.durability == Durability::Durable;
+        let rooms = joined_rooms(&*self.store, user, is_stored).await?.items;
         let ids: Vec<RoomId> = rooms.iter().map(|item| item.room.room).collect();
         let marks = self.store.read_marks(user, &ids).await?.into_iter().zip(&rooms);
         let marks: Vec<_> =
             marks.map(|(mark, item)| (item.room.room, mark.max(item.unread_after()))).collect();
         let logs = store::marks::count_unread(&*self.store, user, &marks).await?;
-        let by_name = self.store.mentions(user).await?;
+        let by_name = store::marks::mentions_in_rooms(&*self.store, user, &ids).await?;
         let settings = self.store.notification_settings(user).await?;
         let mut found = Vec::new();
         for ((item, (id, _)), (mark, log)) in rooms.into_iter().zip(marks).zip(logs) {
@@ -170,9 +178,11 @@ impl Digests {
                 continue;
             }
             let only_mentions = !is_conversation || level == NotificationLevel::Mentions;
-            let is_mentioned = || by_name.iter().any(|(room, seq)| *room == id && *seq > mark);
-            if unread.messages > 0 && (!only_mentions || unread.room_mentions > 0 || is_mentioned()) {
-                found.push(Candidate { room: item.room, mark, is_conversation, only_mentions });
+            let by_name = by_name.iter().filter(|(room, seq)| *room == id && *seq > mark);
+            let by_name: Vec<Seq> = by_name.map(|(_, seq)| *seq).collect();
+            if unread.messages > 0 && (!only_mentions || unread.room_mentions > 0 || !by_name.is_empty()) {
+                let UserRoom { room, member } = item;
+                found.push(Candidate { room, member, mark, is_conversation, only_mentions, by_name });
             }
         }
         Ok(found)
@@ -188,10 +198,12 @@ impl Digests {
         let now = self.clock.now();
         // The age of a message from the future is unknown.
         let is_old = |at: Millis| at.abs_diff(now) >= MIN_AGE;
-        let (mut after, mut found) = (candidate.mark, Vec::<Unread>::new());
+        let is_wanted = |entry: &Entry| {
+            is_old(entry.at) && !blocked.contains(&entry.from) && is_for(user, entry, candidate.only_mentions)
+        };
+        let (room, mut after, mut seqs) = (candidate.room.room, candidate.mark, Vec::new());
         for _ in 0..MAX_PAGES {
             let (store, from) = (Arc::clone(&self.store), Some(HistoryFrom::After(after)));
-            let room = candidate.room.room;
             let page = match reader::page_on_reader(store, user, ReadAs::Member, room, from, PAGE_ENTRIES)
                 .await
             {
@@ -200,28 +212,23 @@ impl Digests {
                 // Not a member any more.
                 Err(ReadError::NotFound | ReadError::NotAMember | ReadError::Banned) => return Ok(Vec::new()),
             };
-            for entry in &page.entries {
-                after = entry.seq;
-                if entry.kind == Kind::Edit {
-                    let edited = |message: &&mut Unread| {
-                        Some(message.seq) == entry.target && message.from == entry.from
-                    };
-                    if let (Some(message), Some(text)) = (found.iter_mut().find(edited), text_of(entry)) {
-                        message.text = text;
-                    }
-                } else if is_old(entry.at)
-                    && !blocked.contains(&entry.from)
-                    && is_for(user, entry, candidate.only_mentions)
-                {
-                    let text = text_of(entry).unwrap_or_default();
-                    found.push(Unread { seq: entry.seq, from: entry.from, text });
-                }
-            }
+            after = page.entries.last().map_or(after, |entry| entry.seq);
+            seqs.extend(page.entries.iter().filter(|entry| is_wanted(entry)).map(|entry| entry.seq));
             if after >= page.head || page.entries.is_empty() {
                 break;
             }
         }
-        Ok(found)
+        seqs.extend(candidate.by_name.iter().filter(|seq| **seq > after));
+        let Some(readable) = Readable::if_any(&*self.store, user, ReadAs::Member, room).await? else {
+            return Ok(Vec::new());
+        };
+        let messages =
+            readable.messages(&seqs).await?.into_iter().filter(|message| is_wanted(&message.entry));
+        let unread = |message: CurrentMessage| Unread {
+            from: message.entry.from,
+            text: message.plain_text().unwrap_or_default(),
+        };
+        Ok(messages.map(unread).collect())
     }
 
     /// What a mail says about one room.
@@ -234,9 +241,13 @@ impl Digests {
         let mut authors: Vec<UserId> = unread.iter().map(|message| message.from).collect();
         authors.sort_unstable();
         authors.dedup();
-        let names =
-            self.store.users(&authors).await?.into_iter().map(|user| (user.user, format!("@{}", user.name)));
-        let names: HashMap<UserId, String> = names.collect();
+        let mut names = HashMap::new();
+        for author in self.store.users(&authors).await? {
+            let harmless = mail::without_link(&author.name);
+            let is_kept = harmless == author.name
+                || know_each_other(&*self.store, candidate.member.user, author.user).await?;
+            names.insert(author.user, format!("@{}", if is_kept { author.name } else { harmless }));
+        }
         let name_of = |user: &UserId| names.get(user).map_or("somebody", String::as_str);
         let what = counted(unread.len(), if candidate.only_mentions { "mention" } else { "message" });
         let title = if candidate.is_conversation {
@@ -268,10 +279,6 @@ fn is_for(user: UserId, entry: &Entry, only_mentions: bool) -> bool {
     }
     let is_mentioned = |mentions: Mentions| mentions.room || mentions.users.contains(&user);
     !only_mentions || Mentions::of(&entry.kind, body).is_some_and(is_mentioned)
-}
-
-fn text_of(entry: &Entry) -> Option<String> {
-    files::text_of(entry.body.as_ref()?)
 }
 
 fn counted(count: usize, what: &str) -> String {

@@ -48,6 +48,13 @@ impl Clock for FakeClock {
 #[derive(Default)]
 pub struct FakeRandom(AtomicU64);
 
+impl FakeRandom {
+    /// Continues with the numbers that follow so many others.
+    pub fn seek(&self, count: u64) {
+        self.0.store(count, Ordering::SeqCst);
+    }
+}
+
 impl SecureRandom for FakeRandom {
     fn bits(&self) -> u128 {
         let count = self.0.fetch_add(1, Ordering::SeqCst);

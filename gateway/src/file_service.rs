@@ -1,6 +1,7 @@
 //! Files and pictures that users upload: what becomes of them between the REST API, the database and the storage.
 //!
 //! * [`uploads`]: from the first byte to a file that can be sent;
+//! * [`space`]: limits of bytes and of files, for users and rooms;
 //! * [`avatars`]: pictures of users and rooms;
 //! * [`sharing`]: equal bytes are kept once, and a file can be forwarded without moving bytes;
 //! * [`removal`]: removes what nothing shows any more;
@@ -17,6 +18,7 @@ pub(crate) mod addresses;
 mod avatars;
 mod removal;
 mod sharing;
+mod space;
 pub(crate) mod transfers;
 mod uploads;
 
@@ -30,7 +32,7 @@ use telemetry::metrics::{Counter, Gauge, Histogram};
 use tokio_util::task::TaskTracker;
 
 use self::{addresses::Addresses, transfers::TransferLimiter};
-use crate::rest::problem::Problem;
+use crate::rest::{problem::Problem, rates::KeyedRateLimiter};
 
 /// Limits for files, from the configuration.
 #[derive(Debug, Clone)]
@@ -83,6 +85,8 @@ pub struct FileService {
     pub(crate) uploading: TransferLimiter,
     pub(crate) downloading: TransferLimiter,
     pub(crate) tasks: TaskTracker,
+    /// By user.
+    new_files: KeyedRateLimiter,
     counters: Arc<FileCounters>,
 }
 
@@ -171,6 +175,11 @@ impl FileService {
     pub fn new(parts: FileParts) -> Arc<Self> {
         let FileParts { store, storage, rooms, clock, random, tasks, key, settings } = parts;
         Arc::new(Self {
+            new_files: KeyedRateLimiter::one_every(
+                space::FILE_INTERVAL,
+                space::FILES_AT_ONCE,
+                Arc::clone(&clock),
+            ),
             store,
             storage,
             rooms,

@@ -3,7 +3,11 @@
 
 use actors::FrameEncoder;
 use bytes::{BufMut, Bytes, BytesMut};
-use protocol::{Encoding, ServerFrame, limits::Rates, server::Welcome};
+use protocol::{
+    Encoding, ServerFrame,
+    limits::Rates,
+    server::{Changed, Welcome},
+};
 
 /// The first byte: the flag of a final fragment, and the opcode.
 const FIN: u8 = 0x80;
@@ -28,6 +32,10 @@ impl Frames {
     /// The first frame of a session.
     pub(crate) fn welcome(self, welcome: &Welcome, rates: &Rates, encoding: Encoding) -> Bytes {
         with_header(opcode(encoding), &encoding.encode_welcome(welcome, rates))
+    }
+
+    pub(crate) fn changed(self, changed: &Changed, encoding: Encoding) -> Bytes {
+        with_header(opcode(encoding), &encoding.encode_changed(changed))
     }
 }
 

@@ -61,6 +61,7 @@ pub enum GatewayStartError {
 pub struct Gateway {
     address: SocketAddr,
     context: Arc<GatewayContext>,
+    certificates: Option<Arc<Certificates>>,
     tasks: TaskTracker,
     stop: CancellationToken,
     abort: CancellationToken,
@@ -107,13 +108,14 @@ impl Gateway {
         let gateway = Self {
             address,
             context: Arc::new(context),
+            certificates: certificates.clone(),
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
             abort: CancellationToken::new(),
             background: TaskTracker::new(),
             background_stop: CancellationToken::new(),
         };
-        gateway.start_background(certificates.clone());
+        gateway.start_background();
         let listening = Listener {
             context: gateway.context.clone(),
             port: address.port(),
@@ -123,6 +125,7 @@ impl Gateway {
             connections,
             unidentified,
             turned_away: Arc::new(Semaphore::new(listener::MAX_TURNED_AWAY)),
+            refused_origins: Default::default(),
             tasks: gateway.tasks.clone(),
             stop: gateway.stop.clone(),
             abort: gateway.abort.clone(),
@@ -131,10 +134,10 @@ impl Gateway {
         Ok(gateway)
     }
 
-    fn start_background(&self, certificates: Option<Arc<Certificates>>) {
+    fn start_background(&self) {
         let stop = || self.background_stop.clone();
         self.background.spawn(self.context.timers.clone().run(stop()));
-        if let Some(certificates) = certificates {
+        if let Some(certificates) = self.certificates.clone() {
             self.background.spawn(certificates.watch(stop()));
         }
     }
@@ -159,6 +162,12 @@ impl Gateway {
     pub fn send_away(&self) -> impl Fn() + Send + Sync + 'static {
         let context = Arc::clone(&self.context);
         move || context.registry.ask_to_reconnect(context.settings.return_spread)
+    }
+
+    /// A function that reads the certificate and its key again, and logs the result. Open connections stay.
+    pub fn reload_certificate(&self) -> impl Fn() + Send + Sync + 'static {
+        let certificates = self.certificates.clone();
+        move || certificates.iter().for_each(|certificates| certificates.reload())
     }
 
     /// Stops accepting connections, tells every client when to reconnect, and waits until all have gone, at most for

@@ -99,6 +99,10 @@ impl FromStr for Network {
         if prefix > longest {
             return Err(wrong());
         }
+        // Addresses are compared as IPv4 if they are, also if a socket for IPv6 shows them as `::ffff:10.0.0.1`.
+        if address != address.to_canonical() && prefix >= 96 {
+            return Ok(Self { address: address.to_canonical(), prefix: prefix - 96 });
+        }
         Ok(Self { address, prefix })
     }
 }
@@ -132,6 +136,12 @@ impl AddressLimiter {
         }
         *count += 1;
         Some(AddressPermit { addresses: self.clone(), address })
+    }
+
+    /// Whether the address has more than half of what it may have.
+    pub(crate) fn is_half_used(&self, address: IpAddr) -> bool {
+        let held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
+        held.get(&network_of(address)).is_some_and(|count| *count > self.most / 2)
     }
 }
 
@@ -200,6 +210,8 @@ mod tests {
         assert!(!network.contains("10.2.0.0".parse().unwrap()));
         assert!(!network.contains("::1".parse().unwrap()));
         assert!("::/0".parse::<Network>().unwrap().contains("2001:db8::1".parse().unwrap()));
+        assert_eq!("::ffff:10.1.0.0/112".parse(), Ok(network));
+        assert_eq!("::ffff:10.1.2.3".parse::<Network>(), "10.1.2.3".parse());
         for wrong in ["", "10.0.0.0/33", "ten/8", "::1/129", "10.0.0.0/-1"] {
             assert!(wrong.parse::<Network>().is_err(), "{wrong}");
         }

@@ -3,7 +3,10 @@
 
 mod address;
 mod host;
+mod keep_alive;
+mod method_override;
 mod path_prefix;
+mod refused_origins;
 mod turn_away;
 mod upgrade;
 
@@ -17,7 +20,7 @@ use std::{
 };
 
 use axum::{Router, body::Body};
-use http::{HeaderValue, Request, Response, StatusCode, header};
+use http::{HeaderValue, Method, Request, Response, StatusCode, header};
 use hyper::{body::Incoming, server::conn::http1, service::service_fn, upgrade::OnUpgrade};
 use hyper_util::rt::{TokioIo, TokioTimer};
 use socket2::{Domain, Protocol, SockRef, Socket, Type};
@@ -31,11 +34,12 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tower::ServiceExt;
 
 pub use self::address::ProxyHeader;
-pub(crate) use self::turn_away::MAX_TURNED_AWAY;
 use self::{
+    keep_alive::{RequestTimer, WatchedStream},
     turn_away::FullReason,
     upgrade::{Upgrade, UpgradeRefusal},
 };
+pub(crate) use self::{method_override::METHOD_OVERRIDE, turn_away::MAX_TURNED_AWAY};
 use crate::{
     ClientAddress, Counters, SocketSettings,
     limits::{AddressLimiter, AddressPermit},
@@ -49,8 +53,9 @@ pub const SOCKET_PATH: &str = "/v1/socket";
 /// Where people's files are downloaded: all that is served under a host name of their own.
 const FILES_PATH: &str = "/v1/files/";
 
-/// The maximum size of a request's headers, in bytes.
-const HEADER_BYTES: usize = 8 * 1024;
+/// The maximum size of a request's headers, in bytes. Browsers also send the cookies of other applications of the domain. The
+/// buffer starts at 8 KiB, and a WebSocket does not keep it.
+const HEADER_BYTES: usize = 32 * 1024;
 
 /// How long to wait after a failed accept, which may lack a file descriptor.
 const ACCEPT_PAUSE: Duration = Duration::from_millis(100);
@@ -70,6 +75,7 @@ pub(crate) struct Listener {
     pub(crate) unidentified: Arc<AddressLimiter>,
     /// For connections beyond a limit, which get an answer but are not served.
     pub(crate) turned_away: Arc<Semaphore>,
+    pub(crate) refused_origins: refused_origins::RefusedOrigins,
     pub(crate) tasks: TaskTracker,
     /// Ends accepting, and open connections after their current request.
     pub(crate) stop: CancellationToken,
@@ -180,7 +186,8 @@ impl Listener {
         S: AsyncRead + AsyncWrite + Unpin + Send + 'static,
     {
         let (stop, abort) = (self.stop.clone(), connection.abort.clone());
-        let http = self.http();
+        let (stream, mut http) = (WatchedStream::new(stream), self.http());
+        http.timer(RequestTimer::new(&stream, self.clone(), connection.clone()));
         let service = service_fn(move |request| self.clone().respond(request, connection.clone()));
         let mut connection = pin!(http.serve_connection(TokioIo::new(stream), service).with_upgrades());
         // Errors are ignored: they concern one client, which knows.
@@ -200,6 +207,7 @@ impl Listener {
         let mut http = http1::Builder::new();
         http.timer(TokioTimer::new())
             .header_read_timeout(self.context.settings.header_timeout)
+            .max_header_size(HEADER_BYTES)
             .max_buf_size(HEADER_BYTES);
         http
     }
@@ -225,6 +233,7 @@ impl Listener {
         if host::is_for_files(request.headers(), settings) && !request.uri().path().starts_with(FILES_PATH) {
             return Ok(host::only_files());
         }
+        self.refused_origins.log(&request, settings);
         if request.uri().path() == SOCKET_PATH {
             return Ok(self.upgrade(request, address, connection).unwrap_or_else(|response| {
                 self.context.counters.upgrades_refused.add(1);
@@ -233,8 +242,13 @@ impl Listener {
         }
         request.extensions_mut().insert(ClientAddress(address));
         request.extensions_mut().insert(ConnectionAbort(connection.abort.clone()));
+        let is_overridden = method_override::apply(&mut request);
         let (method, begun) = (request.method().clone(), Instant::now());
         let mut answer = self.router.clone().oneshot(request.map(Body::new)).await?;
+        if is_overridden && method == Method::HEAD {
+            // The router has removed the body, but the client has sent POST and would wait for it.
+            answer.headers_mut().remove(header::CONTENT_LENGTH);
+        }
         if let Some(value) = &self.transport_security {
             answer.headers_mut().insert(header::STRICT_TRANSPORT_SECURITY, value.clone());
         }
@@ -279,12 +293,12 @@ impl Listener {
 /// The connection after hyper has answered the upgrade, with the bytes that hyper has read already.
 async fn transport(on_upgrade: OnUpgrade) -> Option<(Transport, bytes::Bytes)> {
     let upgraded = tokio::time::timeout(UPGRADE_TIMEOUT, on_upgrade).await.ok()?.ok()?;
-    let upgraded = match upgraded.downcast::<TokioIo<TcpStream>>() {
-        Ok(parts) => return Some((Transport::Plain(Arc::new(parts.io.into_inner())), parts.read_buf)),
+    let upgraded = match upgraded.downcast::<TokioIo<WatchedStream<TcpStream>>>() {
+        Ok(parts) => return Some((Transport::Plain(Arc::new(parts.io.into_inner().stream)), parts.read_buf)),
         Err(upgraded) => upgraded,
     };
-    let parts = upgraded.downcast::<TokioIo<TlsStream<TcpStream>>>().ok()?;
-    Some((Transport::Tls(Box::new(parts.io.into_inner())), parts.read_buf))
+    let parts = upgraded.downcast::<TokioIo<WatchedStream<TlsStream<TcpStream>>>>().ok()?;
+    Some((Transport::Tls(Box::new(parts.io.into_inner().stream)), parts.read_buf))
 }
 
 fn prepare(socket: &TcpStream, settings: &SocketSettings) -> io::Result<()> {

@@ -3,10 +3,17 @@
 //! Except for mails about unread messages, the texts hold nothing that users choose freely: only account names, which have no line
 //! breaks, and links to this server.
 
-use std::sync::Arc;
+mod address;
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 
 use telemetry::metrics::{Counter, Gauge};
 use tokio::sync::mpsc;
+
+pub use self::address::{AddressError, MailAddress};
 
 /// Mails that wait to be sent, with those that are tried again later. Further ones are dropped: without its mail server, the
 /// server must not fill its memory, and people ask for a mail again if none comes.
@@ -50,13 +57,14 @@ pub struct MailCounters {
 pub struct Mailer {
     queue: mpsc::Sender<Mail>,
     counters: Arc<MailCounters>,
+    takes_utf8: Arc<AtomicBool>,
 }
 
 impl Mailer {
     /// A queue, and its other end for the task that sends the mails.
     pub fn new() -> (Self, mpsc::Receiver<Mail>) {
         let (queue, mails) = mpsc::channel(QUEUE);
-        (Self { queue, counters: Arc::default() }, mails)
+        (Self { queue, counters: Arc::default(), takes_utf8: Arc::default() }, mails)
     }
 
     /// Queues a mail, or drops it if too many are waiting.
@@ -70,14 +78,33 @@ impl Mailer {
         }
     }
 
+    /// Whether the mail server has said that it takes addresses that are not ASCII. The task that sends the mails sets it.
+    pub fn takes_utf8(&self) -> &Arc<AtomicBool> {
+        &self.takes_utf8
+    }
+
+    /// Whether the mail server takes mails to this address.
+    pub(crate) fn check(&self, to: &MailAddress<'_>) -> Result<(), AddressError> {
+        let is_taken = to.local.is_ascii() || self.takes_utf8.load(Ordering::Relaxed);
+        if is_taken { Ok(()) } else { Err(AddressError::NotAscii) }
+    }
+
     /// Counters for metrics, which the task that sends the mails keeps up to date.
     pub fn counters(&self) -> &Arc<MailCounters> {
         &self.counters
     }
 }
 
+/// An account name for a reader who does not know its owner. Mail programs make links of names such as `bank.example`, but not of
+/// `bank[.]example`.
+pub(crate) fn without_link(name: &str) -> String {
+    name.replace('.', "[.]")
+}
+
 /// Asks to confirm an address of the account `name`. `server` is the public URL of this server.
 pub(crate) fn confirm_email(to: &str, name: &str, server: &str, link: &str) -> Mail {
+    // Anybody can have this mail sent to any address.
+    let name = without_link(name);
     let text = format!(
         "Somebody wants to use this address for the account {name}\n\
          at {server}\n\n\

@@ -36,7 +36,7 @@ use actors::{
     session::{FrameClass, PushOutcome},
 };
 use bytes::Bytes;
-use protocol::{CloseCode, Encoding, RoomId, WriterId};
+use protocol::{CloseCode, Encoding, RoomId, WriterId, client::Features, server::Changed};
 use telemetry::Span;
 use tokio::net::TcpStream;
 
@@ -123,10 +123,14 @@ struct OutboxInner {
     /// The session task, when it waits.
     waker: Option<Waker>,
     tick: bool,
+    /// An operator waits for the session's report.
+    report: bool,
     stop: Option<Duration>,
     end: Option<CloseCode>,
     /// The session knows that the connection is lost.
     told_dead: bool,
+    /// The optional frames that the client has asked for.
+    features: Features,
     totals: WriteTotals,
 }
 
@@ -150,6 +154,8 @@ pub(crate) enum Signal {
     End(CloseCode),
     /// The session's timer has fired.
     Tick,
+    /// An operator asks for the session's state.
+    Report,
     /// From an actor.
     Notice(Notice),
 }
@@ -195,9 +201,11 @@ impl SocketOutbox {
             pending_spans: PendingSpans::default(),
             waker: None,
             tick: false,
+            report: false,
             stop: None,
             end: None,
             told_dead: false,
+            features: Features::default(),
             totals: WriteTotals::default(),
         };
         let (inner, timer) = (Mutex::new(inner), AtomicU32::new(0));
@@ -205,6 +213,11 @@ impl SocketOutbox {
             let me = Weak::clone(me);
             Self { encoding, capacity, send_tracer, scheduler, me, inner, timer }
         })
+    }
+
+    /// Notes which optional frames the client asks for.
+    pub(crate) fn set_features(&self, features: Features) {
+        self.lock().features = features;
     }
 
     fn lock(&self) -> MutexGuard<'_, OutboxInner> {
@@ -400,6 +413,17 @@ impl Outbox for SocketOutbox {
         inner.pending_spans.add(waiting, span);
     }
 
+    fn push_changed(&self, changed: &Changed) {
+        let is_wanted = self.lock().features.changes;
+        if is_wanted {
+            let _ = self.push(&[crate::Frames.changed(changed, self.encoding)], FrameClass::Ephemeral); // best effort
+        }
+    }
+
+    fn request_report(&self) {
+        self.signal(|inner| inner.report = true);
+    }
+
     fn notify(&self, notice: Notice) {
         self.signal(|inner| {
             if inner.state != OutboxState::Dead && inner.notices.push(notice).is_err() {
@@ -569,6 +593,9 @@ impl OutboxInner {
         }
         if std::mem::take(&mut self.tick) {
             return Some(Signal::Tick);
+        }
+        if std::mem::take(&mut self.report) {
+            return Some(Signal::Report);
         }
         self.notices.pop().map(Signal::Notice)
     }

@@ -7,11 +7,11 @@
 //! * [`context`]: what handlers share; [`extract`] and [`validate`]: their input; [`views`] and [`problem`]: their
 //!   output;
 //! * [`accounts`] (with [`registration`]), [`sessions`] (with [`cookies`] and [`origin`]), [`users`];
-//! * [`emails`] and [`password_reset`], with [`mail_links`]; [`digests`];
-//! * [`rooms`] (with [`access`]), [`members`], [`entries`], [`invites`], [`notifications`];
+//! * [`emails`] and [`password_reset`], with [`mail_links`]; [`digests`]; [`preferences`];
+//! * [`rooms`] (with [`access`]), [`members`], [`entries`], [`messages`], [`unread`], [`invites`] (with [`strangers`]), [`notifications`];
 //! * [`uploads`], [`file_links`], [`downloads`], [`avatars`]: files in messages, and pictures of users and rooms;
 //! * [`mod@search`]: search in messages;
-//! * [`documents`] (with [`schema`]), [`status`] (with [`health`] and [`advice`]);
+//! * [`documents`] (with [`schema`] and [`openapi`]), [`status`] (with [`health`] and [`advice`]);
 //! * [`audit`] writes the activity log, and [`activity`] reads it.
 //!
 //! ```text
@@ -58,16 +58,20 @@ mod emails;
 mod entries;
 mod extract;
 mod file_links;
+mod followed_threads;
 mod groups;
 mod guard;
 pub mod health;
 mod invites;
 mod mail_links;
 mod members;
+mod messages;
 mod notifications;
+mod openapi;
 mod origin;
 mod password_reset;
 mod pins;
+mod preferences;
 pub(crate) mod problem;
 pub mod rates;
 pub mod registration;
@@ -79,7 +83,9 @@ mod search;
 mod sessions;
 pub mod settings;
 mod status;
+mod strangers;
 mod threads;
+mod unread;
 mod uploads;
 mod users;
 mod validate;
@@ -94,7 +100,7 @@ pub use settings::RestSettings;
 
 /// The REST API and the web client, for the listener.
 pub fn router(parts: RestParts) -> Router {
-    let (routes, api) = OpenApiRouter::with_openapi(Api::openapi())
+    let (routes, mut api) = OpenApiRouter::with_openapi(Api::openapi())
         .merge(status::routes())
         .merge(documents::routes())
         .merge(accounts::routes())
@@ -102,16 +108,20 @@ pub fn router(parts: RestParts) -> Router {
         .merge(emails::routes())
         .merge(password_reset::routes())
         .merge(digests::routes())
+        .merge(preferences::routes())
         .merge(sessions::routes())
         .merge(users::routes())
         .merge(rooms::routes())
         .merge(groups::routes())
         .merge(members::routes())
         .merge(entries::routes())
+        .merge(messages::routes())
         .merge(pins::routes())
         .merge(notifications::routes())
+        .merge(unread::routes())
         .merge(invites::routes())
         .merge(reports::routes())
+        .merge(followed_threads::routes())
         .merge(threads::routes())
         .merge(uploads::routes())
         .merge(file_links::routes())
@@ -120,17 +130,18 @@ pub fn router(parts: RestParts) -> Router {
         .merge(activity::routes())
         .merge(search::routes())
         .split_for_parts();
-    let mut api = documents::with_errors(api);
     if !parts.settings.path_prefix().is_empty() {
         api.servers = Some(vec![utoipa::openapi::Server::new(parts.settings.path_prefix())]);
     }
-    let openapi = serde_json::to_vec(&api).expect("the document holds texts and numbers").into();
+    let openapi = openapi::finish(&api).to_string().into();
     let cors = cors(&parts);
     let rest: Rest = Arc::new(RestContext {
         rates: rate_limiters(&parts),
+        stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
         parts,
         server_invites: tokio::sync::Mutex::default(),
         pins: tokio::sync::RwLock::default(),
+        reporting: tokio::sync::Mutex::default(),
         openapi,
     });
     let routes = routes
@@ -155,6 +166,9 @@ pub fn router(parts: RestParts) -> Router {
 fn rate_limiters(parts: &RestParts) -> RateLimiters {
     let limiter = |rate| KeyedRateLimiter::new(rate, Arc::clone(&parts.clock));
     let mails = |every, burst| KeyedRateLimiter::one_every(every, burst, Arc::clone(&parts.clock));
+    let daily = |most: u32| {
+        KeyedRateLimiter::one_every(Duration::from_secs(24 * 60 * 60) / most, most, Arc::clone(&parts.clock))
+    };
     RateLimiters {
         addresses: limiter(parts.settings.per_address),
         anonymous: limiter(parts.settings.per_stranger),
@@ -164,6 +178,10 @@ fn rate_limiters(parts: &RestParts) -> RateLimiters {
         mails_by_user: mails(Duration::from_secs(600), 5),
         mails_to_address: mails(Duration::from_secs(600), 3),
         resets_of_user: mails(Duration::from_secs(600), 3),
+        new_rooms: daily(5_000),
+        invitations: daily(5_000),
+        invite_links: daily(2_000),
+        new_threads: daily(5_000),
     }
 }
 

@@ -97,7 +97,8 @@ mod tests {
             resource: Vec::new(),
             queue: 64,
         };
-        let following = SamplingConfig { ratio: 1.0, extra_per_second: 0, slow: Duration::MAX };
+        let following =
+            SamplingConfig { ratio: 1.0, extra_per_second: 0, slow: Duration::MAX, parent_based: false };
         let tracer = Tracer::start(&collector, following).unwrap();
         let span = |name| tracer.start_span(name, SpanKind::Producer, tracer.sample(None));
         let send_tracer = Arc::new(SendTracer::new(tracer.clone(), Arc::default()));

@@ -100,6 +100,11 @@ pub(crate) struct SendWindow {
 }
 
 impl SendWindow {
+    /// How many sends wait, and when the oldest came from the client.
+    pub(crate) fn waiting(&self) -> (usize, Option<Duration>) {
+        (self.sends.len(), self.sends.iter().map(|send| send.received_at).min())
+    }
+
     /// Adds a send before its first try.
     pub(crate) fn enter(&mut self, room: RoomId, draft: &NewEntry, now: Duration) -> EnterResult {
         if let Some(waiting) = self.sends.iter().find(|send| send.is(room, draft.writer, draft.n)) {

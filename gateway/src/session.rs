@@ -9,13 +9,16 @@
 //! ```
 //!
 //! In reading order: [`socket`], [`identify`], [`messages`], [`state`], and this file, which does what the state
-//! decides, with [`session_context`], [`sends`], [`send_numbers`] and [`lookups`]. [`registry`] lists all sockets.
+//! decides, with [`session_context`], [`sends`], [`send_numbers`] and [`lookups`]. [`registry`] lists all sockets;
+//! [`reports`], with `diagnostics`, shows those of one user.
 
+mod diagnostics;
 mod gateway_context;
 mod identify;
 mod lookups;
 mod messages;
 mod registry;
+pub mod reports;
 mod send_numbers;
 mod sends;
 mod session_context;
@@ -34,7 +37,7 @@ use std::{
 use actors::{Notice, Session, rooms::OpenRequest, session::Refusal};
 use bytes::Bytes;
 use protocol::{
-    CloseCode, Encoding, PROTOCOL_VERSION, RoomId, SessionId,
+    CloseCode, Encoding, Millis, PROTOCOL_VERSION, RoomId, ServerFrame, SessionId,
     client::{Identify, Resume},
     limits::Limits,
     server::Welcome,
@@ -42,20 +45,23 @@ use protocol::{
 use telemetry::TraceContext;
 
 pub use self::registry::Meter;
-pub(crate) use self::{gateway_context::GatewayContext, registry::SessionRegistry};
 use self::{
+    diagnostics::Diagnostics,
     identify::{ClosingSocket, IdentifiedSocket, UnidentifiedSocket, refused_end},
     messages::{Now, SessionAction, SessionInput, SocketEnd, WorkResult, error_frame},
+    reports::{ClosedSocket, SocketReport},
     send_numbers::SendNumbers,
     session_context::{HomeRegistration, SessionContext},
     socket::{SessionSocket, SocketEvent},
     state::SessionState,
 };
+pub(crate) use self::{gateway_context::GatewayContext, registry::SessionRegistry};
 use crate::{
     Frames,
     auth::{Identity, refusals::refusal_text},
     limits::AddressPermit,
-    stream::Transport,
+    outbox::SocketOutbox,
+    stream::{READ_BUFFER, Transport},
 };
 
 /// How often a new session lets other tasks run before it is welcomed, so that the answers of its rooms leave in the
@@ -89,6 +95,19 @@ pub(crate) async fn run(gateway: Arc<GatewayContext>, upgraded: UpgradedSocket) 
     Box::pin(socket.close(end)).await;
 }
 
+/// What an idle session owns: its task, socket, state and outbox.
+fn idle_parts() -> [usize; 4] {
+    fn output_size<A, B, F: Future>(_: impl Fn(A, B) -> F) -> usize {
+        size_of::<F>()
+    }
+    [output_size(run), size_of::<SessionSocket>(), size_of::<ActiveSession>(), size_of::<SocketOutbox>()]
+}
+
+/// Their sum, with tungstenite's buffer.
+fn idle_bytes() -> usize {
+    idle_parts().iter().sum::<usize>() + READ_BUFFER
+}
+
 /// Identifies the client, registers the session with the user's home, and sends `welcome`.
 async fn welcome(
     gateway: &Arc<GatewayContext>,
@@ -109,7 +128,11 @@ async fn welcome(
         Ok(allowance) => allowance,
         Err(refusal) => {
             let end = refused_end(refusal.code);
-            socket.send(&error_frame(request.id, None, refusal));
+            let (frame, now) = (error_frame(request.id, None, refusal), gateway.clock.now());
+            socket.send(&frame);
+            let mut diagnostics = Diagnostics::default();
+            diagnostics.sent(now, &frame);
+            remember_closed(gateway, &session, now, &diagnostics, end);
             return Err((socket, end));
         }
     };
@@ -125,14 +148,35 @@ async fn welcome(
         numbers: SendNumbers::default(),
         registration,
     };
-    let mut active = Box::new(ActiveSession { socket, context, work: None, timer_at: None });
+    let (connected_at, diagnostics) = (now.wall, Diagnostics::default());
+    let mut active =
+        Box::new(ActiveSession { socket, context, work: None, timer_at: None, connected_at, diagnostics });
     let end = active.resume(request.resume).await;
     // The outbox has held everything back until now: `welcome` goes first.
     outbox.release(Some(welcome));
     match end {
         None => Ok(active),
-        Some(end) => Err((active.socket, end)),
+        Some(end) => Err(active.close(end)),
     }
+}
+
+/// Keeps the reason why a socket closes, for reports.
+fn remember_closed(
+    gateway: &GatewayContext,
+    session: &Session,
+    connected_at: Millis,
+    diagnostics: &Diagnostics,
+    end: SocketEnd,
+) {
+    let socket = ClosedSocket {
+        session: session.id,
+        device: session.device,
+        connected_at,
+        closed_at: gateway.clock.now(),
+        close_code: end.code().map(CloseCode::code),
+        errors: diagnostics.errors(),
+    };
+    gateway.registry.reports.socket_closed(session.user, socket);
 }
 
 async fn is_signed_in(gateway: &GatewayContext, identity: Identity) -> Result<(), Refusal> {
@@ -168,6 +212,8 @@ struct ActiveSession {
     work: Option<Pin<Box<dyn Future<Output = WorkResult> + Send>>>,
     /// When the timer fires that is set.
     timer_at: Option<Duration>,
+    connected_at: Millis,
+    diagnostics: Diagnostics,
 }
 
 impl ActiveSession {
@@ -184,13 +230,19 @@ impl ActiveSession {
         loop {
             let input = match poll_fn(|context| self.poll(context)).await {
                 Ok(input) => input,
-                Err(end) => return (self.socket, end),
+                Err(end) => return self.close(end),
             };
             let now = self.context.gateway.now();
             if let Some(end) = self.handle(now, input) {
-                return (self.socket, end);
+                return self.close(end);
             }
         }
+    }
+
+    fn close(self: Box<Self>, end: SocketEnd) -> ClosingSocket {
+        let SessionContext { gateway, session, .. } = &self.context;
+        remember_closed(gateway, session, self.connected_at, &self.diagnostics, end);
+        (self.socket, end)
     }
 
     /// The next thing that happens, or the reason to end.
@@ -199,7 +251,7 @@ impl ActiveSession {
         let event = self.socket.poll(context);
         self.context.state.wrote(now, self.socket.progress());
         if let Poll::Ready(event) = event {
-            return Poll::Ready(self.input(event));
+            return Poll::Ready(self.input(now, event));
         }
         // After the socket: what it has written makes room for pages, and a close is not delayed by work.
         if self.work.is_none() && self.context.state.has_work() {
@@ -214,10 +266,20 @@ impl ActiveSession {
         Poll::Pending
     }
 
-    fn input(&mut self, event: SocketEvent) -> Result<SessionInput, SocketEnd> {
+    fn input(&mut self, now: Now, event: SocketEvent) -> Result<SessionInput, SocketEnd> {
         match event {
             SocketEvent::Frame(frame) => Ok(SessionInput::Frame(frame)),
             SocketEvent::Control => Ok(SessionInput::ControlFrame),
+            SocketEvent::Pong(payload) if !self.diagnostics.pong(now.uptime, &payload) => {
+                Ok(SessionInput::ControlFrame)
+            }
+            SocketEvent::Pong(_) => Ok(self.report(now)),
+            SocketEvent::Report => {
+                if let Some(payload) = self.diagnostics.ping(now.uptime) {
+                    self.socket.ping(Bytes::copy_from_slice(&payload));
+                }
+                Ok(self.report(now))
+            }
             SocketEvent::Notice(notice) => {
                 if matches!(notice, Notice::Behind { .. }) {
                     self.context.gateway.counters.catch_ups.add(1);
@@ -237,6 +299,27 @@ impl ActiveSession {
                 Err(end)
             }
         }
+    }
+
+    /// Submits the session's state. To the state this is only an early tick: the pong does not count against the client's limits.
+    fn report(&self, now: Now) -> SessionInput {
+        let SessionContext { gateway, session, outbox, state, .. } = &self.context;
+        let age = |at: Duration| now.uptime.saturating_sub(at).as_millis() as u64;
+        let (sends, oldest_send) = outbox.window(|window| window.waiting());
+        gateway.registry.reports.submit(SocketReport {
+            session: session.id,
+            device: session.device,
+            connected_at: self.connected_at,
+            round_trip_us: self.diagnostics.round_trip().map(|time| time.as_micros() as u64),
+            ping_unanswered_ms: self.diagnostics.pinged_at().map(age),
+            outbox_bytes: outbox.pending() as u64,
+            unanswered_sends: sends as u64,
+            oldest_send_ms: oldest_send.map(age),
+            open_rooms: state.rooms().count() as u64,
+            rooms_behind: state.rooms_behind().collect(),
+            errors: self.diagnostics.errors(),
+        });
+        SessionInput::Tick
     }
 
     /// Sets the timer only if the one that is set would fire too late: one that fires early does no harm.
@@ -271,7 +354,7 @@ impl ActiveSession {
         let Self { socket, context, .. } = self;
         let SessionContext { gateway, session, .. } = context;
         match action {
-            SessionAction::SendFrame(frame) => socket.send(&frame),
+            SessionAction::SendFrame(frame) => self.answer(now, &frame),
             SessionAction::OpenRoom { room, id, after, incarnation } => {
                 let trace = TraceContext::NONE;
                 let open = OpenRequest { session: session.clone(), id, room, after, incarnation, trace };
@@ -284,12 +367,12 @@ impl ActiveSession {
             SessionAction::RejoinRoom { room, at } => gateway.rooms.rejoin(room, session, at),
             SessionAction::ForwardSend(mut send) => {
                 context.numbers.number(&mut send, || gateway.random.bits());
-                self.tell(self.context.send(now, *send));
+                self.tell(now, self.context.send(now, *send));
             }
-            SessionAction::Resend(room) => self.tell(self.context.resend(now, room)),
-            SessionAction::ResendOverdue => self.tell(self.context.resend_overdue(now)),
+            SessionAction::Resend(room) => self.tell(now, self.context.resend(now, room)),
+            SessionAction::ResendOverdue => self.tell(now, self.context.resend_overdue(now)),
             SessionAction::RefuseSend { room, writer, n, attempt, refusal } => {
-                self.tell(self.context.refused(now, room, writer, n, attempt, refusal));
+                self.tell(now, self.context.refused(now, room, writer, n, attempt, refusal));
             }
             SessionAction::Typing(room) => gateway.rooms.typing(room, session),
             SessionAction::SetStatus(status) => gateway.users.set_status(session.user, session.id, status),
@@ -300,18 +383,23 @@ impl ActiveSession {
             SessionAction::PushCatchUp { room, frames } => {
                 return ActionResult::Input(context.push_catch_up(room, frames));
             }
-            SessionAction::Ping => socket.ping(),
+            SessionAction::Ping => socket.ping(Bytes::new()),
             SessionAction::UpdateCounters => socket.update_counters(),
             SessionAction::End(end) => return ActionResult::End(end),
         }
         ActionResult::Done
     }
 
-    fn tell(&mut self, refused: impl IntoIterator<Item = sends::RefusedSend>) {
+    fn tell(&mut self, now: Now, refused: impl IntoIterator<Item = sends::RefusedSend>) {
         for send in refused {
             self.context.numbers.refused(send.room, send.writer);
-            self.socket.send(&send.frame());
+            self.answer(now, &send.frame());
         }
+    }
+
+    fn answer(&mut self, now: Now, frame: &ServerFrame) {
+        self.diagnostics.sent(now.wall, frame);
+        self.socket.send(frame);
     }
 }
 
@@ -327,17 +415,11 @@ enum ActionResult {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::outbox::SocketOutbox;
-
-    fn output_size<A, B, F: Future>(_: impl Fn(A, B) -> F) -> usize {
-        size_of::<F>()
-    }
 
     /// What an idle session owns, besides tungstenite's buffer of 2 KiB, the kernel's, and what its user's home keeps.
     #[test]
     fn an_idle_session_is_small() {
-        let task = output_size(run);
-        let parts = [task, size_of::<SessionSocket>(), size_of::<ActiveSession>(), size_of::<SocketOutbox>()];
+        let parts = idle_parts();
         assert!(parts.iter().sum::<usize>() <= 2_560, "task, socket, session, outbox: {parts:?}");
     }
 }

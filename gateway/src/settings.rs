@@ -47,8 +47,10 @@ pub struct SocketSettings {
     pub send_buffer: usize,
     /// Timeout of a TLS handshake. Default 5 s.
     pub tls_handshake: Duration,
-    /// Timeout of a request's headers. Default 5 s.
+    /// Timeout of a request's headers: from the start of a new connection, otherwise from their first byte. Default 5 s.
     pub header_timeout: Duration,
+    /// How long a connection stays open between two requests. Default 130 s: longer than most proxies use it again.
+    pub keep_alive: Duration,
     /// Timeout of the `identify` frame and of the answer to it. Default 5 s.
     pub identify_timeout: Duration,
 
@@ -113,6 +115,7 @@ impl Default for SocketSettings {
             send_buffer: 64 * 1024,
             tls_handshake: Duration::from_secs(5),
             header_timeout: Duration::from_secs(5),
+            keep_alive: Duration::from_secs(130),
             identify_timeout: Duration::from_secs(5),
             outbox_bytes: 256 * 1024,
             write_deadline: Duration::from_secs(30),

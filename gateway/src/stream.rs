@@ -26,7 +26,7 @@ use crate::outbox::{FlushResult, Remaining, SocketOutbox, SocketWriter};
 
 /// tungstenite's buffer for reading, in bytes: some ten usual frames. Each connection keeps it, so it is small; it
 /// grows for a larger frame.
-const READ_BUFFER: usize = 2 * 1024;
+pub(crate) const READ_BUFFER: usize = 2 * 1024;
 
 /// tungstenite's buffer for writing, in bytes. It never fills, because everything is written at once.
 const WRITE_BUFFER: usize = 4 * 1024;

@@ -1,15 +1,9 @@
 //! TLS, with a certificate that is loaded again when its files change.
 
-use std::{
-    path::Path,
-    sync::{Arc, Mutex, PoisonError},
-    time::{Duration, SystemTime},
-};
+use std::{sync::Arc, time::Duration};
 
-use rustls::{
-    ServerConfig,
-    pki_types::{CertificateDer, PrivateKeyDer, pem::PemObject},
-};
+use credentials::{CredentialError, Identity, Reloading};
+use rustls::ServerConfig;
 use tokio::{net::TcpStream, time::MissedTickBehavior};
 use tokio_rustls::{TlsAcceptor, server::TlsStream};
 use tokio_util::sync::CancellationToken;
@@ -22,82 +16,45 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(5);
 /// Why TLS can't be used.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// A file can't be read, or holds no certificate or key.
-    #[error("{path}: {source}")]
-    File {
-        /// The file.
-        path: String,
-        /// The cause.
-        source: rustls::pki_types::pem::Error,
-    },
-    /// The certificate and the key don't match, or rustls does not support them.
+    /// A file can't be used, or the certificate and the key don't match.
+    #[error(transparent)]
+    File(#[from] CredentialError),
+    /// rustls does not support them.
     #[error(transparent)]
     Certificate(#[from] rustls::Error),
 }
 
 /// The certificate in use.
-pub(crate) struct Certificates {
-    files: TlsFiles,
-    config: Mutex<Arc<ServerConfig>>,
-}
-
-/// Modification time and size of both files: they show that one was replaced.
-type FileStamps = [Option<(SystemTime, u64)>; 2];
+pub(crate) struct Certificates(Reloading<Arc<ServerConfig>>);
 
 impl Certificates {
     pub(crate) fn load(files: TlsFiles) -> Result<Arc<Self>, TlsError> {
-        let config = Mutex::new(config(&files)?);
-        Ok(Arc::new(Self { files, config }))
+        let paths = vec![files.certificate.clone(), files.key.clone()];
+        Ok(Arc::new(Self(Reloading::new("clients", paths, move || config(&files))?)))
     }
 
     /// The handshake, with the certificate in use now.
     pub(crate) async fn accept(&self, socket: TcpStream) -> std::io::Result<TlsStream<TcpStream>> {
-        let config = self.config.lock().unwrap_or_else(PoisonError::into_inner).clone();
-        TlsAcceptor::from(config).accept(socket).await
+        TlsAcceptor::from(self.0.get()).accept(socket).await
     }
 
     /// Loads the files again whenever they change, until it is stopped.
     pub(crate) async fn watch(self: Arc<Self>, stop: CancellationToken) {
         let mut checks = tokio::time::interval(CHECK_INTERVAL);
         checks.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let mut seen = self.stamps();
         while stop.run_until_cancelled(checks.tick()).await.is_some() {
-            let now = self.stamps();
-            if now != seen {
-                seen = now;
-                self.reload();
-            }
+            self.0.refresh();
         }
     }
 
-    /// Blocks, but only for two small files a few times a year.
-    fn reload(&self) {
-        match config(&self.files) {
-            Ok(config) => {
-                *self.config.lock().unwrap_or_else(PoisonError::into_inner) = config;
-                tracing::info!("reloaded the TLS certificate");
-            }
-            // Perhaps only one of the files is replaced yet: the next check finds the other.
-            Err(error) => {
-                tracing::warn!(%error, "can't use the changed TLS certificate: the old one stays in use")
-            }
-        }
-    }
-
-    fn stamps(&self) -> FileStamps {
-        [&self.files.certificate, &self.files.key].map(|path| {
-            let metadata = std::fs::metadata(path).ok()?;
-            Some((metadata.modified().ok()?, metadata.len()))
-        })
+    /// Loads the files now.
+    pub(crate) fn reload(&self) {
+        self.0.reload();
     }
 }
 
 fn config(files: &TlsFiles) -> Result<Arc<ServerConfig>, TlsError> {
-    let file = |path: &Path, source| TlsError::File { path: path.display().to_string(), source };
-    let chain = CertificateDer::pem_file_iter(&files.certificate)
-        .and_then(Iterator::collect)
-        .map_err(|source| file(&files.certificate, source))?;
-    let key = PrivateKeyDer::from_pem_file(&files.key).map_err(|source| file(&files.key, source))?;
+    let Identity { chain, key } = Identity::read(&files.certificate, &files.key)?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut config = ServerConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()?
@@ -107,8 +64,20 @@ fn config(files: &TlsFiles) -> Result<Arc<ServerConfig>, TlsError> {
     Ok(Arc::new(config))
 }
 
+impl TlsFiles {
+    /// Checks that a server can start with them.
+    ///
+    /// # Errors
+    /// When a file can't be used, or the two don't match.
+    pub fn check(&self) -> Result<(), TlsError> {
+        config(self).map(drop)
+    }
+}
+
 #[cfg(test)]
 mod tests {
+    use std::path::Path;
+
     use super::*;
 
     fn write_pair(folder: &Path) -> TlsFiles {
@@ -123,13 +92,13 @@ mod tests {
     fn a_replaced_certificate_is_used_and_a_broken_one_is_not() {
         let folder = tempfile::tempdir().unwrap();
         let certificates = Certificates::load(write_pair(folder.path())).unwrap();
-        let in_use = || certificates.config.lock().unwrap().clone();
+        let in_use = || certificates.0.get();
         let first = in_use();
         write_pair(folder.path());
         certificates.reload();
         let second = in_use();
         assert!(!Arc::ptr_eq(&first, &second));
-        std::fs::write(&certificates.files.key, "no key").unwrap();
+        std::fs::write(folder.path().join("key.pem"), "no key").unwrap();
         certificates.reload();
         assert!(Arc::ptr_eq(&second, &in_use()));
     }

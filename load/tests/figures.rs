@@ -78,7 +78,8 @@ fn the_page_has_a_section_for_each_measurement() {
     let (bench, page) = (read("scripts/bench"), read("docs/benchmarks.md"));
     let list = bench.split("measurements=\"\n").nth(1).and_then(|rest| rest.split("\n\"").next()).unwrap();
     let names: Vec<&str> = list.lines().filter_map(|line| line.split(' ').next()).collect();
-    assert!(names.len() > 20, "{names:?}");
+    // The headline is the only section without a measurement.
+    assert_eq!(names.len() + 1, page.matches("\n<!-- /").count(), "{names:?}");
     for name in names {
         assert!(page.contains(&format!("\n<!-- {name} -->\n")), "{name}");
         assert!(page.contains(&format!("\n<!-- /{name} -->\n")), "{name}");

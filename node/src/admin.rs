@@ -4,8 +4,9 @@
 //!
 //! * `request`: the commands of `rookery admin`;
 //! * `service`: carries them out, on a running server or on the database of a stopped one;
-//! * `invites`, `retention`, `nodes`, `activity`, `profile` and `support`: the commands about links to create accounts with,
-//!   deleting messages, the cluster, the activity log, CPU time, and help from afar;
+//! * `invites`, `retention`, `nodes`, `user_sockets`, `activity`, `profile` and `support`: the commands about links to create accounts
+//!   with, deleting messages, the cluster, a user's sockets, the activity log, CPU time, and help from afar; `names`: makes their
+//!   output readable;
 //! * `server`: HTTP over a Unix socket, and over TCP for health checks, metrics and the status page in `page.html`;
 //! * `caller`: the client, `rookery admin`; `flame_graph`: draws what `profile` has sampled;
 //! * `copying`: copies one database to another; `backup`: copies the embedded one to a file, and back.
@@ -22,6 +23,7 @@ mod copying;
 mod files;
 mod flame_graph;
 mod invites;
+mod names;
 mod nodes;
 mod owners;
 mod profile;
@@ -29,4 +31,6 @@ pub(crate) mod request;
 mod retention;
 pub(crate) mod server;
 pub(crate) mod service;
+mod socket;
 pub(crate) mod support;
+pub(crate) mod user_sockets;

@@ -1,11 +1,12 @@
-//! Deletes old entries of the activity log, old reports, and expired tickets and links in mails.
+//! Deletes old entries of the activity log, old reports, expired tickets and links in mails, and the copies of the database
+//! that updates have made.
 
-use std::{sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use actors::Clock;
 use protocol::Millis;
-use store::{Store, StoreError};
-use tokio::time::sleep;
+use store::{Store, StoreError, sqlite::update_copies};
+use tokio::{task::spawn_blocking, time::sleep};
 
 const DAY: Millis = 24 * 60 * 60_000;
 /// Between two runs.
@@ -14,12 +15,16 @@ const INTERVAL: Duration = Duration::from_secs(60 * 60);
 const POLL: Duration = Duration::from_secs(1);
 
 /// Runs every hour while the clock is trusted. With `activity_days` 0, the activity log is kept.
-pub(crate) async fn run(store: Arc<dyn Store>, clock: Arc<dyn Clock>, activity_days: u64) {
+pub(crate) async fn run(store: Arc<dyn Store>, clock: Arc<dyn Clock>, activity_days: u64, folder: PathBuf) {
     loop {
         let Some(now) = clock.trusted_now() else {
             sleep(POLL).await;
             continue;
         };
+        let folder = folder.clone();
+        if let Ok(Err(error)) = spawn_blocking(move || update_copies::delete_expired(&folder, now)).await {
+            tracing::warn!(%error, "can't delete expired copies of the database: trying again in an hour");
+        }
         if let Err(error) = delete_old(&*store, now, activity_days).await {
             tracing::warn!(%error, "can't delete old records now: trying again in an hour");
         }

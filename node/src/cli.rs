@@ -20,6 +20,7 @@ use crate::{
     admin::{caller, request::AdminRequest},
     config::{self, Config, DEFAULTS},
     environment::SystemRandom,
+    preflight::{self, MissingFiles},
     serve, settings, stores,
 };
 
@@ -41,7 +42,7 @@ pub(crate) struct Cli {
 
 #[derive(Debug, Subcommand)]
 enum Command {
-    /// Run the server until it receives SIGTERM or SIGINT.
+    /// Run the server until it receives SIGTERM or SIGINT. SIGHUP reloads certificates and keys.
     Serve {
         /// Configuration file. Without it, the server uses defaults and environment variables.
         #[arg(long)]
@@ -49,10 +50,13 @@ enum Command {
     },
     /// Print the default configuration with an explanation of each key.
     Config,
-    /// Check a configuration file.
+    /// Check a configuration file, and the files that it names, as `serve` does.
     CheckConfig {
         /// Configuration file to check.
         file: PathBuf,
+        /// Only warn of named files that don't exist, for the configuration of another machine.
+        #[arg(long)]
+        skip_missing_files: bool,
     },
     /// Manage a running server, or the database of a stopped one.
     Admin {
@@ -108,10 +112,7 @@ impl Cli {
             Command::Terminal(command) => return Ok(command.run()),
             Command::Serve { config } => start(config.as_deref()),
             Command::Config => say(DEFAULTS.trim_end()),
-            Command::CheckConfig { file } => {
-                Config::load(Some(&file))?;
-                say(&format!("{} is a valid configuration", file.display()))
-            }
+            Command::CheckConfig { file, skip_missing_files } => check(&file, skip_missing_files),
             Command::Admin { config, offline, request } => {
                 let config = Config::load(config.as_deref())?;
                 runtime(ONE_EACH)?.block_on(caller::run(&config, request, offline))
@@ -131,8 +132,18 @@ impl Cli {
     }
 }
 
+fn check(file: &Path, skip_missing_files: bool) -> Result<()> {
+    let config = preflight::load(Some(file), MissingFiles::of(file, skip_missing_files))?;
+    // A server reports these when it starts its log.
+    for word in preflight::log_filter(&config)?.unknown_words {
+        say(&format!("warning: {word:?} in log.level is neither a level nor a module: the level is info"))?;
+    }
+    config.warnings.iter().try_for_each(|warning| say(&format!("warning: {warning}")))?;
+    say(&format!("{} is a valid configuration", file.display()))
+}
+
 fn start(file: Option<&Path>) -> Result<()> {
-    let config = Config::load(file)?;
+    let config = preflight::load(file, MissingFiles::Refuse)?;
     let format = match config.log.format {
         config::LogFormat::Auto => LogFormat::Auto,
         config::LogFormat::Human => LogFormat::Human,
@@ -140,14 +151,14 @@ fn start(file: Option<&Path>) -> Result<()> {
     };
     let runtime = runtime(config.limits.threads)?;
     let tracer = start_tracer(&config, &runtime)?;
-    let repeats = telemetry::start_logs(&config.log.level, format, &tracer).with_context(|| {
-        format!(
-            "log.level is {:?}: expected a level, or a list such as \"info,scylla=warn\"",
-            config.log.level
-        )
-    })?;
+    let repeats = telemetry::start_logs(&config.log.level, format, &tracer).context("log.level")?;
+    if !config.warnings.is_empty() {
+        // One line, because the log limits the lines from one place.
+        tracing::warn!(problems = config.warnings.join("; "), "parts of the configuration have no effect");
+    }
     let served = runtime.block_on(serve::serve(config, tracer.clone(), &repeats));
     repeats.log_suppressed();
+    telemetry::output::log_dropped();
     tracer.stop(TRACES_STOP);
     // Blocking work that hangs, such as a disk, does not keep the process.
     runtime.shutdown_background();
@@ -156,7 +167,9 @@ fn start(file: Option<&Path>) -> Result<()> {
 
 /// Starts tracing if a collector is configured.
 fn start_tracer(config: &Config, runtime: &Runtime) -> Result<Tracer> {
-    let Some((collector, sampling)) = settings::telemetry(config)? else { return Ok(Tracer::off()) };
+    let Some(destination) = &config.telemetry.traces else { return Ok(Tracer::off()) };
+    let (collector, sampling) =
+        (settings::collector(config, destination)?, settings::sampling(&config.telemetry));
     let _within = runtime.enter();
     Tracer::start(&collector, sampling).context("can't export traces to telemetry.endpoint")
 }

@@ -9,9 +9,10 @@ use cluster::{
     gossip::{ClusterSecret, ClusterSecrets, NodeLoad, NodeRole},
     link::{NodeTls, NodeTlsFiles},
 };
+use credentials::SharedSecret;
 use store::{
     StoreError,
-    scylla::{LEASE_DURATION, ScyllaStore},
+    scylla::{LEASE_DURATION, LeaseMark, ScyllaStore},
 };
 use tokio::time::{Instant, sleep, timeout_at};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -28,6 +29,8 @@ const DRAIN_POLL: Duration = Duration::from_millis(10);
 const CLAIM_TIMEOUT: Duration = Duration::from_secs(15);
 /// Between two attempts to claim the keyspace.
 const CLAIM_RETRY: Duration = Duration::from_millis(200);
+/// Refusals that are repeated: a server that starts at the same time may not have written the alias of its mark yet.
+const CLAIM_REFUSALS: u32 = 5;
 
 /// The part of the cluster that actors need before the server joins.
 pub(crate) struct ClusterJoin {
@@ -53,15 +56,16 @@ impl ClusterJoin {
         Arc::clone(&self.peering) as _
     }
 
-    /// Joins the cluster.
+    /// Joins the cluster. Also gives the certificate of its links.
     pub(crate) async fn join(
         self,
         config: &Config,
         actors: &Actors,
         clock: Arc<dyn Clock>,
         random: Arc<dyn SecureRandom>,
-    ) -> Result<Cluster> {
+    ) -> Result<(Cluster, NodeTls)> {
         let own = &config.cluster;
+        let tls = tls(own, self.name.id())?;
         let roles = own.roles.iter().map(|role| match role {
             config::ServerRole::Rooms => NodeRole::Rooms,
             config::ServerRole::Gateway => NodeRole::Gateway,
@@ -79,7 +83,7 @@ impl ClusterJoin {
             socket: Some(own.socket_url.clone()).filter(|url| !url.is_empty()),
             zone: Some(own.zone.clone()).filter(|zone| !zone.is_empty()),
             build: env!("CARGO_PKG_VERSION").to_owned(),
-            tls: tls(own, self.name.id())?,
+            tls: tls.clone(),
             clock,
             random,
             name: self.name,
@@ -93,7 +97,7 @@ impl ClusterJoin {
         });
         let inbound = Arc::new(actors.inbound.clone());
         let joined = Cluster::join(cluster, self.peering, inbound, busy).await;
-        joined.context("can't join the cluster")
+        Ok((joined.context("can't join the cluster")?, tls))
     }
 }
 
@@ -112,7 +116,11 @@ pub(crate) async fn claim_keyspace(
         return Ok(());
     }
     let ClusterSecrets { current, also } = secrets(config)?;
-    let (mark, also) = (current.fingerprint(&config.id), also.map(|also| also.fingerprint(&config.id)));
+    let mark_of = |secret: ClusterSecret| LeaseMark {
+        mark: secret.fingerprint(&config.id),
+        alias: secret.decoded().map(|decoded| decoded.fingerprint(&config.id)),
+    };
+    let (mark, also) = (mark_of(current), also.map(mark_of));
     if !claim_first(store, mark, also).await.context("can't check which cluster uses the database")? {
         bail!(
             "servers with another cluster.secret_file or cluster.id use this keyspace. Give all servers the same ones, or \
@@ -142,12 +150,21 @@ pub(crate) async fn claim_keyspace(
 }
 
 /// Whether the keyspace could be claimed; repeats requests that fail.
-async fn claim_first(store: &ScyllaStore, mark: u128, also: Option<u128>) -> Result<bool, StoreError> {
+async fn claim_first(
+    store: &ScyllaStore,
+    mark: LeaseMark,
+    also: Option<LeaseMark>,
+) -> Result<bool, StoreError> {
     let deadline = Instant::now() + CLAIM_TIMEOUT;
+    let mut refusals = 0;
     loop {
         match store.acquire_lease(mark, also).await {
             Err(error) if !matches!(error, StoreError::Invalid(_)) && Instant::now() < deadline => {
                 tracing::warn!(%error, "can't check which cluster uses the database: trying again");
+                sleep(CLAIM_RETRY).await;
+            }
+            Ok(false) if refusals < CLAIM_REFUSALS => {
+                refusals += 1;
                 sleep(CLAIM_RETRY).await;
             }
             answer => return answer,
@@ -171,7 +188,7 @@ pub(crate) async fn drain(cluster: &Cluster, rooms: &actors::Rooms, deadline: In
     }
 }
 
-fn secrets(config: &config::ClusterConfig) -> Result<ClusterSecrets> {
+pub(crate) fn secrets(config: &config::ClusterConfig) -> Result<ClusterSecrets> {
     let current = secret("cluster.secret_file", &config.secret_file)?;
     let mut secrets = ClusterSecrets::only(current);
     if !config.previous_secret_file.as_os_str().is_empty() {
@@ -180,15 +197,18 @@ fn secrets(config: &config::ClusterConfig) -> Result<ClusterSecrets> {
     Ok(secrets)
 }
 
-/// The content of the file without surrounding white space. Datagrams name the secret by the first byte of its hash.
+/// Datagrams name the secret by the first byte of its hash. Text that is long enough only in its encoding has one form.
 fn secret(key: &str, file: &Path) -> Result<ClusterSecret> {
-    let text = std::fs::read(file).with_context(|| format!("can't use {key} {}", file.display()))?;
-    let bytes = text.trim_ascii();
-    ClusterSecret::new(blake3::hash(bytes).as_bytes()[0], bytes)
-        .with_context(|| format!("can't use {key} {}", file.display()))
+    let secret = SharedSecret::read(file).with_context(|| format!("can't use {key}"))?;
+    let form = |bytes: &[u8]| ClusterSecret::new(blake3::hash(bytes).as_bytes()[0], bytes);
+    let literal = form(secret.literal()).with_context(|| format!("can't use {key} {}", file.display()))?;
+    Ok(match secret.decoded().map(form) {
+        Some(Ok(decoded)) => literal.with_decoded(decoded),
+        Some(Err(_)) | None => literal,
+    })
 }
 
-fn tls(config: &config::ClusterConfig, id: &str) -> Result<NodeTls> {
+pub(crate) fn tls(config: &config::ClusterConfig, id: &str) -> Result<NodeTls> {
     if !config.development_tls.as_os_str().is_empty() {
         tracing::warn!(folder = ?config.development_tls, "links use self-made certificates from cluster.development_tls: for tests only");
         return NodeTls::development(&config.development_tls, id).context("cluster.development_tls");
@@ -204,6 +224,11 @@ fn tls(config: &config::ClusterConfig, id: &str) -> Result<NodeTls> {
 /// The name of this server in the cluster.
 pub(crate) fn node_name(config: &config::ClusterConfig) -> Result<String> {
     if config.node.is_empty() { host_name() } else { Ok(config.node.clone()) }
+}
+
+/// Fails if other servers would not accept that name.
+pub(crate) fn check_name(config: &config::ClusterConfig) -> Result<()> {
+    NodeName::new(&node_name(config)?, 0).map(drop).context("cluster.node")
 }
 
 fn host_name() -> Result<String> {

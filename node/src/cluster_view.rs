@@ -11,6 +11,7 @@ use cluster::{
     gossip::{ClusterMember, GossipMetrics, MembershipView, NodeLoad, NodeState},
     link::{LinkPhase, LinkStats, LinksStats},
 };
+use gateway::session::reports::SocketReports;
 use protocol::{RoomId, UserId};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
@@ -20,6 +21,7 @@ use tokio_util::sync::CancellationToken;
 pub(crate) struct ClusterView {
     pub(crate) rooms: Rooms,
     pub(crate) users: Users,
+    pub(crate) socket_reports: Arc<SocketReports>,
     /// `None` for a server that belongs to no cluster.
     pub(crate) cluster: Option<Cluster>,
     /// URL under which clients reach this server.
@@ -238,6 +240,7 @@ pub(crate) mod tests {
             me: name("a", 1),
             state: NodeState::Ready,
             isolated: false,
+            lost: Vec::new(),
             members: vec![member(name("a", 1), NodeState::Ready), member(name("b", 20), NodeState::Draining)],
         };
         let link = |name: &str, messages_in| LinkStats {

@@ -115,7 +115,7 @@ fn storage_options(config: &Config) -> Result<Option<StorageOptions>> {
     }
 }
 
-fn s3(config: &S3Config) -> Result<S3Options> {
+pub(crate) fn s3(config: &S3Config) -> Result<S3Options> {
     Ok(S3Options {
         endpoint: config.endpoint.clone(),
         region: config.region.clone(),

@@ -14,7 +14,7 @@ use std::{
 
 use actors::{Clock, SecureRandom};
 use anyhow::Result;
-use gateway::mail::{Mail, MailCounters, Mailer};
+use gateway::mail::{Mail, MailAddress, MailCounters, Mailer};
 use lettre::{Address, address::Envelope};
 use tokio::{
     sync::mpsc,
@@ -51,7 +51,7 @@ pub(crate) fn start(
     let (mailer, mails) = Mailer::new();
     let public_url = settings::public_url(&config.listen);
     let client = MailClient {
-        smtp: MailServer::new(&config.mail, &public_url)?,
+        smtp: MailServer::new(&config.mail, &public_url, mailer.takes_utf8().clone())?,
         sender: config.mail.sender()?,
         counters: mailer.counters().clone(),
         clock,
@@ -59,6 +59,11 @@ pub(crate) fn start(
     };
     tasks.spawn(client.run(mails, stop.clone()));
     Ok(Some(mailer))
+}
+
+/// Fails if [`start`] would.
+pub(crate) fn check(config: &Config) -> Result<()> {
+    MailServer::new(&config.mail, &settings::public_url(&config.listen), Arc::default()).map(drop)
 }
 
 /// A mail that is tried again later.
@@ -161,8 +166,9 @@ enum Failure {
     Final,
 }
 
-/// The recipient's address, with the ASCII form of its domain: not all mail servers know the other one.
+/// The recipient's address. Released servers have stored some that can't get mail.
 fn address(email: &str) -> Option<Address> {
-    let (local, domain) = email.rsplit_once('@')?;
-    Address::new(local, idna::domain_to_ascii(domain).ok()?).ok()
+    let MailAddress { local, domain } = MailAddress::parse(email).ok()?;
+    // The check that users' addresses have passed is the only one.
+    Some(Address::new_dangerous(local, domain))
 }

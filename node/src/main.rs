@@ -3,14 +3,14 @@
 //! In reading order:
 //!
 //! * `cli`: the commands;
-//! * `config`: the configuration, and `settings`: the same as options of the other crates;
+//! * `config`: the configuration, `preflight`: its check before a start, and `settings`: the same as options of the other crates;
 //! * `serve`: starts and stops a server, `stores`: opens its database, `open_files`: raises their limit, and
-//!   `service_manager`: tells systemd;
+//!   `service_manager`: tells systemd; `signals`: stop and reload;
 //! * `cluster_join`: joins the cluster, `cluster_database`: tells it whether the database responds, `cluster_view`: its state for
 //!   operators and metrics, and `advice`: which server clients should use;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
-//! * `cleanup`: deletes old records;
+//! * `cleanup`: deletes old records; `erased_names`: removes names of erased users from groups;
 //! * `admin`: commands and HTTP endpoints for operators;
 //! * `metrics`: all metrics, for Prometheus and OpenTelemetry.
 
@@ -24,22 +24,26 @@ mod cluster_join;
 mod cluster_view;
 mod config;
 mod environment;
+mod erased_names;
 mod file_storage;
 mod mail;
 mod message_search;
 mod metrics;
 mod notifications;
 mod open_files;
+mod preflight;
 #[cfg(test)]
 mod public_surface;
 mod serve;
 mod service_manager;
 mod settings;
+mod signals;
 mod stores;
 
 use std::process::ExitCode;
 
 use clap::Parser;
+use telemetry::output;
 
 #[cfg(all(feature = "deliberate-bugs", not(debug_assertions)))]
 compile_error!(
@@ -47,16 +51,10 @@ compile_error!(
 );
 
 fn main() -> ExitCode {
-    match cli::Cli::parse().run() {
-        Ok(code) => code,
-        Err(error) => {
-            print_error(&error);
-            ExitCode::FAILURE
-        }
-    }
-}
-
-#[expect(clippy::print_stderr, reason = "the one place that tells a person why the program ends")]
-fn print_error(error: &anyhow::Error) {
-    eprintln!("rookery: {error:#}");
+    let code = cli::Cli::parse().run().unwrap_or_else(|error| {
+        output::stderr().print(&format!("rookery: {error:#}"));
+        ExitCode::FAILURE
+    });
+    output::flush();
+    code
 }

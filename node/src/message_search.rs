@@ -48,7 +48,7 @@ pub(crate) fn start(
     Ok(Some(MessageSearch { finder: Finder::new(store, index), indexer: handle }))
 }
 
-fn opensearch(config: &OpenSearchConfig) -> Result<OpenSearchIndex> {
+pub(crate) fn opensearch(config: &OpenSearchConfig) -> Result<OpenSearchIndex> {
     let options = OpenSearchOptions {
         url: config.url.clone(),
         prefix: config.prefix.clone(),

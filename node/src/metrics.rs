@@ -5,9 +5,11 @@
 
 mod certificates;
 mod cluster;
+mod disks;
 mod files;
 mod gateway;
 mod mail;
+mod memory;
 mod notifications;
 mod process;
 #[cfg(test)]
@@ -31,7 +33,8 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-pub(crate) use self::certificates::CertificateFile;
+use self::memory::MemoryUsers;
+pub(crate) use self::{certificates::CertificateFile, disks::Disks};
 use crate::{cluster_view::ClusterSnapshot, stores::OpenStore};
 
 /// Time limit for the last export when the server stops. Short, because rooms and clients need the time.
@@ -53,6 +56,7 @@ pub(crate) struct MetricSources {
     pub(crate) rooms: Rooms,
     pub(crate) notifier: Option<Arc<Notifier>>,
     pub(crate) store: OpenStore,
+    pub(crate) disks: Disks,
     pub(crate) repeats: LogThrottle,
     pub(crate) tracer: Tracer,
     pub(crate) take_snapshot: TakeSnapshot,
@@ -77,12 +81,14 @@ impl Metrics {
             rooms,
             notifier,
             store,
+            disks,
             repeats,
             tracer,
             take_snapshot,
             certificates,
         } = parts;
         let runtime = Handle::current().metrics();
+        let memory = MemoryUsers { meter: meter.clone(), rooms: rooms.clone(), store: store.clone() };
         Self(vec![
             Box::new(|| vec![process::build()]),
             Box::new(move || vec![process::clock(clock.trusted_now().is_some())]),
@@ -101,11 +107,14 @@ impl Metrics {
             Box::new(move || vec![certificates::read(&certificates)]),
             Box::new(move || {
                 let counts = repeats.counts();
-                vec![process::errors(&counts), process::problems(counts)]
+                vec![process::errors(&counts), process::problems(counts), process::dropped_lines()]
             }),
             Box::new(move || vec![process::spans(tracer.export_counts())]),
             Box::new(move || process::runtime(&runtime)),
             Box::new(process::read),
+            Box::new(move || vec![memory.read()]),
+            Box::new(memory::limit),
+            Box::new(move || disks.read()),
         ])
     }
 

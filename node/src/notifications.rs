@@ -37,7 +37,7 @@ impl Notifications {
         if !config.push.enabled {
             return Ok(Self::default());
         }
-        let client = GuardedClient::new(&outbound_settings(config)?).context("outbound.ca_file")?;
+        let client = client(config)?;
         let key = match auth.server_key(PUSH_KEY, VapidKey::generate).await {
             Ok(key) => VapidKey::from_pkcs8(&key)?,
             Err(error @ ServerKeyError::Sealed(_)) => {
@@ -52,6 +52,11 @@ impl Notifications {
         tasks.spawn(Arc::clone(&notifier).run(actors.rooms.clone(), stop.clone()));
         Ok(Self { public_key, notifier: Some(notifier) })
     }
+}
+
+/// The client for requests to push services.
+pub(crate) fn client(config: &Config) -> Result<GuardedClient> {
+    GuardedClient::new(&outbound_settings(config)?).context("outbound.ca_file")
 }
 
 fn outbound_settings(config: &Config) -> Result<OutboundSettings> {

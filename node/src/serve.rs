@@ -15,31 +15,31 @@ use gateway::{
     digest::Digests,
     rest::{Health, RestParts, RestSettings, router},
 };
-use telemetry::{LogThrottle, Tracer, metrics::Exporter};
+use telemetry::{LogThrottle, Tracer, metrics::Exporter, output};
 use tokio::{
-    signal::unix::{Signal, SignalKind, signal},
+    signal::unix::SignalKind,
     time::{Instant, sleep_until, timeout_at},
 };
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
-    admin::{server::AdminServer, service::AdminService, support::SupportSources},
+    admin::{server::AdminServer, service::AdminService, support::SupportSources, user_sockets},
     advice::ConnectAdvisor,
     cleanup,
-    cli::say,
     clock_check::ClockCheck,
     cluster_database,
     cluster_join::{self, ClusterJoin},
     cluster_view::ClusterView,
     config::{self, Config},
     environment::{SteadyClock, SystemRandom},
+    erased_names,
     file_storage::FileEnvironment,
     mail, message_search,
-    metrics::{MetricSources, Metrics},
+    metrics::{Disks, MetricSources, Metrics},
     notifications::Notifications,
     open_files,
     service_manager::ServiceManager,
-    settings,
+    settings, signals,
     stores::OpenStore,
 };
 
@@ -62,7 +62,7 @@ const CLIENTS_STOP_TIMEOUT: Duration = Duration::from_secs(8);
 /// # Errors
 /// When the server can't start.
 pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrottle) -> Result<()> {
-    let mut signals = Signals::listen()?;
+    let (mut signals, reload) = signals::listen()?;
     let manager = ServiceManager::connect()?;
     config.listen.settle(free_port)?;
     open_files::raise_limit();
@@ -137,10 +137,15 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
         settings: settings::sockets(&config)?,
     };
     let gateway = Gateway::start(gateway).await?;
-    let cluster = match join {
+    let socket_reports = gateway.meter().reports();
+    user_sockets::answer_other_servers(&users, &socket_reports);
+    let joined = match join {
         Some(join) => Some(join.join(&config, &actors, clock.clone(), random.clone()).await?),
         None => None,
     };
+    let (cluster, link_tls) = joined.unzip();
+    let reloading = reload.run(gateway.reload_certificate(), link_tls, auth.clone());
+    tasks.spawn(stop.clone().run_until_cancelled_owned(reloading));
     cluster.iter().for_each(|cluster| advisor.open(cluster));
     if let (Some(cluster), OpenStore::Scylla(store)) = (&cluster, &opened) {
         let watch = cluster_database::watch(store.clone(), cluster.clone(), random.clone());
@@ -149,6 +154,7 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     let view = ClusterView {
         rooms: rooms.clone(),
         users,
+        socket_reports,
         cluster: cluster.clone(),
         public: settings::public_url(&config.listen),
         stop: leaving.clone(),
@@ -168,15 +174,15 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
         rooms: rooms.clone(),
         notifier: notifications.notifier,
         store: opened.clone(),
+        disks: Disks::watch(&config).context("can't watch the disk space")?,
         repeats: repeats.clone(),
         tracer,
         take_snapshot: Box::new(move || snapshots.snapshot()),
         certificates: settings::certificates(&config)?,
     };
     let metrics = Arc::new(Metrics::new(parts));
-    if config.telemetry.metrics_s > 0
-        && let Some((collector, _)) = settings::telemetry(&config)?
-    {
+    if let Some(destination) = &config.telemetry.metrics {
+        let collector = settings::collector(&config, destination)?;
         let every = Duration::from_secs(config.telemetry.metrics_s.into());
         let exporter = Exporter::new(collector).context("can't export metrics to telemetry.endpoint")?;
         tasks.spawn(metrics.clone().export(exporter, clock.clone(), every, stop.clone()));
@@ -204,8 +210,17 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
         AdminServer { service, metrics, health: health.clone(), tasks: tasks.clone(), stop: stop.clone() };
     open_admin(&admin, &config).await?;
     tasks.spawn(log_repeats(repeats.clone(), stop.clone()));
-    let cleanup = cleanup::run(store.clone(), clock.clone(), config.retention.activity_days.into());
+    let cleanup = cleanup::run(
+        store.clone(),
+        clock.clone(),
+        config.retention.activity_days.into(),
+        config.store.folder.clone(),
+    );
     tasks.spawn(stop.clone().run_until_cancelled_owned(cleanup));
+    let erasing = erased_names::run(store.clone(), rooms.clone());
+    let erasing = tasks.spawn(leaving.clone().run_until_cancelled_owned(erasing));
+    // It goes on in the background if it takes longer.
+    let _ = tokio::time::timeout(erased_names::HEAD_START, erasing).await;
     log_registration(config.auth.registration);
     health.set_started(true);
     // A server that can't join its cluster never gets ready, and still stops on a signal.
@@ -216,7 +231,7 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     let mut stop_delay = Duration::ZERO;
     if is_ready {
         tracing::info!(address = %gateway.local_addr(), folder = ?config.store.folder, "ready");
-        say(&format!("Rookery is at {}/", settings::public_url(&config.listen)))?;
+        output::stdout().print(&format!("Rookery is at {}/", settings::public_url(&config.listen)));
         manager.tell_ready();
         let is_interrupted = tokio::select! {
             signal = signals.next() => signal == SignalKind::interrupt(),
@@ -300,10 +315,11 @@ async fn keep_ready(
     let _ = was_ready.await;
 }
 
-/// Logs how often suppressed warnings and errors were repeated.
+/// Logs how often suppressed warnings and errors were repeated, and how many lines were dropped.
 async fn log_repeats(repeats: LogThrottle, stop: CancellationToken) {
     while stop.run_until_cancelled(tokio::time::sleep(SUMMARY_INTERVAL)).await.is_some() {
         repeats.log_suppressed();
+        output::log_dropped();
     }
 }
 
@@ -346,24 +362,4 @@ fn free_port(address: SocketAddr) -> Result<SocketAddr> {
     let listener =
         TcpListener::bind(address).with_context(|| format!("can't listen on listen.address {address}"))?;
     Ok(listener.local_addr()?)
-}
-
-/// SIGTERM and SIGINT.
-struct Signals {
-    terminate: Signal,
-    interrupt: Signal,
-}
-
-impl Signals {
-    fn listen() -> Result<Self> {
-        Ok(Self { terminate: signal(SignalKind::terminate())?, interrupt: signal(SignalKind::interrupt())? })
-    }
-
-    /// Waits for the next signal, and says which it was.
-    async fn next(&mut self) -> SignalKind {
-        tokio::select! {
-            _ = self.terminate.recv() => SignalKind::terminate(),
-            _ = self.interrupt.recv() => SignalKind::interrupt(),
-        }
-    }
 }

@@ -2,7 +2,8 @@
 
 use std::{path::Path, time::Duration};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, anyhow};
+use credentials::SharedSecret;
 use gateway::{
     SocketSettings, TlsFiles,
     auth::{AuthSettings, Seal},
@@ -134,18 +135,18 @@ fn seal(config: &config::AuthConfig) -> Result<Option<Seal>> {
     let previous = secret("auth.seal_secret_file_previous", &config.seal_secret_file_previous)?;
     let Some(current) = current else { return Ok(None) };
     // `secret` has checked the length of both, so that its error names the file.
-    Ok(Some(Seal::new(&current, previous.as_deref())?))
+    Ok(Some(Seal::from_secrets(&current, previous.as_ref())?))
 }
 
-/// The secret in a file without surrounding white space; `None` without a file.
-fn secret(key: &str, file: &Path) -> Result<Option<Vec<u8>>> {
+/// The secret in a file; `None` without a file.
+fn secret(key: &str, file: &Path) -> Result<Option<SharedSecret>> {
     if file.as_os_str().is_empty() {
         return Ok(None);
     }
-    let bytes = std::fs::read(file).with_context(|| format!("can't read {key} {}", file.display()))?;
-    let secret = bytes.trim_ascii();
-    Seal::new(secret, None).with_context(|| format!("{key} {}", file.display()))?;
-    Ok(Some(secret.to_vec()))
+    let secret = SharedSecret::read(file).map_err(|error| anyhow!(error.reason));
+    let secret = secret.with_context(|| format!("can't read {key} {}", file.display()))?;
+    Seal::from_secrets(&secret, None).with_context(|| format!("{key} {}", file.display()))?;
+    Ok(Some(secret))
 }
 
 pub(crate) fn sockets(config: &Config) -> Result<SocketSettings> {
@@ -164,6 +165,7 @@ pub(crate) fn sockets(config: &Config) -> Result<SocketSettings> {
         hosts: listen.hosts.iter().cloned().chain(own_hosts(config)).collect(),
         files_host: files_host(config),
         hsts_max_age: seconds(listen.hsts_max_age_s),
+        keep_alive: seconds(listen.keep_alive_s),
         trusted_proxies: listen.trusted_proxies()?,
         proxy_header: match listen.proxy_header {
             config::ProxyHeader::XForwardedFor => ProxyHeader::XForwardedFor,
@@ -172,7 +174,7 @@ pub(crate) fn sockets(config: &Config) -> Result<SocketSettings> {
         max_connections: limits.connections,
         max_connections_per_address: limits.connections_per_address,
         max_unidentified_per_address: limits.unidentified_per_address,
-        outbox_bytes: limits.outbox_kib * 1024,
+        outbox_bytes: limits.outbox_kib.saturating_mul(1024),
         write_deadline: seconds(limits.write_deadline_s),
         heartbeat: seconds(limits.heartbeat_s),
         frames: Rate { per_second: limits.frames_per_second, burst: limits.frames_burst },
@@ -196,7 +198,7 @@ fn files_host(config: &Config) -> Option<String> {
 }
 
 fn host_of(url: &str) -> Option<String> {
-    url.parse::<Uri>().ok()?.host().map(str::to_ascii_lowercase)
+    url.parse::<Uri>().ok()?.host().map(|host| host.trim_end_matches('.').to_ascii_lowercase())
 }
 
 pub(crate) fn registration(config: config::Registration) -> Registration {
@@ -236,13 +238,9 @@ fn uses_https(listen: &config::ListenConfig) -> bool {
     listen.has_tls() || listen.behind_proxy || public_url(listen).starts_with("https://")
 }
 
-/// The collector and which messages are traced, if an endpoint is configured.
-pub(crate) fn telemetry(config: &Config) -> Result<Option<(Collector, SamplingConfig)>> {
+/// The collector for traces or for metrics.
+pub(crate) fn collector(config: &Config, destination: &config::Destination) -> Result<Collector> {
     let telemetry = &config.telemetry;
-    if telemetry.endpoint.is_empty() {
-        return Ok(None);
-    }
-    let milliseconds = |number: u32| Duration::from_millis(number.into());
     let mut resource = vec![
         (names::SERVICE_NAME.to_owned(), telemetry.service_name.clone()),
         (names::SERVICE_VERSION.to_owned(), env!("CARGO_PKG_VERSION").to_owned()),
@@ -251,23 +249,30 @@ pub(crate) fn telemetry(config: &Config) -> Result<Option<(Collector, SamplingCo
         resource.push((names::SERVICE_INSTANCE_ID.to_owned(), cluster_join::node_name(&config.cluster)?));
     }
     resource.extend(telemetry.attributes()?);
-    let collector = Collector {
-        endpoint: telemetry.endpoint.clone(),
-        protocol: match telemetry.protocol {
+    Ok(Collector {
+        endpoint: destination.endpoint.clone(),
+        protocol: match destination.protocol {
             config::OtlpProtocol::Grpc => Protocol::Grpc,
             config::OtlpProtocol::Http => Protocol::Http,
         },
-        headers: telemetry.headers()?,
-        timeout: milliseconds(telemetry.timeout_ms),
+        headers: match &destination.headers {
+            Some(headers) => headers.iter().map(|(name, value)| (name.clone(), value.0.clone())).collect(),
+            None => telemetry.headers()?,
+        },
+        timeout: Duration::from_millis(destination.timeout_ms.into()),
         resource,
         queue: telemetry.queue,
-    };
-    let sampling = SamplingConfig {
-        ratio: telemetry.ratio,
-        extra_per_second: telemetry.extra_per_second,
-        slow: milliseconds(telemetry.slow_ms),
-    };
-    Ok(Some((collector, sampling)))
+    })
+}
+
+/// Which messages are traced.
+pub(crate) fn sampling(config: &config::TelemetryConfig) -> SamplingConfig {
+    SamplingConfig {
+        ratio: config.ratio,
+        extra_per_second: config.extra_per_second,
+        slow: Duration::from_millis(config.slow_ms.into()),
+        parent_based: config.parent_based,
+    }
 }
 
 /// The URL under which browsers reach this server, without a slash at the end.

@@ -5,6 +5,7 @@
 use std::{
     fs,
     path::{Path, PathBuf},
+    process::Command,
 };
 
 /// Folders with files that are made or fetched, not written.
@@ -117,6 +118,25 @@ fn files_that_pages_name_exist() {
         let paths = paths.filter(|path| !path.split('/').any(|folder| MADE.contains(&folder)));
         let gone = paths.filter(|path| !root.join(path).exists());
         missing.extend(gone.map(|path| format!("{}: {path}", page.display())));
+    }
+    assert_eq!(missing, Vec::<String>::new());
+}
+
+#[test]
+fn packages_have_the_files_that_their_pages_link_to_or_tell_operators_to_use() {
+    let folder = tempfile::tempdir().unwrap();
+    let manual = folder.path();
+    assert!(Command::new(root().join("scripts/manual")).arg(manual).status().unwrap().success());
+    let pages: Vec<PathBuf> = written(manual).into_iter().filter(|path| ends_with(path, &["md"])).collect();
+    assert!(pages.len() > 20, "{pages:?}");
+    let mut missing = Vec::new();
+    for page in pages {
+        missing.extend(broken_links(&page));
+        let text = fs::read_to_string(&page).unwrap();
+        let words = text.split(|char: char| !char.is_ascii_alphanumeric() && !"-_/.".contains(char));
+        let named = words.filter(|word| word.starts_with("deploy/") || word.starts_with("examples/"));
+        let absent = named.map(|path| path.trim_end_matches('.')).filter(|path| !manual.join(path).exists());
+        missing.extend(absent.map(|path| format!("{}: {path}", page.display())));
     }
     assert_eq!(missing, Vec::<String>::new());
 }

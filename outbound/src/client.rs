@@ -18,10 +18,7 @@ use hyper_util::{
     client::legacy::Client,
     rt::{TokioExecutor, TokioIo, TokioTimer},
 };
-use rustls::{
-    ClientConfig, RootCertStore,
-    pki_types::{CertificateDer, pem::PemObject},
-};
+use rustls::{ClientConfig, RootCertStore};
 use tokio::{net::TcpStream, time::timeout};
 use tower::util::MapFuture;
 
@@ -250,12 +247,7 @@ fn roots(file: Option<&Path>) -> Result<RootCertStore, ClientError> {
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     let Some(path) = file else { return Ok(roots) };
     let wrong = |reason: String| ClientError::CaFile { path: path.to_owned(), reason };
-    let own = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let own = own.map_err(|error| wrong(error.to_string()))?;
-    if own.is_empty() {
-        return Err(wrong("holds no certificate".to_owned()));
-    }
-    for certificate in own {
+    for certificate in credentials::read_certificates(path).map_err(|error| wrong(error.reason))? {
         roots.add(certificate).map_err(|error| wrong(error.to_string()))?;
     }
     Ok(roots)

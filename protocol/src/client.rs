@@ -2,9 +2,9 @@
 
 use std::{borrow::Cow, collections::BTreeMap};
 
-use serde::{Deserialize, Serialize, Serializer};
+use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-use crate::{Body, Incarnation, Kind, RoomId, Seq, UserId, WriterId};
+use crate::{Body, Incarnation, Kind, RoomId, Seq, UserId, WriterId, input};
 
 /// The client's own number for a request; the answer repeats it. At most 2^53 - 1.
 pub type RequestId = u64;
@@ -14,28 +14,40 @@ pub type RequestId = u64;
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum ClientFrame {
     /// Authenticates the client and resumes its rooms; the first frame. Answered with `welcome`.
+    #[serde(deserialize_with = "input::object")]
     Identify(Identify),
     /// Receive all entries of a room. Answered with `opened`, then its entries.
+    #[serde(deserialize_with = "input::object")]
     Open(Open),
     /// Stop receiving them. Answered with `closed`.
+    #[serde(deserialize_with = "input::object")]
     Close(Close),
     /// Send a message to a room. Answered with `ack` or `refused`.
+    #[serde(deserialize_with = "input::object")]
     Send(Send),
     /// Read a page of the log. Answered with `page`.
+    #[serde(deserialize_with = "input::object")]
     History(History),
     /// Move the user's read mark. All devices of the user receive `read_mark`.
+    #[serde(deserialize_with = "input::object")]
     Read(Read),
     /// The user is typing. Not stored, and not answered.
+    #[serde(deserialize_with = "input::object")]
     Typing(Typing),
     /// Receive the presence of some users, and its changes. Answered with `presence`.
+    #[serde(deserialize_with = "input::object")]
     Watch(Watch),
     /// Stop receiving their presence.
+    #[serde(deserialize_with = "input::object")]
     Unwatch(Watch),
     /// Set the user's status on this device.
+    #[serde(deserialize_with = "input::object")]
     Status(Status),
     /// Replace the access token before it expires. Answered with `refreshed`.
+    #[serde(deserialize_with = "input::object")]
     Refresh(Refresh),
     /// Check that the connection works. Answered with `pong`.
+    #[serde(deserialize_with = "input::object")]
     Ping(Ping),
 }
 
@@ -46,17 +58,23 @@ pub struct Identify {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub id: Option<RequestId>,
     /// An access token. Without it and without `ticket`, the `?ticket=` in the address counts.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "input::any_text")]
     pub token: Option<String>,
     /// A ticket of `POST /v1/tickets`, valid once.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "input::any_text")]
     pub ticket: Option<String>,
     /// Name and version of the client, which operators see.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "input::any_text")]
     pub client: Option<String>,
     /// The client's position in each room.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty", deserialize_with = "positions")]
     pub resume: BTreeMap<RoomId, Resume>,
+}
+
+/// Reads `resume`, without the rooms that are `null`.
+fn positions<'de, D: Deserializer<'de>>(deserializer: D) -> Result<BTreeMap<RoomId, Resume>, D::Error> {
+    let rooms: BTreeMap<RoomId, Option<Resume>> = input::or_default(deserializer)?;
+    Ok(rooms.into_iter().filter_map(|(room, position)| Some((room, position?))).collect())
 }
 
 impl std::fmt::Debug for Identify {
@@ -69,13 +87,23 @@ impl std::fmt::Debug for Identify {
     }
 }
 
+/// The optional frames that an `identify` asks for. These fields are not in [`Identify`], because a new field would break
+/// programs that create one. See [`crate::Encoding::encode_identify`].
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Features {
+    /// Asks for [`crate::server::Changed`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub changes: bool,
+}
+
 /// The position of a client in one room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Resume {
     /// The last entry that the client has received.
     pub after: Seq,
     /// Whether to open the room again; otherwise the client receives only its head and unread count.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "input::or_default")]
     pub open: bool,
     /// The incarnation of the room that `after` belongs to.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -167,7 +195,7 @@ struct SendFields<'a> {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     target: Option<Seq>,
     body: Cow<'a, Body>,
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "input::any_text")]
     traceparent: Option<Cow<'a, str>>,
 }
 
@@ -194,11 +222,30 @@ pub struct History {
     /// The room.
     pub room: RoomId,
     /// The position of the page; without it, the newest one.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[serde(default, skip_serializing_if = "Option::is_none", deserialize_with = "page_position")]
     pub from: Option<HistoryFrom>,
     /// Most entries; 1 to [`crate::limits::PAGE_ENTRIES`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub limit: Option<u32>,
+}
+
+/// Reads `from`, whose other keys may be `null`.
+fn page_position<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Option<HistoryFrom>, D::Error> {
+    #[derive(Default, Deserialize)]
+    #[serde(deny_unknown_fields)]
+    struct Keys {
+        before: Option<Seq>,
+        after: Option<Seq>,
+        around: Option<Seq>,
+    }
+    let Keys { before, after, around } = input::or_default(deserializer)?;
+    match (before, after, around) {
+        (None, None, None) => Ok(None),
+        (Some(seq), None, None) => Ok(Some(HistoryFrom::Before(seq))),
+        (None, Some(seq), None) => Ok(Some(HistoryFrom::After(seq))),
+        (None, None, Some(seq)) => Ok(Some(HistoryFrom::Around(seq))),
+        _ => Err(de::Error::custom("use only one of before, after and around")),
+    }
 }
 
 /// The position of a page in the log.

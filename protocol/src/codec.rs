@@ -9,7 +9,7 @@
 //! assert_eq!(Encoding::Json.decode_client(&bytes).unwrap(), frame);
 //! ```
 
-use std::fmt;
+use std::{borrow::Cow, fmt};
 
 use serde::{
     Deserialize, Deserializer, Serialize,
@@ -18,10 +18,11 @@ use serde::{
 
 use crate::{
     Body, ClientFrame, ErrorCode, Incarnation, RoomId, ServerFrame, WriterId,
-    client::{HistoryFrom, RequestId},
+    client::{Features, HistoryFrom, Identify, RequestId},
     entry::BodyError,
+    input,
     limits::{self, Rates},
-    server::Welcome,
+    server::{Changed, Welcome},
 };
 
 /// Initial capacity of the output: most frames fit, and need no second allocation.
@@ -62,6 +63,38 @@ impl Encoding {
     /// programs that create one.
     pub fn encode_welcome(self, welcome: &Welcome, rates: &Rates) -> Vec<u8> {
         self.encode(&RatedWelcome { kind: "welcome", welcome, rates })
+    }
+
+    /// The rate limits in a `welcome`; `None` if it has none, as from early servers.
+    pub fn decode_rates(self, welcome: &[u8]) -> Option<Rates> {
+        #[derive(Deserialize)]
+        struct Rated {
+            rates: Option<Rates>,
+        }
+        self.decode::<Rated>(welcome).ok()?.rates
+    }
+
+    /// Encodes a `changed`.
+    pub fn encode_changed(self, changed: &Changed) -> Vec<u8> {
+        self.encode(&OptionalFrame::Changed(Cow::Borrowed(changed)))
+    }
+
+    /// Decodes a `changed`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
+    pub fn decode_changed(self, bytes: &[u8]) -> Option<Changed> {
+        let OptionalFrame::Changed(changed) = self.decode(bytes).ok()?;
+        Some(changed.into_owned())
+    }
+
+    /// Encodes an `identify` that asks for optional frames.
+    pub fn encode_identify(self, identify: &Identify, features: Features) -> Vec<u8> {
+        self.encode(&IdentifyWithFeatures { kind: "identify", identify, features })
+    }
+
+    /// The optional frames that an `identify` asks for. Only `true` asks for one.
+    pub fn decode_features(self, identify: &[u8]) -> Features {
+        // Clients that ask for none need not be parsed twice.
+        let may_ask = identify.windows(b"changes".len()).any(|word| word == b"changes");
+        if may_ask { self.decode(identify).unwrap_or_default() } else { Features::default() }
     }
 
     /// Encodes a frame of a client.
@@ -107,11 +140,11 @@ impl Encoding {
 
     fn decode<T: DeserializeOwned>(self, bytes: &[u8]) -> Result<T, String> {
         match self {
-            Self::Json => serde_json::from_slice(bytes).map_err(|error| error.to_string()),
+            Self::Json => input::from_json(bytes).map_err(|error| error.to_string()),
             Self::MessagePack => {
                 let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
                 reader.set_max_depth(limits::BODY_DEPTH + 16);
-                let frame = T::deserialize(&mut reader).map_err(|error| error.to_string())?;
+                let frame = input::object(&mut reader).map_err(|error| error.to_string())?;
                 match IgnoredAny::deserialize(&mut reader) {
                     Err(rmp_serde::decode::Error::InvalidMarkerRead(_)) => Ok(frame),
                     Ok(_) | Err(_) => Err("bytes after the frame".to_owned()),
@@ -170,6 +203,25 @@ struct RatedWelcome<'a> {
     #[serde(flatten)]
     welcome: &'a Welcome,
     rates: &'a Rates,
+}
+
+/// An `identify` with the optional frames that it asks for.
+#[derive(Serialize)]
+struct IdentifyWithFeatures<'a> {
+    #[serde(rename = "type")]
+    kind: &'static str,
+    #[serde(flatten)]
+    identify: &'a Identify,
+    #[serde(flatten)]
+    features: Features,
+}
+
+/// A frame that the server sends only on request.
+#[derive(Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+enum OptionalFrame<'a> {
+    #[serde(deserialize_with = "input::object")]
+    Changed(Cow<'a, Changed>),
 }
 
 /// The fields that are needed to answer a frame that can't be decoded. Other fields are skipped, so that a text which is
@@ -317,7 +369,7 @@ pub fn client_kinds() -> &'static [&'static str] {
     CLIENT_KINDS
 }
 
-/// The `type` of every server frame that this version knows.
+/// The `type` of every [`ServerFrame`].
 pub fn server_kinds() -> &'static [&'static str] {
     SERVER_KINDS
 }

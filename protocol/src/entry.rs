@@ -5,7 +5,7 @@ use std::{fmt, sync::Arc};
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de, ser};
 use serde_json::{Value, value::RawValue};
 
-use crate::{FileId, Incarnation, InviteId, Millis, Seq, UserId, WriterId, limits, value::Plain};
+use crate::{FileId, Incarnation, InviteId, Millis, Seq, UserId, WriterId, input, limits, value::Plain};
 
 /// One entry of a room's log, as clients receive it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
@@ -242,6 +242,11 @@ impl Body {
     /// When the body does not fit the type.
     pub fn parse<T: de::DeserializeOwned>(&self) -> Result<T, serde_json::Error> {
         serde_json::from_str(self.0.get())
+    }
+
+    /// Reads fields that a client has written, by the rules of [`input`].
+    pub(crate) fn fields<T: de::DeserializeOwned>(&self) -> Result<T, serde_json::Error> {
+        input::from_json(self.0.get().as_bytes())
     }
 }
 

@@ -32,7 +32,7 @@ pub fn files_of(kind: &Kind, body: &Body) -> Vec<FileId> {
     if !may_have || !body.as_json().contains("\"files\"") {
         return Vec::new();
     }
-    let Ok(Files { files }) = body.parse() else { return Vec::new() };
+    let Ok(Files { files }) = body.fields() else { return Vec::new() };
     let mut ids: Vec<FileId> = Vec::new();
     for File { id } in files.into_iter().take(MAX_FILES) {
         if !ids.contains(&id) {
@@ -67,11 +67,11 @@ pub fn text_of(body: &Body) -> Option<String> {
     struct File {
         name: String,
     }
-    let Text { text } = body.parse().ok()?;
+    let Text { text } = body.fields().ok()?;
     if !text.is_empty() {
         return Some(text);
     }
-    let files = body.parse::<Files>().map_or_else(|_| Vec::new(), |Files { files }| files);
+    let files = body.fields::<Files>().map_or_else(|_| Vec::new(), |Files { files }| files);
     let names: Vec<String> = files.into_iter().take(MAX_FILES).map(|file| file.name).collect();
     Some(names.join(", "))
 }

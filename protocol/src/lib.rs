@@ -5,10 +5,11 @@
 //!
 //! * [`ids`]: rooms, users, devices, writers;
 //! * [`entry`]: entries of a room's log; [`moderation`]: those that only administrators cause; [`mentions`]: whom a message mentions;
-//!   [`threads`]: replies beside the room; [`files`]: files in messages;
+//!   [`threads`]: replies beside the room; [`files`]: files in messages; [`markup`]: what their text means;
+//!   [`current`]: messages after their edits;
 //! * [`client`] and [`server`]: the frames, one enum for each direction;
 //! * [`error`] and [`close`]: why a request is refused, and why a connection ends;
-//! * [`codec`]: encodes frames as JSON or MessagePack, and decodes them;
+//! * [`codec`]: encodes frames as JSON or MessagePack, and decodes them; [`input`]: the rules for reading them;
 //! * [`limits`]: all limits that a client can reach.
 //!
 //! Versions can mix: unknown fields are ignored, and an unknown frame is answered with `unsupported`. Each frame has an example in
@@ -33,11 +34,14 @@
 pub mod client;
 pub mod close;
 pub mod codec;
+pub mod current;
 pub mod entry;
 pub mod error;
 pub mod files;
 pub mod ids;
+pub mod input;
 pub mod limits;
+pub mod markup;
 pub mod mentions;
 pub mod moderation;
 pub mod server;

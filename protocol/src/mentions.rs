@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Body, Kind, UserId};
+use crate::{Body, Kind, UserId, input};
 
 /// Most users that one message mentions.
 pub const MAX_USERS: usize = 50;
@@ -23,10 +23,10 @@ pub const FREE_ROOM_MEMBERS: u64 = 20;
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Mentions {
     /// The mentioned users.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "input::or_default")]
     pub users: Vec<UserId>,
     /// Whether it mentions everybody in the room.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub room: bool,
 }
 
@@ -41,7 +41,7 @@ impl Mentions {
         if !kind.is_message() || !body.as_json().contains("\"mentions\"") {
             return None;
         }
-        let Mentioning { mentions } = body.parse().ok()?;
+        let Mentioning { mentions } = body.fields().ok()?;
         (mentions.room || !mentions.users.is_empty()).then_some(mentions)
     }
 

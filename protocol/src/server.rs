@@ -6,6 +6,7 @@ use crate::{
     DeviceId, Entry, ErrorCode, Incarnation, Millis, RoomId, Seq, SessionId, UserId, WriterId,
     client::{PresenceStatus, RequestId},
     entry::{Durability, Role},
+    input,
     limits::Limits,
 };
 
@@ -14,40 +15,58 @@ use crate::{
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum ServerFrame {
     /// The answer to `identify`.
+    #[serde(deserialize_with = "input::object")]
     Welcome(Welcome),
     /// The room is open. Its next entry is `after + 1`, unless a `gap` comes first.
+    #[serde(deserialize_with = "input::object")]
     Opened(Opened),
     /// The room is closed.
+    #[serde(deserialize_with = "input::object")]
     Closed(Closed),
     /// Entries of an open room, in order.
+    #[serde(deserialize_with = "input::object")]
     Entries(Entries),
     /// Entries that are not sent; read them with `history`.
+    #[serde(deserialize_with = "input::object")]
     Gap(Gap),
     /// The client's position is no longer valid: forget the room's entries, and continue behind `head`.
+    #[serde(deserialize_with = "input::object")]
     Reset(Reset),
     /// New entries in rooms that are not open, at most once a second for each room.
+    #[serde(deserialize_with = "input::object")]
     Heads(Heads),
     /// A message is stored; in an ephemeral room, it is ordered.
+    #[serde(deserialize_with = "input::object")]
     Ack(Ack),
     /// A message is not accepted.
+    #[serde(deserialize_with = "input::object")]
     Refused(Refused),
     /// A page of the log.
+    #[serde(deserialize_with = "input::object")]
     Page(Page),
     /// The user's read mark has moved, on this or another device.
+    #[serde(deserialize_with = "input::object")]
     ReadMark(ReadMark),
     /// Somebody is typing. Stop showing it after five seconds.
+    #[serde(deserialize_with = "input::object")]
     Typing(Typing),
     /// The presence of watched users, or its changes.
+    #[serde(deserialize_with = "input::object")]
     Presence(Presence),
     /// The user's own status, combined over all devices.
+    #[serde(deserialize_with = "input::object")]
     Status(OwnStatus),
     /// The answer to `refresh`.
+    #[serde(deserialize_with = "input::object")]
     Refreshed(Refreshed),
     /// The answer to `ping`.
+    #[serde(deserialize_with = "input::object")]
     Pong(Pong),
     /// The server is about to close the connection; the close code follows.
+    #[serde(deserialize_with = "input::object")]
     Goodbye(Goodbye),
     /// A request was refused, or a frame could not be decoded.
+    #[serde(deserialize_with = "input::object")]
     Error(Error),
 }
 
@@ -147,11 +166,11 @@ pub struct Heads {
     /// Rooms that are not open, and those of `threads`. At least one.
     pub rooms: Vec<Head>,
     /// Threads that the user follows, also in open rooms.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "input::or_default")]
     pub threads: Vec<ThreadHead>,
 }
 
-/// What is new in a [thread](crate::threads) that the user follows.
+/// What is new in a [thread](crate::threads) that the user follows. Without `head` and `read`, a reply was deleted.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ThreadHead {
     /// The room.
@@ -176,7 +195,7 @@ pub struct Head {
     /// Messages and replies behind the user's read mark; in an ephemeral room, all entries.
     pub unread: u64,
     /// Those of them that mention the user or everybody in the room.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero", deserialize_with = "input::or_default")]
     pub mentions: u64,
 }
 
@@ -250,7 +269,7 @@ pub struct ReadMark {
     /// What is left, as in [`Head`].
     pub unread: u64,
     /// Those of them that mention the user or everybody in the room.
-    #[serde(default, skip_serializing_if = "is_zero")]
+    #[serde(default, skip_serializing_if = "is_zero", deserialize_with = "input::or_default")]
     pub mentions: u64,
 }
 
@@ -292,6 +311,21 @@ pub struct UserPresence {
 pub struct OwnStatus {
     /// The status; `invisible` is shown to the user only.
     pub status: PresenceStatus,
+}
+
+/// Something has changed that clients read through REST. Best effort, and only for connections that ask for it: see
+/// [`crate::client::Features`].
+///
+/// It is no [`ServerFrame`], because a new variant would break programs that match all of them. Decode it with
+/// [`crate::Encoding::decode_changed`].
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Changed {
+    /// Users whose profile has changed: watched ones, and the user of this connection.
+    #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "input::or_default")]
+    pub profiles: Vec<UserId>,
+    /// Whether the user's preferences have changed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub preferences: bool,
 }
 
 /// The server has accepted the new access token.

@@ -2,7 +2,7 @@
 
 use serde::Deserialize;
 
-use crate::{Body, Kind, Seq};
+use crate::{Body, Kind, Seq, input};
 
 /// A reply in a thread: an entry of the kind `reply` with `"thread": true` in its body.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -28,14 +28,14 @@ impl ThreadReply {
         #[derive(Deserialize)]
         struct Flags {
             thread: bool,
-            #[serde(default)]
+            #[serde(default, deserialize_with = "input::or_default")]
             also_in_room: bool,
         }
         // Most replies have no such field, and need not be parsed.
         if *kind != Kind::Reply || !body.as_json().contains("\"thread\"") {
             return None;
         }
-        let Flags { thread, also_in_room } = body.parse().ok()?;
+        let Flags { thread, also_in_room } = body.fields().ok()?;
         thread.then_some(Self { root: target?, also_in_room })
     }
 

@@ -11,7 +11,7 @@ use rookery_protocol::{
     limits,
 };
 use serde_json::{Value, json};
-use support::{Direction, Fixture, all_fixtures, document, root, values};
+use support::{Direction, Fixture, all_fixtures, document, optional_fixtures, root, values};
 
 fn asyncapi() -> Value {
     serde_saphyr::from_str(&document("asyncapi.yaml")).expect("the document is YAML")
@@ -76,7 +76,7 @@ fn words<'a>(asyncapi: &'a Value, pointer: &str) -> Vec<&'a str> {
 #[test]
 fn every_fixture_is_valid_and_has_only_documented_fields() {
     let validators = strict_validators();
-    for fixture in all_fixtures() {
+    for fixture in all_fixtures().into_iter().chain(optional_fixtures()) {
         if let Err(error) = validators[&message_of(&fixture)].validate(&fixture.json()) {
             panic!("{}/{}: {error} at {}", fixture.direction.name(), fixture.name, error.instance_path());
         }
@@ -89,8 +89,9 @@ fn every_message_is_a_frame_and_every_frame_a_message() {
     let documented: BTreeSet<_> = messages(&asyncapi).keys().cloned().collect();
     let client = client_kinds().iter().map(|kind| format!("client.{kind}"));
     let server = server_kinds().iter().map(|kind| format!("server.{kind}"));
-    assert_eq!(documented, client.chain(server).collect());
-    assert_eq!(documented, all_fixtures().iter().map(message_of).collect());
+    let optional = optional_fixtures().map(|fixture| message_of(&fixture));
+    assert_eq!(documented, client.chain(server).chain(optional.clone()).collect());
+    assert_eq!(documented, all_fixtures().iter().map(message_of).chain(optional).collect());
     for (name, message) in messages(&asyncapi) {
         let kind = name.split_once('.').map(|(_, kind)| kind);
         assert_eq!(message["name"].as_str(), kind);

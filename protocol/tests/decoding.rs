@@ -15,14 +15,17 @@ use proptest::{
     test_runner::TestRunner,
 };
 use rookery_protocol::{
-    ClientFrame, DecodeError, Encoding,
+    Body, ClientFrame, DecodeError, Encoding, Kind, UserId,
     client::Ping,
     codec::{client_kinds, server_kinds},
+    files::files_of,
     limits,
+    mentions::Mentions,
+    threads::ThreadReply,
 };
 use serde::Serialize;
 use serde_json::{Value, json};
-use support::{Direction, all_fixtures};
+use support::{Direction, all_fixtures, optional_fixtures, values};
 
 /// Many enough to find what is common, few enough for every run: about two seconds in all.
 const CASES: u32 = 2_048;
@@ -265,6 +268,102 @@ proptest! {
             prop_assert_eq!(encoding.decode_client(&bytes), Err(DecodeError::TooLarge));
         }
     }
+}
+
+/// The fixtures, and frames with the optional fields that no fixture has.
+fn examples() -> Vec<(Direction, Value)> {
+    let room = "a".repeat(32);
+    let head = json!({ "room": room, "head": 3, "unread": 2, "mentions": 1 });
+    let mut examples = FIXTURES.clone();
+    examples.extend(
+        [
+            json!({ "type": "heads", "rooms": [head], "threads": [] }),
+            json!({ "type": "read_mark", "room": room, "seq": 1, "unread": 2, "mentions": 1 }),
+        ]
+        .map(|frame| (Direction::Server, frame)),
+    );
+    examples
+}
+
+#[test]
+fn null_is_absent_in_every_field_of_every_frame() {
+    for ((direction, frame), encoding) in examples().iter().flat_map(|one| Encoding::ALL.map(|it| (one, it)))
+    {
+        let outcome = |frame: &Value| read(*direction, encoding, &write(encoding, frame)).ok();
+        assert!(outcome(frame).is_some(), "{frame}");
+        for (pointer, _) in values(frame).into_iter().filter(|(pointer, _)| !pointer.contains("/body/")) {
+            let Some((parent, name)) = pointer.rsplit_once('/') else { continue };
+            let (mut absent, mut null) = (frame.clone(), frame.clone());
+            let Some(fields) = absent.pointer_mut(parent).and_then(Value::as_object_mut) else { continue };
+            fields.remove(name);
+            *null.pointer_mut(&pointer).unwrap() = Value::Null;
+            assert_eq!(outcome(&null), outcome(&absent), "{encoding:?} {null}");
+        }
+    }
+}
+
+#[test]
+fn null_is_absent_in_a_changed_frame() {
+    let [_, changed] = optional_fixtures().map(|fixture| fixture.json());
+    for encoding in Encoding::ALL {
+        let decode = |frame: &Value| encoding.decode_changed(&write(encoding, frame));
+        assert!(decode(&changed).is_some());
+        let empty = decode(&json!({ "type": "changed", "profiles": null, "preferences": null })).unwrap();
+        assert!(empty.profiles.is_empty() && !empty.preferences);
+    }
+}
+
+#[test]
+fn an_array_is_no_object_in_any_place_of_any_frame() {
+    for ((direction, frame), encoding) in examples().iter().flat_map(|one| Encoding::ALL.map(|it| (one, it)))
+    {
+        for (pointer, value) in values(frame).into_iter().filter(|(pointer, _)| !pointer.contains("/body/")) {
+            let Some(fields) = value.as_object() else { continue };
+            for array in [json!([]), json!([null]), fields.values().cloned().collect()] {
+                let mut changed = frame.clone();
+                *changed.pointer_mut(&pointer).unwrap() = array;
+                let error = read(*direction, encoding, &write(encoding, &changed)).unwrap_err();
+                assert!(error.to_string().contains("an object"), "{encoding:?} {changed}: {error}");
+            }
+        }
+    }
+}
+
+#[test]
+fn what_a_client_does_not_have_may_be_empty() {
+    let room = "a".repeat(32);
+    let send =
+        json!({ "type": "send", "room": room, "kind": "message", "body": { "a": null, "b": "", "c": [] } });
+    let history = json!({ "type": "history", "id": 1, "room": room });
+    let mut after = history.clone();
+    after["from"] = json!({ "after": 7 });
+    for (meant, field, sent) in [
+        (&send, "writer", json!("")),
+        (&history, "from", json!({})),
+        (&after, "from", json!({ "before": null, "after": 7, "around": null })),
+    ] {
+        let mut frame = meant.clone();
+        frame[field] = sent;
+        for encoding in Encoding::ALL {
+            assert_eq!(read(Direction::Client, encoding, &write(encoding, &frame)).as_ref(), Ok(meant));
+        }
+    }
+}
+
+#[test]
+fn the_fields_of_a_body_are_read_by_the_same_rules() {
+    let body = |value: Value| Body::new(&value).unwrap();
+    let user = UserId::from_u128(1);
+    let mentions = |value: Value| Mentions::of(&Kind::Message, &body(json!({ "mentions": value })));
+    assert_eq!(mentions(json!({ "users": [user], "room": null })).unwrap().users, [user]);
+    assert!(mentions(json!({ "users": null, "room": true })).unwrap().room);
+    assert_eq!(mentions(json!([[user], true])), None);
+    assert_eq!(files_of(&Kind::Message, &body(json!({ "files": [[user]] }))), []);
+    let reply = body(json!({ "thread": true, "also_in_room": null }));
+    assert_eq!(
+        ThreadReply::of(&Kind::Reply, Some(7), &reply),
+        Some(ThreadReply { root: 7, also_in_room: false })
+    );
 }
 
 #[test]

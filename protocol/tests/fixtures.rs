@@ -5,13 +5,14 @@ mod support;
 use std::collections::{BTreeMap, BTreeSet};
 
 use rookery_protocol::{
-    ClientFrame, CloseCode, Encoding, ErrorCode, Kind, ServerFrame,
+    ClientFrame, CloseCode, DecodeError, Encoding, ErrorCode, Kind, ServerFrame,
+    client::Features,
     close::ComeBack,
     codec::{client_kinds, server_kinds},
     entry::{Mask, Membership, MembershipChange, RoomChange},
 };
 use serde_json::{Value, json};
-use support::{Direction, Fixture, all_fixtures, fixtures, names_in, root};
+use support::{Direction, Fixture, all_fixtures, fixtures, names_in, optional_fixtures, root};
 
 /// The kind that a frame has on the wire. A new frame does not compile until it is named here, and does not pass
 /// until a file of that name exists.
@@ -111,6 +112,36 @@ fn a_server_frame_is_written_as_it_was_read_in_both_encodings() {
 }
 
 #[test]
+fn optional_frames_are_written_as_they_were_read_and_unknown_to_programs_that_do_not_ask() {
+    let [identify, changed] = optional_fixtures();
+    let (json, packed) = (Encoding::Json, Encoding::MessagePack);
+    let features = json.decode_features(identify.text.as_bytes());
+    assert!(features.changes);
+    let ClientFrame::Identify(request) = read_client(json, identify.text.as_bytes(), "identify") else {
+        panic!("it is an identify");
+    };
+    assert_eq!(
+        serde_json::from_slice::<Value>(&json.encode_identify(&request, features)).unwrap(),
+        identify.json()
+    );
+    let bytes = packed.encode_identify(&request, features);
+    assert_eq!(rmp_serde::from_slice::<Value>(&bytes).unwrap(), identify.json());
+    assert_eq!(packed.decode_features(&bytes), features);
+    for other in [json!(null), json!(false), json!("yes")] {
+        let frame = json!({ "type": "identify", "changes": other }).to_string();
+        assert_eq!(json.decode_features(frame.as_bytes()), Features::default());
+    }
+
+    let frame = json.decode_changed(changed.text.as_bytes()).unwrap();
+    assert_eq!(serde_json::from_slice::<Value>(&json.encode_changed(&frame)).unwrap(), changed.json());
+    let bytes = packed.encode_changed(&frame);
+    assert_eq!(rmp_serde::from_slice::<Value>(&bytes).unwrap(), changed.json());
+    assert_eq!(packed.decode_changed(&bytes), Some(frame));
+    assert!(matches!(packed.decode_server(&bytes), Err(DecodeError::Unsupported { .. })));
+    assert_eq!(json.decode_changed(br#"{"type":"pong","server_time":1}"#), None);
+}
+
+#[test]
 fn messagepack_holds_the_same_map_as_json() {
     for fixture in all_fixtures() {
         let packed = match fixture.direction {
@@ -152,7 +183,10 @@ fn each_kind_has_a_plain_fixture_and_no_other_file_lies_beside_them() {
             assert!(plain.contains(*kind), "{}/{kind}.json is missing", direction.name());
         }
     }
-    assert_eq!(names_in(&root()), ["client", "codes.json", "scenarios.json", "server"]);
+    assert_eq!(
+        names_in(&root()),
+        ["client", "codes.json", "markup.json", "optional", "scenarios.json", "server"]
+    );
 }
 
 #[test]

@@ -21,7 +21,7 @@ use std::{
 use actors::{Clock, Rooms, Users};
 use futures_util::{StreamExt, stream};
 use protocol::{RoomId, UserId};
-use store::Store;
+use store::{Store, strangers::StrangerLimits};
 use tokio::{
     sync::Semaphore,
     task::JoinSet,
@@ -75,6 +75,7 @@ impl Default for NotifierSettings {
 /// Notifies users of messages.
 pub struct Notifier {
     store: Arc<dyn Store>,
+    stranger_limits: StrangerLimits,
     users: Users,
     clock: Arc<dyn Clock>,
     push: Arc<WebPush>,
@@ -97,6 +98,7 @@ impl Notifier {
         settings: NotifierSettings,
     ) -> Arc<Self> {
         Arc::new(Self {
+            stranger_limits: StrangerLimits::new(Arc::clone(&store)),
             store,
             users,
             clock,
@@ -138,7 +140,7 @@ impl Notifier {
             match candidates {
                 Ok(candidates) => {
                     for candidate in candidates {
-                        self.add(candidate, &mut tasks);
+                        self.add(candidate, &rooms, &mut tasks);
                     }
                 }
                 Err(error) => tracing::warn!(%error, "can't look up whom to notify of a message"),
@@ -147,7 +149,7 @@ impl Notifier {
     }
 
     /// Lets a candidate wait, together with earlier ones of the same room.
-    fn add(self: &Arc<Self>, new: Candidate, tasks: &mut JoinSet<()>) {
+    fn add(self: &Arc<Self>, new: Candidate, rooms: &Rooms, tasks: &mut JoinSet<()>) {
         let key = (new.user, new.room);
         match self.waiting().entry(key) {
             Entry::Occupied(mut waiting) => return waiting.get_mut().merge(new),
@@ -159,14 +161,14 @@ impl Notifier {
             self.waiting().remove(&key);
             return self.counters.of(PushOutcome::Dropped).add(1);
         };
-        let notifier = Arc::clone(self);
+        let (notifier, rooms) = (Arc::clone(self), rooms.clone());
         tasks.spawn(async move {
             let _permits = (of_user, of_all);
-            notifier.notify(key).await;
+            notifier.notify(key, &rooms).await;
         });
     }
 
-    async fn notify(&self, key: (UserId, RoomId)) {
+    async fn notify(&self, key: (UserId, RoomId), rooms: &Rooms) {
         let connected_delay = Instant::now() + self.settings.connected_delay;
         sleep(self.settings.delay).await;
         if self.users.is_attentive(key.0).await {
@@ -178,19 +180,7 @@ impl Notifier {
             return;
         }
         // Boxed, so that those that wait take little memory.
-        Box::pin(self.send(&candidate)).await;
-    }
-
-    async fn send(&self, candidate: &Candidate) {
-        let notification = {
-            let _lookup = self.lookups.acquire().await;
-            self.prepare(candidate).await
-        };
-        match notification {
-            Ok(Some(notification)) => self.deliver(&notification).await,
-            Ok(None) => {}
-            Err(error) => tracing::warn!(%error, "can't prepare a notification"),
-        }
+        Box::pin(self.send(&candidate, rooms)).await;
     }
 
     fn waiting(&self) -> MutexGuard<'_, HashMap<(UserId, RoomId), Candidate>> {

@@ -4,9 +4,13 @@
 mod support;
 
 use actors::rooms::RoomCommand;
+use protocol::{Kind, entry::HistoryAccess};
 use rookery_push::counters::PushOutcome;
 use serde_json::json;
-use store::notifications::{NotificationLevel, QuietHours, RoomNotifications, UserNotifications};
+use store::{
+    notifications::{NotificationLevel, QuietHours, RoomNotifications, UserNotifications},
+    strangers::NOTIFICATION_BURST,
+};
 use tokio_util::sync::CancellationToken;
 
 use self::support::{FORBIDDEN, NOW, always, scene, scene_with};
@@ -248,4 +252,62 @@ async fn a_subscription_with_an_invalid_key_is_deleted() {
     scene.has_no_subscription(bob).await;
     assert_eq!(scene.all_received().await.len(), 0);
     assert_eq!(scene.notifier.counters().of(PushOutcome::Failed).get(), 1);
+}
+
+#[tokio::test]
+async fn a_notification_has_what_its_receiver_may_read_when_it_is_sent() {
+    let answers = CancellationToken::new();
+    let scene = scene_with(9, answers.clone()).await;
+    let (ann, bob, cyd) =
+        (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await, scene.sign_up(3, "/cyd").await);
+    let room = scene.create_room(&[ann, bob]).await;
+    let history = Some(HistoryAccess::SinceJoined);
+    let update =
+        RoomCommand::Update { name: None, topic: None, visibility: None, history, slow_mode_s: None };
+    scene.actors.rooms.command(room, ann, update).await.unwrap();
+    let shows_text = UserNotifications { shows_text: true, ..UserNotifications::default() };
+    for user in [bob, cyd] {
+        scene.store.set_user_notifications(user, shows_text).await.unwrap();
+    }
+    let edited = scene.send(room, ann, "At 8", &[bob, cyd]).await;
+    let deleted = scene.send(room, ann, "A secret", &[bob]).await;
+    scene.post_entry(room, ann, (Kind::Edit, Some(edited)), &json!({ "text": "At **9**,\n`sharp`" })).await;
+    scene.post_entry(room, ann, (Kind::Deletion, Some(deleted)), &json!({})).await;
+    scene.actors.rooms.command(room, cyd, RoomCommand::Join { invite: None }).await.unwrap();
+    answers.cancel();
+    scene.received("/bob", 1).await;
+    let received = scene.all_received().await;
+    let [only] = &received[..] else { panic!("none for who has joined later: {received:?}") };
+    assert_eq!((&only.payload()["seq"], &only.payload()["text"]), (&json!(edited), &json!("At 9, sharp")));
+}
+
+#[tokio::test]
+async fn a_notification_that_is_repeated_has_the_text_of_that_moment() {
+    let scene = scene().await;
+    // The push service asks to come again in a second.
+    let (ann, bob) = (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/first/429/1").await);
+    let shows_text = UserNotifications { shows_text: true, ..UserNotifications::default() };
+    scene.store.set_user_notifications(bob, shows_text).await.unwrap();
+    let room = scene.create_room(&[ann, bob]).await;
+    let seq = scene.send(room, ann, "At 8", &[bob]).await;
+    scene.received("/first/429/1", 1).await;
+    scene.post_entry(room, ann, (Kind::Edit, Some(seq)), &json!({ "text": "At 9" })).await;
+    assert_eq!(scene.received("/first/429/1", 2).await[1].payload()["text"], "At 9");
+}
+
+#[tokio::test]
+async fn strangers_together_cause_only_so_many_notifications() {
+    let scene = scene().await;
+    let (ann, bob) = (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await);
+    for number in 0..=NOTIFICATION_BURST {
+        let stranger = scene.sign_up(u128::from(10 + number), &format!("/{number}")).await;
+        let direct = scene.create_direct(stranger, bob).await;
+        scene.send(direct, stranger, "Hello", &[]).await;
+    }
+    scene.received("/bob", 30).await;
+    let accepted = scene.create_direct(bob, ann).await;
+    scene.send(accepted, ann, "Hello", &[]).await;
+    scene.received("/bob", 31).await;
+    let received = scene.all_received().await;
+    assert_eq!((received.len(), &received[30].payload()["room"]), (31, &json!(accepted)));
 }

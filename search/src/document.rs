@@ -1,6 +1,6 @@
 //! What is found of a message: its text and the names of its files.
 
-use protocol::{Body, Entry, Kind, Millis, Seq, UserId, mentions::Mentions};
+use protocol::{Body, Entry, Kind, Millis, Seq, UserId, markup, mentions::Mentions};
 use serde::Deserialize;
 use serde_json::Value;
 use store::log::Row;
@@ -50,7 +50,7 @@ pub(crate) fn mentions_of(kind: &Kind, body: &Body) -> Mentions {
 /// The parts of a message that can be found.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Content {
-    /// The text.
+    /// The text as it was written, with its markup.
     pub text: String,
     /// The names of its files.
     pub files: Vec<String>,
@@ -72,26 +72,35 @@ impl Content {
         Self { text: text.as_str().unwrap_or_default().to_owned(), files: files.iter().map(name).collect() }
     }
 
-    /// Whether the text has a web address.
+    /// Whether clients show a link in the text.
     pub fn has_link(&self) -> bool {
-        let text = self.text.to_ascii_lowercase();
-        ["http://", "https://"].iter().any(|scheme| {
-            text.match_indices(scheme).any(|(at, _)| {
-                text[at + scheme.len()..].starts_with(|c: char| c.is_alphanumeric() || c == '[')
-            })
-        })
+        markup::has_link(&self.text)
     }
 
-    /// All words, separated by spaces.
+    /// The text as people read it, and the names of the files.
+    pub(crate) fn shown(&self) -> Vec<String> {
+        std::iter::once(markup::plain(&self.text)).chain(self.files.iter().cloned()).collect()
+    }
+
+    /// All words, separated by spaces. If the markup has others, such as the address of a link, they follow.
     pub(crate) fn folded(&self) -> String {
-        let mut folded = String::with_capacity(self.text.len());
-        for part in std::iter::once(&self.text).chain(&self.files) {
-            for word in words(part) {
-                folded.push_str(&word.folded);
-                folded.push(' ');
+        let joined = |text: &str| {
+            let mut joined = String::with_capacity(text.len() + 1);
+            for word in words(text) {
+                joined.push_str(&word.folded);
+                joined.push(' ');
+            }
+            joined
+        };
+        let shown = self.shown();
+        let mut parts: Vec<String> = shown.iter().map(|text| joined(text)).collect();
+        if shown[0] != self.text {
+            let written = joined(&self.text);
+            if written != parts[0] {
+                parts.push(written);
             }
         }
-        folded
+        parts.concat()
     }
 }
 
@@ -119,9 +128,17 @@ mod tests {
     }
 
     #[test]
-    fn a_link_has_a_scheme_and_a_host() {
+    fn words_are_found_as_they_are_read_and_as_they_were_written() {
+        let folded = |text: &str| content(&json!({ "text": text })).folded();
+        assert_eq!(folded("a **bold** plan"), "a bold plan ");
+        assert!(folded("un**believ**able").starts_with("unbelievable "));
+        assert!(folded("[plan](https://docs.example)").contains("docs example "));
+    }
+
+    #[test]
+    fn a_link_is_what_clients_show_as_one() {
         let has_link = |text: &str| content(&json!({ "text": text })).has_link();
-        assert!(has_link("See HTTPS://chat.example/x") && has_link("(http://[::1]/)"));
+        assert!(has_link("See https://chat.example/x") && has_link("see www.example.org"));
         assert!(!has_link("http:// and chat.example"));
     }
 }

@@ -29,7 +29,7 @@ use compaction::Compaction;
 /// File name of the index in the data folder.
 pub const FILE: &str = "search.db";
 /// The version of the tables and of how texts are divided. An index of another version is made anew.
-const VERSION: i64 = 2;
+const VERSION: i64 = 3;
 /// Changes that wait for the write thread. The indexer waits for each of its own; others are rare. When it is full, further ones
 /// fail as unavailable.
 const WRITE_QUEUE: usize = 16;

@@ -12,6 +12,7 @@ use protocol::{
 };
 use store::{
     Store, StoreError,
+    readable::Readable,
     reader::{ReadAs, ReadError, page_on_reader},
 };
 
@@ -19,7 +20,7 @@ use crate::{
     document::{Content, content, mentions_of},
     excerpt::{Part, excerpt},
     index::{Candidate, Candidates, IndexError, IndexQuery, MessageIndex, Place},
-    indexer::has_messages,
+    query::Term,
     words::{Word, words},
 };
 
@@ -29,6 +30,9 @@ pub const BEST_OF: usize = 200;
 const MAX_ROUNDS: usize = 4;
 /// Messages that are read from the log at the same time.
 const CONCURRENT: usize = 3;
+/// Up to so many rooms, the user's rights are looked up before the index is asked at all. So not even the time of an answer
+/// tells strangers what a room has.
+const FEW_ROOMS: usize = 10;
 /// Rows per query for what the index doesn't have yet.
 const TAIL_ROWS: usize = 1000;
 /// The rows of a room that the index may lack. If there are more, the room's messages are not found yet: their edits are unknown.
@@ -126,18 +130,23 @@ impl Finder {
     ///
     /// # Errors
     /// When the index or the store fails.
-    pub async fn find(&self, search: Search) -> Result<Hits, SearchError> {
+    pub async fn find(&self, mut search: Search) -> Result<Hits, SearchError> {
+        let mut checked = HashSet::new();
+        if search.query.rooms.len() <= FEW_ROOMS {
+            let rooms = search.query.rooms.clone();
+            self.restrict(&mut search, rooms, &mut checked).await?;
+        }
         match search.sort {
-            Sort::Newest => self.newest(search).await,
-            Sort::Best => self.best(search).await,
+            Sort::Newest => self.newest(search, checked).await,
+            Sort::Best => self.best(search, checked).await,
         }
     }
 
-    async fn newest(&self, mut search: Search) -> Result<Hits, SearchError> {
+    async fn newest(&self, mut search: Search, mut checked: HashSet<RoomId>) -> Result<Hits, SearchError> {
         let wanted = search.query.limit.max(1);
         let mut page = Hits::default();
         for _ in 0..MAX_ROUNDS {
-            let Confirmed { hits, next, is_partial } = self.confirmed(&search).await?;
+            let Confirmed { hits, next, is_partial } = self.confirmed(&mut search, &mut checked).await?;
             page.is_partial |= is_partial;
             for (place, hit) in hits {
                 page.items.push(hit);
@@ -155,10 +164,10 @@ impl Finder {
         Ok(page)
     }
 
-    async fn best(&self, mut search: Search) -> Result<Hits, SearchError> {
+    async fn best(&self, mut search: Search, mut checked: HashSet<RoomId>) -> Result<Hits, SearchError> {
         let wanted = search.query.limit.max(1);
         search.query.limit = BEST_OF;
-        let Confirmed { hits, is_partial, .. } = self.confirmed(&search).await?;
+        let Confirmed { hits, is_partial, .. } = self.confirmed(&mut search, &mut checked).await?;
         let mut hits: Vec<(u32, Hit)> =
             hits.into_iter().map(|(_, hit)| (relevance(&hit, search.query.terms.len()), hit)).collect();
         hits.sort_by_key(|(relevance, _)| Reverse(*relevance));
@@ -169,13 +178,61 @@ impl Finder {
         })
     }
 
-    async fn confirmed(&self, search: &Search) -> Result<Confirmed, SearchError> {
+    /// Restricts the query to what the user may read of these rooms, unless they are `checked` already.
+    async fn restrict(
+        &self,
+        search: &mut Search,
+        mut rooms: Vec<RoomId>,
+        checked: &mut HashSet<RoomId>,
+    ) -> Result<(), StoreError> {
+        let user = search.user;
+        rooms.retain(|room| checked.insert(*room));
+        let read =
+            |room: RoomId| async move { Ok::<_, StoreError>((room, self.first_readable(user, room).await?)) };
+        let readable: Vec<(RoomId, Option<Seq>)> =
+            stream::iter(rooms).map(read).buffer_unordered(CONCURRENT).try_collect().await?;
+        for (room, first) in readable {
+            match first {
+                Some(first) => search.query.first.extend((first > 1).then_some((room, first))),
+                None => search.query.rooms.retain(|other| *other != room),
+            }
+        }
+        Ok(())
+    }
+
+    /// What the index finds among the messages that the user may read. An answer with others is not used, because its length and
+    /// its end tell of them: the index is asked again, each time with the rights of at least one more room.
+    async fn candidates(
+        &self,
+        search: &mut Search,
+        checked: &mut HashSet<RoomId>,
+    ) -> Result<Candidates, SearchError> {
+        loop {
+            let answer = self.index.find(search.query.clone()).await?;
+            let known = checked.len();
+            let rooms: Vec<RoomId> = answer.found.iter().map(|found| found.room).collect();
+            self.restrict(search, rooms, checked).await?;
+            let query = &search.query;
+            let is_readable =
+                |one: &Candidate| query.rooms.contains(&one.room) && query.reaches(one.room, one.seq);
+            if checked.len() == known || answer.found.iter().all(is_readable) {
+                return Ok(answer);
+            }
+        }
+    }
+
+    async fn confirmed(
+        &self,
+        search: &mut Search,
+        checked: &mut HashSet<RoomId>,
+    ) -> Result<Confirmed, SearchError> {
         // Asked first: what the index gets meanwhile can only be newer.
         let rooms = &search.query.rooms;
         let positions: HashMap<RoomId, Seq> =
             rooms.iter().copied().zip(self.index.positions(rooms).await?).collect();
         let positions = &positions;
-        let Candidates { found, next } = self.index.find(search.query.clone()).await?;
+        let Candidates { found, next } = self.candidates(search, checked).await?;
+        let search = &*search;
         let places: BTreeSet<RoomId> = found.iter().map(|candidate| candidate.room).collect();
         let tails = stream::iter(places).map(|room| async move {
             Ok::<_, StoreError>((room, self.edits_after(room, positions_of(positions, room)).await?))
@@ -192,17 +249,26 @@ impl Finder {
             }
         });
         let hits: Vec<Option<(Place, Hit)>> = hits.buffered(CONCURRENT).try_collect().await?;
-        let is_partial = tails.values().any(Option::is_none) || self.lacks_a_room(positions).await?;
+        let is_partial = tails.values().any(Option::is_none) || self.lacks_a_room(search, positions).await?;
         Ok(Confirmed { hits: hits.into_iter().flatten().collect(), next, is_partial })
     }
 
-    /// Whether a shared index has nothing of a room with messages. Of an index of its own, this server's indexer knows that.
-    async fn lacks_a_room(&self, positions: &HashMap<RoomId, Seq>) -> Result<bool, StoreError> {
+    /// Whether a shared index has nothing of a room that the user may read, or only what older servers have found in it. Of an
+    /// index of its own, this server's indexer knows that.
+    async fn lacks_a_room(
+        &self,
+        search: &Search,
+        positions: &HashMap<RoomId, Seq>,
+    ) -> Result<bool, SearchError> {
         if self.index.is_on_this_machine() {
             return Ok(false);
         }
-        for (room, _) in positions.iter().filter(|(_, position)| **position == 0) {
-            if self.store.room(*room).await?.as_ref().is_some_and(has_messages) {
+        let rooms = &search.query.rooms;
+        let current = self.index.current_positions(rooms).await?;
+        for (room, current) in rooms.iter().zip(current) {
+            if (current == 0 || current < positions_of(positions, *room))
+                && self.first_readable(search.user, *room).await?.is_some()
+            {
                 return Ok(true);
             }
         }
@@ -244,14 +310,21 @@ impl Finder {
         let Some(content) = content else { return Ok(None) };
         let query = &search.query;
         let mentions = mentions_of(&message.kind, said);
-        let is_wanted = query.from.is_none_or(|user| message.from == user)
+        let is_wanted = (query.from.is_empty() || query.from.contains(&message.from))
+            && !query.not_from.contains(&message.from)
             && query.mentions.is_none_or(|user| mentions.room || mentions.users.contains(&user))
-            && (!query.has_file || !content.files.is_empty())
-            && (!query.has_link || content.has_link());
+            && query.has_file.is_none_or(|has| has != content.files.is_empty())
+            && query.has_link.is_none_or(|has| has == content.has_link());
         let Some((text, files)) = highlighted(query, &content).filter(|_| is_wanted) else { return Ok(None) };
         let thread = ThreadReply::of(&message.kind, message.target, said).map(|reply| reply.root);
         let (at, from, is_edited) = (message.at, message.from, edit.is_some());
         Ok(Some(Hit { room, seq, at, from, thread, is_edited, text, files }))
+    }
+
+    /// `None` if the user may read nothing of the room.
+    async fn first_readable(&self, user: UserId, room: RoomId) -> Result<Option<Seq>, StoreError> {
+        let readable = Readable::if_any(&*self.store, user, ReadAs::Anybody, room).await?;
+        Ok(readable.map(|readable| readable.first()))
     }
 
     /// An entry as the user may read it.
@@ -269,23 +342,19 @@ fn positions_of(positions: &HashMap<RoomId, Seq>, room: RoomId) -> Seq {
     positions.get(&room).copied().unwrap_or(0)
 }
 
-/// The content with the words marked; `None` if one of them is missing.
+/// The content without markup, with the words marked; `None` if one of them is missing, or an excluded one is there.
 fn highlighted(query: &IndexQuery, content: &Content) -> Option<(Vec<Part>, Vec<Vec<Part>>)> {
-    let texts: Vec<&String> = std::iter::once(&content.text).chain(&content.files).collect();
+    let texts = content.shown();
     let divided: Vec<Vec<Word>> = texts.iter().map(|text| words(text)).collect();
-    let mut hits = vec![Vec::new(); texts.len()];
-    for term in &query.terms {
-        let mut is_found = false;
-        for (words, hits) in divided.iter().zip(&mut hits) {
-            let found = term.find(words);
-            is_found |= !found.is_empty();
-            hits.extend(found);
-        }
-        if !is_found {
-            return None;
-        }
+    let written = words(&content.text);
+    let has = |term: &Term| divided.iter().chain([&written]).any(|words| !term.find(words).is_empty());
+    if !query.terms.iter().all(has) || query.excluded.iter().any(has) {
+        return None;
     }
-    let mut parts = texts.into_iter().zip(hits).map(|(text, hits)| excerpt(text, hits));
+    let mut parts = texts
+        .iter()
+        .zip(&divided)
+        .map(|(text, words)| excerpt(text, query.terms.iter().flat_map(|term| term.find(words)).collect()));
     Some((parts.next()?, parts.collect()))
 }
 

@@ -1,5 +1,7 @@
 //! What an index has to do. All implementations pass the suite in `tests/message_index`.
 
+use std::collections::HashMap;
+
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
 use tokio::sync::watch;
@@ -48,16 +50,22 @@ pub enum Forget {
 pub struct IndexQuery {
     /// All of them must be found.
     pub terms: Vec<Term>,
+    /// None of them must be found.
+    pub excluded: Vec<Term>,
     /// In any of these rooms.
     pub rooms: Vec<RoomId>,
-    /// By this author.
-    pub from: Option<UserId>,
+    /// For some of the rooms, the first entry that may be found. Older ones leave no trace in the answer.
+    pub first: HashMap<RoomId, Seq>,
+    /// By any of these authors, if there are some.
+    pub from: Vec<UserId>,
+    /// By none of these.
+    pub not_from: Vec<UserId>,
     /// Which mention this user, or everybody.
     pub mentions: Option<UserId>,
-    /// With files.
-    pub has_file: bool,
-    /// With links.
-    pub has_link: bool,
+    /// With files, or without.
+    pub has_file: Option<bool>,
+    /// With links, or without.
+    pub has_link: Option<bool>,
     /// From this time on.
     pub since: Option<Millis>,
     /// Before this time.
@@ -66,6 +74,13 @@ pub struct IndexQuery {
     pub after: Option<Place>,
     /// The maximum number of candidates; at least 1.
     pub limit: usize,
+}
+
+impl IndexQuery {
+    /// Whether a message of one of the rooms is late enough to be found.
+    pub(crate) fn reaches(&self, room: RoomId, seq: Seq) -> bool {
+        self.first.get(&room).is_none_or(|first| seq >= *first)
+    }
 }
 
 /// A place among all messages, newest first. Only the index that made it can read it.
@@ -90,7 +105,7 @@ pub struct Candidate {
 pub struct Candidates {
     /// Newest first.
     pub found: Vec<Candidate>,
-    /// Where to continue; `None` if there are no more.
+    /// The place of the last one, if there are as many as were asked for.
     pub next: Option<Place>,
 }
 
@@ -100,6 +115,11 @@ pub trait MessageIndex: Send + Sync {
     /// Up to which entry each of these rooms is indexed, in the same order; 0 if not at all.
     async fn positions(&self, rooms: &[RoomId]) -> Result<Vec<Seq>, IndexError>;
 
+    /// The same, without what servers of older versions have indexed: they find other words and links in a message.
+    async fn current_positions(&self, rooms: &[RoomId]) -> Result<Vec<Seq>, IndexError> {
+        self.positions(rooms).await
+    }
+
     /// Applies changes. All of them count as soon as the call has succeeded; after an error, some may. Repeating them changes
     /// nothing.
     async fn update(&self, updates: Vec<RoomUpdate>) -> Result<(), IndexError>;
@@ -107,7 +127,7 @@ pub trait MessageIndex: Send + Sync {
     /// Removes messages. The positions of rooms stay, except for those that are forgotten with all their messages.
     async fn forget(&self, what: Forget) -> Result<(), IndexError>;
 
-    /// Finds messages, newest first. May end early, if it takes long, and say where to continue.
+    /// Finds messages, newest first. The answer depends on no message that the query does not find.
     async fn find(&self, query: IndexQuery) -> Result<Candidates, IndexError>;
 
     /// A number that grows whenever the index notices that it was lost or replaced. Then all rooms have to be compared with it.

@@ -203,14 +203,17 @@ impl Indexer {
             let rooms: Vec<RoomId> = rooms.into_iter().filter(|room| (self.is_local)(*room)).collect();
             let heads = self.store.heads(&rooms).await?;
             let positions = self.index.positions(&rooms).await?;
+            let current = self.index.current_positions(&rooms).await?;
             let mut behind = Vec::new();
-            for ((room, head), position) in rooms.into_iter().zip(heads).zip(positions) {
-                if position > head {
+            for (((room, head), position), current) in
+                rooms.into_iter().zip(heads).zip(positions).zip(current)
+            {
+                if position.max(current) > head {
                     // The log has lost its end, which a restored backup or a power loss can do.
                     self.index.forget(Forget::Room(room)).await?;
                 }
                 // Retention may have removed something of a long one.
-                if position != head || head > BUCKET_ROWS {
+                if position != head || current != head || head > BUCKET_ROWS {
                     behind.push(room);
                 }
             }
@@ -262,7 +265,11 @@ impl Indexer {
         stop: &CancellationToken,
         changes: mpsc::Sender<Change>,
     ) -> Result<bool, SearchError> {
-        let positions = self.index.positions(rooms).await?;
+        let (positions, current) =
+            tokio::try_join!(self.index.positions(rooms), self.index.current_positions(rooms))?;
+        // An older server that forgets a room knows only of the first.
+        let positions = std::iter::zip(positions, current).map(|(any, current)| any.min(current));
+        let positions: Vec<Seq> = positions.collect();
         let (mut batch, mut size, mut bytes) = (Vec::new(), 0, 0);
         let mut pace = self.next_pace();
         for (room, mut position) in rooms.iter().copied().zip(positions) {
@@ -400,7 +407,7 @@ async fn until_lost(index: &dyn MessageIndex, known: u64) {
     }
 }
 
-pub(crate) fn has_messages(room: &RoomRecord) -> bool {
+fn has_messages(room: &RoomRecord) -> bool {
     room.durability == Durability::Durable && !room.deleted
 }
 

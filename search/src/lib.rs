@@ -15,7 +15,8 @@
 //! ```
 //!
 //! An index only proposes messages. The finder reads each of them in the log, as the user may read it at that moment, and
-//! compares the words again. So an index may be late, and no hit shows what was edited, deleted or erased.
+//! compares the words again. So an index may be late, and no hit shows what was edited, deleted or erased. Pages are counted
+//! among the messages that the user may read, so their lengths and cursors tell nothing of others.
 
 pub mod document;
 pub mod embedded;

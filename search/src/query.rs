@@ -3,43 +3,79 @@
 //! ```text
 //!   release notes from:ada after:2026-12-01     both words, by ada, since 2 December
 //!   "release notes" in:general has:file         the words side by side, in a room, with a file
+//!   notes -draft -from:ada                      without a word, and by somebody else
 //! ```
 //!
 //! The last word is also found as the beginning of a longer one, unless a space or a quotation mark follows it: people see
 //! results while they type. `word*` does so for any word.
 
+mod days;
+mod tokens;
+
 use std::ops::Range;
 
 use protocol::Millis;
-use time::{Date, Month};
 
+pub use self::days::TimeZone;
+use self::tokens::{Filter, Token, tokens};
 use crate::words::{Word, words};
 
 /// Most characters of a query.
 pub const QUERY_CHARS: usize = 500;
-/// Most words and phrases of a query.
-const MAX_TERMS: usize = 16;
-const DAY_MS: i64 = 24 * 60 * 60 * 1000;
+/// Most people and rooms that a query names. Each of them is looked up.
+const MAX_NAMES: usize = 10;
+/// Most words behind the first that may belong to a name without quotation marks.
+const NAME_WORDS: usize = 5;
 
 /// A parsed query. People and rooms have the names that somebody has typed.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Query {
-    /// All of them must be found.
+    /// All of them must be found. More may follow from [`Name::terms_after`].
     pub terms: Vec<Term>,
-    /// Who has written the message: an account's name or id, or `me`.
-    pub from: Option<String>,
-    /// In which room: its name or id, or `@name` for the direct room with somebody.
-    pub room: Option<String>,
+    /// None of them must be found.
+    pub excluded: Vec<Term>,
+    /// Authors and rooms.
+    pub names: Vec<Name>,
     /// Only messages from this time on.
     pub since: Option<Millis>,
     /// Only messages before this time.
     pub until: Option<Millis>,
-    /// Only messages with files.
-    pub has_file: bool,
-    /// Only messages with links.
-    pub has_link: bool,
+    /// Only messages with files, or only those without.
+    pub has_file: Option<bool>,
+    /// Only messages with links, or only those without.
+    pub has_link: Option<bool>,
     /// Only messages that mention the one who searches.
     pub mentions_me: bool,
+}
+
+/// What follows `from:` or `in:`. Without quotation marks, only who knows the names can tell where it ends.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Name {
+    /// Whether it follows `in:`.
+    pub is_room: bool,
+    /// Whether the messages of this author or room are left out.
+    pub is_excluded: bool,
+    /// Its first word, or all that is in quotation marks.
+    pub text: String,
+    /// The words behind it, each also as what is looked for if it is no part of the name.
+    following: Vec<(String, Option<Term>)>,
+}
+
+impl Name {
+    /// What the name may be, the longest first, each with the number of further words that it takes.
+    pub fn readings(&self) -> Vec<(usize, String)> {
+        let mut readings = vec![(0, self.text.clone())];
+        for (taken, (word, _)) in self.following.iter().enumerate() {
+            readings.push((taken + 1, format!("{} {word}", readings[taken].1)));
+        }
+        readings.reverse();
+        readings
+    }
+
+    /// What is looked for besides, if the name takes so many further words.
+    pub fn terms_after(&self, taken: usize) -> Vec<Term> {
+        self.following.iter().skip(taken).filter_map(|(_, term)| term.clone()).collect()
+    }
 }
 
 /// Words that stand side by side.
@@ -55,7 +91,7 @@ pub struct Term {
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum QueryError {
     /// Too long.
-    #[error("at most {QUERY_CHARS} characters with {MAX_TERMS} words")]
+    #[error("at most {QUERY_CHARS} characters, and {MAX_NAMES} people and rooms")]
     TooLong,
     /// No words and no filters.
     #[error("needs a word or a filter")]
@@ -72,61 +108,74 @@ pub enum QueryError {
     /// A filter without a value.
     #[error("{0}: needs a name")]
     Name(&'static str),
+    /// A minus in front of a filter that has no opposite.
+    #[error("a minus excludes words, phrases, from:, in: and has:")]
+    Excluded,
 }
 
 impl Query {
-    /// Parses a query. Days begin `offset_minutes` before they begin in UTC.
+    /// Parses a query. `zone` says when days begin; a number is the minutes by which its clocks are ahead of UTC.
     ///
     /// # Errors
     /// [`QueryError`], whose text is for people.
-    pub fn parse(text: &str, offset_minutes: i32) -> Result<Self, QueryError> {
+    pub fn parse(text: &str, zone: impl Into<TimeZone>) -> Result<Self, QueryError> {
         if text.chars().count() > QUERY_CHARS {
             return Err(QueryError::TooLong);
         }
-        let mut query = Self::default();
-        for token in tokens(text) {
-            query.add(&token, offset_minutes)?;
+        let (mut query, zone) = (Self::default(), zone.into());
+        let mut tokens = tokens(text).into_iter().peekable();
+        while let Some(token) = tokens.next() {
+            query.add(&token, &zone)?;
+            let is_open = matches!(token.filter, Some(Filter::From | Filter::In)) && !token.is_quoted;
+            let Some(name) = query.names.last_mut().filter(|_| is_open) else { continue };
+            let is_word = |next: &Token<'_>| next.filter.is_none() && !next.is_quoted && !next.is_excluded;
+            while name.following.len() < NAME_WORDS
+                && let Some(word) = tokens.next_if(is_word)
+            {
+                name.following.push((word.value.to_owned(), Term::of(word.value, word.is_prefix)));
+            }
         }
-        if query.terms.len() > MAX_TERMS {
+        if query.names.len() > MAX_NAMES {
             return Err(QueryError::TooLong);
         }
         if query == Self::default() { Err(QueryError::Empty) } else { Ok(query) }
     }
 
-    fn add(&mut self, token: &Token<'_>, offset: i32) -> Result<(), QueryError> {
-        let name = |filter| {
-            let name = token.value.trim();
-            if name.is_empty() { Err(QueryError::Name(filter)) } else { Ok(Some(name.to_owned())) }
+    fn add(&mut self, token: &Token<'_>, zone: &TimeZone) -> Result<(), QueryError> {
+        let (value, is_excluded) = (token.value.trim(), token.is_excluded);
+        let name = |filter: &'static str| {
+            let (is_room, text) = (filter == "in", value.to_owned());
+            let name = Name { is_room, is_excluded, text, following: Vec::new() };
+            if value.is_empty() { Err(QueryError::Name(filter)) } else { Ok(name) }
         };
+        let day = |filter: &'static str| zone.day(value).ok_or(QueryError::Date(filter));
         match token.filter {
-            Some(Filter::From) => self.from = name("from")?,
-            Some(Filter::In) => self.room = name("in")?,
-            Some(Filter::Before) => {
-                self.until = Some(day(token.value, offset, QueryError::Date("before"))?.start)
-            }
-            Some(Filter::After) => {
-                self.since = Some(day(token.value, offset, QueryError::Date("after"))?.end)
-            }
-            Some(Filter::On) => {
-                let Range { start, end } = day(token.value, offset, QueryError::Date("on"))?;
-                (self.since, self.until) = (Some(start), Some(end));
-            }
-            Some(Filter::Has) => match token.value {
-                "file" => self.has_file = true,
-                "link" => self.has_link = true,
+            None if is_excluded => self.excluded.extend(Term::of(value, token.is_prefix)),
+            None => self.terms.extend(Term::of(value, token.is_prefix)),
+            Some(Filter::From) => self.names.push(name("from")?),
+            Some(Filter::In) => self.names.push(name("in")?),
+            Some(Filter::Has) => match value.to_ascii_lowercase().as_str() {
+                "file" | "files" => self.has_file = Some(!is_excluded),
+                "link" | "links" => self.has_link = Some(!is_excluded),
                 _ => return Err(QueryError::Has),
             },
-            Some(Filter::Mentions) if token.value == "me" => self.mentions_me = true,
+            Some(_) if is_excluded => return Err(QueryError::Excluded),
+            Some(Filter::Before) => self.until = Some(day("before")?.start),
+            Some(Filter::After) => self.since = Some(day("after")?.end),
+            Some(Filter::On) => {
+                let Range { start, end } = day("on")?;
+                (self.since, self.until) = (Some(start), Some(end));
+            }
+            Some(Filter::Mentions) if value.eq_ignore_ascii_case("me") => self.mentions_me = true,
             Some(Filter::Mentions) => return Err(QueryError::Mentions),
-            None => self.terms.extend(Term::of(token.value, token.is_prefix)),
         }
         Ok(())
     }
 }
 
 impl Term {
-    /// `None` if the text has no words.
-    fn of(text: &str, is_prefix: bool) -> Option<Self> {
+    /// The words of a text; `None` if it has none.
+    pub fn of(text: &str, is_prefix: bool) -> Option<Self> {
         let mut found = words(text);
         // The last character of a text without spaces stands alone only if the searched text ends there, too.
         if let [.., pair, last] = &found[..]
@@ -161,82 +210,6 @@ impl Term {
     }
 }
 
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Filter {
-    From,
-    In,
-    Before,
-    After,
-    On,
-    Has,
-    Mentions,
-}
-
-impl Filter {
-    fn named(name: &str) -> Option<Self> {
-        Some(match name.to_ascii_lowercase().as_str() {
-            "from" => Self::From,
-            "in" => Self::In,
-            "before" => Self::Before,
-            "after" => Self::After,
-            "on" => Self::On,
-            "has" => Self::Has,
-            "mentions" => Self::Mentions,
-            _ => return None,
-        })
-    }
-}
-
-/// A word, a phrase or a filter of a query.
-#[derive(Debug, PartialEq, Eq)]
-struct Token<'a> {
-    filter: Option<Filter>,
-    value: &'a str,
-    /// Whether its last word may go on.
-    is_prefix: bool,
-}
-
-fn tokens(text: &str) -> Vec<Token<'_>> {
-    let mut found = Vec::new();
-    let mut rest = text.trim_start();
-    while !rest.is_empty() {
-        let filter = rest.split_once(':').and_then(|(name, value)| Some((Filter::named(name)?, value)));
-        let value = filter.map_or(rest, |(_, value)| value);
-        let (value, is_prefix, after) = match value.strip_prefix('"') {
-            // A phrase without an end is still being typed.
-            Some(quoted) => match quoted.split_once('"') {
-                Some((phrase, after)) => (phrase, false, after),
-                None => (quoted, true, ""),
-            },
-            None => {
-                let (word, after) = value.split_at(value.find(is_separator).unwrap_or(value.len()));
-                (word, word.ends_with('*') || after.is_empty(), after)
-            }
-        };
-        found.push(Token { filter: filter.map(|(filter, _)| filter), value, is_prefix });
-        rest = after.trim_start();
-    }
-    found
-}
-
-fn is_separator(c: char) -> bool {
-    c.is_whitespace() || c == '"'
-}
-
-/// The day of a date like 2026-12-24, in milliseconds since 1970.
-fn day(text: &str, offset_minutes: i32, error: QueryError) -> Result<Range<Millis>, QueryError> {
-    let start = || -> Option<i64> {
-        let mut parts = text.splitn(3, '-');
-        let (year, month, day) =
-            (parts.next()?.parse().ok()?, parts.next()?.parse::<u8>().ok()?, parts.next()?);
-        let date = Date::from_calendar_date(year, Month::try_from(month).ok()?, day.parse().ok()?).ok()?;
-        Some(date.midnight().assume_utc().unix_timestamp() * 1000 - i64::from(offset_minutes) * 60_000)
-    };
-    let start = start().ok_or(error)?;
-    let millis = |time: i64| Millis::try_from(time).unwrap_or(0);
-    Ok(millis(start)..millis(start + DAY_MS))
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -259,10 +232,61 @@ mod tests {
     fn words_phrases_and_filters_are_told_apart() {
         let query = parse(r#"Notes "Release 1.2" from:ada in:"The Lobby" has:file HAS:link mentions:me "#);
         assert_eq!(query.terms, [term(&["notes"], false), term(&["release", "1", "2"], false)]);
-        assert_eq!((query.from.as_deref(), query.room.as_deref()), (Some("ada"), Some("The Lobby")));
-        assert!(query.has_file && query.has_link && query.mentions_me);
+        let names: Vec<_> = query.names.iter().map(|name| (name.is_room, name.text.as_str())).collect();
+        assert_eq!(names, [(false, "ada"), (true, "The Lobby")]);
+        assert_eq!((query.has_file, query.has_link, query.mentions_me), (Some(true), Some(true), true));
         let url = parse("see http://a.example/b ");
         assert_eq!(url.terms, [term(&["see"], false), term(&["http", "a", "example", "b"], false)]);
+    }
+
+    #[test]
+    fn every_keyboard_has_its_quotation_marks() {
+        for text in ["“a b”", "„a b“", "”a b”", "« a b »", "»a b«", "「a b」", "＂a b＂", "\"a b”"]
+        {
+            assert_eq!(parse(text).terms, [term(&["a", "b"], false)], "{text}");
+        }
+        assert_eq!(parse("in:“The Lobby” x").names[0].text, "The Lobby");
+        assert_eq!(parse("in:\"The “Lobby”\"").names[0].text, "The “Lobby”");
+        assert_eq!(parse("don’t "), parse("don't "));
+    }
+
+    #[test]
+    fn a_minus_in_front_excludes() {
+        let query = parse("e-mail - --force -\"a b\" -old* -has:file -from:ada -draft");
+        assert_eq!(query.terms, [term(&["e", "mail"], false), term(&["force"], false)]);
+        let excluded = [term(&["a", "b"], false), term(&["old"], true), term(&["draft"], false)];
+        assert_eq!(query.excluded, excluded);
+        assert!(query.has_file == Some(false) && query.names[0].is_excluded);
+        assert_eq!(parse("\"-5\"").terms, [term(&["5"], false)]);
+    }
+
+    #[test]
+    fn words_behind_a_name_belong_to_it_or_are_looked_for() {
+        let query = parse("from: Chloé Dupont plan");
+        let readings = [(2, "Chloé Dupont plan"), (1, "Chloé Dupont"), (0, "Chloé")];
+        assert_eq!(query.names[0].readings(), readings.map(|(taken, text)| (taken, text.to_owned())));
+        assert_eq!(query.names[0].terms_after(1), [term(&["plan"], true)]);
+        assert_eq!(parse("from:\"Chloé\" plan").terms, [term(&["plan"], true)]);
+    }
+
+    #[test]
+    fn a_sentence_may_have_any_number_of_words() {
+        assert_eq!(parse(&"x ".repeat(QUERY_CHARS / 2)).terms.len(), QUERY_CHARS / 2);
+    }
+
+    #[test]
+    fn a_day_has_the_offset_of_its_own_season() {
+        let hour = 3_600_000;
+        let range = |text: &str| {
+            let berlin = TimeZone::new(60, "2026-03-29:60,2026-03-30:120,2026-07-01:120,2026-07-02:120");
+            let query = Query::parse(text, berlin.unwrap()).unwrap();
+            (query.since.unwrap(), query.until.unwrap())
+        };
+        let utc = parse("on:2026-07-01").since.unwrap();
+        assert_eq!(range("on:2026-07-01"), (utc - 2 * hour, utc + 22 * hour));
+        let (start, end) = range("on:2026-03-29");
+        assert_eq!(end - start, 23 * hour);
+        assert_eq!(TimeZone::new(0, "summer"), None);
     }
 
     #[test]
@@ -301,8 +325,10 @@ mod tests {
         assert_eq!(refused("on:2026-02-30"), QueryError::Date("on"));
         assert_eq!(refused("has:fun"), QueryError::Has);
         assert_eq!(refused("mentions:ada"), QueryError::Mentions);
-        assert_eq!(refused("from: ada"), QueryError::Name("from"));
+        assert_eq!(refused("x from:"), QueryError::Name("from"));
+        assert_eq!(refused("from: in:general"), QueryError::Name("from"));
+        assert_eq!(refused("-on:2026-02-03"), QueryError::Excluded);
         assert_eq!(refused(&"x".repeat(501)), QueryError::TooLong);
-        assert_eq!(refused(&"x ".repeat(20)), QueryError::TooLong);
+        assert_eq!(refused(&"in:x ".repeat(11)), QueryError::TooLong);
     }
 }

@@ -36,7 +36,8 @@ pub fn words(text: &str) -> Vec<Word> {
         }
         match script {
             Script::Unspaced => add_pairs(text, start..end, &mut found),
-            Script::Spaced | Script::Symbol => add_word(text, start..end, &mut found),
+            Script::Spaced => add_word(text, start..end, &mut found),
+            Script::Symbol => add_symbol(text, start..end, &mut found),
         }
     }
     found
@@ -57,16 +58,15 @@ impl Script {
     fn of(c: char) -> Option<Self> {
         match c {
             _ if is_unspaced(c) => Some(Self::Unspaced),
+            _ if is_symbol(c) => Some(Self::Symbol),
             _ if c.is_alphanumeric() => Some(Self::Spaced),
-            '\u{1f3fb}'..='\u{1f3ff}' => None, // skin tones
-            '\u{2600}'..='\u{27bf}' | '\u{1f1e6}'..='\u{1faff}' => Some(Self::Symbol),
             _ => None,
         }
     }
 
     fn continues_with(self, c: char) -> bool {
         match self {
-            Self::Symbol => false,
+            Self::Symbol => is_attached(c) || is_skin_tone(c) || is_tag(c),
             Self::Spaced | Self::Unspaced => is_attached(c) || Self::of(c) == Some(self),
         }
     }
@@ -75,6 +75,24 @@ impl Script {
 /// Marks, and characters that are not seen: they neither begin nor end a word.
 fn is_attached(c: char) -> bool {
     is_combining_mark(c) || matches!(c, '\u{ad}' | '\u{200c}' | '\u{200d}' | '\u{2060}')
+}
+
+/// Emoji, and other signs that mean something by themselves: currencies, arrows, mathematics, shapes.
+fn is_symbol(c: char) -> bool {
+    !is_skin_tone(c)
+        && matches!(c,
+            '¢' | '£' | '¥' | '§' | '©' | '®' | '°' | '±' | '‼' | '⁉' | '™' | 'ℹ' | 'Ⓜ' | '〰' | '〽' | '㊗' | '㊙'
+            | '\u{20a0}'..='\u{20c0}' | '\u{20e3}' | '\u{2190}'..='\u{23ff}' | '\u{25a0}'..='\u{27bf}'
+            | '\u{2900}'..='\u{297f}' | '\u{2b00}'..='\u{2bff}' | '\u{1f000}'..='\u{1f0ff}' | '\u{1f170}'..='\u{1faff}')
+}
+
+fn is_skin_tone(c: char) -> bool {
+    matches!(c, '\u{1f3fb}'..='\u{1f3ff}')
+}
+
+/// These say of which region a flag is, such as Scotland.
+fn is_tag(c: char) -> bool {
+    matches!(c, '\u{e0020}'..='\u{e007f}')
 }
 
 /// Chinese, Japanese and Korean, Thai, Lao, Burmese and Khmer. Korean has spaces, but words change at their end.
@@ -92,6 +110,14 @@ fn add_word(text: &str, span: Range<usize>, found: &mut Vec<Word>) {
     if !folded.is_empty() {
         found.push(Word { folded, first_end: span.end, span, is_unspaced: false });
     }
+}
+
+/// A symbol is found in all its colours and styles. It is not folded, which would make letters or punctuation of some.
+fn add_symbol(text: &str, span: Range<usize>, found: &mut Vec<Word>) {
+    let mut chars = text[span.clone()].chars();
+    let first = chars.next();
+    let folded = first.into_iter().chain(chars.filter(|c| is_tag(*c))).take(WORD_CHARS).collect();
+    found.push(Word { folded, first_end: span.end, span, is_unspaced: false });
 }
 
 fn add_pairs(text: &str, span: Range<usize>, found: &mut Vec<Word>) {
@@ -164,6 +190,10 @@ mod tests {
     #[test]
     fn each_emoji_is_a_word() {
         assert_eq!(split("🎉🎉 done 👍🏽"), ["🎉", "🎉", "done", "👍"]);
+        assert_eq!(split("⭐️⏰ ▶ ‼️ 🆗 🀄 5€"), ["⭐", "⏰", "▶", "‼", "🆗", "🀄", "5", "€"]);
+        assert_eq!(split("❤️"), split("❤"));
+        assert_eq!(split("#️⃣").len(), 1);
+        assert_eq!(words("👍🏽")[0].span, 0.."👍🏽".len(), "a hit is not marked by half");
     }
 
     #[test]

@@ -31,6 +31,13 @@ pub struct UserRecord {
     pub avatar: Option<FileId>,
 }
 
+impl UserRecord {
+    /// Whether the profile was erased.
+    pub fn is_erased(&self) -> bool {
+        self.display_name == ERASED_NAME
+    }
+}
+
 impl std::fmt::Debug for UserRecord {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("UserRecord")
@@ -42,6 +49,9 @@ impl std::fmt::Debug for UserRecord {
 
 /// The display name after erasure.
 pub const ERASED_NAME: &str = "(erased)";
+
+/// Users whom one user can block.
+pub const MAX_BLOCKS: usize = 10_000;
 
 /// The `room` of invitations to the server itself, with which people create accounts. They are stored with the invitations
 /// to rooms. No room has this id.
@@ -203,8 +213,23 @@ pub trait Accounts: Send + Sync {
     /// `user` no longer blocks `other`.
     async fn unblock(&self, user: UserId, other: UserId) -> Result<(), StoreError>;
 
-    /// The users that `user` has blocked; at most 10,000.
+    /// The users that `user` has blocked; at most [`MAX_BLOCKS`].
     async fn blocked_by(&self, user: UserId) -> Result<Vec<UserId>, StoreError>;
+
+    /// What [`StrangerLimits`](crate::strangers::StrangerLimits) has counted for a user. The store does not interpret it, and deletes
+    /// it with the profile.
+    async fn stranger_counts(&self, user: UserId) -> Result<Option<String>, StoreError>;
+
+    /// Stores these counts if the present ones are `old`; `None`: if there are none. `false` if they are others.
+    async fn replace_stranger_counts(
+        &self,
+        user: UserId,
+        old: Option<&str>,
+        new: &str,
+    ) -> Result<bool, StoreError>;
+
+    /// The number of a user's sign-ins, without reading them. May include some that have just ended.
+    async fn count_sign_ins(&self, user: UserId) -> Result<usize, StoreError>;
 
     /// Stores a new sign-in.
     async fn create_sign_in(&self, sign_in: &SignIn) -> Result<(), StoreError>;
@@ -239,9 +264,9 @@ pub trait Accounts: Send + Sync {
     /// `now`.
     async fn take_ticket(&self, hash: [u8; 32], now: Millis) -> Result<Option<Ticket>, StoreError>;
 
-    /// Deletes tickets and links in mails that have expired at `now`, and reports after
-    /// [`REPORT_DAYS`](crate::people::REPORT_DAYS). Returns `true` if there may be more: call it again. ScyllaDB and
-    /// Cassandra do this themselves, by their own clocks.
+    /// Deletes tickets and links in mails that have expired at `now`, and reports after their
+    /// [`report_lifetime`](crate::people::report_lifetime). Returns `true` if there may be more: call it again. ScyllaDB and
+    /// Cassandra do this themselves, by their own clocks, except for reports from ephemeral rooms.
     async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError>;
 
     /// The signing keys, newest first.

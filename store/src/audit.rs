@@ -61,7 +61,8 @@ impl Default for AuditQuery {
 }
 
 impl AuditQuery {
-    fn matches(&self, act: &AuditRecord) -> bool {
+    /// Whether the search finds this record.
+    pub fn matches(&self, act: &AuditRecord) -> bool {
         (self.since..self.until).contains(&act.at)
             && act.action.starts_with(&self.action)
             && (self.about.is_empty() || self.about.iter().any(|one| mentions(act, one)))

@@ -21,9 +21,9 @@ use serde::{Deserialize, Serialize};
 use crate::{
     RoomLog, Store, StoreError,
     backoff::Backoff,
+    deleted,
     files::FileUse,
     log::{MAX_APPEND_ROWS, Row, bucket_of, newest_bucket},
-    reader,
 };
 
 /// Rows per query.
@@ -113,7 +113,7 @@ pub async fn run_deleted(
     loop {
         let rows = store.rows_before(room, before, PAGE).await?;
         let Some(first) = rows.first().map(|row| row.seq) else { return Ok(erased) };
-        let deleted = reader::deleted_entries(store, room, &rows, upto).await?;
+        let deleted = deleted::deleted_entries(store, room, &rows, upto).await?;
         let is_wanted = |row: &Row| row.seq >= oldest && deleted.contains(&row.seq) && !row.changes_room();
         let full: Vec<Row> = rows.into_iter().filter(|row| is_wanted(row) && row.body.is_some()).collect();
         let files: Vec<u128> = full.iter().flat_map(FileUse::of).map(|used| used.file.as_u128()).collect();

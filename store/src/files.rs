@@ -19,10 +19,9 @@ use protocol::{FileId, Millis, RoomId, Seq, UserId, files::files_of};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Listing, Store, StoreError,
+    Listing, Store, StoreError, deleted,
     enum_names::NamedEnum,
     log::{Row, newest_bucket},
-    reader,
 };
 
 /// After this time, in milliseconds, an upload that is not finished is removed, and so is a file that no message shows.
@@ -131,6 +130,9 @@ pub struct PictureInfo {
     pub has_small: bool,
     /// Whether one of medium size is.
     pub has_large: bool,
+    /// Whether it moves. Older servers don't note it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub is_animated: Option<bool>,
 }
 
 impl FileRecord {
@@ -172,6 +174,27 @@ pub struct FileSpace {
     pub files: u64,
     /// Their size, each counted in full.
     pub bytes: u64,
+}
+
+/// What the files of a user or room count as, all of one moment.
+#[derive(Debug, Clone, PartialEq, Eq, Default)]
+pub struct FileUsage {
+    /// All of them, with the length that was announced for uploads.
+    pub space: FileSpace,
+    /// How many of them have no bytes.
+    pub empty: u64,
+    /// Those whose record was never changed, by id. An upload is changed first when its last byte has arrived.
+    pub unchanged: Vec<FileId>,
+}
+
+impl FileUsage {
+    /// Counts the next file.
+    pub(crate) fn add(&mut self, file: FileId, size: u64, version: u64) {
+        self.space.files += 1;
+        self.space.bytes += size;
+        self.empty += u64::from(size == 0);
+        self.unchanged.extend((version == 1).then_some(file));
+    }
 }
 
 /// An entry that shows a file.
@@ -249,6 +272,9 @@ pub trait Files: Send + Sync {
     /// How much the files of a user or room take, with those that are being uploaded.
     async fn file_space(&self, owner: FileOwner) -> Result<FileSpace, StoreError>;
 
+    /// The same in more detail, which takes longer.
+    async fn file_usage(&self, owner: FileOwner) -> Result<FileUsage, StoreError>;
+
     /// Makes a file a user of the bytes with this hash. The first one says where they are kept.
     async fn share_content(
         &self,
@@ -316,7 +342,8 @@ pub async fn is_shown(store: &dyn Store, file: &FileRecord) -> Result<bool, Stor
         let rows = store.rows_after(file.room, seq - 1, seq, 1).await?;
         let shows = rows.iter().any(|row| shows(row, file));
         // It may name other entries, too.
-        if shows && !reader::deleted_entries(store, file.room, &rows, header.last_seq).await?.contains(&seq) {
+        if shows && !deleted::deleted_entries(store, file.room, &rows, header.last_seq).await?.contains(&seq)
+        {
             return Ok(true);
         }
     }

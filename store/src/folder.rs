@@ -1,4 +1,4 @@
-//! The data folder: used by one process at a time, and readable only by its user.
+//! The data folder: used by one process at a time, and readable only by its user, unless the operator shares it with a group.
 
 use std::{
     fs::{self, DirBuilder, File, OpenOptions, TryLockError},
@@ -13,6 +13,7 @@ const LOCK: &str = "rookery.lock";
 /// Permissions of files that contain messages, password hashes and signing keys.
 const PRIVATE_FILE: u32 = 0o600;
 const PRIVATE_FOLDER: u32 = 0o700;
+const GROUP_READ_WRITE: u32 = 0o060;
 
 /// Exclusive use of a data folder. Released when dropped or when the process ends in any way.
 #[derive(Debug)]
@@ -28,8 +29,10 @@ impl FolderLock {
     pub fn acquire(folder: &Path) -> Result<Self, StoreError> {
         create_folder(folder).map_err(|error| failed("make the data folder", folder, &error))?;
         let path = folder.join(LOCK);
-        let file =
-            open_private(&path).map_err(|error| failed("write into the data folder", folder, &error))?;
+        let file = open_private(&path).map_err(|error| match path.exists() {
+            true => failed("write", &path, &error),
+            false => failed("write into the data folder", folder, &error),
+        })?;
         match file.try_lock() {
             Ok(()) => Ok(Self { _file: file }),
             Err(TryLockError::WouldBlock) => Err(StoreError::InUse(format!(
@@ -105,8 +108,18 @@ fn open_private(path: &Path) -> io::Result<File> {
         .truncate(false)
         .mode(PRIVATE_FILE)
         .open(path)?;
-    if file.metadata()?.permissions().mode() & 0o777 != PRIVATE_FILE {
-        file.set_permissions(fs::Permissions::from_mode(PRIVATE_FILE))?;
+    let mode = file.metadata()?.permissions().mode() & 0o777;
+    let folder = path.parent().and_then(|folder| fs::metadata(folder).ok());
+    let folder_mode = folder.map_or(0, |folder| folder.permissions().mode());
+    // As on a volume of containers whose user id changes.
+    let is_shared = mode & folder_mode & GROUP_READ_WRITE == GROUP_READ_WRITE;
+    let wanted = if is_shared { PRIVATE_FILE | GROUP_READ_WRITE } else { PRIVATE_FILE };
+    // Only the owner may change permissions, and some file systems have none.
+    if mode != wanted
+        && let Err(error) = file.set_permissions(fs::Permissions::from_mode(wanted))
+        && mode & 0o007 != 0
+    {
+        tracing::warn!(file = %path.display(), %error, "all users have access to a file, and it can't be restricted");
     }
     Ok(file)
 }

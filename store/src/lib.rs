@@ -8,10 +8,14 @@
 //! * [`erasure`]: removes the content of a user's messages;
 //! * [`members`]: rooms and their members, derived from the log;
 //! * [`openings`]: how far back a room can be read; [`pins`]: its pinned messages;
-//! * [`reader`]: history pages for a user, with access checks and without deleted content;
+//! * [`groups`], [`group_names`]: group conversations; [`strangers`]: who knows whom, and limits for the others;
+//! * [`reader`]: history pages for a user, with access checks and without [`deleted`] content;
+//! * [`readable`]: whether a user may read an entry, and messages as they are now, by way of the [`log_index`];
+//! * [`paging`]: pages of what somebody may see;
 //! * [`accounts`], [`emails`]: accounts and sign-ins; confirmed e-mail addresses, and links in mails;
 //! * [`marks`], [`audit`]: read marks and last-seen times; the audit log;
 //! * [`people`]: status texts, and reports of messages;
+//! * [`unread`]: unread messages, without deleted ones; [`preferences`]: what clients keep for a user;
 //! * [`threads`]: replies beside a room;
 //! * [`files`]: files and pictures;
 //! * [`notifications`]: what users want to be notified of, and where;
@@ -31,6 +35,7 @@ pub mod audit;
 mod backoff;
 pub mod bugs;
 pub mod copy;
+pub mod deleted;
 pub mod emails;
 mod enum_names;
 pub mod erasure;
@@ -38,8 +43,11 @@ mod error;
 pub mod files;
 mod fold;
 pub mod folder;
+pub mod group_names;
+pub mod groups;
 mod listing;
 pub mod log;
+pub mod log_index;
 pub mod marks;
 pub mod members;
 pub mod memory;
@@ -47,14 +55,20 @@ pub mod metrics;
 pub mod notifications;
 pub mod openings;
 pub mod owner;
+pub mod paging;
 pub mod people;
 pub mod pins;
+pub mod preferences;
+pub mod readable;
 pub mod reader;
 pub mod retention;
+mod row_ranges;
 pub mod scylla;
 mod search;
 pub mod sqlite;
+pub mod strangers;
 pub mod threads;
+pub mod unread;
 
 pub use accounts::Accounts;
 pub use audit::Audit;
@@ -63,20 +77,44 @@ pub use error::StoreError;
 pub use files::Files;
 pub use fold::fold;
 pub use log::RoomLog;
+pub use log_index::LogIndex;
 pub use marks::Marks;
 pub use members::Members;
 pub use notifications::Notifications;
 pub use people::People;
+pub use preferences::Preferences;
 pub use threads::Threads;
 
 /// Everything that a server needs to store.
 pub trait Store:
-    RoomLog + Members + Accounts + Emails + People + Threads + Files + Marks + Notifications + Audit
+    RoomLog
+    + LogIndex
+    + Members
+    + Accounts
+    + Emails
+    + People
+    + Preferences
+    + Threads
+    + Files
+    + Marks
+    + Notifications
+    + Audit
 {
 }
 
 impl<T> Store for T where
-    T: RoomLog + Members + Accounts + Emails + People + Threads + Files + Marks + Notifications + Audit
+    T: RoomLog
+        + LogIndex
+        + Members
+        + Accounts
+        + Emails
+        + People
+        + Preferences
+        + Threads
+        + Files
+        + Marks
+        + Notifications
+        + Audit
 {
 }
 

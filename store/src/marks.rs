@@ -29,9 +29,12 @@ pub trait Marks: Send + Sync {
     /// A user's read marks in the order of `rooms`; 0 if there is none. An [`AuthorMark`] is stored soon after its message.
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError>;
 
-    /// The newest messages that mention a user, at most [`MAX_MENTIONS`], by room and in order. Those that the user has read may
-    /// be missing. A mention is stored soon after its message.
+    /// The messages that mention a user, at most [`MAX_MENTIONS`], by room and in order. Those that the user has read may be
+    /// missing. A mention is stored soon after its message. Rooms of strangers are among them: see [`mentions_in_rooms`].
     async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError>;
+
+    /// As [`Self::mentions`], for one room.
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError>;
 
     /// Removes a user's mentions in a room up to this entry.
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError>;
@@ -44,10 +47,32 @@ pub trait Marks: Send + Sync {
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError>;
 }
 
+/// A user's mentions in these rooms, up to [`MAX_MENTIONS`] in each. Those in other rooms take none of their places.
+///
+/// # Errors
+/// When the store fails.
+pub async fn mentions_in_rooms(
+    store: &dyn Store,
+    user: UserId,
+    rooms: &[RoomId],
+) -> Result<Vec<(RoomId, Seq)>, StoreError> {
+    let mut mentions = store.mentions(user).await?;
+    // The list may be cut in its last room.
+    let cut = mentions.last().map(|(room, _)| *room).filter(|_| mentions.len() >= MAX_MENTIONS);
+    let is_cut = |room: &RoomId| cut.is_some_and(|cut| *room >= cut);
+    mentions.retain(|(room, _)| rooms.contains(room) && !is_cut(room));
+    for room in rooms {
+        if is_cut(room) {
+            mentions.extend(store.mentions_in(user, *room).await?.into_iter().map(|seq| (*room, seq)));
+        }
+    }
+    Ok(mentions)
+}
+
 /// As [`crate::RoomLog::log_counts`] for the read marks of a user, each with the mark that it was counted from.
 ///
-/// A room whose owner has crashed lacks the last [`AuthorMark`]s until it is used again. So if a log ends with a message of this
-/// user, the mark is moved here. It is stored before it is returned: nobody sees a mark that could go back.
+/// A room whose owner has crashed lacks the last [`AuthorMark`]s until it is used again. So if one of them is this user's, the mark
+/// is moved here. It is stored before it is returned: nobody sees a mark that could go back.
 ///
 /// # Errors
 /// When the store can't be read.
@@ -59,11 +84,12 @@ pub async fn count_unread(
     let logs = store.log_counts(marks).await?;
     let mut counted = Vec::with_capacity(logs.len());
     for ((room, mark), log) in marks.iter().copied().zip(logs) {
-        let is_behind = log.last_author == Some(user) && mark < log.head;
-        if is_behind && store.put_read_mark(user, room, log.head).await.is_ok() {
-            counted.push((log.head, LogCounts { read: log.total, ..log }));
-        } else {
-            counted.push((mark, log));
+        let own = log.authors.iter().rfind(|author| author.user == user).map(|author| author.seq);
+        match own {
+            Some(own) if store.put_read_mark(user, room, own).await.is_ok() => {
+                counted.push((own, store.log_counts(&[(room, own)]).await?.pop().unwrap_or(log)));
+            }
+            Some(_) | None => counted.push((mark, log)),
         }
     }
     Ok(counted)

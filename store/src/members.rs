@@ -11,8 +11,9 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Listing, StoreError,
+    Listing, Store, StoreError,
     files::FileUse,
+    groups,
     log::{Row, WriterMark},
     marks::AuthorMark,
     openings::Opening,
@@ -63,7 +64,7 @@ impl RoomRecord {
             self.topic.clone_from(topic);
         }
         self.visibility = change.visibility.unwrap_or(self.visibility);
-        self.history = change.history.unwrap_or(self.history);
+        self.history = groups::history_of(self.room, change.history.unwrap_or(self.history));
         self.slow_mode_s = change.slow_mode_s.unwrap_or(self.slow_mode_s);
         self.avatar = change.avatar.unwrap_or(self.avatar);
         self.deleted |= change.deleted;
@@ -323,6 +324,27 @@ pub struct InviteRecord {
     pub revoked: bool,
 }
 
+/// Valid invitation links of one room.
+pub const MAX_INVITES: usize = 1_000;
+
+/// Withdraws the invitation links that a user has made for a room.
+///
+/// # Errors
+/// Those of the store.
+pub async fn revoke_invites_of(
+    store: &dyn Store,
+    room: RoomId,
+    user: UserId,
+    now: Millis,
+) -> Result<(), StoreError> {
+    for invite in store.invites(room, now).await? {
+        if invite.created_by == user {
+            store.revoke_invite(room, invite.invite).await?;
+        }
+    }
+    Ok(())
+}
+
 /// A room with a user's membership in it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct UserRoom {
@@ -430,7 +452,7 @@ pub trait Members: Send + Sync {
         secret_hash: [u8; 32],
     ) -> Result<Option<InviteRecord>, StoreError>;
 
-    /// A room's valid invitations, neither withdrawn nor expired at `now`, newest first; at most 1,000.
+    /// A room's valid invitations, neither withdrawn nor expired at `now`, newest first; at most [`MAX_INVITES`].
     async fn invites(&self, room: RoomId, now: Millis) -> Result<Vec<InviteRecord>, StoreError>;
 
     /// Withdraws an invitation; `false` if it does not exist.

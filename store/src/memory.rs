@@ -5,9 +5,11 @@ mod accounts;
 mod emails;
 mod files;
 mod log;
+mod log_index;
 mod members;
 mod notifications;
 mod people;
+mod preferences;
 mod threads;
 
 use std::{
@@ -26,11 +28,13 @@ use crate::{
     emails::{Digest, MailLink},
     files::{FileRecord, FileUse},
     listing,
+    log_index::{BucketIndex, EditRecord},
     marks::MAX_MENTIONS,
     members::{InviteRecord, MemberRecord, RoomRecord},
     notifications::{PushSubscription, RoomNotifications, UserNotifications},
     openings::OpenedTo,
     people::{Report, StatusText},
+    preferences::PreferenceValues,
     retention::RetentionPolicy,
     threads::ThreadEntry,
 };
@@ -49,6 +53,8 @@ pub struct MemoryStore {
 #[derive(Default)]
 struct State {
     logs: HashMap<RoomId, log::Log>,
+    edits: BTreeSet<(RoomId, EditRecord)>,
+    bucket_indexes: BTreeMap<(RoomId, u64), BucketIndex>,
     rooms: BTreeMap<RoomId, RoomRecord>,
     members: BTreeMap<(RoomId, UserId), MemberRecord>,
     retention: HashMap<RoomId, RetentionPolicy>,
@@ -59,6 +65,7 @@ struct State {
     users: BTreeMap<UserId, UserRecord>,
     names: BTreeMap<String, UserId>,
     blocks: BTreeSet<(UserId, UserId)>,
+    stranger_counts: HashMap<UserId, String>,
     status_texts: HashMap<UserId, StatusText>,
     reports: BTreeMap<(RoomId, RoomId, Seq, UserId), Report>,
     sign_ins: BTreeMap<DeviceId, SignIn>,
@@ -79,6 +86,7 @@ struct State {
     user_notifications: HashMap<UserId, UserNotifications>,
     room_notifications: BTreeMap<(UserId, RoomId), RoomNotifications>,
     push_subscriptions: BTreeMap<(UserId, DeviceId, [u8; 16]), PushSubscription>,
+    preferences: HashMap<UserId, PreferenceValues>,
     server_keys: HashMap<String, Vec<u8>>,
     audit: Vec<AuditRecord>,
 }
@@ -145,6 +153,12 @@ impl Marks for MemoryStore {
         let state = self.state();
         let mentions = state.mentions.range(of_user).take(MAX_MENTIONS);
         Ok(mentions.map(|(_, room, seq)| (*room, *seq)).collect())
+    }
+
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
+        let state = self.state();
+        let mentions = state.mentions.range((user, room, 0)..=(user, room, Seq::MAX)).take(MAX_MENTIONS);
+        Ok(mentions.map(|(.., seq)| *seq).collect())
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {

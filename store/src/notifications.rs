@@ -92,6 +92,9 @@ pub struct NotificationSettings {
     pub rooms: Vec<(RoomId, RoomNotifications)>,
 }
 
+/// Rooms for which one user can choose notifications: as many as the stores read.
+pub const MAX_ROOM_CHOICES: usize = 5_000;
+
 impl NotificationSettings {
     /// What applies to a room.
     pub fn of_room(&self, room: RoomId) -> RoomNotifications {
@@ -137,7 +140,7 @@ pub trait Notifications: Send + Sync {
     async fn set_user_notifications(&self, user: UserId, chosen: UserNotifications)
     -> Result<(), StoreError>;
 
-    /// Replaces what a user has chosen for a room.
+    /// Replaces what a user has chosen for a room. The default is not stored. The caller keeps to [`MAX_ROOM_CHOICES`].
     async fn set_room_notifications(
         &self,
         user: UserId,

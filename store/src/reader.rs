@@ -4,10 +4,7 @@
 //! linearizably, then the tables, and then replays the log from there: membership entries up to the head before it
 //! grants access, and deletions before it shows a body.
 
-use std::{
-    collections::{BTreeMap, BTreeSet, HashSet},
-    sync::Arc,
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use protocol::{
     Body, Entry, Incarnation, InviteId, Kind, RoomId, Seq, UserId,
@@ -21,19 +18,15 @@ use tokio::sync::oneshot;
 use crate::{
     Store, StoreError,
     bugs::{self, Bug},
-    log::{DURABLE_INCARNATION, Row, bucket_of, newest_bucket},
-    members::{DeletionRecord, DerivedUpdates, MemberRecord, MemberState, RoomRecord},
+    deleted::{deleted_entries, withhold_deleted},
+    log::{DURABLE_INCARNATION, Row, newest_bucket},
+    members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
     openings::{self, Opening},
+    readable::{Readable, restricted},
 };
 
 /// Rows or members per query while replaying.
 const REPLAY_ROWS: usize = 1000;
-
-/// How far a chain of edits and reactions that refer to each other is followed before a page. The content of a longer one
-/// is withheld.
-const MAX_AMENDMENT_DEPTH: usize = 8;
-/// Targets of edits and reactions within this many entries are read with one query.
-const TARGET_RANGE: u64 = 32;
 
 /// Why a user can't read a room's history.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -236,9 +229,8 @@ pub async fn page(
     from: Option<HistoryFrom>,
     limit: usize,
 ) -> Result<Page, ReadError> {
-    let (_, header) = newest_bucket(store, room).await?.ok_or(ReadError::NotFound)?;
-    let lowest = lowest_readable(store, user, read_as, room, header.member_seq).await?;
-    let range = ReadableRange { room, lowest, head: header.last_seq };
+    let readable = Readable::of(store, user, read_as, room).await?;
+    let range = ReadableRange { room, lowest: readable.first(), head: readable.head() };
     let mut rows = range.rows(store, from, limit.clamp(1, PAGE_ENTRIES)).await?;
     let mut deleted = deleted_entries(store, room, &rows, range.head).await?;
     if bugs::is_on(Bug::ShownDeletion) {
@@ -247,13 +239,14 @@ pub async fn page(
     if bugs::is_on(Bug::ShortPage) && rows.len() > 2 {
         rows.remove(1);
     }
+    let shown = |row: &Row| restricted(withhold_deleted(to_entry(row, Some(user)), &deleted), range.lowest);
     Ok(Page {
         id: None,
         room,
         incarnation: Incarnation(DURABLE_INCARNATION.0 + store.incarnation_offset()),
         head: range.head,
         first: range.first(store).await?,
-        entries: rows.iter().map(|row| withhold_deleted(to_entry(row, Some(user)), &deleted)).collect(),
+        entries: rows.iter().map(shown).collect(),
     })
 }
 
@@ -283,7 +276,7 @@ pub async fn page_on_reader(
 }
 
 /// The first entry that `user` may read, according to the memberships up to `member_seq`.
-async fn lowest_readable(
+pub(crate) async fn lowest_readable(
     store: &dyn Store,
     user: UserId,
     read_as: ReadAs,
@@ -397,123 +390,6 @@ impl ReadableRange {
         let oldest = self.above(store, 0, 1).await?;
         Ok(oldest.first().map_or(self.head + 1, |row| row.seq))
     }
-}
-
-/// Which of `rows`, which are consecutive, are deleted by entries up to `head`. Combines the table of deletions with
-/// the newer entries of the log. Edits of and reactions to a deleted entry count as deleted, too, and so do theirs.
-///
-/// # Errors
-/// When the store fails.
-pub async fn deleted_entries(
-    store: &dyn Store,
-    room: RoomId,
-    rows: &[Row],
-    head: Seq,
-) -> Result<HashSet<Seq>, StoreError> {
-    if rows.is_empty() {
-        return Ok(HashSet::new());
-    }
-    let newest = newest_deletions(store, room, head).await?;
-    with_stored_deletions(store, room, rows, newest).await
-}
-
-/// The targets of deletions that may be missing in the table, up to `head`.
-pub(crate) async fn newest_deletions(
-    store: &dyn Store,
-    room: RoomId,
-    head: Seq,
-) -> Result<HashSet<Seq>, StoreError> {
-    let mut after = store.deletions_upto(room).await?;
-    let mut targets = HashSet::new();
-    while after < head {
-        let page = store.rows_after(room, after, head, REPLAY_ROWS).await?;
-        let Some(last) = page.last() else { break };
-        after = last.seq;
-        targets.extend(page.iter().filter_map(Row::deletion).map(|deletion| deletion.target));
-    }
-    Ok(targets)
-}
-
-/// As [`deleted_entries`], for the room's owner, whose `rows` include everything that is missing in the tables.
-///
-/// # Errors
-/// When the store fails.
-pub async fn deleted_entries_for_owner(
-    store: &dyn Store,
-    room: RoomId,
-    rows: &[Row],
-) -> Result<HashSet<Seq>, StoreError> {
-    with_stored_deletions(
-        store,
-        room,
-        rows,
-        rows.iter().filter_map(Row::deletion).map(|deletion| deletion.target).collect(),
-    )
-    .await
-}
-
-/// Adds the deletions from the table to `deleted`.
-async fn with_stored_deletions(
-    store: &dyn Store,
-    room: RoomId,
-    rows: &[Row],
-    mut deleted: HashSet<Seq>,
-) -> Result<HashSet<Seq>, StoreError> {
-    let (Some(first), Some(last)) = (rows.first(), rows.last()) else { return Ok(deleted) };
-    let target = |deletion: DeletionRecord| deletion.target;
-    deleted.extend(store.deletions(room, first.seq, last.seq).await?.into_iter().map(target));
-    let mut amendments: BTreeMap<Seq, Seq> = rows.iter().filter_map(amendment).collect();
-    // What they refer to may lie before the page, and may be an edit or a reaction itself.
-    let mut older: BTreeSet<Seq> = amendments.values().copied().filter(|seq| *seq < first.seq).collect();
-    let mut seen = older.clone();
-    for _ in 0..MAX_AMENDMENT_DEPTH {
-        let targets: Vec<Seq> = older.iter().copied().collect();
-        for targets in targets.chunk_by(|one, next| bucket_of(*one) == bucket_of(*next)) {
-            if let (Some(first), Some(last)) = (targets.first(), targets.last()) {
-                deleted.extend(store.deletions(room, *first, *last).await?.into_iter().map(target));
-            }
-        }
-        older.retain(|seq| !deleted.contains(seq));
-        let found = amendments_among(store, room, &older).await?;
-        older = found.iter().map(|(_, target)| *target).filter(|target| seen.insert(*target)).collect();
-        amendments.extend(found);
-    }
-    deleted.extend(older);
-    // In rising order, so that each target is decided before what refers to it.
-    for (seq, target) in amendments {
-        if deleted.contains(&target) {
-            deleted.insert(seq);
-        }
-    }
-    Ok(deleted)
-}
-
-/// The sequence numbers of an edit or a reaction, and of its target.
-fn amendment(row: &Row) -> Option<(Seq, Seq)> {
-    row.target.filter(|_| row.is_amendment()).map(|target| (row.seq, target))
-}
-
-/// Those of these entries that are edits or reactions, with their targets.
-async fn amendments_among(
-    store: &dyn Store,
-    room: RoomId,
-    seqs: &BTreeSet<Seq>,
-) -> Result<Vec<(Seq, Seq)>, StoreError> {
-    let (mut found, mut after) = (Vec::new(), 0);
-    while let Some(first) = seqs.range(after + 1..).next().copied() {
-        after = seqs.range(first..first + TARGET_RANGE).next_back().copied().unwrap_or(first);
-        let rows = store.rows_after(room, first - 1, after, TARGET_RANGE as usize).await?;
-        found.extend(rows.iter().filter(|row| seqs.contains(&row.seq)).filter_map(amendment));
-    }
-    Ok(found)
-}
-
-/// Removes the body of a deleted entry.
-fn withhold_deleted(entry: Entry, deleted: &HashSet<Seq>) -> Entry {
-    if deleted.contains(&entry.seq) {
-        return Entry { body: None, masked: Some(Mask::Deleted), ..entry };
-    }
-    entry
 }
 
 /// Converts a row for clients. Only its own sender (`reader`) sees the writer and its counter. A deletion has no content,

@@ -25,6 +25,7 @@
 mod accounts;
 mod codec;
 mod connection;
+mod count_limiter;
 mod data_centres;
 mod derived;
 mod dialect;
@@ -34,11 +35,13 @@ mod files;
 mod lease;
 mod limiter;
 mod log;
+mod log_index;
 mod marks;
 mod members;
 mod notifications;
 mod options;
 mod people;
+mod preferences;
 mod replica_order;
 mod response;
 mod retention;
@@ -67,6 +70,7 @@ use scylla::{
 
 use self::{
     connection::Connection,
+    count_limiter::CountLimiter,
     data_centres::Placement,
     derived::DerivedWriter,
     dialect::Dialect,
@@ -78,7 +82,7 @@ use self::{
     statements::Statements,
 };
 pub use self::{
-    lease::LEASE_DURATION,
+    lease::{LEASE_DURATION, LeaseMark},
     options::{Credentials, MigrationOptions, Replication, ScyllaOptions, TlsOptions},
     risks::Risk,
     schema::{MigrationReport, VERSION as SCHEMA_VERSION},
@@ -87,12 +91,15 @@ use crate::{StoreError, metrics::StoreMetrics};
 
 /// Most concurrent requests of a call that needs several.
 const FAN_OUT: usize = 32;
+/// Most values after `IN`: ScyllaDB refuses more by default.
+const MAX_LISTED: usize = 100;
 
 /// The store.
 pub struct ScyllaStore {
     core: Arc<Core>,
     derived_writer: DerivedWriter,
     limiter: AppendLimiter,
+    count_limiter: CountLimiter,
     shared_reads: Arc<SharedReads>,
     /// Number of audit records written by this process.
     audit_count: AtomicU64,
@@ -195,6 +202,7 @@ impl ScyllaStore {
             core,
             derived_writer,
             limiter,
+            count_limiter: CountLimiter::new(),
             shared_reads: Arc::default(),
             audit_count: AtomicU64::new(0),
         })
@@ -242,6 +250,17 @@ pub async fn migrate(
     let profiles = Profiles::new(options, placement.route_of_migration(options).as_deref());
     let schema = Schema { session: &session, profiles: &profiles, options, dialect: &dialect };
     schema.migrate(&placement, nonce, progress).await
+}
+
+impl ScyllaOptions {
+    /// Checks what can be checked without a connection.
+    ///
+    /// # Errors
+    /// [`StoreError::Invalid`] for the name of the keyspace, and for the settings and files of TLS.
+    pub fn check(&self) -> Result<(), StoreError> {
+        check_keyspace(&self.keyspace)?;
+        self.tls.as_ref().map_or(Ok(()), |options| tls::config(options).map(drop))
+    }
 }
 
 /// Validates a keyspace name, which is inserted into statements as text.

@@ -26,15 +26,18 @@ mod codec;
 mod emails;
 mod files;
 mod log;
+mod log_index;
 mod marks;
 mod members;
 mod notifications;
 mod people;
+mod preferences;
 mod read_pool;
 mod retention;
 mod row_cache;
 mod schema;
 mod threads;
+pub mod update_copies;
 mod write_buffer;
 mod write_thread;
 
@@ -170,6 +173,11 @@ impl SqliteStore {
     /// The current counters.
     pub fn stats(&self) -> SqliteStats {
         self.write_thread.stats()
+    }
+
+    /// Bytes of log rows that are cached in memory.
+    pub fn cached_bytes(&self) -> usize {
+        self.row_cache.bytes()
     }
 
     /// Response times and errors.

@@ -1,16 +1,17 @@
 //! Threads: which replies are in them, who follows them, and how far followers have read.
 
 use async_trait::async_trait;
-use protocol::{RoomId, Seq, UserId, limits::MAX_COUNTER, mentions::Mentions};
+use futures_util::future::try_join_all;
+use protocol::{RoomId, Seq, UserId, entry::HistoryAccess, limits::MAX_COUNTER, mentions::Mentions};
 
 use crate::{
-    Store, StoreError,
-    log::{Row, bucket_of},
-    reader::newest_deletions,
+    Store, StoreError, deleted::deleted_among, log::Row, members::RoomRecord, openings::first_for_member,
 };
 
-/// Most followers of a thread, and most threads that a user follows.
+/// Most followers of a thread, and most threads of a user that are read at once.
 pub const MAX_FOLLOWED: usize = 1_000;
+/// Memberships of followers that are read at the same time.
+const CONCURRENT: usize = 16;
 
 /// A reply in a thread.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -96,8 +97,8 @@ pub trait Threads: Send + Sync {
     /// Up to [`MAX_FOLLOWED`] users who follow a thread.
     async fn thread_followers(&self, room: RoomId, root: Seq) -> Result<Vec<UserId>, StoreError>;
 
-    /// Up to [`MAX_FOLLOWED`] threads that a user follows, has read or has stopped following.
-    async fn threads_of(&self, user: UserId) -> Result<Vec<FollowedThread>, StoreError>;
+    /// The newest [`MAX_FOLLOWED`] threads of a room that a user follows, has read or has stopped following, the newest first.
+    async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError>;
 
     /// How a user sees a thread.
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError>;
@@ -112,30 +113,45 @@ pub trait Threads: Send + Sync {
     ) -> Result<(), StoreError>;
 }
 
-/// As [`Threads::thread_entries`], without deleted replies.
+/// Those of these replies that are not deleted.
 ///
 /// # Errors
 /// When the store fails.
-pub async fn replies(
+pub async fn without_deleted(
     store: &dyn Store,
     room: RoomId,
-    first: Seq,
-    last: Seq,
-    limit: usize,
+    mut replies: Vec<ThreadEntry>,
 ) -> Result<Vec<ThreadEntry>, StoreError> {
-    let mut replies = store.thread_entries(room, first, last, limit).await?;
-    if replies.is_empty() {
-        return Ok(replies);
-    }
-    let mut deleted = newest_deletions(store, room, MAX_COUNTER).await?;
-    let mut seqs: Vec<Seq> = replies.iter().map(|reply| reply.seq).collect();
-    seqs.sort_unstable();
-    for seqs in seqs.chunk_by(|one, next| bucket_of(*one) == bucket_of(*next)) {
-        if let (Some(first), Some(last)) = (seqs.first(), seqs.last()) {
-            deleted
-                .extend(store.deletions(room, *first, *last).await?.iter().map(|deletion| deletion.target));
-        }
-    }
+    let seqs = replies.iter().map(|reply| reply.seq).collect();
+    let deleted = deleted_among(store, room, seqs, MAX_COUNTER).await?;
     replies.retain(|reply| !deleted.contains(&reply.seq));
     Ok(replies)
+}
+
+/// As [`Threads::thread_followers`], without those who may not read as far back as the thread begins. They follow it because they
+/// were mentioned before they joined, or have left and returned.
+///
+/// # Errors
+/// When the store fails.
+pub async fn followers_who_may_read(
+    store: &dyn Store,
+    room: RoomId,
+    root: Seq,
+) -> Result<Vec<UserId>, StoreError> {
+    let (followers, record, openings) =
+        tokio::try_join!(store.thread_followers(room, root), store.room(room), store.openings(room))?;
+    let Some(RoomRecord { history, .. }) = record else { return Ok(Vec::new()) };
+    if history == HistoryAccess::All && openings.is_empty() {
+        return Ok(followers);
+    }
+    let mut readers = Vec::new();
+    for users in followers.chunks(CONCURRENT) {
+        let members: Vec<_> = users.iter().map(|user| store.member(room, *user)).collect();
+        for member in try_join_all(members).await?.into_iter().flatten() {
+            if first_for_member(history, &openings, member.joined_seq) <= root {
+                readers.push(member.user);
+            }
+        }
+    }
+    Ok(readers)
 }

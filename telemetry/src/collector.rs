@@ -2,17 +2,23 @@
 
 use std::{fmt, sync::Arc, time::Duration};
 
-use http::{HeaderMap, HeaderName, HeaderValue};
+use async_trait::async_trait;
+use http::{
+    HeaderMap, HeaderName, HeaderValue, Request, Response,
+    header::{CONTENT_TYPE, USER_AGENT},
+};
 use hyper_rustls::HttpsConnectorBuilder;
 use opentelemetry::KeyValue;
-use opentelemetry_http::{HttpClient, hyper::HyperClient};
+use opentelemetry_http::{Bytes, HttpClient, HttpError, hyper::HyperClient};
 use opentelemetry_otlp::{
     ExporterBuildError, SpanExporter, WithExportConfig as _, WithHttpConfig as _, WithTonicConfig as _,
     tonic_types::{metadata::MetadataMap, transport::ClientTlsConfig},
 };
 use opentelemetry_sdk::{
     Resource,
-    trace::{BatchConfigBuilder, BatchSpanProcessor, Sampler, SdkTracerProvider, SpanProcessor as _},
+    trace::{
+        BatchConfigBuilder, BatchSpanProcessor, Sampler, SdkTracerProvider, SpanLimits, SpanProcessor as _,
+    },
 };
 use tokio::runtime::Handle;
 
@@ -35,7 +41,7 @@ pub enum Protocol {
 /// A collector, and how this process identifies itself to it.
 #[derive(Clone)]
 pub struct Collector {
-    /// Scheme, host and port. For HTTP it may have a path.
+    /// Scheme, host and port. For HTTP it is the whole URL for one signal, such as `http://127.0.0.1:4318/v1/traces`.
     pub endpoint: String,
     /// The transport.
     pub protocol: Protocol,
@@ -82,9 +88,10 @@ impl Collector {
             .build();
         let mut processor = BatchSpanProcessor::builder(exporter).with_batch_config(batches).build();
         processor.set_resource(&resource);
-        // Only sampled messages get here. The SDK's default would decide again, by OTEL_TRACES_SAMPLER.
+        // Only sampled messages get here. The SDK's defaults would read the environment.
         let provider = SdkTracerProvider::builder()
             .with_sampler(Sampler::AlwaysOn)
+            .with_span_limits(SpanLimits::default())
             .with_resource(resource)
             .with_span_processor(BoundedProcessor::new(processor, Arc::clone(&state)))
             .build();
@@ -110,11 +117,17 @@ impl Collector {
     }
 
     fn grpc(&self) -> Result<SpanExporter, CollectorError> {
+        let metadata = MetadataMap::from_headers(self.headers()?);
+        // See `OwnHeaders`.
+        let own_headers = move |mut request: tonic::Request<()>| {
+            *request.metadata_mut() = metadata.clone();
+            Ok::<_, tonic::Status>(request)
+        };
         let mut exporter = SpanExporter::builder()
             .with_tonic()
             .with_endpoint(&self.endpoint)
             .with_timeout(self.timeout)
-            .with_metadata(MetadataMap::from_headers(self.headers()?));
+            .with_interceptor(own_headers);
         if self.endpoint.starts_with("https:") {
             exporter = exporter.with_tls_config(ClientTlsConfig::new().with_native_roots());
         }
@@ -122,25 +135,52 @@ impl Collector {
     }
 
     fn http(&self) -> Result<SpanExporter, CollectorError> {
-        self.headers()?;
         let exporter = SpanExporter::builder()
             .with_http()
-            .with_http_client(http_client(self.timeout)?)
-            .with_endpoint(format!("{}/v1/traces", self.endpoint.trim_end_matches('/')))
-            .with_timeout(self.timeout)
-            .with_headers(self.headers.iter().cloned().collect());
+            .with_protocol(opentelemetry_otlp::Protocol::HttpBinary)
+            .with_http_client(self.http_client()?)
+            .with_endpoint(&self.endpoint)
+            .with_timeout(self.timeout);
         Ok(exporter.build()?)
+    }
+
+    /// Uses TLS if the URL begins with `https`.
+    pub(crate) fn http_client(&self) -> Result<OwnHeaders, CollectorError> {
+        let connector = HttpsConnectorBuilder::new()
+            .with_provider_and_native_roots(rustls::crypto::ring::default_provider())?
+            .https_or_http()
+            .enable_http1()
+            .build();
+        let mut headers = self.headers()?;
+        headers.insert(CONTENT_TYPE, HeaderValue::from_static("application/x-protobuf"));
+        let agent = concat!("rookery/", env!("CARGO_PKG_VERSION"));
+        headers.entry(USER_AGENT).or_insert(HeaderValue::from_static(agent));
+        Ok(OwnHeaders { client: Box::new(HyperClient::new(connector, self.timeout, None)), headers })
+    }
+
+    /// Checks what can be checked without a connection.
+    ///
+    /// # Errors
+    /// When a header can't be sent.
+    pub fn check(&self) -> Result<(), CollectorError> {
+        self.headers().map(drop)
     }
 }
 
-/// Uses TLS if the URL begins with `https`.
-pub(crate) fn http_client(timeout: Duration) -> Result<impl HttpClient + 'static, CollectorError> {
-    let connector = HttpsConnectorBuilder::new()
-        .with_provider_and_native_roots(rustls::crypto::ring::default_provider())?
-        .https_or_http()
-        .enable_http1()
-        .build();
-    Ok(HyperClient::new(connector, timeout, None))
+/// An HTTP client that sends only the configured headers. The SDK adds those of the environment, which may be the credentials of
+/// another collector.
+#[derive(Debug)]
+pub(crate) struct OwnHeaders {
+    client: Box<dyn HttpClient>,
+    headers: HeaderMap,
+}
+
+#[async_trait]
+impl HttpClient for OwnHeaders {
+    async fn send_bytes(&self, mut request: Request<Bytes>) -> Result<Response<Bytes>, HttpError> {
+        request.headers_mut().clone_from(&self.headers);
+        self.client.send_bytes(request).await
+    }
 }
 
 impl fmt::Debug for Collector {

@@ -8,6 +8,7 @@
 //! * [`requests`]: spans of HTTP requests, which are also spans of `tracing`;
 //! * [`collector`]: where spans are sent, and [`span_export`]: what happens when the collector is slow or unreachable;
 //! * [`logs`]: the process's log, and [`log_throttle`]: repeated warnings and errors are counted instead of logged;
+//! * [`log_filter`]: which lines are logged, and [`output`]: writes them without waiting for a reader;
 //! * [`metrics`]: counters, gauges and histograms, and their export.
 //!
 //! ```text
@@ -19,9 +20,11 @@
 
 mod collector;
 mod context;
+mod log_filter;
 mod log_throttle;
 mod logs;
 pub mod metrics;
+pub mod output;
 mod requests;
 mod sampler;
 mod span_export;
@@ -31,6 +34,7 @@ mod tracer;
 
 pub use collector::{Collector, CollectorError, Protocol};
 pub use context::{TraceContext, TraceScope};
+pub use log_filter::LogFilter;
 pub use log_throttle::{LogThrottle, LoggedProblem, ProblemCounter};
 pub use logs::{LogFormat, start as start_logs};
 pub use opentelemetry::Value;

@@ -4,7 +4,7 @@ use std::io::{self, IsTerminal};
 
 use tracing::{Event, Subscriber};
 use tracing_subscriber::{
-    EnvFilter, Layer as _,
+    Layer as _,
     filter::{FilterExt as _, ParseError},
     fmt::{
         self, FmtContext, FormatEvent, FormatFields, MakeWriter,
@@ -15,7 +15,7 @@ use tracing_subscriber::{
     util::SubscriberInitExt as _,
 };
 
-use crate::{LogThrottle, TraceContext, Tracer};
+use crate::{LogFilter, LogThrottle, TraceContext, Tracer, output};
 
 /// The format of log lines.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -30,16 +30,15 @@ pub enum LogFormat {
 
 /// Installs the log with this filter, such as `info` or `info,rookery_gateway=debug`, and the export of request spans.
 /// Does nothing if a log is already installed. Panics are logged as errors. Repeated warnings and errors are held back
-/// and reported by [`LogThrottle::log_suppressed`].
+/// and reported by [`LogThrottle::log_suppressed`]. Call [`output::flush`] before the process ends.
 ///
 /// # Errors
 /// When the filter can't be parsed.
 pub fn start(filter: &str, format: LogFormat, tracer: &Tracer) -> Result<LogThrottle, ParseError> {
-    // Messages of the actor library are for its own developers, and its spans would appear in every line.
-    let filter = EnvFilter::builder().parse(format!("ractor=warn,ractor_cluster=warn,{filter}"))?;
+    let LogFilter { directives: filter, unknown_words } = LogFilter::parse(filter)?;
     let on_terminal = io::stderr().is_terminal();
     let human = format == LogFormat::Human || format == LogFormat::Auto && on_terminal;
-    let lines = fmt::layer().with_writer(io::stderr).with_ansi(on_terminal);
+    let lines = fmt::layer().with_writer(output::stderr).with_ansi(on_terminal);
     let lines = if human { lines.boxed() } else { json(lines).boxed() };
     let repeats = LogThrottle::default();
     let lines = lines.with_filter(filter.and(repeats.clone()));
@@ -52,7 +51,13 @@ pub fn start(filter: &str, format: LogFormat, tracer: &Tracer) -> Result<LogThro
         let place = panic.location().map(ToString::to_string).unwrap_or_default();
         let reason = panic.payload_as_str().unwrap_or("no text");
         tracing::error!(place, reason, "panicked");
+        // The process may be about to end.
+        output::flush();
     }));
+    if !unknown_words.is_empty() {
+        let words = unknown_words.join(",");
+        tracing::warn!(words, "log.level is not error, warn, info, debug, trace or a module: using info");
+    }
     Ok(repeats)
 }
 

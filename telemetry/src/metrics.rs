@@ -69,8 +69,8 @@ impl Gauge {
 #[derive(Debug)]
 pub struct Histogram {
     bounds: &'static [u64],
-    /// Factor from recorded values to the exported unit.
-    unit: f64,
+    /// How many recorded values make one of the exported unit. Dividing by it gives 0.1, where a factor gives 0.09999999999999999.
+    per_unit: f64,
     /// One count per bound, and one for larger values.
     counts: Box<[AtomicU64]>,
     sum: AtomicU64,
@@ -79,7 +79,7 @@ pub struct Histogram {
 impl Histogram {
     /// For durations, exported in seconds; see [`TIMES_US`].
     pub fn of_times() -> Self {
-        Self::new(TIMES_US, 1e-6)
+        Self::new(TIMES_US, 1e6)
     }
 
     /// For sizes of groups; see [`SIZES`].
@@ -87,9 +87,9 @@ impl Histogram {
         Self::new(SIZES, 1.0)
     }
 
-    fn new(bounds: &'static [u64], unit: f64) -> Self {
+    fn new(bounds: &'static [u64], per_unit: f64) -> Self {
         let counts = std::iter::repeat_with(AtomicU64::default).take(bounds.len() + 1).collect();
-        Self { bounds, unit, counts, sum: AtomicU64::default() }
+        Self { bounds, per_unit, counts, sum: AtomicU64::default() }
     }
 
     /// Adds a value.
@@ -106,9 +106,12 @@ impl Histogram {
 
     /// The current counts. Values recorded at the same time may be missing from either the counts or the sum.
     pub fn read(&self) -> Distribution {
-        let bounds = self.bounds.iter().map(|bound| *bound as f64 * self.unit).chain([f64::INFINITY]);
+        let bounds = self.bounds.iter().map(|bound| *bound as f64 / self.per_unit).chain([f64::INFINITY]);
         let counts = self.counts.iter().map(|count| count.load(Relaxed));
-        Distribution { buckets: bounds.zip(counts).collect(), sum: self.sum.load(Relaxed) as f64 * self.unit }
+        Distribution {
+            buckets: bounds.zip(counts).collect(),
+            sum: self.sum.load(Relaxed) as f64 / self.per_unit,
+        }
     }
 }
 
@@ -152,6 +155,16 @@ mod tests {
         let hit: Vec<f64> =
             read.buckets.iter().filter(|(_, count)| *count > 0).map(|(bound, _)| *bound).collect();
         assert_eq!(hit, [0.005, f64::INFINITY]);
+    }
+
+    #[test]
+    fn bounds_are_round_numbers() {
+        let read = Histogram::of_times().read();
+        let bounds: Vec<String> = read.buckets.iter().map(|(bound, _)| bound.to_string()).collect();
+        assert_eq!(
+            bounds.join(" "),
+            "0.0001 0.00025 0.0005 0.001 0.0025 0.005 0.01 0.025 0.05 0.1 0.25 0.5 1 2.5 5 10 inf"
+        );
     }
 
     #[test]

@@ -30,6 +30,9 @@ pub struct SamplingConfig {
     pub extra_per_second: u32,
     /// Messages and requests that take longer count as slow.
     pub slow: Duration,
+    /// As OpenTelemetry's parent-based samplers: a client's trace that is not sampled stays so, and refusals and slow messages get
+    /// no further traces.
+    pub parent_based: bool,
 }
 
 /// The role of a span, as OpenTelemetry defines it.
@@ -54,6 +57,7 @@ struct Inner {
     tracer: SdkTracer,
     sampler: Sampler,
     slow: Duration,
+    parent_based: bool,
     export_state: Arc<ExportState>,
 }
 
@@ -71,14 +75,18 @@ impl Tracer {
         let (provider, export_state) = collector.provider()?;
         let tracer = provider.tracer(SCOPE);
         let sampler = Sampler::new(following.ratio, following.extra_per_second);
-        Ok(Self(Some(Arc::new(Inner { provider, tracer, sampler, slow: following.slow, export_state }))))
+        let SamplingConfig { slow, parent_based, .. } = following;
+        Ok(Self(Some(Arc::new(Inner { provider, tracer, sampler, slow, parent_based, export_state }))))
     }
 
     /// Makes the sampling decision for a message or request from outside. `traceparent` is the header that the client
     /// sent. Returns the parent of the first span. If it is not sampled, it still holds the client's trace id.
     pub fn sample(&self, traceparent: Option<&str>) -> TraceContext {
         let Some(inner) = &self.0 else { return TraceContext::NONE };
-        let client = traceparent.and_then(TraceContext::parse).unwrap_or_default();
+        let client = match traceparent.and_then(TraceContext::parse) {
+            Some(client) if inner.parent_based && !client.is_sampled() => return client,
+            client => client.unwrap_or_default(),
+        };
         let random = || u64::from_be_bytes(RandomIdGenerator::default().new_span_id().to_bytes());
         client.with_sampled(inner.sampler.should_sample(client.is_sampled(), random))
     }
@@ -106,7 +114,9 @@ impl Tracer {
         took: Duration,
     ) -> Span {
         match &self.0 {
-            Some(inner) if inner.sampler.allow_extra() => inner.span(name.into(), kind, parent, took),
+            Some(inner) if !inner.parent_based && inner.sampler.allow_extra() => {
+                inner.span(name.into(), kind, parent, took)
+            }
             Some(_) | None => Span::NONE,
         }
     }

@@ -10,7 +10,8 @@ use std::{
 use rookery_telemetry::{Collector, Protocol, SamplingConfig, SpanKind, Tracer};
 use rookery_test_collector as test;
 
-const ALL: SamplingConfig = SamplingConfig { ratio: 1.0, extra_per_second: 0, slow: Duration::from_secs(1) };
+const ALL: SamplingConfig =
+    SamplingConfig { ratio: 1.0, extra_per_second: 0, slow: Duration::from_secs(1), parent_based: false };
 const CLIENT: &str = "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01";
 
 fn collector(endpoint: String, protocol: Protocol) -> Collector {
@@ -30,7 +31,7 @@ async fn stop(tracer: Tracer) {
 
 async fn a_trace_arrives(protocol: Protocol) {
     let test = test::Collector::start();
-    let endpoint = if protocol == Protocol::Grpc { test.grpc() } else { test.http() };
+    let endpoint = if protocol == Protocol::Grpc { test.grpc() } else { test.http() + "/v1/traces" };
     let collector = collector(endpoint, protocol);
     assert!(!format!("{collector:?}").contains("canary"));
     let tracer = Tracer::start(&collector, ALL).unwrap();
@@ -111,4 +112,20 @@ async fn an_invalid_header_is_reported_without_its_value() {
         let error = Tracer::start(&wrong, ALL).unwrap_err().to_string();
         assert!(error.contains("x-key") && !error.contains("ary"), "{error}");
     }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn with_parent_based_sampling_the_client_decides_if_it_has_a_trace() {
+    let test = test::Collector::start();
+    let unsampled = CLIENT.replace("b7-01", "b7-00");
+    for ratio in [0.0, 1.0] {
+        let sampling = SamplingConfig { ratio, extra_per_second: 10, parent_based: true, ..ALL };
+        let tracer = Tracer::start(&collector(test.grpc(), Protocol::Grpc), sampling).unwrap();
+        let sampled =
+            [Some(CLIENT), Some(unsampled.as_str()), None].map(|parent| tracer.sample(parent).is_sampled());
+        assert_eq!(sampled, [true, false, ratio > 0.0]);
+        drop(tracer.record_span("slow", SpanKind::Server, tracer.sample(None), Duration::from_secs(2)));
+        stop(tracer).await;
+    }
+    assert!(test.spans().is_empty());
 }

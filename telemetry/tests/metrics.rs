@@ -12,7 +12,7 @@ use rookery_test_collector::{Collector as Taker, Data, Value};
 async fn a_collector_gets_what_was_read_by_either_protocol() {
     for protocol in [Protocol::Grpc, Protocol::Http] {
         let taker = Taker::start();
-        let endpoint = if protocol == Protocol::Grpc { taker.grpc() } else { taker.http() };
+        let endpoint = if protocol == Protocol::Grpc { taker.grpc() } else { taker.http() + "/v1/metrics" };
         let (headers, resource) = (Vec::new(), Vec::new());
         let timeout = Duration::from_secs(60);
         let collector = Collector { endpoint, protocol, headers, timeout, resource, queue: 1 };

@@ -4,7 +4,7 @@
 //!   `frames` and `answers`: what the server says; `roomlist`: rooms in sections;
 //! * `composer`: the line that people write in; `completion`: of people, rooms and emoji; `drafts`: for the next start;
 //! * `transfers`: files on their way;
-//! * `layout`: messages as lines of the screen; `view`: the whole screen;
+//! * `layout`: messages as lines of the screen; `paragraphs`: their text, styled and wrapped; `view`: the whole screen;
 //! * `effects`: carries out what the state decides; `screen`: the terminal itself.
 //!
 //! ```text
@@ -24,6 +24,7 @@ mod effects;
 mod frames;
 mod keys;
 mod layout;
+mod paragraphs;
 mod roomlist;
 mod screen;
 mod state;

@@ -25,14 +25,7 @@ pub(crate) async fn upload(
     let upload = Upload::open(room, path).await?;
     let size = upload.size();
     tell(0, size);
-    let mut upload = upload.on_progress(move |sent| tell(sent, size));
-    let mut rest = session.requests();
-    loop {
-        match upload.finish(&rest).await {
-            Ok(file) => return Ok(file),
-            Err(error) => rest = session.refresh_after(error, &rest).await?,
-        }
-    }
+    upload.on_progress(move |sent| tell(sent, size)).finish(session.rest()).await
 }
 
 /// Saves a file of a message in a folder, and returns where it is. It replaces no other one.
@@ -46,14 +39,8 @@ pub(crate) async fn save(
     std::fs::create_dir_all(folder).with_context(cannot)?;
     let new = new_file(folder).with_context(cannot)?;
     let mut out = File::from_std(new.reopen()?);
-    let mut download = Download::new(room, seq, file.id);
-    let mut rest = session.requests();
-    loop {
-        match download.finish(&rest, &mut out).await {
-            Ok(_) => return keep(new, folder, &file.name),
-            Err(error) => rest = session.refresh_after(error, &rest).await?,
-        }
-    }
+    Download::new(room, seq, file.id).finish(session.rest(), &mut out).await?;
+    keep(new, folder, &file.name)
 }
 
 /// A file that is removed if it does not become complete.

@@ -1,16 +1,20 @@
 //! `rookery history` and `rookery tail`: the log of a room on standard output.
 
-use std::collections::HashMap;
+use std::{
+    collections::HashMap,
+    io::{self, Write},
+};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result};
 use chrono::{DateTime, Local};
-use client::{files::files_of, rest::HttpMethod};
+use client::{WaitError, events::Ending, files::files_of, rest::HttpMethod};
 use protocol::{Body, Entry, Millis, RoomId, Seq, UserId, entry::Mask, limits, server::Page};
 use serde_json::Value;
 use tokio::signal::ctrl_c;
 
 use crate::{
     command::say,
+    exit_status::Failure,
     files::size_of,
     rooms::{self, Room},
     session::Session,
@@ -78,10 +82,19 @@ pub(crate) async fn tail(session: Session, room: &str, after: Option<Seq>, as_js
     let mut printer = Printer { session: &session, room, as_json, names: HashMap::new() };
     loop {
         let entry = tokio::select! {
-            entry = entries.next() => entry,
+            entry = entries.wait_next() => entry,
             stopped = ctrl_c() => return Ok(stopped?),
         };
-        let Some(entry) = entry else { bail!("you can't read this room any more, or are signed out") };
+        let entry = match entry {
+            Ok(entry) => entry,
+            Err(error @ (WaitError::Missing { .. } | WaitError::Reset { .. })) => {
+                // Nobody can be told if standard error is closed.
+                _ = writeln!(io::stderr(), "{error}");
+                continue;
+            }
+            Err(WaitError::Ended(Ending::SignedOut)) => return Err(Failure::NotSignedIn.into()),
+            Err(error) => return Err(error).context("you can't read this room any more"),
+        };
         printer.learn(std::slice::from_ref(&entry)).await;
         printer.print(&entry)?;
     }

@@ -1,15 +1,9 @@
 //! Requests as one account. Its access token is refreshed when the server asks for that.
 
-use std::{
-    collections::HashMap,
-    sync::{Mutex, MutexGuard},
-};
+use std::collections::HashMap;
 
 use anyhow::Result;
-use client::{
-    Client, ClientBuilder, Rest,
-    rest::{HttpMethod, Refusal},
-};
+use client::{Client, ClientBuilder, Rest, rest::HttpMethod};
 use protocol::UserId;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -22,7 +16,7 @@ const PROFILES: usize = 100;
 /// A signed-in account.
 pub(crate) struct Session {
     account: Account,
-    rest: Mutex<Rest>,
+    rest: Rest,
 }
 
 /// A user, as others see them.
@@ -43,7 +37,7 @@ pub(crate) struct Items<T> {
 impl Session {
     pub(crate) fn open(account: Account) -> Result<Self> {
         let rest = account.session_file().load()?.ok_or(Failure::NotSignedIn)?;
-        Ok(Self { account, rest: Mutex::new(rest) })
+        Ok(Self { account, rest })
     }
 
     pub(crate) fn account(&self) -> &Account {
@@ -51,45 +45,26 @@ impl Session {
     }
 
     pub(crate) fn user(&self) -> UserId {
-        self.rest().session().user.id
+        self.rest.session().user.id
     }
 
-    fn rest(&self) -> MutexGuard<'_, Rest> {
-        self.rest.lock().expect("no holder panics")
-    }
-
-    /// Requests with the present access token, for what is no single request.
-    pub(crate) fn requests(&self) -> Rest {
-        self.rest().clone()
-    }
-
-    /// Requests with a new access token, if that of `used` is why something has failed; otherwise the error.
-    pub(crate) async fn refresh_after(&self, error: anyhow::Error, used: &Rest) -> Result<Rest> {
-        if error.downcast_ref::<Refusal>().is_none_or(|refusal| refusal.status != 401) {
-            return Err(error);
-        }
-        let refreshed = self.account.session_file().refresh(used).await?;
-        *self.rest() = refreshed.clone();
-        Ok(refreshed)
+    pub(crate) fn rest(&self) -> &Rest {
+        &self.rest
     }
 
     /// A live connection with the same sign-in.
     pub(crate) fn client(&self) -> ClientBuilder {
-        Client::builder(self.rest().clone()).session_file(self.account.session_file()).spread()
+        Client::builder(self.rest.clone()).spread()
     }
 
-    /// Sends a request; with a new access token if the server does not accept the present one.
+    /// Sends a request.
     pub(crate) async fn call<T: DeserializeOwned>(
         &self,
         method: HttpMethod,
         path: &str,
         body: Option<Value>,
     ) -> Result<T> {
-        let rest = self.requests();
-        match rest.call(method.clone(), path, body.clone()).await?.parse() {
-            Ok(answer) => Ok(answer),
-            Err(error) => self.refresh_after(error, &rest).await?.call(method, path, body).await?.parse(),
-        }
+        self.rest.call(method, path, body).await?.parse()
     }
 
     /// The profiles of these users; those who don't exist are left out.

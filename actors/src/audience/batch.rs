@@ -7,6 +7,7 @@ use protocol::{
     Encoding, Entry, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, SessionId, UserId,
     server::{Ack, Entries},
 };
+use store::readable::oldest_revealed;
 use telemetry::Span;
 
 use crate::{
@@ -82,6 +83,8 @@ pub(crate) struct OutgoingBatch {
     pub(crate) entries: Vec<Entry>,
     pub(crate) first: Seq,
     pub(crate) last: Seq,
+    /// The least [`oldest_revealed`] of the entries.
+    oldest_revealed: Seq,
     frame: EncodedFrame,
     /// The answers of each session; removed when the session is served.
     pub(crate) acks: HashMap<SessionId, (Session, Vec<Ack>)>,
@@ -103,6 +106,7 @@ impl OutgoingBatch {
             entries: Vec::new(),
             first: first.entries.first().map_or(0, |entry| entry.seq),
             last: 0,
+            oldest_revealed: Seq::MAX,
             frame: EncodedFrame::default(),
             acks: HashMap::new(),
             removed: None,
@@ -119,6 +123,8 @@ impl OutgoingBatch {
     /// Adds the next group.
     pub(crate) fn take(&mut self, mut delivery: Delivery) {
         self.last = delivery.entries.last().map_or(self.last, |entry| entry.seq);
+        self.oldest_revealed =
+            delivery.entries.iter().filter_map(oldest_revealed).fold(self.oldest_revealed, Seq::min);
         if self.entries.is_empty() {
             self.entries = delivery.entries;
         } else {
@@ -147,9 +153,16 @@ impl OutgoingBatch {
         self.removed.is_some() || self.room_deleted
     }
 
-    /// The frame for a member that has everything up to `at`. `None` if entries before this batch are missing there.
-    pub(crate) fn frame_for(&mut self, frames: &FrameBuilder, at: Seq, encoding: Encoding) -> Option<Bytes> {
-        if at + 1 < self.first {
+    /// The frame for a member that has everything up to `at`. `None` if entries before this batch are missing there, or
+    /// if it tells of entries before `readable`.
+    pub(crate) fn frame_for(
+        &mut self,
+        frames: &FrameBuilder,
+        at: Seq,
+        readable: Seq,
+        encoding: Encoding,
+    ) -> Option<Bytes> {
+        if at + 1 < self.first || self.oldest_revealed < readable {
             return None;
         }
         if at + 1 == self.first {

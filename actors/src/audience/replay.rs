@@ -1,10 +1,11 @@
 //! The newest flushed entries of a room, for sessions that were away for a short while.
 
 use bytes::Bytes;
-use protocol::{Encoding, Entry, Seq, UserId};
+use protocol::{Encoding, Entry, Kind, Seq, UserId, entry::Mask};
+use store::readable::oldest_revealed;
 
 use super::batch::{EncodedFrame, FrameBuilder};
-use crate::recent::{RecentEntries, hidden_by_deletion};
+use crate::recent::{RecentEntries, amended_by};
 
 /// Entries that are held: more than a resuming session gets, because some are flushed while it reads.
 const MAX_ENTRIES: usize = 128;
@@ -21,17 +22,32 @@ impl ReplayBuffer {
         Self { entries: RecentEntries::new(MAX_ENTRIES), last_answer: None }
     }
 
+    /// Adds the next entry. A deletion removes the bodies of its target and of what belongs to that.
     pub(crate) fn push(&mut self, entry: Entry) {
+        if let (Kind::Deletion, Some(target)) = (&entry.kind, entry.target) {
+            self.entries.mask(target);
+            self.drop_undecided(target);
+        }
         self.last_answer = None;
         self.entries.push(entry);
     }
 
-    /// Drops everything up to `target` and its edits, whose content must not be shown any more.
-    pub(crate) fn drop_deleted(&mut self, target: Seq) {
-        let mut is_hidden = hidden_by_deletion(target);
-        let newest = self.entries.iter().filter(|entry| is_hidden(entry)).last();
-        let upto = newest.map_or(0, |entry| entry.seq);
-        self.drop_below(upto + 1);
+    /// Drops everything up to the reactions of which only the log can say whether they are deleted with `deleted`: their
+    /// target is not held, and may be an edit of it.
+    fn drop_undecided(&mut self, deleted: Seq) {
+        let unknown = deleted + 1..self.entries.first().unwrap_or(0);
+        let mut undecided: Vec<Seq> = Vec::new();
+        for entry in self.entries.iter().filter(|entry| entry.masked != Some(Mask::Deleted)) {
+            let Some(target) = amended_by(entry) else { continue };
+            if entry.kind == Kind::Reaction && unknown.contains(&target)
+                || undecided.binary_search(&target).is_ok()
+            {
+                undecided.push(entry.seq);
+            }
+        }
+        if let Some(newest) = undecided.last() {
+            self.drop_below(newest + 1);
+        }
     }
 
     /// Drops everything below `first`.
@@ -46,9 +62,23 @@ impl ReplayBuffer {
         self.entries.erase(user);
     }
 
-    /// A frame with everything after `at`. `None` if some of it is not held.
-    pub(crate) fn after(&mut self, at: Seq, frames: &FrameBuilder, encoding: Encoding) -> Option<Bytes> {
-        if self.entries.first()? > at + 1 {
+    /// Everything after `at`. `None` if some of it is not held.
+    pub(crate) fn into_entries_after(self, at: Seq) -> Option<Vec<Entry>> {
+        let missed = self.entries.iter().filter(|entry| entry.seq > at);
+        (self.entries.first()? <= at + 1).then(|| missed.cloned().collect())
+    }
+
+    /// A frame with everything after `at`. `None` if some of it is not held, or tells of entries before `readable`.
+    pub(crate) fn after(
+        &mut self,
+        at: Seq,
+        readable: Seq,
+        frames: &FrameBuilder,
+        encoding: Encoding,
+    ) -> Option<Bytes> {
+        let missed = self.entries.iter().filter(|entry| entry.seq > at);
+        let reveals = missed.filter_map(oldest_revealed).any(|oldest| oldest < readable);
+        if reveals || self.entries.first()? > at + 1 {
             return None;
         }
         if self.last_answer.as_ref().is_none_or(|(after, _)| *after != at) {

@@ -2,33 +2,39 @@
 //!
 //! Contiguity is kept here, since nothing behind this point looks at the stream of a session. A member gets a batch
 //! only if it continues where that member is. Otherwise, or when its outbox is full, the member is *behind*: its
-//! session reads the log and rejoins.
+//! session reads the log and rejoins. So does a member that may have to get an entry
+//! [restricted](store::readable::restricted): frames are the same for all.
+
+mod joining;
 
 use std::{
-    collections::{BTreeSet, HashMap, VecDeque},
+    collections::{HashMap, VecDeque},
     sync::Arc,
 };
 
-use bytes::Bytes;
 use protocol::{
-    ErrorCode, Kind, RoomId, Seq, ServerFrame, SessionId, UserId,
-    entry::Mask,
+    Entry, ErrorCode, Kind, RoomId, Seq, ServerFrame, SessionId, UserId,
+    entry::{Mask, Membership, MembershipChange, RoomChange},
     server::{Ack, Reset, Typing},
 };
 use store::bugs::{self, Bug};
 
 use super::{
     batch::{FrameBuilder, OutgoingBatch, ack_session, push_ack, settle},
+    leaving::Leaving,
     replay::ReplayBuffer,
 };
 use crate::{
-    messages::{AdmittedSession, Delivery, ReplyTo, RoomSnapshot},
+    messages::{Delivery, ReplyTo, RoomSnapshot},
     recent::{erase, hidden_by_deletion, is_content_of, size},
     session::{FrameClass, FrameEncoder, Notice, PushOutcome, Session},
 };
 
 /// Most bytes of bodies in one frame. A larger group is sent alone.
 const FRAME_BYTES: usize = 64 * 1024;
+/// Sessions served before other tasks get a turn: some 0.3 ms of system calls. A longer turn makes the next message wait,
+/// since an idle thread only hears of it when this one looks for events.
+const BURST: usize = 32;
 
 /// The sessions of this node that receive one room.
 pub(crate) struct AudienceState {
@@ -46,6 +52,8 @@ struct Member {
     session: Session,
     /// The last entry that was pushed to it.
     at: Seq,
+    /// It may read the log from this entry on, and perhaps from an earlier one.
+    first: Seq,
     /// Whether it gets the stream. Otherwise it is behind and reads the log.
     is_live: bool,
 }
@@ -69,6 +77,19 @@ impl AudienceState {
         self.members.is_empty()
     }
 
+    /// Adds what a snapshot has beyond the stream to the next flush, if it has all of that and all members may get it. Otherwise
+    /// each member would read the log, whenever a busy room moves. Nothing may be pending.
+    pub(crate) fn collect_missed(&mut self, snapshot: &RoomSnapshot) -> bool {
+        if snapshot.head <= self.head || snapshot.incarnation != self.frames.incarnation {
+            return false;
+        }
+        let Some(entries) = self.replay_of(snapshot.recent.clone()).into_entries_after(self.head) else {
+            return false;
+        };
+        self.collect(snapshot.epoch, Delivery { entries, ..Delivery::only_acks(Vec::new()) });
+        !self.pending.is_empty()
+    }
+
     /// The room has a new owner. Entries that are in its log and were not flushed here are read by the members, whose
     /// permissions are checked again for that. Nothing may be pending.
     pub(crate) fn snapshot(&mut self, snapshot: RoomSnapshot) {
@@ -76,6 +97,7 @@ impl AudienceState {
             return; // from an owner that was replaced and has not noticed
         }
         self.epoch = snapshot.epoch;
+        let replay = self.replay_of(snapshot.recent);
         if snapshot.incarnation != self.frames.incarnation {
             self.frames.incarnation = snapshot.incarnation;
             self.head = snapshot.head;
@@ -83,8 +105,29 @@ impl AudienceState {
         } else if snapshot.head > self.head {
             self.fall_behind_all(snapshot.head);
         }
-        self.replay = ReplayBuffer::new();
-        snapshot.recent.into_iter().for_each(|entry| self.replay.push(entry));
+        self.replay = replay;
+    }
+
+    /// A member whose removal was missed must not get past it from memory. The log refuses it.
+    fn replay_of(&self, recent: Vec<Entry>) -> ReplayBuffer {
+        let missed = recent.iter().rposition(|entry| entry.seq > self.head && self.removes_member(entry));
+        let mut replay = ReplayBuffer::new();
+        recent.into_iter().skip(missed.map_or(0, |place| place + 1)).for_each(|entry| replay.push(entry));
+        replay
+    }
+
+    /// Whether an entry takes the user of one of the members out of the room, or deletes the room.
+    fn removes_member(&self, entry: &Entry) -> bool {
+        match (&entry.kind, &entry.body) {
+            (Kind::Room, Some(body)) => body.parse().is_ok_and(|change: RoomChange| change.deleted),
+            (Kind::Membership, Some(body)) => {
+                body.parse().is_ok_and(|MembershipChange { user, change, .. }| {
+                    matches!(change, Membership::Left | Membership::Kicked | Membership::Banned)
+                        && self.members.iter().any(|member| member.session.user == user)
+                })
+            }
+            _ => false,
+        }
     }
 
     pub(crate) fn epoch(&self) -> u64 {
@@ -149,6 +192,10 @@ impl AudienceState {
     /// Removes what this user has written from memory and from what is not flushed yet.
     pub(crate) fn erase_user(&mut self, user: UserId) {
         self.replay.erase(user);
+        if store::groups::is_group(self.frames.room) {
+            // Its names in the log change, too.
+            self.replay = ReplayBuffer::new();
+        }
         let pending = self.pending.iter_mut().flat_map(|waiting| &mut waiting.entries);
         pending.filter(|entry| is_content_of(entry, user)).for_each(erase);
     }
@@ -182,6 +229,21 @@ impl AudienceState {
         Some(batch)
     }
 
+    /// Pushes a batch to the next [`BURST`] members, except those who are leaving; `true` when all are served.
+    pub(super) fn push_burst(&mut self, batch: &mut OutgoingBatch, leaving: &Leaving) -> bool {
+        let upto = self.members.len().min(batch.next + BURST);
+        let members = &mut self.members[batch.next..upto];
+        let burst = leaving.begin_burst(members.iter().map(|member| member.session.id));
+        members
+            .iter_mut()
+            .filter(|member| burst.skips(member.session.id))
+            .for_each(|member| member.is_live = false);
+        if batch.next == 0 && !batch.spans.is_empty() {
+            self.push_traced(batch);
+        }
+        self.push_some(batch, upto - batch.next)
+    }
+
     /// Pushes a batch to the next `most` members; `true` when all are served.
     pub(crate) fn push_some(&mut self, batch: &mut OutgoingBatch, most: usize) -> bool {
         let upto = batch.next.saturating_add(most).min(self.members.len());
@@ -210,12 +272,7 @@ impl AudienceState {
             acks.into_iter().for_each(|ack| ack_session(&*self.frames.encode, &session, ack));
         }
         self.head = batch.last;
-        for entry in batch.entries {
-            if let (Kind::Deletion, Some(target)) = (&entry.kind, entry.target) {
-                self.replay.drop_deleted(target);
-            }
-            self.replay.push(entry);
-        }
+        batch.entries.into_iter().for_each(|entry| self.replay.push(entry));
         batch.dead.into_iter().for_each(|session| self.leave(session));
         if let Some((user, code)) = batch.removed.filter(|_| !bugs::is_on(Bug::KeptMember)) {
             self.evict(|session| session.user == user, code);
@@ -246,120 +303,8 @@ impl AudienceState {
     }
 }
 
-/// Joining and leaving.
+/// Changes of the room's actor.
 impl AudienceState {
-    /// Adds a session that the room has admitted. Nothing may be pending.
-    pub(crate) fn admit(&mut self, epoch: u64, admit: AdmittedSession) {
-        let AdmittedSession { session, reset, opened, gap, start, mut guard } = admit;
-        guard.disarm();
-        if epoch < self.epoch {
-            // The answer of an earlier owner: the session opens the room again, unless a later one has answered, too.
-            if !self.index.contains_key(&session.id) {
-                session.outbox.notify(Notice::AudienceEnded { room: self.frames.room, at: start });
-            }
-            return;
-        }
-        if epoch > self.epoch || opened.head > self.head {
-            // Something was lost between the nodes, perhaps a deletion: what is in memory can't be shown any more.
-            let (incarnation, head) = (opened.incarnation, opened.head);
-            self.snapshot(RoomSnapshot { epoch, incarnation, head, recent: Vec::new() });
-        }
-        let member = self.index.get(&session.id).map(|index| &self.members[*index]);
-        if opened.id.is_none() && member.is_some_and(|member| member.is_live && member.at > start) {
-            // The request was repeated, and an earlier answer has begun the stream.
-            return session.outbox.notify(Notice::Opened { room: self.frames.room });
-        }
-        let encoding = session.outbox.encoding();
-        let told =
-            [reset.map(ServerFrame::Reset), Some(ServerFrame::Opened(opened)), gap.map(ServerFrame::Gap)];
-        let frames: Vec<Bytes> =
-            told.into_iter().flatten().map(|frame| self.frames.encode.encode(&frame, encoding)).collect();
-        if session.outbox.push(&frames, FrameClass::Answer) != PushOutcome::Taken {
-            return; // the outbox closes the connection
-        }
-        session.outbox.notify(Notice::Opened { room: self.frames.room });
-        self.leave(session.id);
-        self.index.insert(session.id, self.members.len());
-        let at = start + u64::from(bugs::is_on(Bug::SkippedEntry));
-        self.members.push(Member { session, at, is_live: false });
-        let newest = self.members.len() - 1;
-        self.go_live(newest);
-    }
-
-    /// Continues the stream for a session that has read the log up to `at`. Nothing may be pending.
-    pub(crate) fn rejoin(&mut self, session: &Session, at: Seq) {
-        match self.index.get(&session.id) {
-            Some(&index) => {
-                self.members[index].at = at;
-                self.go_live(index);
-            }
-            None => session.outbox.notify(Notice::AudienceEnded { room: self.frames.room, at }),
-        }
-    }
-
-    /// Gives a member what it is missing, if that is in memory. Then the stream continues for it.
-    fn go_live(&mut self, index: usize) {
-        let member = &mut self.members[index];
-        if member.at >= self.head {
-            member.is_live = true;
-            return;
-        }
-        let encoding = member.session.outbox.encoding();
-        let Some(frame) = self.replay.after(member.at, &self.frames, encoding) else {
-            return member.fall_behind(self.frames.room, self.head);
-        };
-        match member.session.outbox.push(&[frame], FrameClass::Stream) {
-            PushOutcome::Taken => {
-                member.at = self.head;
-                member.is_live = true;
-            }
-            PushOutcome::Full => member.fall_behind(self.frames.room, self.head),
-            PushOutcome::Dead => {
-                let session = member.session.id;
-                self.leave(session);
-            }
-        }
-    }
-
-    /// Pushes no more entries to those of the next burst who are leaving. Unlike [`Self::leave`], this may happen in the
-    /// middle of a batch.
-    pub(super) fn pause(&mut self, batch: &OutgoingBatch, leaving: &BTreeSet<SessionId>) {
-        if leaving.is_empty() {
-            return;
-        }
-        for member in self.members.iter_mut().skip(batch.next).take(super::BURST) {
-            member.is_live &= !leaving.contains(&member.session.id);
-        }
-    }
-
-    pub(crate) fn leave(&mut self, session: SessionId) {
-        let Some(index) = self.index.remove(&session) else { return };
-        self.members.swap_remove(index);
-        if let Some(moved) = self.members.get(index) {
-            self.index.insert(moved.session.id, index);
-        }
-    }
-
-    /// Whether the session is a member.
-    #[cfg(test)]
-    pub(crate) fn has(&self, session: SessionId) -> bool {
-        self.index.contains_key(&session)
-    }
-
-    fn evict(&mut self, is_out: impl Fn(&Session) -> bool, code: ErrorCode) {
-        let out: Vec<Session> = self
-            .members
-            .iter()
-            .map(|member| &member.session)
-            .filter(|session| is_out(session))
-            .cloned()
-            .collect();
-        for session in out {
-            self.leave(session.id);
-            session.outbox.notify(Notice::RoomClosed { room: self.frames.room, id: None, code });
-        }
-    }
-
     /// Tells all members that the room's actor has ended.
     pub(crate) fn room_ended(&self) {
         for member in &self.members {
@@ -413,7 +358,7 @@ impl Member {
         }
         let outbox = &*self.session.outbox;
         let encoding = outbox.encoding();
-        let Some(frame) = batch.frame_for(frames, self.at, encoding) else {
+        let Some(frame) = batch.frame_for(frames, self.at, self.first, encoding) else {
             batch.passed += 1;
             self.fall_behind(frames.room, batch.last);
             return self.ack_session(frames, acks);
@@ -458,68 +403,4 @@ impl Member {
 
 fn bytes_of(delivery: &Delivery) -> usize {
     delivery.entries.iter().map(size).sum()
-}
-
-#[cfg(test)]
-mod tests {
-    use protocol::{
-        entry::{Durability, Role},
-        server::Opened,
-    };
-    use store::log::DURABLE_INCARNATION;
-
-    use super::*;
-    use crate::{
-        messages::OpenGuard,
-        test_support::{ANN, PlainFrames, ROOM, open, session},
-    };
-
-    fn audience() -> AudienceState {
-        let incarnation = DURABLE_INCARNATION;
-        let snapshot = RoomSnapshot { epoch: 2, incarnation, head: 5, recent: Vec::new() };
-        AudienceState::new(ROOM, Arc::new(PlainFrames), snapshot)
-    }
-
-    /// A session that receives what comes after entry 5.
-    fn admitted(session: &Session) -> AdmittedSession {
-        let (incarnation, durability, role) = (DURABLE_INCARNATION, Durability::Durable, Role::Member);
-        let opened = Opened { id: None, room: ROOM, incarnation, durability, head: 5, after: 5, role };
-        let guard = OpenGuard::new(&open(session, None));
-        AdmittedSession { session: session.clone(), reset: None, opened, gap: None, start: 5, guard }
-    }
-
-    #[test]
-    fn who_has_read_the_newest_entries_in_the_log_is_not_behind() {
-        let mut audience = audience();
-        let (session, heard) = session(ANN, 1);
-        audience.admit(2, admitted(&session));
-        audience.rejoin(&session, 6);
-        audience.head_is(2, 6);
-        assert!(!heard.noticed(|notice| matches!(notice, Notice::Behind { .. })));
-        audience.head_is(2, 7);
-        assert!(heard.noticed(|notice| *notice == Notice::Behind { room: ROOM, at: 6, head: 7 }));
-    }
-
-    #[test]
-    fn the_late_answer_of_an_earlier_owner_does_not_end_a_stream() {
-        let mut audience = audience();
-        let (session, heard) = session(ANN, 1);
-        let has_ended = || heard.noticed(|notice| matches!(notice, Notice::AudienceEnded { .. }));
-        audience.admit(2, admitted(&session));
-        audience.admit(1, admitted(&session));
-        assert!(!has_ended());
-        audience.leave(session.id);
-        audience.admit(1, admitted(&session));
-        assert!(has_ended());
-    }
-
-    #[test]
-    fn a_second_answer_to_a_repeated_request_does_not_begin_the_stream_again() {
-        let mut audience = audience();
-        let (session, heard) = session(ANN, 1);
-        audience.admit(2, admitted(&session));
-        audience.rejoin(&session, 6);
-        audience.admit(2, admitted(&session));
-        assert_eq!(heard.count(|frame| matches!(frame, ServerFrame::Opened(_))), 1);
-    }
 }

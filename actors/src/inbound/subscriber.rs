@@ -1,6 +1,6 @@
 //! What the owners of rooms on other nodes tell this one, whose sessions use them.
 
-use protocol::{Incarnation, RoomId, server::Ack};
+use protocol::{Incarnation, RoomId, Seq, server::Ack};
 use telemetry::TraceContext;
 use tokio::time::Instant;
 
@@ -70,7 +70,8 @@ impl Inbound {
         }
     }
 
-    pub(super) fn session_admitted(&self, peer: PeerId, admitted: &WireAdmission) {
+    /// `first`: the session may read the log from this entry on.
+    pub(super) fn session_admitted(&self, peer: PeerId, admitted: &WireAdmission, first: Seq) {
         let (room, remote) = (admitted.room.0, self.remote());
         remote.forwarder.owner_responded(room, peer);
         let is_answered = |open: &OpenRequest| {
@@ -87,7 +88,7 @@ impl Inbound {
         };
         let (reset, opened, gap) = admitted.frames();
         let start = admitted.start;
-        let admit = AdmittedSession { session: open.session, reset, opened, gap, start, guard };
+        let admit = AdmittedSession { session: open.session, reset, opened, gap, start, first, guard };
         drop(link.admit(admitted.epoch, Box::new(admit))); // it has ended: the guard tells the session to ask again
     }
 
@@ -104,8 +105,9 @@ impl Inbound {
         let acks: Vec<_> = self.answers(room, &acks).collect();
         let left = match audiences.existing(room) {
             Some(link) => {
-                let (mentioned, spans) = (Vec::new(), Vec::new()); // the owner tells of mentions
-                let delivery = Delivery { entries, acks, mentioned, removed, room_deleted, trace, spans };
+                // The owner tells of mentions and deleted messages.
+                let delivery =
+                    Delivery { entries, removed, room_deleted, trace, ..Delivery::only_acks(acks) };
                 link.deliver(epoch, delivery).err().map(|delivery| delivery.acks)
             }
             None => Some(acks),

@@ -77,26 +77,31 @@ pub(crate) enum CallOutcome {
 }
 
 /// Calls that wait for an answer. Each waits in a task that has a deadline and removes its call.
-#[derive(Default)]
-pub(crate) struct PendingCalls {
-    waiting: DashMap<u64, CallWaiter>,
+pub(crate) struct PendingCalls<T = CallOutcome> {
+    waiting: DashMap<u64, CallWaiter<T>>,
     next: AtomicU64,
 }
 
-struct CallWaiter {
+impl<T> Default for PendingCalls<T> {
+    fn default() -> Self {
+        Self { waiting: DashMap::new(), next: AtomicU64::new(0) }
+    }
+}
+
+struct CallWaiter<T> {
     peer: PeerId,
-    reply: oneshot::Sender<CallOutcome>,
+    reply: oneshot::Sender<T>,
 }
 
 /// A call that waits; removed on drop.
-pub(crate) struct PendingCall<'a> {
-    calls: &'a PendingCalls,
+pub(crate) struct PendingCall<'a, T = CallOutcome> {
+    calls: &'a PendingCalls<T>,
     pub(crate) id: u64,
-    pub(crate) answer: oneshot::Receiver<CallOutcome>,
+    pub(crate) answer: oneshot::Receiver<T>,
 }
 
-impl PendingCalls {
-    pub(crate) fn begin(&self, peer: PeerId) -> PendingCall<'_> {
+impl<T> PendingCalls<T> {
+    pub(crate) fn begin(&self, peer: PeerId) -> PendingCall<'_, T> {
         let id = self.next.fetch_add(1, Ordering::Relaxed);
         let (reply, answer) = oneshot::channel();
         self.waiting.insert(id, CallWaiter { peer, reply });
@@ -104,7 +109,7 @@ impl PendingCalls {
     }
 
     /// Hands an answer to the task that waits for it.
-    pub(crate) fn complete(&self, peer: PeerId, id: u64, called: CallOutcome) {
+    pub(crate) fn complete(&self, peer: PeerId, id: u64, called: T) {
         if let Some((_, waiting)) = self.waiting.remove_if(&id, |_, waiting| waiting.peer == peer) {
             let _ = waiting.reply.send(called); // the caller has stopped waiting
         }
@@ -116,7 +121,7 @@ impl PendingCalls {
     }
 }
 
-impl Drop for PendingCall<'_> {
+impl<T> Drop for PendingCall<'_, T> {
     fn drop(&mut self) {
         self.calls.waiting.remove(&self.id);
     }

@@ -16,7 +16,11 @@ use protocol::{
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 use store::{log::MessageCounts, members::MemberState};
 
-use crate::{head_update::HeadUpdate, peers::PeerId, session::Refusal};
+use crate::{
+    head_update::{Deletions, HeadUpdate},
+    peers::PeerId,
+    session::Refusal,
+};
 
 /// An id as its 16 bytes. (Its own serialised form is text, for clients.)
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -124,6 +128,18 @@ pub(crate) enum PeerMessage<'a> {
     RequestReceipt { room: Room, seq: Seq },
     /// To an owner that knows [`crate::peers::RECEIPTS`]: this entry has reached the sending node now.
     Receipt { room: Room, seq: Seq },
+    /// To all nodes that know [`crate::peers::CHANGES`]: the [`Deletions`] of a room, with its newest entry.
+    Deletions { head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool },
+    /// To all nodes that know [`crate::peers::CHANGES`]: a user's profile has changed.
+    ProfileChanged { user: User },
+    /// To all nodes that know [`crate::peers::CHANGES`]: a user's preferences have changed.
+    PreferencesChanged { user: User },
+    /// To a node that knows [`crate::peers::SOCKET_REPORTS`]: answer with `SocketReport`.
+    RequestSocketReport { call: u64, user: User },
+    /// The answer to `RequestSocketReport`, in JSON.
+    SocketReport { call: u64, report: &'a [u8] },
+    /// As `Admit`, for a node that knows [`crate::peers::FIRST_READABLE`]: the session may read the log from `first` on.
+    AdmitFrom { admission: WireAdmission, first: Seq },
 }
 
 /// What has changed in a room since the nodes were last told.
@@ -151,6 +167,7 @@ impl From<WireHead> for HeadUpdate {
             head,
             counts: Some(MessageCounts { messages, room_mentions }),
             mentioned: mentioned.into_iter().map(|(user, seq)| (user.0, seq)).collect(),
+            deletions: Deletions::default(),
         }
     }
 }

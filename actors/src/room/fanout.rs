@@ -1,11 +1,14 @@
 //! Passes the room's stream to its audience on this node, and once to each node that is subscribed.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, sync::Arc};
 
 use bytes::Bytes;
 use protocol::{Entry, Millis, Seq, UserId, entry::Durability, server::Ack, threads::ThreadReply};
 use ractor::ActorRef;
-use store::members::{DerivedUpdates, MemberState};
+use store::{
+    log_index::BucketIndexer,
+    members::{DerivedUpdates, MemberState},
+};
 use tokio::time::Instant;
 
 use super::{
@@ -13,9 +16,9 @@ use super::{
     state::RoomState,
 };
 use crate::{
-    head_update::{HeadUpdate, MAX_MENTIONED},
+    head_update::{Deletions, HeadUpdate, MAX_MENTIONED},
     messages::{AdmittedSession, CommittedMessages, Delivery, ReplyTo, RoomSnapshot},
-    peers::{PeerId, Priority, RECEIPTS},
+    peers::{FIRST_READABLE, PeerId, Priority, RECEIPTS},
     remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
 };
 
@@ -66,7 +69,8 @@ impl RoomActor {
         }
         let mentioned = derived.mentions.iter().map(|mention| (mention.user, mention.seq));
         let mentioned = mentioned.take(MAX_MENTIONED).collect();
-        let update = HeadUpdate { head: state.head(), counts: Some(state.counts()), mentioned };
+        let deletions = Deletions { messages: Vec::new(), is_incomplete: !derived.deletions.is_empty() };
+        let update = HeadUpdate { head: state.head(), counts: Some(state.counts()), mentioned, deletions };
         unread.head_changed(self.id, update);
         self.context.changed_rooms.add(self.id);
     }
@@ -156,6 +160,19 @@ impl RoomActor {
                 unread.authors.sent(entry.from, self.id, entry.seq);
             }
             unread.replies.sent(self.id, entry);
+            unread.deleted.sent(self.id, entry);
+        }
+    }
+
+    /// Stores the index of a bucket that these entries complete. If that fails, the first reader who needs it does.
+    fn index(&self, indexer: &mut BucketIndexer, entries: &[Entry]) {
+        for (index, edits) in entries.iter().filter_map(|entry| indexer.push(entry)) {
+            let (store, room) = (Arc::clone(&self.context.environment.store), self.id);
+            tokio::spawn(async move {
+                if let Err(error) = store.put_bucket_index(room, index, &edits).await {
+                    tracing::debug!(room.id = %room, %error, "can't store the index of a bucket");
+                }
+            });
         }
     }
 
@@ -164,12 +181,16 @@ impl RoomActor {
         let epoch = state.epoch();
         spans::link_order_spans(&mut delivery);
         let mentioned = std::mem::take(&mut delivery.mentioned);
+        let deletions = std::mem::take(&mut delivery.deletions);
         let counts = Some(state.counts());
         if state.durability() == Durability::Durable {
             self.tell_users(&delivery.entries);
+            self.index(&mut actor.bucket_indexer, &delivery.entries);
             self.context.changed_rooms.add(self.id);
         }
-        self.context.unread.head_changed(self.id, HeadUpdate { head: state.head(), counts, mentioned });
+        self.context
+            .unread
+            .head_changed(self.id, HeadUpdate { head: state.head(), counts, mentioned, deletions });
         self.pass_on_messages(state, &delivery.entries);
         self.context.audiences.counters.entries.add(delivery.entries.len() as u64);
         let remote_acks = take_remote_acks(&mut delivery.acks);
@@ -260,7 +281,7 @@ impl RoomActor {
     }
 
     fn admit_remote(&self, actor: &mut RoomActorState, peer: PeerId, admit: AdmittedSession) {
-        let AdmittedSession { session, reset, opened, gap, start, mut guard } = admit;
+        let AdmittedSession { session, reset, opened, gap, start, first, mut guard } = admit;
         let RoomActorState { phase: Phase::Serving { state, .. }, remote_subscribers, .. } = actor else {
             return;
         };
@@ -270,7 +291,7 @@ impl RoomActor {
             self.send_snapshot(remote_subscribers, state, peer);
         }
         let (epoch, head) = (state.epoch(), state.head());
-        let admission = PeerMessage::Admit(WireAdmission {
+        let admission = WireAdmission {
             room: RawId(self.id),
             epoch,
             session: RawId(session.id),
@@ -283,8 +304,12 @@ impl RoomActor {
             reset: reset.map(|reset| reset.head),
             gap: gap.map(|gap| (gap.after, gap.upto)),
             start,
-        });
-        if self.context.remote.send(peer, &admission).is_ok() {
+        };
+        let message = match self.context.remote.knows(peer, FIRST_READABLE) {
+            true => PeerMessage::AdmitFrom { admission, first },
+            false => PeerMessage::Admit(admission),
+        };
+        if self.context.remote.send(peer, &message).is_ok() {
             guard.disarm();
         }
     }

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use protocol::{ErrorCode, RoomId, Seq};
 use ractor::ActorRef;
 use store::{
-    Store, StoreError,
+    Store, StoreError, deleted,
     members::DerivedUpdates,
     owner::{self, ClaimError, HandOver, Ownership, RecoveredRoom},
     reader::{self, RoomMembers},
@@ -341,7 +341,7 @@ impl Claim {
             return Err(ClaimFailure::NotFound);
         }
         let deleted =
-            reader::deleted_entries_for_owner(store, ownership.room(), &rows).await.map_err(unavailable)?;
+            deleted::deleted_entries_for_owner(store, ownership.room(), &rows).await.map_err(unavailable)?;
         let (epoch, log_head) = (ownership.epoch(), ownership.head());
         let recovery = Recovery {
             incarnation_offset: store.incarnation_offset(),

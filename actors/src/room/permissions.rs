@@ -2,7 +2,7 @@
 
 use protocol::{
     ErrorCode, Millis, UserId,
-    entry::{Role, Visibility},
+    entry::{HistoryAccess, Role, Visibility},
 };
 use store::members::{InviteRecord, MemberRecord, MemberState, RoomRecord};
 
@@ -130,7 +130,8 @@ fn may_command_in_group(command: &RoomCommand, at: &CommandContext<'_>) -> Resul
         | RoomCommand::Ban(_)
         | RoomCommand::Mute { .. }
         | RoomCommand::Delete
-        | RoomCommand::Update { visibility: Some(_), .. } => {
+        | RoomCommand::Update { visibility: Some(_), .. }
+        | RoomCommand::Update { history: Some(HistoryAccess::All), .. } => {
             Err(forbidden("this is not possible in a group conversation"))
         }
         _ => Ok(()),
@@ -249,7 +250,7 @@ fn conflict(message: &str) -> Refusal {
 mod tests {
     use std::collections::BTreeSet;
 
-    use protocol::entry::{Durability, HistoryAccess};
+    use protocol::entry::Durability;
 
     use super::*;
     use crate::groups::group_room;

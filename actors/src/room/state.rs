@@ -92,6 +92,8 @@ pub(crate) struct RoomState {
     last_log_seq: Seq,
     /// The last accepted entry of the log that changes the room itself.
     room_changed_seq: Seq,
+    /// The last deletion that this owner has accepted.
+    last_deletion_seq: Seq,
     queue: VecDeque<PendingEntry>,
     /// The group that is being appended.
     in_flight: Vec<PendingEntry>,
@@ -120,6 +122,8 @@ struct ParkedSends {
     sends: VecDeque<SendRequest>,
     /// The entry that the store is asked for, and whether its deletion was accepted by now: the answer may be older.
     asked: Option<(Seq, bool)>,
+    /// The newest committed entry when the store was asked.
+    asked_at: Seq,
     target: Option<(Seq, Option<TargetEntry>)>,
 }
 
@@ -156,6 +160,7 @@ impl RoomState {
             last_seq: head,
             last_log_seq: recovery.log_head,
             room_changed_seq: 0,
+            last_deletion_seq: 0,
             queue: VecDeque::new(),
             in_flight: Vec::new(),
             recent_entries,
@@ -195,7 +200,7 @@ impl RoomState {
             RoomInput::Retain { reply } => self.start_retention(reply, out),
             RoomInput::Retained(part) => self.retention_part_done(part, out),
             RoomInput::Erase { user, reply } => self.erase(user, reply, out),
-            RoomInput::Erased(part) => self.erasure_part_done(part, out),
+            RoomInput::Erased(part) => self.erasure_part_done(part, now, out),
             RoomInput::Appended { marked_upto } => {
                 let is_new_bucket = retention::begins_a_bucket(&self.in_flight);
                 self.commit(out);
@@ -351,6 +356,7 @@ impl RoomState {
             },
             gap: (start > after).then_some(Gap { room: self.id, after, upto: start }),
             start,
+            first: self.first_allowed(record, &member),
             session: open.session,
             guard,
         }));
@@ -366,13 +372,15 @@ impl RoomState {
             permissions::may_open(&member)
                 .map_err(|code| Refusal::new(code, "only members may read this room"))?;
             let first = self.first_readable(record, &member);
+            let allowed = self.first_allowed(record, &member);
+            let entries = self.recent_entries.page(recent.from, first, recent.limit).into_iter();
             Ok(Page {
                 id: None,
                 room: self.id,
                 incarnation: self.incarnation(),
                 head: self.head,
                 first,
-                entries: self.recent_entries.page(recent.from, first, recent.limit),
+                entries: entries.map(|entry| store::readable::restricted(entry, allowed)).collect(),
             })
         });
         out.push(RoomOutput::AnswerReader { to: recent.reply, page });
@@ -380,12 +388,19 @@ impl RoomState {
 
     /// The oldest entry that a member may read and the room can show.
     fn first_readable(&self, record: &RoomRecord, member: &MemberRecord) -> Seq {
+        let kept = match record.durability {
+            Durability::Durable => self.first_kept,
+            Durability::Ephemeral => self.recent_entries.first().unwrap_or(self.head + 1),
+        };
+        self.first_allowed(record, member).max(kept)
+    }
+
+    /// The oldest entry that a member may read, whether the room still has it or not.
+    fn first_allowed(&self, record: &RoomRecord, member: &MemberRecord) -> Seq {
         let logged = openings::first_for_member(record.history, &self.openings, member.joined_seq);
         match record.durability {
-            Durability::Durable => logged.max(self.first_kept),
-            Durability::Ephemeral => {
-                self.position_of_change(logged).max(self.recent_entries.first().unwrap_or(self.head + 1))
-            }
+            Durability::Durable => logged,
+            Durability::Ephemeral => self.position_of_change(logged),
         }
     }
 

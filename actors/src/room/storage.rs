@@ -11,7 +11,9 @@ use ractor::ActorRef;
 use store::{
     Store, StoreError,
     bugs::{self, Bug},
-    erasure,
+    erasure::{self, EraseError},
+    group_names,
+    groups::is_group,
     log::AppendPermit,
     owner::{AppendBatch, AppendResult},
     retention::{self, RunTime},
@@ -20,7 +22,7 @@ use telemetry::TraceContext;
 
 use super::{
     Phase, RoomActor, RoomActorState, RoomMessage, spans,
-    state::io::{RoomInput, TargetEntry},
+    state::io::{ErasedPart, RoomInput, TargetEntry},
 };
 
 /// Buckets that one step of a retention run handles. A stopping server may have to wait for one step.
@@ -189,7 +191,7 @@ impl RoomActor {
         let (store, id, myself) = (Arc::clone(&self.context.environment.store), self.id, myself.clone());
         let epoch = state.epoch();
         tokio::spawn(async move {
-            let part = erasure::run(&*store, id, epoch, user, after, upto).await;
+            let part = erase_part(&*store, id, epoch, user, after, upto).await;
             if let Err(error) = &part {
                 tracing::warn!(room.id = %id, %error, "erasure not finished");
             }
@@ -199,10 +201,24 @@ impl RoomActor {
     }
 }
 
+/// Names first: the erasure of the user's rows ends with the check that this is still the owner.
+async fn erase_part(
+    store: &dyn Store,
+    id: RoomId,
+    epoch: u64,
+    user: UserId,
+    after: Seq,
+    upto: Seq,
+) -> Result<ErasedPart, EraseError> {
+    let names = if is_group(id) { group_names::erase(store, id, upto, None).await? } else { None };
+    let rows = erasure::run(store, id, epoch, user, after, upto).await?;
+    Ok(ErasedPart { rows, names: names.map(Box::new) })
+}
+
 /// Reads what has to be known of an entry to edit or delete it.
 async fn target_of(store: &dyn Store, id: RoomId, target: Seq) -> Result<Option<TargetEntry>, StoreError> {
     let rows = store.rows_after(id, target - 1, target, 1).await?;
-    let deleted = store::reader::deleted_entries(store, id, &rows, Seq::MAX).await?;
+    let deleted = store::deleted::deleted_entries(store, id, &rows, Seq::MAX).await?;
     let is_masked = |row: &store::log::Row| deleted.contains(&row.seq) || row.body.is_none();
     Ok(rows.first().map(|row| TargetEntry::new(row.from, &row.kind, is_masked(row))))
 }

@@ -36,7 +36,7 @@ impl Rooms {
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn position_in_page(
+    pub(super) async fn position_in_page(
         &self,
         user: UserId,
         mine: &UserRoom,
@@ -73,10 +73,25 @@ impl Rooms {
         if unread.messages == 0 {
             return Ok(ReadPosition { head, read, unread: 0, mentions: 0 });
         }
-        let by_name = store.mentions(user).await.map_err(|error| store_is_away(&error))?;
-        let by_name = by_name.iter().filter(|(of, seq)| *of == room && *seq > read).count() as u64;
+        let by_name = store.mentions_in(user, room).await.map_err(|error| store_is_away(&error))?;
+        let by_name =
+            by_name.iter().filter(|seq| **seq > read && !log.deleted.contains(**seq)).count() as u64;
         let mentions = (unread.room_mentions + by_name).min(unread.messages);
         Ok(ReadPosition { head, read, unread: unread.messages, mentions })
+    }
+
+    /// The messages that would be unread if the user's mark were at `after`, as far as the user may read them.
+    ///
+    /// # Errors
+    /// As [`Self::page`].
+    pub async fn unread_after(&self, user: UserId, room: RoomId, after: Seq) -> Result<u64, Refusal> {
+        let page = self.page(user, room, None, 1).await?;
+        let after = after.max(page.first.saturating_sub(1)).min(page.head);
+        if self.durability(room).await? == Durability::Ephemeral {
+            return Ok(page.head - after);
+        }
+        let logs = self.context.environment.store.log_counts(&[(room, after)]).await;
+        Ok(logs.map_err(|error| store_is_away(&error))?.first().map_or(0, |log| log.unread().messages))
     }
 
     /// Marks everything up to `seq` as read, and sends the mark to the user's sessions. Beyond the newest entry, the

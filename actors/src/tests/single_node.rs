@@ -1,5 +1,6 @@
 //! The actors of one node with a store in memory: failures, idle actors, membership, presence.
 
+mod closing;
 mod derived;
 mod erasure;
 mod retention;
@@ -231,8 +232,10 @@ async fn deleting_a_message_hides_its_edits() {
     let shown = |seq: u64| page.entries.iter().any(|entry| entry.seq == seq && entry.body.is_some());
     assert!(!shown(3) && !shown(4) && shown(5));
     let (_, late) = node.listener(ANN, 2).await;
-    until(|| late.noticed(|notice| matches!(notice, Notice::Behind { .. }))).await;
-    assert!(late.texts().is_empty() && ann.texts().len() == 1, "nobody is given it from memory");
+    until(|| late.shown().contains(&5)).await;
+    assert!(!late.shown().contains(&3) && !late.shown().contains(&4), "nobody is given it from memory");
+    assert!(late.texts().is_empty() && ann.texts().len() == 1);
+    assert!(!late.noticed(|notice| matches!(notice, Notice::Behind { .. })), "nor has to read the log");
 }
 
 #[tokio::test]

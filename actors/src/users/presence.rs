@@ -9,7 +9,7 @@ use protocol::{
     ErrorCode, Millis, ServerFrame, SessionId, UserId,
     client::PresenceStatus,
     limits,
-    server::{Error as ErrorFrame, Presence as PresenceFrame, UserPresence},
+    server::{Changed, Error as ErrorFrame, Presence as PresenceFrame, UserPresence},
 };
 use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::{sync::oneshot, time::Instant};
@@ -41,6 +41,8 @@ pub(crate) enum PresenceMessage {
     Left(UserId),
     /// These users share no room with `user` any more.
     StopWatching { user: UserId, others: Vec<UserId> },
+    /// This user's profile has changed.
+    ProfileChanged(UserId),
     /// Tell what others see of this user.
     Status { user: UserId, reply: oneshot::Sender<PresenceStatus> },
     /// Send the collected changes.
@@ -73,6 +75,7 @@ pub(crate) struct PresenceState {
     watchers: HashMap<UserId, Vec<SessionId>>,
     sessions: HashMap<SessionId, Watcher>,
     changed: HashMap<UserId, Millis>,
+    changed_profiles: HashSet<UserId>,
     /// When somebody left a room or blocked somebody last.
     left_at: Option<Instant>,
 }
@@ -182,6 +185,19 @@ impl PresenceState {
         let with_session = |(id, users)| Some((self.sessions.get(&id)?.session.clone(), users));
         by_session.into_iter().filter_map(with_session).collect()
     }
+
+    /// The profiles that have changed since the last time, by session. The sessions of these users themselves were told at once.
+    fn take_changed_profiles(&mut self) -> Vec<(Session, Vec<UserId>)> {
+        let mut by_session: HashMap<SessionId, (Session, Vec<UserId>)> = HashMap::new();
+        for user in std::mem::take(&mut self.changed_profiles) {
+            let watchers =
+                self.watchers.get(&user).into_iter().flatten().filter_map(|id| self.sessions.get(id));
+            for Watcher { session, .. } in watchers.filter(|watcher| watcher.session.user != user) {
+                by_session.entry(session.id).or_insert_with(|| (session.clone(), Vec::new())).1.push(user);
+            }
+        }
+        by_session.into_values().collect()
+    }
 }
 
 /// The actor.
@@ -274,10 +290,14 @@ impl Actor for PresenceActor {
                     self.push(&session, vec![gone], FrameClass::Answer);
                 }
             }
+            PresenceMessage::ProfileChanged(user) => _ = state.changed_profiles.insert(user),
             PresenceMessage::Status { user, reply } => _ = reply.send(state.status(user)),
             PresenceMessage::Notify => {
                 for (session, users) in state.take_changes() {
                     self.push(&session, users, FrameClass::Ephemeral);
+                }
+                for (session, profiles) in state.take_changed_profiles() {
+                    session.outbox.push_changed(&Changed { profiles, preferences: false });
                 }
             }
         }

@@ -1,11 +1,11 @@
-//! Tells the followers of threads of new replies. The store derives from the log who follows: see [`store::threads::Participants`].
+//! Tells the followers of threads of new and deleted replies. The store derives from the log who follows: see [`store::threads::Participants`].
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
-use dashmap::DashMap;
+use dashmap::{DashMap, DashSet};
 use futures_util::{StreamExt, stream};
-use protocol::{Entry, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply};
-use store::StoreError;
+use protocol::{Entry, Kind, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply};
+use store::{StoreError, threads::followers_who_may_read};
 use tokio::time::interval;
 
 use super::Users;
@@ -24,6 +24,38 @@ const MAX_ATTEMPTS: u32 = 600;
 /// The newest reply of threads in the rooms of this node, until their followers were told.
 #[derive(Clone, Default)]
 pub(crate) struct NewReplies(Arc<DashMap<(RoomId, Seq), NewReply>>);
+
+/// Entries that were deleted in the rooms of this node, until the followers of their threads were told. Emptied with each tick.
+#[derive(Clone, Default)]
+pub(crate) struct DeletedEntries(Arc<DashSet<(RoomId, Seq)>>);
+
+impl DeletedEntries {
+    /// Notes a stored entry, if it is a deletion.
+    pub(crate) fn sent(&self, room: RoomId, entry: &Entry) {
+        if let (Kind::Deletion, Some(target)) = (&entry.kind, entry.target) {
+            self.0.insert((room, target));
+        }
+    }
+
+    /// Tells followers until the task is aborted.
+    pub(crate) async fn run(self, users: Users) {
+        let mut ticks = interval(TELL_EVERY);
+        loop {
+            ticks.tick().await;
+            let mut deleted = Vec::new();
+            self.0.retain(|entry| {
+                deleted.push(*entry);
+                false
+            });
+            let mut threads = BTreeSet::new();
+            for (room, seq) in deleted {
+                if let Err(error) = users.tell_of_deleted_reply(room, seq, &mut threads).await {
+                    tracing::debug!(%error, "followers find that a reply is deleted when they list their threads");
+                }
+            }
+        }
+    }
+}
 
 #[derive(Clone, Copy)]
 struct NewReply {
@@ -74,9 +106,27 @@ impl Users {
         if store.thread_of(reply.author, room, root).await?.read < reply.seq {
             return Ok(false);
         }
-        let followers = store.thread_followers(room, root).await?;
+        let followers = followers_who_may_read(&**store, room, root).await?;
         self.tell_of_thread(followers, ThreadHead { room, root, head: Some(reply.seq), read: None });
         Ok(true)
+    }
+
+    /// Tells the followers if a deleted entry is a reply, and its thread is not among those that were `told` of.
+    async fn tell_of_deleted_reply(
+        &self,
+        room: RoomId,
+        seq: Seq,
+        told: &mut BTreeSet<(RoomId, Seq)>,
+    ) -> Result<(), StoreError> {
+        let store = &self.environment.store;
+        let row = store.rows_after(room, seq.saturating_sub(1), seq, 1).await?.pop();
+        let root = row.filter(|row| row.kind == Kind::Reply).and_then(|row| row.target);
+        let Some(root) = root.filter(|root| told.insert((room, *root))) else { return Ok(()) };
+        let followers = followers_who_may_read(&**store, room, root).await?;
+        if !followers.is_empty() {
+            self.tell_of_thread(followers, ThreadHead { room, root, head: None, read: None });
+        }
+        Ok(())
     }
 
     /// Tells all devices of a user how far they have read a thread.

@@ -26,12 +26,16 @@ use store::{
 use tokio::time::Instant;
 
 use self::state::{
-    ConnectAction, ReadOutcome, ReadingOutcome, Told, Uncounted, UnreadState, UserRoom, UserRooms,
+    ConnectAction, DeletionLookup, News, ReadOutcome, ReadingOutcome, Told, Uncounted, UnreadState, UserRoom,
+    UserRooms,
 };
-use super::{authors::AuthorMarks, threads::NewReplies};
+use super::{
+    authors::AuthorMarks,
+    threads::{DeletedEntries, NewReplies},
+};
 use crate::{
     environment::Environment,
-    head_update::HeadUpdate,
+    head_update::{Deletions, HeadUpdate},
     messages::ReadPosition,
     peers::{self, Priority},
     remote::{
@@ -51,8 +55,6 @@ const HEADS_SHARDS: usize = 16;
 const MAX_HEADS: usize = 2_000;
 /// How long the owner of an ephemeral room may take to answer. The user's other rooms wait for it.
 const OWNER_TIMEOUT: std::time::Duration = std::time::Duration::from_secs(2);
-/// Most rooms of one user that are watched.
-const MAX_ROOMS: usize = 1_000;
 
 /// Rooms of this node that have new entries, with what has changed. The actor empties it whenever it runs. Waking
 /// the actor for every entry would cost more than all its other work.
@@ -73,6 +75,7 @@ pub(crate) struct UnreadHandle {
     ask_owner: Arc<OnceLock<OwnerLookup>>,
     pub(crate) authors: AuthorMarks,
     pub(crate) replies: NewReplies,
+    pub(crate) deleted: DeletedEntries,
 }
 
 /// A message to the actor.
@@ -89,8 +92,10 @@ pub(crate) enum UnreadMessage {
     Left(UserId),
     /// A session has opened a room, whose stream it gets from now on, or closed it.
     Open { user: UserId, session: SessionId, room: RoomId, open: bool },
-    /// What has changed in a room on another node.
-    RemoteHead { room: RoomId, update: HeadUpdate },
+    /// What has changed in a room on another node, and whether that node tells of deleted messages.
+    RemoteHead { room: RoomId, update: HeadUpdate, tells_deletions: bool },
+    /// The store's answer about the deleted messages of these rooms.
+    DeletionsRead { lookups: Vec<DeletionLookup>, logs: Result<Vec<LogCounts>, StoreError> },
     /// The store has to count the messages of these users.
     Count(Vec<Uncounted>),
     /// The store's answer about them.
@@ -120,7 +125,14 @@ impl UnreadHandle {
         let actor =
             UnreadActor { environment, remote, moved: Arc::clone(&moved), ask_owner: Arc::clone(&ask_owner) };
         let (actor, _) = UnreadActor::spawn_linked(None, actor, (), parent).await?;
-        Ok(Self { actor, moved, ask_owner, authors: AuthorMarks::default(), replies: NewReplies::default() })
+        Ok(Self {
+            actor,
+            moved,
+            ask_owner,
+            authors: AuthorMarks::default(),
+            replies: NewReplies::default(),
+            deleted: DeletedEntries::default(),
+        })
     }
 
     /// Sets how owners are asked. Rooms start after this actor, which they tell of new entries.
@@ -155,9 +167,9 @@ impl UnreadHandle {
         }
     }
 
-    /// What has changed in a room on another node.
-    pub(crate) fn remote_head_changed(&self, room: RoomId, update: HeadUpdate) {
-        self.tell(UnreadMessage::RemoteHead { room, update });
+    /// What has changed in a room on another node, and whether that node tells of deleted messages.
+    pub(crate) fn remote_head_changed(&self, room: RoomId, update: HeadUpdate, tells_deletions: bool) {
+        self.tell(UnreadMessage::RemoteHead { room, update, tells_deletions });
     }
 
     /// This node may have missed something that happened on others: the store is read again.
@@ -208,8 +220,18 @@ impl UnreadActor {
     /// Sends the heads of changed rooms to all nodes: some 30 bytes for each room, node and second. Subscriptions for
     /// every member of every room would take memory on all nodes.
     fn broadcast_heads(&self, moved: impl Iterator<Item = (RoomId, HeadUpdate)>) {
-        let moved: Vec<_> = moved.map(|(room, update)| WireHead::new(room, &update)).collect();
-        for heads in moved.chunks(MAX_HEADS) {
+        let mut all = Vec::new();
+        for (room, update) in moved {
+            let head = WireHead::new(room, &update);
+            if !update.deletions.is_empty() {
+                // Required: no later head repeats them.
+                let Deletions { messages, is_incomplete } = update.deletions;
+                let message = PeerMessage::Deletions { head: head.clone(), messages, is_incomplete };
+                self.remote.broadcast_to(|known| known >= peers::CHANGES, Priority::Required, &message);
+            }
+            all.push(head);
+        }
+        for heads in all.chunks(MAX_HEADS) {
             let best_effort = Priority::BestEffort;
             let knows = |known: u32| known >= peers::COUNTED_HEADS;
             let counted = PeerMessage::CountedHeads { heads: heads.to_vec() };
@@ -241,6 +263,27 @@ impl UnreadActor {
             };
             let _ = myself.cast(answer); // fails only while the node stops
         });
+    }
+
+    /// Has the store say which messages of these rooms are deleted.
+    fn read_deletions(&self, myself: &ActorRef<UnreadMessage>, lookups: Vec<DeletionLookup>) {
+        if lookups.is_empty() {
+            return;
+        }
+        let (store, myself) = (Arc::clone(&self.environment.store), myself.clone());
+        tokio::spawn(async move {
+            let marks: Vec<_> = lookups.iter().map(|lookup| (lookup.room, lookup.mark)).collect();
+            let logs = store.log_counts(&marks).await;
+            let _ = myself.cast(UnreadMessage::DeletionsRead { lookups, logs }); // fails only while the node stops
+        });
+    }
+
+    fn send_news(&self, myself: &ActorRef<UnreadMessage>, (news, uncounted): News) {
+        self.count(myself, uncounted);
+        for (session, rooms) in news {
+            let frame = ServerFrame::Heads(HeadsFrame { rooms, threads: Vec::new() });
+            self.push(&session, &frame, FrameClass::Ephemeral);
+        }
     }
 
     /// A user has read up to this entry.
@@ -350,7 +393,18 @@ impl Actor for UnreadActor {
             UnreadMessage::Disconnect { user, session } => state.disconnect(user, session),
             UnreadMessage::Left(user) => state.left(user),
             UnreadMessage::Open { user, session, room, open } => state.open(user, session, room, open),
-            UnreadMessage::RemoteHead { room, update } => state.head_changed(room, update),
+            UnreadMessage::RemoteHead { room, mut update, tells_deletions } => {
+                let may_lack_some = !tells_deletions || state.is_outdated();
+                update.deletions.is_incomplete |= may_lack_some && state.may_have_deletions(room, &update);
+                state.head_changed(room, update);
+            }
+            UnreadMessage::DeletionsRead { lookups, logs: Ok(logs) } => {
+                self.send_news(&myself, state.deletions_read(&lookups, &logs));
+            }
+            UnreadMessage::DeletionsRead { lookups, logs: Err(error) } => {
+                tracing::debug!(%error, "can't read which messages are deleted: trying again");
+                state.look_up_again(&lookups);
+            }
             UnreadMessage::Count(users) => self.count(&myself, state.still_uncounted(users)),
             UnreadMessage::Counted(users) => {
                 for (who, log) in users {
@@ -380,17 +434,10 @@ impl Actor for UnreadActor {
             UnreadMessage::Read { user, room, seq } => self.read(&myself, state, (user, room, seq)),
             UnreadMessage::Notify => {
                 self.broadcast_heads(state.for_others.drain());
-                let (news, uncounted) = state.take_news();
-                self.count(&myself, uncounted);
+                self.read_deletions(&myself, state.take_deletion_lookups());
+                self.send_news(&myself, state.take_news());
                 for (user, number) in state.read_again(Instant::now()) {
                     self.read_rooms(&myself, user, number);
-                }
-                for (session, heads) in news {
-                    self.push(
-                        &session,
-                        &ServerFrame::Heads(HeadsFrame { rooms: heads, threads: Vec::new() }),
-                        FrameClass::Ephemeral,
-                    );
                 }
             }
         }
@@ -403,9 +450,9 @@ async fn rooms_of(
     ask_owner: Option<&OwnerLookup>,
     user: UserId,
 ) -> Result<UserRooms, StoreError> {
-    let listing = store.rooms_of(user, None, MAX_ROOMS).await?;
+    let listing = store::paging::joined_rooms(store, user, |_| true).await?;
     let are_all = listing.next.is_none();
-    let joined = listing.items.into_iter().filter(|item| item.member.is_joined());
+    let joined = listing.items.into_iter();
     let (ephemeral, durable): (Vec<_>, Vec<_>) =
         joined.partition(|item| item.room.durability == Durability::Ephemeral);
     let (rooms, joined): (Vec<RoomId>, Vec<Seq>) =
@@ -415,11 +462,11 @@ async fn rooms_of(
     if !rooms.is_empty() {
         let marks = store.read_marks(user, &rooms).await?;
         let marks = marks.into_iter().zip(joined).map(|(mark, joined)| mark.max(joined));
-        let marks: Vec<_> = rooms.into_iter().zip(marks).collect();
+        let marks: Vec<_> = rooms.iter().copied().zip(marks).collect();
         let logs = store::marks::count_unread(store, user, &marks).await?;
         let found = marks.into_iter().zip(logs);
         views.extend(found.map(|((room, _), (mark, log))| UserRoom { room, mark, log, is_ephemeral: false }));
-        mentions = store.mentions(user).await?;
+        mentions = store::marks::mentions_in_rooms(store, user, &rooms).await?;
     }
     views.extend(ephemeral_rooms(ask_owner, user, ephemeral).await);
     Ok(UserRooms { rooms: views, are_all, mentions })

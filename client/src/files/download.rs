@@ -49,7 +49,7 @@ impl Download {
     /// Writes the whole file into `out`, and returns its length. If it fails and is called again, it goes on with the same `out`.
     ///
     /// # Errors
-    /// A [`Refusal`] when there is no such file that the user may read, or with the status 401 when the access token has expired.
+    /// A [`Refusal`] when there is no such file that the user may read, or the sign-in has ended.
     /// Another error when `out` can't be written.
     pub async fn finish(&mut self, rest: &Rest, out: &mut (impl AsyncWrite + Unpin)) -> Result<u64> {
         loop {

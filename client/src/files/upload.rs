@@ -5,21 +5,20 @@ use std::{io, io::SeekFrom, path::Path, time::Duration};
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use data_encoding::BASE64;
-use http_body_util::Full;
 use hyper::{HeaderMap, Method};
 use protocol::{FileId, RoomId};
 use serde::Deserialize;
 use tokio::{
     fs::File,
     io::{AsyncRead, AsyncReadExt, AsyncSeek, AsyncSeekExt},
-    time::{Instant, sleep, timeout},
+    time::{Instant, sleep},
 };
 
 use super::{
     FileInfo,
     retries::{LocalFile, Retries},
 };
-use crate::rest::{Refusal, Rest};
+use crate::rest::{Refusal, Rest, RestRequest};
 
 /// The smallest, first and largest part of one request. Parts grow while they arrive, and shrink when one does not.
 const PARTS: (usize, usize, usize) = (32 * 1024, 256 * 1024, 4 * 1024 * 1024);
@@ -128,8 +127,7 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
     /// Uploads the file, and waits until it can be sent.
     ///
     /// # Errors
-    /// A [`Refusal`] when the server does not take it, or with the status 401 when the access token has expired: then call this again
-    /// with a new one. Another error when the file can't be read.
+    /// A [`Refusal`] when the server does not take it, or the sign-in has ended. Another error when the file can't be read.
     pub async fn finish(&mut self, rest: &Rest) -> Result<FileInfo> {
         loop {
             match self.step(rest).await {
@@ -228,13 +226,8 @@ async fn ask(
     headers: &[(&str, String)],
     body: Bytes,
 ) -> Result<HeaderMap> {
-    let request = rest.request(method, &rest.server().with_prefix(path)).header("tus-resumable", "1.0.0");
-    let request = headers.iter().fold(request, |request, (name, value)| request.header(*name, value));
-    let sending = async { rest.send(request.body(Full::new(body))?).await };
-    let answer = timeout(PART, sending).await.context("no answer in time")??;
-    if answer.head.status.is_success() {
-        return Ok(answer.head.headers);
-    }
-    let answer = timeout(PART, answer.read()).await.context("no answer in time")??;
-    Err(Refusal::of(&answer).into())
+    let headers = [headers, &[("tus-resumable", "1.0.0".to_owned())]].concat();
+    let (headers, answer) =
+        rest.exchange(&RestRequest { method, path, headers, body, deadline: PART }).await?;
+    if (200..300).contains(&answer.status) { Ok(headers) } else { Err(Refusal::of(&answer).into()) }
 }

@@ -5,6 +5,7 @@ use protocol::{Entry, ErrorCode, RoomId, ServerFrame, server};
 use super::{ClientState, StreamState};
 use crate::{
     observe::Observed,
+    pacer::RateKind,
     record::{Line, Seen},
 };
 
@@ -18,7 +19,7 @@ impl ClientState {
         match frame {
             ServerFrame::Welcome(welcome) => self.welcomed(&welcome),
             ServerFrame::Opened(opened) => self.opened(&opened),
-            ServerFrame::Closed(closed) => self.closed(&closed),
+            ServerFrame::Closed(closed) => self.closed(&closed, now),
             ServerFrame::Entries(entries) => self.entries(&entries, now),
             ServerFrame::Gap(gap) => self.gap(gap),
             ServerFrame::Reset(reset) => self.reset(reset),
@@ -28,6 +29,9 @@ impl ClientState {
                 self.answered(ack.room, ack.writer, now, |sends| sends.acked(ack));
             }
             ServerFrame::Refused(refused) => {
+                if refused.code == ErrorCode::RateLimited {
+                    self.pacer.slow_down(RateKind::Sends, now);
+                }
                 self.answered(refused.room, refused.writer, now, |sends| sends.refused(&refused));
             }
             ServerFrame::Error(error) => self.failed(&error, now),
@@ -43,7 +47,7 @@ impl ClientState {
     }
 
     fn welcomed(&mut self, welcome: &server::Welcome) {
-        self.is_connected = true;
+        (self.is_connected, self.connect_error) = (true, None);
         self.limits = welcome.limits;
         self.record.connections += 1;
     }
@@ -60,21 +64,29 @@ impl ClientState {
         if let Some(inbox) = &mut room.inbox {
             inbox.opened(opened.head);
         }
+        room.skip_to(opened.after);
         room.position = Some((opened.after, opened.incarnation));
         let server::Opened { after, head, incarnation, .. } = *opened;
         self.saw(opened.room, Seen::Opened { asked, after, head, incarnation });
     }
 
-    fn closed(&mut self, closed: &server::Closed) {
+    fn closed(&mut self, closed: &server::Closed, now: Duration) {
         let room = self.room(closed.room);
         room.stream = StreamState::Closed;
-        room.wanted &= closed.code.is_none();
+        match closed.code {
+            // A reader waits for its next entry, and can't open the room again.
+            Some(code) if may_pass(code) && room.inbox.is_some() => room.opens_not_before = now + RETRY,
+            Some(code) => room.give_up(Some(code)),
+            None => {}
+        }
         self.saw(closed.room, Seen::Closed(closed.code));
     }
 
     fn entries(&mut self, entries: &server::Entries, now: Duration) {
-        if let Some(last) = entries.entries.last() {
-            self.room(entries.room).position = Some((last.seq, entries.incarnation));
+        if let (Some(first), Some(last)) = (entries.entries.first(), entries.entries.last()) {
+            let room = self.room(entries.room);
+            room.skip_to(first.seq.saturating_sub(1));
+            room.position = Some((last.seq, entries.incarnation));
         }
         for entry in &entries.entries {
             self.keep(entries.room, entry, Seen::Entry(Line::of(entry)));
@@ -95,9 +107,9 @@ impl ClientState {
         if let Some((seq, _)) = &mut room.position {
             *seq = gap.upto;
         }
-        // Nobody wants to have it filled if reading begins behind it, or if the application pages through the log itself.
-        let is_wanted = room.inbox.as_ref().map_or(!has_events, |inbox| !inbox.is_past(gap.upto));
-        if is_wanted {
+        room.skip_to(gap.upto);
+        // An application with events and without a reader pages through the log itself.
+        if room.inbox.is_none() && !has_events {
             room.gaps.push((gap.after, gap.upto));
         }
         self.saw(gap.room, Seen::Gap { after: gap.after, upto: gap.upto });
@@ -131,6 +143,9 @@ impl ClientState {
 
     fn failed(&mut self, error: &server::Error, now: Duration) {
         self.record.told.push((format!("{:?}", error.code), error.message.clone()));
+        if error.code == ErrorCode::RateLimited {
+            self.pacer.slow_down(RateKind::Frames, now);
+        }
         let wait = error.retry_after_ms.map_or(RETRY, Duration::from_millis);
         for (key, room) in &mut self.rooms {
             let about_page = error.id.is_some() && room.page == error.id;
@@ -146,8 +161,15 @@ impl ClientState {
             if about_open {
                 room.stream = StreamState::Closed;
                 room.opens_not_before = now + wait;
-                room.wanted = error.code.is_transient() || error.code == ErrorCode::Internal;
+            }
+            if (about_open || (about_page && room.inbox.is_some())) && !may_pass(error.code) {
+                room.give_up(Some(error.code));
             }
         }
     }
+}
+
+/// Whether the same request may succeed later.
+fn may_pass(code: ErrorCode) -> bool {
+    code.is_transient() || code == ErrorCode::Internal
 }

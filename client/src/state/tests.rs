@@ -67,7 +67,7 @@ fn entries(state: &mut ClientState, seqs: impl IntoIterator<Item = Seq>) {
 
 /// The entries that the application can read now.
 fn read(state: &mut ClientState) -> Vec<Seq> {
-    std::iter::from_fn(|| state.next_entry(ROOM).flatten()).map(|entry| entry.seq).collect()
+    std::iter::from_fn(|| state.next_entry(ROOM, 1)?.ok()).map(|entry| entry.seq).collect()
 }
 
 #[test]
@@ -140,7 +140,56 @@ fn reading_ends_when_the_user_is_removed_from_the_room() {
     let code = Some(ErrorCode::NotAMember);
     state.received(ServerFrame::Closed(Closed { id: None, room: ROOM, code }), NOW);
     assert_eq!(read(&mut state), [1]);
-    assert_eq!(state.next_entry(ROOM), Some(None));
+    assert_eq!(state.next_entry(ROOM, 1), Some(Err(WaitError::Closed(code))));
+}
+
+#[test]
+fn a_room_that_is_closed_for_a_passing_reason_is_opened_again_for_its_reader() {
+    let mut state = reading(Some(0));
+    state.next_frame(NOW);
+    opened(&mut state, 0, 0);
+    entries(&mut state, [1]);
+    let code = Some(ErrorCode::Unavailable);
+    state.received(ServerFrame::Closed(Closed { id: None, room: ROOM, code }), NOW);
+    assert_eq!((read(&mut state), state.next_entry(ROOM, 1)), (vec![1], None));
+    let later = state.due(NOW).unwrap();
+    let Some(ClientFrame::Open(open)) = state.next_frame(later) else { panic!("the room stays closed") };
+    assert_eq!(open.after, Some(1));
+}
+
+#[test]
+fn a_hole_in_the_stream_is_filled_from_the_history() {
+    let mut state = reading(Some(0));
+    state.next_frame(NOW);
+    opened(&mut state, 0, 0);
+    entries(&mut state, [1]);
+    entries(&mut state, [3]);
+    assert_eq!(read(&mut state), [1]);
+    let Some(ClientFrame::History(history)) = state.next_frame(NOW) else { panic!("the hole stays") };
+    assert_eq!(history.from, Some(HistoryFrom::After(1)));
+}
+
+#[test]
+fn frames_of_every_kind_wait_for_their_rate_and_hold_up_no_other_kind() {
+    let mut state = ClientState::new(UserId::from_u128(1), WriterId::from_u128(3));
+    let (one, many) =
+        (limits::Rate { per_second: 1, burst: 1 }, limits::Rate { per_second: 100, burst: 100 });
+    state.set_rates(Some(Rates { frames: many, sends: one, opens: one, history: one, pings: one }));
+    for room in [ROOM, RoomId::from_u128(10)] {
+        state.read(room, Some(0));
+        state.room(room).stream = StreamState::Open;
+        state.room(room).skip_to(5);
+        state.open(RoomId::from_u128(room.as_u128() + 10));
+        state.send(room, Kind::Message, None, Body::text("hello").unwrap());
+    }
+    connect(&mut state);
+    (0..2).for_each(|_| assert!(state.request(ClientFrame::Ping(protocol::client::Ping { id: None }))));
+    for now in [NOW, Duration::from_millis(1_010)] {
+        let sent: Vec<_> =
+            std::iter::from_fn(|| state.next_frame(now)).map(|frame| RateKind::of(&frame)).collect();
+        assert_eq!(sent, [RateKind::Pings, RateKind::History, RateKind::Opens, RateKind::Sends]);
+        assert_eq!(state.due(now), Some(now + Duration::from_millis(1_010)));
+    }
 }
 
 #[test]
@@ -167,4 +216,14 @@ fn a_message_that_every_server_refuses_is_refused_at_once_and_holds_up_no_other(
     state.trace(ROOM, &"0".repeat(limits::FRAME_BYTES));
     let Some(ClientFrame::Send(send)) = state.next_frame(NOW) else { panic!("it is not sent") };
     assert_eq!((send.n, send.body, send.traceparent), (1, text("fine"), None));
+}
+
+#[test]
+fn the_rates_of_a_welcome_are_read_in_both_encodings() {
+    let rate = |per_second| limits::Rate { per_second, burst: 9 };
+    let rates = Rates { frames: rate(1), sends: rate(2), opens: rate(3), history: rate(4), pings: rate(5) };
+    for encoding in protocol::Encoding::ALL {
+        assert_eq!(encoding.decode_rates(&encoding.encode_welcome(&welcome(), &rates)), Some(rates));
+        assert_eq!(encoding.decode_rates(&encoding.encode_server(&ServerFrame::Welcome(welcome()))), None);
+    }
 }

@@ -63,6 +63,8 @@ pub struct MembershipView {
     pub isolated: bool,
     /// All members, sorted by name. Includes this node once gossip has published its announcement.
     pub members: Vec<ClusterMember>,
+    /// Former members that fell silent in the last half hour without leaving, sorted by name. For operators: they may still run.
+    pub lost: Vec<NodeName>,
 }
 
 impl MembershipView {
@@ -168,6 +170,7 @@ pub(crate) struct Membership {
     members: BTreeMap<Id, ClusterMember>,
     /// The stable view by node id. The value is the time since when the node is silent.
     stable: BTreeMap<Id, Option<Duration>>,
+    lost: BTreeMap<Id, NodeName>,
     isolation: Option<Isolation>,
     /// No node is reported lost before this time.
     grace_until: Duration,
@@ -180,6 +183,7 @@ impl Membership {
             latest: BTreeMap::new(),
             members: BTreeMap::new(),
             stable: BTreeMap::new(),
+            lost: BTreeMap::new(),
             isolation: None,
             grace_until: Duration::ZERO,
         };
@@ -202,7 +206,8 @@ impl Membership {
         let state = self.members.get(self.me.id()).map_or(NodeState::Joining, |me| me.state);
         let mut members: Vec<_> = self.members.values().cloned().collect();
         members.sort_by(|one, other| one.name.cmp(&other.name));
-        MembershipView { me: self.me.clone(), state, isolated: self.isolation.is_some(), members }
+        let lost = self.lost.values().cloned().collect();
+        MembershipView { me: self.me.clone(), state, isolated: self.isolation.is_some(), members, lost }
     }
 
     /// Applies a snapshot, and returns the changes.
@@ -355,6 +360,7 @@ impl Membership {
             changes.push(if is_leaving {
                 MembershipChange::Left(name)
             } else {
+                self.lost.insert(Arc::clone(id), name.clone());
                 MembershipChange::Lost(name)
             });
             false
@@ -370,5 +376,6 @@ impl Membership {
         let (me, members) = (self.me.id(), &self.members);
         let is_recent = |latest: &KnownGeneration| at.saturating_sub(latest.last_seen) < GENERATION_MEMORY;
         self.latest.retain(|id, latest| **id == *me || members.contains_key(id) || is_recent(latest));
+        self.lost.retain(|id, _| self.latest.contains_key(id) && !members.contains_key(id));
     }
 }

@@ -120,6 +120,11 @@ impl DatagramHeader {
     }
 }
 
+/// The id of the secret that a datagram names.
+pub(crate) fn key_id(datagram: &[u8]) -> Option<u8> {
+    DatagramHeader::read(datagram).ok().map(|(header, _)| header.key)
+}
+
 /// Encrypts the messages that this node sends.
 #[derive(Debug)]
 pub(crate) struct Sealer {

@@ -18,6 +18,7 @@ const FINGERPRINT_CONTEXT: &str = "rookery 2026-12 mark of a cluster";
 pub struct ClusterSecret {
     id: u8,
     bytes: Box<[u8]>,
+    decoded: Option<Box<Self>>,
 }
 
 /// The secret is too short to be safe.
@@ -34,7 +35,19 @@ impl ClusterSecret {
         if bytes.len() < MIN_LENGTH {
             return Err(SecretTooShort(bytes.len()));
         }
-        Ok(Self { id, bytes: bytes.into() })
+        Ok(Self { id, bytes: bytes.into(), decoded: None })
+    }
+
+    /// Adds a second form of the same secret: the text of a file that has a byte order mark, CRLF or UTF-16. Nodes that
+    /// have either form are members of the cluster.
+    #[must_use]
+    pub fn with_decoded(self, decoded: Self) -> Self {
+        Self { decoded: Some(Box::new(decoded)), ..self }
+    }
+
+    /// The second form, if there is one.
+    pub fn decoded(&self) -> Option<&Self> {
+        self.decoded.as_deref()
     }
 
     fn key(&self, cluster: &str) -> GossipKey {
@@ -96,16 +109,38 @@ pub(crate) struct GossipKeys {
     pub(crate) cluster: Box<str>,
     current: GossipKey,
     also: Option<GossipKey>,
+    /// The keys for the decoded forms, if one of the secrets has one.
+    decoded: Option<Box<Self>>,
+    seals_in_two_forms: bool,
 }
 
 impl GossipKeys {
     pub(crate) fn new(cluster: &str, secrets: &ClusterSecrets) -> Self {
-        let also = secrets.also.as_ref().filter(|also| also.id != secrets.current.id);
+        let ClusterSecrets { current, also } = secrets;
+        let decoded_also = also.as_ref().and_then(ClusterSecret::decoded);
+        let decoded = (current.decoded().is_some() || decoded_also.is_some())
+            .then(|| Box::new(Self::of(cluster, current.decoded().unwrap_or(current), decoded_also)));
+        let seals_in_two_forms = current.decoded().is_some();
+        Self { decoded, seals_in_two_forms, ..Self::of(cluster, current, also.as_ref()) }
+    }
+
+    fn of(cluster: &str, current: &ClusterSecret, also: Option<&ClusterSecret>) -> Self {
         Self {
             cluster: cluster.into(),
-            current: secrets.current.key(cluster),
-            also: also.map(|secret| secret.key(cluster)),
+            current: current.key(cluster),
+            also: also.filter(|also| also.id != current.id).map(|secret| secret.key(cluster)),
+            decoded: None,
+            seals_in_two_forms: false,
         }
+    }
+
+    pub(crate) fn decoded(&self) -> Option<&Self> {
+        self.decoded.as_deref()
+    }
+
+    /// Whether the current secret has a decoded form.
+    pub(crate) fn seals_in_two_forms(&self) -> bool {
+        self.seals_in_two_forms
     }
 
     pub(crate) fn sealing(&self) -> &GossipKey {

@@ -10,7 +10,7 @@
 use std::{
     io,
     net::{SocketAddr, UdpSocket},
-    sync::{Arc, Mutex, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
@@ -27,6 +27,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::{
     codec::Codec,
     metrics::{GossipMetrics, add, count},
+    peer_keys::PeerKeys,
     seal::{MAX_DATAGRAM_BYTES, Opener, RejectReason, Sealer},
     secrets::GossipKeys,
     unanswered::UnansweredSyns,
@@ -50,6 +51,7 @@ pub(crate) struct GossipSocket {
     socket: UdpSocket,
     advertise: SocketAddr,
     opener: Mutex<Opener>,
+    peer_keys: Mutex<PeerKeys>,
     keys: watch::Receiver<Arc<GossipKeys>>,
     metrics: Arc<GossipMetrics>,
     clock: Arc<dyn Clock>,
@@ -80,16 +82,21 @@ impl GossipSocket {
         clock: Arc<dyn Clock>,
         random: Arc<dyn SecureRandom>,
     ) -> Self {
-        Self { socket, advertise, opener: Mutex::new(Opener::new(advertise)), keys, metrics, clock, random }
+        let (opener, peer_keys) = (Mutex::new(Opener::new(advertise)), Mutex::default());
+        Self { socket, advertise, opener, peer_keys, keys, metrics, clock, random }
     }
 
     fn keys(&self) -> Arc<GossipKeys> {
         self.keys.borrow().clone()
     }
 
-    fn open(&self, datagram: &[u8]) -> Result<Option<Vec<u8>>, RejectReason> {
+    fn peer_keys(&self) -> MutexGuard<'_, PeerKeys> {
+        self.peer_keys.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn open(&self, datagram: &[u8], from: SocketAddr) -> Result<Option<Vec<u8>>, RejectReason> {
         let mut opener = self.opener.lock().unwrap_or_else(PoisonError::into_inner);
-        opener.open(&self.keys(), self.clock.now(), datagram)
+        self.peer_keys().open(&mut opener, &self.keys(), (self.clock.now(), from), datagram)
     }
 
     /// Sends datagrams without waiting. Returns false if not all of them could be sent.
@@ -168,8 +175,11 @@ impl Socket for SealedSocket {
 impl SealedSocket {
     async fn try_send(&mut self, to: SocketAddr, envelope: ChitchatEnvelope) -> Option<usize> {
         let bytes = self.encode(to, envelope).await?;
-        let datagrams =
-            self.sealer.seal(&self.gossip_socket.keys(), to, self.gossip_socket.clock.now(), &bytes).ok()?;
+        let (keys, now) = (self.gossip_socket.keys(), self.gossip_socket.clock.now());
+        let mut datagrams = Vec::new();
+        for keys in self.gossip_socket.peer_keys().sealing(&keys, to) {
+            datagrams.extend(self.sealer.seal(keys, to, now, &bytes).ok()?);
+        }
         self.gossip_socket.send(&datagrams, to).then_some(bytes.len())
     }
 
@@ -212,7 +222,7 @@ impl DatagramReceiver {
     async fn handle(&mut self, datagram: &[u8], from: SocketAddr) {
         count(&self.gossip_socket.metrics.datagrams_in);
         add(&self.gossip_socket.metrics.bytes_in, datagram.len());
-        let result = match self.gossip_socket.open(datagram) {
+        let result = match self.gossip_socket.open(datagram, from) {
             Ok(Some(message)) => self.deliver(&message, from).await,
             Ok(None) => Ok(()),
             Err(reason) => Err(reason),

@@ -4,12 +4,9 @@
 //! all nodes can share one certificate. It must allow both server and client authentication. Only TLS 1.3 is supported,
 //! because both ends always run this code. Changed files are reloaded for the next connection; open connections stay.
 
-use std::{
-    path::Path,
-    sync::{Arc, Mutex, PoisonError},
-    time::SystemTime,
-};
+use std::{path::Path, sync::Arc};
 
+use credentials::{Identity, Reloading};
 use rustls::{
     CertificateError, ClientConfig, DigitallySignedStruct, Error, RootCertStore, ServerConfig,
     SignatureScheme,
@@ -19,7 +16,7 @@ use rustls::{
         verify_server_name,
     },
     crypto::CryptoProvider,
-    pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject},
+    pki_types::{CertificateDer, ServerName, UnixTime},
     server::{ParsedCertificate, WebPkiClientVerifier},
 };
 
@@ -39,18 +36,8 @@ pub(crate) const RELAYED: &[u8] = b"rookery/round";
 pub const ANY_NODE: &str = "any.rookery.internal";
 
 /// A node's certificate and key, and the CA, loaded from files and reloaded when these change. Cheap to clone.
-#[derive(Clone)]
-pub struct NodeTls(Arc<NodeTlsInner>);
-
-struct NodeTlsInner {
-    files: NodeTlsFiles,
-    loaded: Mutex<LoadedFiles>,
-}
-
-struct LoadedFiles {
-    stamp: FileStamps,
-    pair: TlsConfigs,
-}
+#[derive(Debug, Clone)]
+pub struct NodeTls(Arc<Reloading<TlsConfigs>>);
 
 /// TLS configurations for accepted and for dialled connections, with the same certificate.
 #[derive(Clone)]
@@ -59,17 +46,14 @@ pub(crate) struct TlsConfigs {
     pub(crate) client: Arc<ClientConfig>,
 }
 
-/// Modification time and length of each file, to detect changes.
-type FileStamps = [Option<(SystemTime, u64)>; 3];
-
 impl NodeTls {
     /// Loads the files.
     ///
     /// # Errors
     /// When a file can't be used. The error contains its path and the reason.
     pub fn from_files(files: NodeTlsFiles) -> Result<Self, TlsError> {
-        let loaded = Mutex::new(LoadedFiles { stamp: stamp(&files), pair: load(&files)? });
-        Ok(Self(Arc::new(NodeTlsInner { files, loaded })))
+        let paths = vec![files.certificate.clone(), files.key.clone(), files.ca.clone()];
+        Ok(Self(Arc::new(Reloading::new("links", paths, move || load(&files))?)))
     }
 
     /// Creates a certificate for the node `id`, signed by a development CA in `folder`: `certificate.pem` in its folder
@@ -84,27 +68,13 @@ impl NodeTls {
 
     /// The configuration for a new connection. Reloads the files if they have changed.
     pub(crate) fn current(&self) -> TlsConfigs {
-        let mut loaded = self.0.loaded.lock().unwrap_or_else(PoisonError::into_inner);
-        let now = stamp(&self.0.files);
-        if now != loaded.stamp {
-            loaded.stamp = now;
-            match load(&self.0.files) {
-                Ok(pair) => {
-                    loaded.pair = pair;
-                    tracing::info!("the TLS certificate for links was reloaded");
-                }
-                // The files may be in the middle of being replaced. The next connection tries again if they have
-                // changed since.
-                Err(error) => tracing::warn!(%error, "the changed TLS certificate for links can't be loaded"),
-            }
-        }
-        loaded.pair.clone()
+        self.0.refresh();
+        self.0.get()
     }
-}
 
-impl std::fmt::Debug for NodeTls {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        self.0.files.fmt(f)
+    /// Loads the files now, and logs the result.
+    pub fn reload(&self) {
+        self.0.reload();
     }
 }
 
@@ -130,22 +100,13 @@ impl PeerIdentity {
     }
 }
 
-fn stamp(files: &NodeTlsFiles) -> FileStamps {
-    [&files.certificate, &files.key, &files.ca].map(|path| {
-        let metadata = std::fs::metadata(path).ok()?;
-        Some((metadata.modified().ok()?, metadata.len()))
-    })
-}
-
 fn load(files: &NodeTlsFiles) -> Result<TlsConfigs, TlsError> {
-    let chain = certificates(&files.certificate)?;
-    let key = PrivateKeyDer::from_pem_file(&files.key)
-        .map_err(|source| TlsError::Pem { path: files.key.clone(), source })?;
+    let Identity { chain, key } = Identity::read(&files.certificate, &files.key)?;
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let unusable =
         |error: &dyn std::fmt::Display| TlsError::Ca { path: files.ca.clone(), reason: error.to_string() };
     let mut roots = RootCertStore::empty();
-    for root in certificates(&files.ca)? {
+    for root in credentials::read_certificates(&files.ca)? {
         roots.add(root).map_err(|error| unusable(&error))?;
     }
     let roots = Arc::new(roots);
@@ -166,12 +127,6 @@ fn load(files: &NodeTlsFiles) -> Result<TlsConfigs, TlsError> {
         .with_custom_certificate_verifier(Arc::new(NodeCertificateVerifier { servers, provider }))
         .with_client_auth_cert(chain, key)?;
     Ok(TlsConfigs { server: Arc::new(server), client: Arc::new(client) })
-}
-
-fn certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, TlsError> {
-    CertificateDer::pem_file_iter(path)
-        .and_then(Iterator::collect)
-        .map_err(|source| TlsError::Pem { path: path.to_owned(), source })
 }
 
 /// Accepts certificates that the CA signed for the dialled node or for [`ANY_NODE`].

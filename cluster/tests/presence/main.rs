@@ -126,10 +126,10 @@ fn a_node_that_drains_says_so_over_its_links() {
 
 #[test]
 fn nodes_that_are_heard_but_hear_nobody_else_lose_their_rooms_like_silent_ones() {
-    let cluster = TestCluster::start(5);
     let members = |nodes: &[Node], count| nodes.iter().all(|node| node.cluster.view().members.len() == count);
-    // First a single node, then two that still hear each other.
-    for hearing in [NODES - 1, NODES - 2] {
+    // A single node, and two that still hear each other. Each in a new cluster: failure detectors are slower just after a cut.
+    for (number, hearing) in [(5, NODES - 1), (6, NODES - 2)] {
+        let cluster = TestCluster::start(number);
         let begun = Instant::now();
         (0..hearing).for_each(|from| (hearing..NODES).for_each(|to| cluster.switch.block(from, to)));
         until("the others have declared them dead", || members(&cluster.nodes[..hearing], hearing));

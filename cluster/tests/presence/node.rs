@@ -96,6 +96,10 @@ impl Clock for Elapsed {
     fn now(&self) -> Millis {
         1_800_000_000_000 + self.0.elapsed().as_millis() as u64
     }
+
+    fn uptime(&self) -> Duration {
+        self.0.elapsed()
+    }
 }
 
 /// Random numbers, different for every node of this process.

@@ -47,6 +47,19 @@ pub(super) fn clean(bytes: &[u8]) -> Result<Cleaned, Broken> {
     }
 }
 
+/// The chunk of an animation comes before the pixels.
+pub(super) fn announces_animation(head: &[u8]) -> Result<bool, Broken> {
+    let mut input = Cursor(head.strip_prefix(&SIGNATURE).ok_or(Broken)?);
+    loop {
+        let length = u32::from_be_bytes(input.array()?);
+        match &input.array::<4>()? {
+            b"acTL" => return Ok(u32::from_be_bytes(input.array()?) > 1),
+            b"IDAT" => return Ok(false),
+            _ => input.take(usize::try_from(length).map_err(|_| Broken)?.saturating_add(4))?,
+        };
+    }
+}
+
 fn copy(output: &mut Vec<u8>, kind: [u8; 4], content: &[u8; 26]) {
     output.extend(26_u32.to_be_bytes());
     let begin = output.len();

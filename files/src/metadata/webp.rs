@@ -8,6 +8,7 @@ use super::{Broken, Cleaned, Cursor, exif};
 const KEPT: &[&[u8; 4]] = &[b"VP8 ", b"VP8L", b"ALPH", b"ICCP", b"ANIM"];
 const HAS_EXIF: u8 = 0x08;
 const HAS_XMP: u8 = 0x04;
+const HAS_ANIMATION: u8 = 0x02;
 /// Bytes before the chunks of an animation's frame.
 const FRAME_HEADER: usize = 16;
 
@@ -51,6 +52,11 @@ pub(super) fn clean(bytes: &[u8]) -> Result<Cleaned, Broken> {
     let length = u32::try_from(output.len() - 8).map_err(|_| Broken)?;
     output[4..8].copy_from_slice(&length.to_le_bytes());
     Ok(Cleaned { bytes: output, orientation, is_animated })
+}
+
+pub(super) fn announces_animation(head: &[u8]) -> bool {
+    head.get(8..16) == Some(b"WEBPVP8X".as_slice())
+        && head.get(20).is_some_and(|flags| flags & HAS_ANIMATION != 0)
 }
 
 /// A frame of an animation, in which there may be chunks as well.

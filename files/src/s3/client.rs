@@ -23,10 +23,7 @@ use object_store::{
         HttpResponseBody, HttpService,
     },
 };
-use rustls::{
-    ClientConfig, RootCertStore,
-    pki_types::{CertificateDer, pem::PemObject},
-};
+use rustls::{ClientConfig, RootCertStore};
 use tokio::time::timeout;
 use tower_http::timeout::TimeoutBody;
 
@@ -128,12 +125,7 @@ fn roots(file: Option<&Path>) -> Result<RootCertStore, FileError> {
     roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
     let Some(path) = file else { return Ok(roots) };
     let wrong = |reason: String| FileError::Settings(format!("{}: {reason}", path.display()));
-    let own = CertificateDer::pem_file_iter(path).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let own = own.map_err(|error| wrong(error.to_string()))?;
-    if own.is_empty() {
-        return Err(wrong("holds no certificate".to_owned()));
-    }
-    for certificate in own {
+    for certificate in credentials::read_certificates(path).map_err(|error| wrong(error.reason))? {
         roots.add(certificate).map_err(|error| wrong(error.to_string()))?;
     }
     Ok(roots)

@@ -1,11 +1,13 @@
 //! Passwords: Argon2id on a few threads with low priority, so that many sign-ins at once don't slow down the rooms.
 
-use std::sync::Arc;
+mod memory;
+
+use std::{sync::Arc, time::Duration};
 
 use actors::{SecureRandom, session::Refusal};
 use argon2::{
     Algorithm, Argon2, Params, Version,
-    password_hash::{PasswordHasher, PasswordVerifier, phc::PasswordHash},
+    password_hash::phc::{Output, ParamsString, PasswordHash, Salt},
 };
 use protocol::ErrorCode;
 use tokio::{
@@ -13,6 +15,11 @@ use tokio::{
     sync::Semaphore,
 };
 use unicode_normalization::UnicodeNormalization;
+
+pub use self::memory::memory_bytes;
+
+/// A thread that has had no work for this long ends, and its memory goes back to the system.
+const IDLE: Duration = Duration::from_secs(2);
 
 /// The niceness of these threads, 0 to 19. With 10, a thread that delivers messages gets nine times as much CPU.
 const NICENESS: i32 = 10;
@@ -74,9 +81,11 @@ impl Passwords {
             .expect("the configuration holds valid Argon2 costs");
         let argon2 = Argon2::new(Algorithm::Argon2id, Version::V0x13, params);
         let dummy_hash = make(&argon2, b"nobody's password", &*random);
+        memory::release();
         let threads = settings.threads.max(1);
         let runtime = runtime::Builder::new_current_thread()
             .max_blocking_threads(threads)
+            .thread_keep_alive(IDLE)
             .thread_name("passwords")
             .on_thread_start(lower_priority)
             .build()
@@ -153,10 +162,27 @@ fn normalised(password: &str) -> String {
 
 fn make(argon2: &Argon2<'_>, password: &[u8], random: &dyn SecureRandom) -> String {
     let salt = random.bits().to_be_bytes();
-    let hash: PasswordHash = argon2
-        .hash_password_with_salt(password, &salt)
-        .expect("a salt of 16 bytes and checked costs are always accepted");
+    let mut output = [0; Params::DEFAULT_OUTPUT_LEN];
+    memory::hash_into(argon2, password, &salt, &mut output)
+        .expect("the costs are checked, and memory is available");
+    let hash = PasswordHash {
+        algorithm: Algorithm::Argon2id.ident(),
+        version: Some(Version::V0x13.into()),
+        params: ParamsString::try_from(argon2.params()).expect("three numbers fit"),
+        salt: Some(Salt::new(&salt).expect("16 bytes are a valid salt")),
+        hash: Some(Output::new(&output).expect("32 bytes are a valid hash")),
+    };
     hash.to_string()
+}
+
+/// The hash of a password with the algorithm, costs and salt of a stored one.
+fn hash_like(stored: &PasswordHash, password: &[u8]) -> Option<Output> {
+    let algorithm = Algorithm::try_from(stored.algorithm.as_str()).ok()?;
+    let version = stored.version.map(Version::try_from).transpose().ok()?.unwrap_or_default();
+    let argon2 = Argon2::new(algorithm, version, Params::try_from(stored).ok()?);
+    let mut output = vec![0; stored.hash.as_ref()?.len()];
+    memory::hash_into(&argon2, password, stored.salt.as_ref()?, &mut output).ok()?;
+    Output::new(&output).ok()
 }
 
 fn compare(argon2: &Argon2<'_>, password: &[u8], hash: &str) -> PasswordMatch {
@@ -164,7 +190,8 @@ fn compare(argon2: &Argon2<'_>, password: &[u8], hash: &str) -> PasswordMatch {
         tracing::error!("an account's password hash is malformed: nobody can sign in to it");
         return PasswordMatch::Wrong;
     };
-    if PasswordVerifier::<PasswordHash>::verify_password(argon2, password, &parsed).is_err() {
+    // `Output` compares in constant time.
+    if hash_like(&parsed, password).is_none_or(|computed| Some(computed) != parsed.hash) {
         return PasswordMatch::Wrong;
     }
     let today = argon2.params();
@@ -212,6 +239,28 @@ mod tests {
         let passwords = cheap(1, 1, 8);
         assert_eq!(passwords.verify("caf\u{e9} au lait", Some(hash)).await, Ok(PasswordMatch::Right));
         assert_eq!(passwords.hash("caf\u{e9} au lait").await.unwrap(), hash);
+    }
+
+    #[tokio::test]
+    async fn hashes_of_other_sizes_and_variants_are_verified_by_the_same_thread() {
+        use argon2::PasswordHasher as _;
+        let passwords = cheap(1, 1, 8);
+        for (algorithm, kib, lanes) in [(Algorithm::Argon2id, 70, 2), (Algorithm::Argon2i, 16, 1)] {
+            let argon2 =
+                Argon2::new(algorithm, Version::V0x10, Params::new(kib, 1, lanes, Some(24)).unwrap());
+            let hash: PasswordHash = argon2.hash_password_with_salt(b"correct horse", b"some salt").unwrap();
+            let hash = hash.to_string();
+            assert_eq!(passwords.verify("correct house", Some(&hash)).await, Ok(PasswordMatch::Wrong));
+            assert_eq!(
+                passwords.verify("correct horse", Some(&hash)).await,
+                Ok(PasswordMatch::RightButOutdated)
+            );
+            let (without_output, _) = hash.rsplit_once('$').unwrap();
+            assert_eq!(
+                passwords.verify("correct horse", Some(without_output)).await,
+                Ok(PasswordMatch::Wrong)
+            );
+        }
     }
 
     #[tokio::test]

@@ -78,6 +78,8 @@ impl Addresses {
         let signature = self.sign(&token);
         token.extend(signature);
         let name = &name[..name.floor_char_boundary(NAME_BYTES)];
+        // Browsers take these for steps between folders. Older servers have kept such names.
+        let name = if matches!(name, "" | "." | "..") { "file" } else { name };
         let path =
             format!("/v1/files/{}/{}", BASE64URL_NOPAD.encode(&token), utf8_percent_encode(name, PLAIN));
         (path, end * PERIOD)

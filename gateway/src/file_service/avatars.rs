@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use protocol::{FileId, RoomId, UserId};
-use store::files::{FileContent, FilePurpose, FileRecord, FileState, UNUSED};
+use store::files::{FileContent, FilePurpose, FileRecord, FileState};
 
 use super::{FileService, key_of, uploads::CLAIM};
 use crate::rest::problem::Problem;
@@ -28,7 +28,7 @@ impl FileService {
             busy_until: now + CLAIM,
             version: 1,
         };
-        self.store.create_file(&avatar, now + UNUSED).await?;
+        self.create(&avatar).await?;
         if let Err(error) = self.storage.avatar(key_of(avatar.file), bytes).await {
             self.store.delete_file(&avatar).await?;
             return Err(error.into());

@@ -4,9 +4,10 @@
 //! others have the same file.
 
 use protocol::{FileId, RoomId, UserId};
-use store::files::{FileContent, FileRecord, FileState, UNUSED};
+use store::files::{FileContent, FileRecord, FileState};
 
 use super::{FileService, FileWorkError, key_of};
+use crate::rest::problem::Problem;
 
 impl FileService {
     /// Gives a file the bytes of an equal one, if there is one, and deletes its own.
@@ -59,13 +60,13 @@ impl FileService {
         Ok(())
     }
 
-    /// A new file in another room with the same bytes. `None` if the file is being removed.
+    /// A new file in another room with the same bytes, which count in full. `None` if the file is being removed.
     pub(crate) async fn forward(
         &self,
         source: &FileRecord,
         room: RoomId,
         user: UserId,
-    ) -> Result<Option<FileRecord>, FileWorkError> {
+    ) -> Result<Option<FileRecord>, Problem> {
         let FileState::Ready(content) = &source.state else { return Ok(None) };
         let now = self.clock.now();
         let forwarded = FileRecord {
@@ -79,7 +80,7 @@ impl FileService {
             version: 1,
             ..source.clone()
         };
-        self.store.create_file(&forwarded, now + UNUSED).await?;
+        self.create(&forwarded).await?;
         let Some(key) = self.use_content(content, forwarded.file, source.file).await? else {
             self.store.delete_file(&forwarded).await?;
             return Ok(None);

@@ -10,9 +10,7 @@ use data_encoding::BASE64;
 use files::{FileError, FinishedFile};
 use futures_util::StreamExt;
 use protocol::{ErrorCode, FileId, Millis, RoomId, UserId};
-use store::files::{
-    Dimensions, FileContent, FileOwner, FilePurpose, FileRecord, FileState, PictureInfo, UNUSED, is_shown,
-};
+use store::files::{Dimensions, FileContent, FilePurpose, FileRecord, FileState, PictureInfo, is_shown};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
 use super::{FileService, FileWorkError, key_of, removal::Next, transfers, upload_of};
@@ -29,33 +27,8 @@ const PAUSE: Duration = Duration::from_millis(500);
 /// The shortest and the longest pause between two looks at an upload that is being processed.
 const LOOKS: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
 
-/// How much may still be uploaded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct UploadLimits {
-    /// Most bytes of one file.
-    pub(crate) file_bytes: u64,
-    /// What the limits of user and room leave. Nothing if there are none.
-    pub(crate) left_bytes: Option<u64>,
-}
-
 impl FileService {
-    /// How much a user may still upload to a room.
-    pub(crate) async fn limits(&self, user: UserId, room: RoomId) -> Result<UploadLimits, FileWorkError> {
-        let mut left_bytes = None;
-        let limits = [
-            (self.settings.user_bytes, FileOwner::User(user)),
-            (self.settings.room_bytes, FileOwner::Room(room)),
-        ];
-        for (limit, owner) in limits {
-            if let Some(limit) = limit {
-                let left = limit.saturating_sub(self.store.file_space(owner).await?.bytes);
-                left_bytes = Some(left_bytes.map_or(left, |other: u64| left.min(other)));
-            }
-        }
-        Ok(UploadLimits { file_bytes: self.settings.file_bytes, left_bytes })
-    }
-
-    /// Begins an upload. Its length counts as used from now on.
+    /// Begins an upload. Its length counts for its user from now on.
     pub(crate) async fn begin(
         &self,
         room: RoomId,
@@ -63,10 +36,6 @@ impl FileService {
         name: String,
         length: u64,
     ) -> Result<FileRecord, Problem> {
-        if length > self.settings.file_bytes {
-            let most = self.settings.file_bytes;
-            return Err(Problem::new(ErrorCode::TooLarge, format!("a file may have {most} bytes at most")));
-        }
         let now = self.clock.now();
         let upload = FileRecord {
             file: FileId::from_u128(self.random.bits()),
@@ -80,32 +49,14 @@ impl FileService {
             busy_until: 0,
             version: 1,
         };
-        self.store.create_file(&upload, now + UNUSED).await?;
-        self.require_space(&upload).await?;
+        self.create(&upload).await?;
         Ok(upload)
-    }
-
-    /// Removes a new file again if it exceeds a limit. It counts already, so several at once can't exceed one together.
-    pub(super) async fn require_space(&self, new: &FileRecord) -> Result<(), Problem> {
-        let limits = [
-            (self.settings.user_bytes, FileOwner::User(new.user), "your files"),
-            (self.settings.room_bytes, FileOwner::Room(new.room), "the files of this room"),
-        ];
-        for (limit, owner, whose) in limits {
-            if let Some(limit) = limit
-                && self.store.file_space(owner).await?.bytes > limit
-            {
-                self.store.delete_file(new).await?;
-                let message = format!("{whose} may have {limit} bytes at most: delete some first");
-                return Err(Problem::new(ErrorCode::TooLarge, message));
-            }
-        }
-        Ok(())
     }
 
     /// Takes bytes of an upload until they end or break off. Returns the new offset.
     pub(crate) async fn receive(&self, upload: &FileRecord, offset: u64, body: Body) -> Result<u64, Problem> {
         let permit = self.uploading.admit(transfers::part_of(upload.user)).await?;
+        self.require_room_for(upload).await?;
         let bytes = body.into_data_stream().inspect(move |_| {
             // Held until the last byte is stored, also if the request has ended.
             let _ = &permit;
@@ -182,6 +133,9 @@ impl FileService {
         let Some(mut upload) = self.changed(FileRecord { busy_until, ..upload }).await? else {
             return Ok(());
         };
+        if let Some(state) = self.refusal_for_space(&upload).await? {
+            return self.end(FileRecord { size: 0, state, ..upload }).await;
+        }
         let began = Instant::now();
         self.counters.processing.enter();
         let finished = self.finish_while_claimed(&mut upload).await;
@@ -200,10 +154,15 @@ impl FileService {
             Err(error) => refused(&error),
         };
         self.counters.processing_times.record_time(began.elapsed());
-        let is_ready = matches!(state, FileState::Ready(_));
+        self.end(FileRecord { size, state, ..upload }).await
+    }
+
+    /// Stores what has become of a claimed upload.
+    async fn end(&self, upload: FileRecord) -> Result<(), FileWorkError> {
+        let is_ready = matches!(upload.state, FileState::Ready(_));
         if is_ready { &self.counters.accepted } else { &self.counters.refused }.add(1);
         let file = upload.file;
-        let Some(ended) = self.changed(FileRecord { size, state, busy_until: 0, ..upload }).await? else {
+        let Some(ended) = self.changed(FileRecord { busy_until: 0, ..upload }).await? else {
             return self.clean_up_after(file).await;
         };
         if !is_ready {
@@ -281,6 +240,7 @@ impl FileService {
             preview: BASE64.encode(&found.preview),
             has_small: found.has_small,
             has_large: found.has_large,
+            is_animated: Some(found.is_animated),
         });
         let content = FileContent { key: file, hash, media_type, dimensions, picture, duration_ms };
         (size, FileState::Ready(content))

@@ -65,7 +65,7 @@ fn negotiate(headers: &HeaderMap) -> Option<(Encoding, Option<&'static str>)> {
 /// Browsers always send the origin of the page, other clients never do. A missing origin is allowed: sockets don't
 /// authenticate by cookie, so a request without one gains nothing. Pages of other sites are refused because they may
 /// have got hold of a ticket.
-fn is_allowed_origin(headers: &HeaderMap, settings: &SocketSettings) -> bool {
+pub(super) fn is_allowed_origin(headers: &HeaderMap, settings: &SocketSettings) -> bool {
     let mut origins = headers.get_all(header::ORIGIN).iter();
     let Some(origin) = origins.next() else { return true };
     let Ok(origin) = origin.to_str() else { return false };

@@ -3,7 +3,7 @@
 use actors::users::SignOutScope;
 use axum::{Json as Answer, extract::State, response::Response};
 use http::{HeaderMap, StatusCode};
-use protocol::{CloseCode, ErrorCode, UserId, limits};
+use protocol::{CloseCode, ErrorCode, UserId, input, limits};
 use serde::Deserialize;
 use store::{
     accounts::{ProfileChange, UserRecord},
@@ -16,7 +16,7 @@ use crate::rest::{
     audit::AuditEntry,
     context::Rest,
     emails,
-    extract::{Address, AnonymousClient, Json, SignedIn},
+    extract::{Address, AnonymousClient, Json, SignedIn, unless_empty},
     invites::InviteLink,
     problem::Problem,
     registration::{create_account, needed_invite},
@@ -54,16 +54,17 @@ struct NewAccount {
     /// The name of this device in the list of devices.
     device_label: Option<String>,
     /// An invitation link, if `GET /v1/registration` says `invited`. With a link to a room you also join it.
+    #[serde(default, deserialize_with = "unless_empty")]
     invite: Option<InviteLink>,
 }
 
 /// Changes to your profile. A field that is left out keeps its value.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = Change)]
 struct ProfileUpdate {
     /// The name that others see: 1 to 64 characters.
     display_name: Option<String>,
     /// At most 64 characters. An empty string removes it.
+    #[serde(default, deserialize_with = "input::any_text")]
     full_name: Option<String>,
     /// The avatar's colour as `#rrggbb`.
     colour: Option<String>,
@@ -79,8 +80,8 @@ struct NewPassword {
 }
 
 /// Create an account and sign in.
-#[utoipa::path(post, path = "/v1/accounts", tag = "accounts", request_body = NewAccount,
-    responses((status = 201, body = SignInResponse)), security(()))]
+#[utoipa::path(post, path = "/v1/accounts", tag = "accounts", operation_id = "create_account",
+    request_body = NewAccount, responses((status = 201, body = SignInResponse)), security(()))]
 async fn create(
     State(rest): State<Rest>,
     AnonymousClient(address): AnonymousClient,
@@ -102,7 +103,7 @@ async fn new_user(rest: &Rest, request: &NewAccount) -> Result<UserRecord, Probl
     let mut rules = Validator::default();
     let name = rules.user_name(&request.name);
     rules.password("password", &request.password);
-    let email = request.email.as_deref().filter(|email| !email.is_empty()).map(|email| rules.email(email));
+    let email = request.email.as_deref().map(|email| rules.email(email, rest.mailer.as_ref()));
     let full_name = request.full_name.as_deref().map(|name| rules.full_name(name));
     rules.finish()?;
     let password_hash = rest.auth.hash_password(&request.password).await?;
@@ -122,14 +123,15 @@ async fn new_user(rest: &Rest, request: &NewAccount) -> Result<UserRecord, Probl
 }
 
 /// Get your own profile.
-#[utoipa::path(get, path = "/v1/me", tag = "accounts", responses((status = 200, body = OwnProfile)))]
+#[utoipa::path(get, path = "/v1/me", tag = "accounts", operation_id = "get_own_profile",
+    responses((status = 200, body = OwnProfile)))]
 async fn me(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<Answer<OwnProfile>, Problem> {
     Ok(Answer(rest.own_profile(own_record(&rest, caller.user).await?).await?))
 }
 
 /// Update your own profile.
-#[utoipa::path(patch, path = "/v1/me", tag = "accounts", request_body = ProfileUpdate,
-    responses((status = 200, body = OwnProfile)))]
+#[utoipa::path(patch, path = "/v1/me", tag = "accounts", operation_id = "update_own_profile",
+    request_body = ProfileUpdate, responses((status = 200, body = OwnProfile)))]
 async fn change(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -143,6 +145,7 @@ async fn change(
     };
     rules.finish()?;
     let user = rest.store.update_profile(caller.user, &change).await?;
+    rest.users.profile_changed(caller.user);
     Ok(Answer(rest.own_profile(user.ok_or_else(account_deleted)?).await?))
 }
 
@@ -161,6 +164,7 @@ async fn set_status(
     let status = StatusText { text, until: request.until };
     let status = Some(&status).filter(|status| !status.text.is_empty());
     rest.store.set_status_text(caller.user, status).await?;
+    rest.users.profile_changed(caller.user);
     Ok(StatusCode::NO_CONTENT)
 }
 

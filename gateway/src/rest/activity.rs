@@ -39,8 +39,7 @@ struct ActivityQuery {
 
 /// An entry of the activity log.
 #[derive(Debug, Serialize, ToSchema)]
-#[schema(as = Act)]
-struct ActView {
+struct ActivityEntry {
     /// The time, in milliseconds since 1970.
     at: Millis,
     /// The user who did it. Absent for the operator and for clients that were not signed in.
@@ -58,7 +57,7 @@ struct ActView {
     detail: String,
 }
 
-impl From<AuditRecord> for ActView {
+impl From<AuditRecord> for ActivityEntry {
     fn from(act: AuditRecord) -> Self {
         let AuditRecord { at, actor, action, subject, address, detail } = act;
         Self { at, actor, action, subject, address, detail }
@@ -69,12 +68,12 @@ impl From<AuditRecord> for ActView {
 ///
 /// It holds sign-ins, changes to accounts and rooms, and actions of administrators. A page may hold fewer items than
 /// `limit`, or none, and still have a next page.
-#[utoipa::path(get, path = "/v1/activity", tag = "activity", params(ActivityQuery),
-    responses((status = 200, body = Items<ActView>)))]
+#[utoipa::path(get, path = "/v1/activity", tag = "activity", operation_id = "list_activity",
+    params(ActivityQuery), responses((status = 200, body = Items<ActivityEntry>)))]
 async fn list(
     State(rest): State<Rest>,
     Query(query): Query<ActivityQuery>,
-) -> Result<Answer<Items<ActView>>, Problem> {
+) -> Result<Answer<Items<ActivityEntry>>, Problem> {
     let about = match &query.about {
         Some(about) => store::audit::audit_names_of(&*rest.store, about).await?,
         None => Vec::new(),
@@ -86,5 +85,5 @@ async fn list(
         until: query.until.unwrap_or(Millis::MAX),
     };
     let found = acts.find(&*rest.store, query.cursor.as_deref(), page_size(query.limit)).await?;
-    Ok(Answer(Items { items: found.items.into_iter().map(ActView::from).collect(), next: found.next }))
+    Ok(Answer(Items { items: found.items.into_iter().map(ActivityEntry::from).collect(), next: found.next }))
 }

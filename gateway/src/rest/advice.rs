@@ -7,6 +7,7 @@ use utoipa::ToSchema;
 
 /// The server that the next client should connect to.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, ToSchema)]
+#[schema(as = RecommendedServer)]
 pub struct Advice {
     /// The URL to open a WebSocket to. A path without a host is on the server that answered.
     #[schema(example = "wss://a.chat.example/v1/socket")]

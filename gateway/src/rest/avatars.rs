@@ -28,6 +28,7 @@ use crate::{
         context::{Rest, RestContext},
         extract::{Address, Path, Query, SignedIn},
         problem::Problem,
+        schema,
     },
 };
 
@@ -50,7 +51,7 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// A new picture.
 #[derive(Serialize, ToSchema)]
-struct NewAvatar {
+struct Avatar {
     /// Its id, for `GET /v1/avatars/{avatar}`.
     #[schema(value_type = String)]
     avatar: FileId,
@@ -64,46 +65,50 @@ struct AvatarSize {
     size: Option<u16>,
 }
 
-/// Set your picture. The body is a JPEG, PNG, GIF or WebP file of at most 5 MB; its middle is shown.
-#[utoipa::path(put, path = "/v1/me/avatar", tag = "files",
-    request_body(content = Vec<u8>, content_type = "application/octet-stream"),
-    responses((status = 200, body = NewAvatar)))]
+/// Set your picture. The body is a JPEG, PNG, GIF or WebP file of at most 5 MiB; its middle is shown.
+#[utoipa::path(put, path = "/v1/me/avatar", tag = "files", operation_id = "set_own_avatar",
+    request_body(content = inline(schema::Binary), content_type = "application/octet-stream"),
+    responses((status = 200, body = Avatar)))]
 async fn set_own(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     body: Body,
-) -> Result<Answer<NewAvatar>, Problem> {
+) -> Result<Answer<Avatar>, Problem> {
     let files = rest.file_service()?.clone();
     let bytes = picture(body).await?;
     let changing = rest.clone();
     let change = async move {
         let avatar = files.store_avatar(caller.user, None, bytes).await?;
         let before = files.store.set_avatar(caller.user, Some(avatar)).await?;
+        changing.users.profile_changed(caller.user);
         changing.drop_picture(before).await?;
-        Ok(Answer(NewAvatar { avatar }))
+        Ok(Answer(Avatar { avatar }))
     };
     rest.finish(change).await
 }
 
 /// Remove your picture.
-#[utoipa::path(delete, path = "/v1/me/avatar", tag = "files", responses((status = 204)))]
+#[utoipa::path(delete, path = "/v1/me/avatar", tag = "files", operation_id = "remove_own_avatar",
+    responses((status = 204)))]
 async fn remove_own(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<StatusCode, Problem> {
     let before = rest.store.set_avatar(caller.user, None).await?;
+    rest.users.profile_changed(caller.user);
     rest.drop_picture(before).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// Set the picture of a room. Members see the change as an entry of the kind `room`.
-#[utoipa::path(put, path = "/v1/rooms/{room}/avatar", tag = "files", params(("room" = String, Path)),
-    request_body(content = Vec<u8>, content_type = "application/octet-stream"),
-    responses((status = 200, body = NewAvatar)))]
+#[utoipa::path(put, path = "/v1/rooms/{room}/avatar", tag = "files", operation_id = "set_room_avatar",
+    params(("room" = String, Path)),
+    request_body(content = inline(schema::Binary), content_type = "application/octet-stream"),
+    responses((status = 200, body = Avatar)))]
 async fn set_of_room(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Address(address): Address,
     Path(room): Path<RoomId>,
     body: Body,
-) -> Result<Answer<NewAvatar>, Problem> {
+) -> Result<Answer<Avatar>, Problem> {
     rest.access(room, caller.user).await?.may_administer()?;
     let files = rest.file_service()?.clone();
     rest.require_new_servers()?;
@@ -116,14 +121,14 @@ async fn set_of_room(
         changing.drop_picture(if changed.is_ok() { before } else { Some(avatar) }).await?;
         changed?;
         changing.audit(AuditEntry::by(caller.user, "room.changed").on(room).from(address)).await;
-        Ok(Answer(NewAvatar { avatar }))
+        Ok(Answer(Avatar { avatar }))
     };
     rest.finish(change).await
 }
 
 /// Remove the picture of a room.
-#[utoipa::path(delete, path = "/v1/rooms/{room}/avatar", tag = "files", params(("room" = String, Path)),
-    responses((status = 204)))]
+#[utoipa::path(delete, path = "/v1/rooms/{room}/avatar", tag = "files", operation_id = "remove_room_avatar",
+    params(("room" = String, Path)), responses((status = 204)))]
 async fn remove_of_room(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -142,8 +147,11 @@ async fn remove_of_room(
 }
 
 /// Get the picture of a user or room, by the id in a profile or room.
-#[utoipa::path(get, path = "/v1/avatars/{avatar}", tag = "files", params(("avatar" = String, Path), AvatarSize),
-    responses((status = 200)), security(()))]
+#[utoipa::path(get, path = "/v1/avatars/{avatar}", tag = "files", operation_id = "get_avatar",
+    params(("avatar" = String, Path), AvatarSize),
+    responses((status = 200, description = "The picture; `Content-Type` has its format",
+        body = inline(schema::Binary), content_type = "application/octet-stream")),
+    security(()))]
 async fn show(
     State(rest): State<Rest>,
     Path(avatar): Path<FileId>,
@@ -191,7 +199,7 @@ async fn picture(body: Body) -> Result<Bytes, Problem> {
                 bytes.extend_from_slice(&chunk)
             }
             Ok(Some(Ok(_))) => {
-                return Err(Problem::new(ErrorCode::TooLarge, "a picture may have 5 MB at most"));
+                return Err(Problem::new(ErrorCode::TooLarge, "a picture may have 5 MiB at most"));
             }
             Ok(None) => return Ok(bytes.freeze()),
             Ok(Some(Err(_))) | Err(_) => {

@@ -18,7 +18,7 @@ const NEAR: usize = 100;
 
 /// How to ban a user.
 #[derive(Default, Deserialize, ToSchema)]
-pub(crate) struct Ban {
+pub(crate) struct BanRequest {
     /// Why: at most 256 characters. The user and the members of the room can read it.
     pub(crate) reason: Option<String>,
 }

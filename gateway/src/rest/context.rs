@@ -5,7 +5,7 @@ use std::{ops::Deref, sync::Arc};
 use actors::{Clock, Rooms, SecureRandom, Users};
 use axum::body::Bytes;
 use search::{Finder, IndexerHandle};
-use store::Store;
+use store::{Store, strangers::StrangerLimits};
 use telemetry::Tracer;
 use tokio_util::task::TaskTracker;
 
@@ -68,10 +68,13 @@ pub struct MessageSearch {
 pub(crate) struct RestContext {
     pub(crate) parts: RestParts,
     pub(crate) rates: RateLimiters,
+    pub(crate) stranger_limits: StrangerLimits,
     /// Held while an account is created with an invitation to the server, so that its uses are counted exactly.
     pub(crate) server_invites: tokio::sync::Mutex<()>,
     /// Held while the pinned messages of a room change.
     pub(crate) pins: tokio::sync::RwLock<()>,
+    /// Held while a report is made, so that those of its reporter are counted exactly.
+    pub(crate) reporting: tokio::sync::Mutex<()>,
     /// The OpenAPI document, encoded once.
     pub(crate) openapi: Bytes,
 }

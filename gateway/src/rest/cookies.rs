@@ -49,10 +49,11 @@ fn uses_prefix(settings: &RestSettings) -> bool {
 }
 
 fn value<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
-    let lines = headers.get_all(header::COOKIE).iter().filter_map(|line| line.to_str().ok());
-    lines
-        .flat_map(|line| line.split(';'))
-        .filter_map(|pair| pair.trim().split_once('='))
+    // Cookies of other applications in the same line may have any bytes.
+    let pairs =
+        headers.get_all(header::COOKIE).iter().flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    pairs
+        .filter_map(|pair| std::str::from_utf8(pair).ok()?.trim().split_once('='))
         .find_map(|(name, value)| (name == wanted && !value.is_empty()).then_some(value))
 }
 
@@ -113,6 +114,13 @@ mod tests {
         assert_eq!(tokens("a=b; rookery_refresh=x.y; c=d"), "x.y");
         assert_eq!(tokens("rookery_refresh=x; __Host-rookery_refresh=x"), "x");
         assert_eq!(tokens("rookery_refresh=x; __Host-rookery_refresh=y"), "y x");
+    }
+
+    #[test]
+    fn cookies_of_other_applications_may_have_any_bytes() {
+        let line = HeaderValue::from_bytes(b"town=K\xf6ln; rookery_refresh=x; name=Zo\xc3\xab").unwrap();
+        let headers = HeaderMap::from_iter([(header::COOKIE, line)]);
+        assert_eq!(refresh_tokens(&headers, &at("http://chat.lan")), ["x"]);
     }
 
     #[test]

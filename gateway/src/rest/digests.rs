@@ -42,7 +42,8 @@ impl RestContext {
 /// Choose whether you get mails about unread mentions and direct messages.
 ///
 /// Needs a confirmed e-mail address. Servers that send no such mails answer `not_found`.
-#[utoipa::path(put, path = "/v1/me/digest", tag = "accounts", request_body = NewDigest, responses((status = 204)))]
+#[utoipa::path(put, path = "/v1/me/digest", tag = "accounts", operation_id = "set_digest",
+    request_body = NewDigest, responses((status = 204)))]
 async fn choose(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -77,8 +78,9 @@ async fn put(
 }
 
 /// Open the page on which you can end the mails about unread messages.
-#[utoipa::path(get, path = "/v1/digest-end/{token}", tag = "accounts", params(("token" = String, Path)),
-    responses((status = 303)), security(()))]
+#[utoipa::path(get, path = "/v1/digest-end/{token}", tag = "accounts", operation_id = "open_digest_unsubscribe_page",
+    params(("token" = String, Path)),
+    responses((status = 303, description = "`Location` has the address of the page")), security(()))]
 async fn show_end(
     State(rest): State<Rest>,
     Path(token): Path<String>,
@@ -90,8 +92,8 @@ async fn show_end(
 }
 
 /// End the mails about unread messages, with the link that each of them has. Mail programs do so with one click (RFC 8058).
-#[utoipa::path(post, path = "/v1/digest-end/{token}", tag = "accounts", params(("token" = String, Path)),
-    responses((status = 204)), security(()))]
+#[utoipa::path(post, path = "/v1/digest-end/{token}", tag = "accounts", operation_id = "unsubscribe_from_digest",
+    params(("token" = String, Path)), responses((status = 204)), security(()))]
 async fn end(State(rest): State<Rest>, Path(token): Path<String>) -> Result<StatusCode, Problem> {
     let (user, secret) = parse(&token)?;
     let digest = rest.store.digest(user).await?.ok_or_else(invalid)?;

@@ -9,7 +9,7 @@ use http::header;
 use utoipa::{
     Modify, OpenApi,
     openapi::{
-        self, ContentBuilder, Ref, ResponseBuilder,
+        self,
         security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme},
     },
 };
@@ -39,6 +39,8 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
         (name = "rooms", description = "Create, find and change rooms"),
         (name = "members", description = "Join and leave rooms, manage their members"),
         (name = "entries", description = "Read and write the messages of a room"),
+        (name = "threads", description = "Replies beside the room"),
+        (name = "reports", description = "Report messages, and review reports"),
         (name = "files", description = "Upload files, send and open them; pictures of users and rooms"),
         (name = "invites", description = "Invitation links"),
         (name = "notifications", description = "What you are notified of, and in which browsers"),
@@ -63,38 +65,26 @@ impl Modify for Schemes {
     }
 }
 
-/// Adds the error response to every operation.
-pub(crate) fn with_errors(mut api: openapi::OpenApi) -> openapi::OpenApi {
-    for item in api.paths.paths.values_mut() {
-        let reads = [&mut item.get, &mut item.head];
-        let operations =
-            reads.into_iter().chain([&mut item.put, &mut item.post, &mut item.delete, &mut item.patch]);
-        for operation in operations.flatten() {
-            let content = ContentBuilder::new().schema(Some(Ref::from_schema_name("Problem"))).build();
-            let error = ResponseBuilder::new()
-                .description("An error; `code` says which")
-                .content("application/problem+json", content)
-                .build();
-            operation.responses.responses.insert("default".into(), error.into());
-        }
-    }
-    api
-}
-
 /// Get this OpenAPI document.
-#[utoipa::path(get, path = "/v1/openapi.json", tag = "documents", responses((status = 200)), security(()))]
+#[utoipa::path(get, path = "/v1/openapi.json", tag = "documents", operation_id = "get_openapi_document",
+    responses((status = 200, description = "This document", body = serde_json::Value)),
+    security(()))]
 async fn openapi_json(State(rest): State<Rest>) -> Response {
     ([(header::CONTENT_TYPE, "application/json")], rest.openapi.clone()).into_response()
 }
 
 /// Get the AsyncAPI document of the WebSocket API.
-#[utoipa::path(get, path = "/v1/asyncapi.yaml", tag = "documents", responses((status = 200)), security(()))]
+#[utoipa::path(get, path = "/v1/asyncapi.yaml", tag = "documents", operation_id = "get_asyncapi_document",
+    responses((status = 200, description = "The document", body = String, content_type = "application/yaml")),
+    security(()))]
 async fn asyncapi() -> Response {
     ([(header::CONTENT_TYPE, "application/yaml")], ASYNCAPI).into_response()
 }
 
 /// Get the public keys that verify access tokens.
-#[utoipa::path(get, path = "/.well-known/jwks.json", tag = "documents", responses((status = 200)), security(()))]
+#[utoipa::path(get, path = "/.well-known/jwks.json", tag = "documents", operation_id = "get_public_keys",
+    responses((status = 200, description = "A JSON Web Key Set (RFC 7517)", body = serde_json::Value)),
+    security(()))]
 async fn jwks(State(rest): State<Rest>) -> Json<serde_json::Value> {
     Json(rest.auth.jwks())
 }

@@ -22,7 +22,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::{
     file_service::{FileService, addresses::Size, key_of, transfers::TransferPermit},
     listener::ConnectionAbort,
-    rest::{context::Rest, extract::Path, problem::Problem},
+    rest::{context::Rest, extract::Path, problem::Problem, schema},
     web,
 };
 
@@ -32,6 +32,11 @@ const THUMBNAIL_TYPE: &str = "image/webp";
 const CHUNKS: usize = 2;
 /// A client that takes nothing for this long is disconnected.
 const IDLE: Duration = Duration::from_secs(60);
+/// The longest name under which a file is saved, in bytes. File systems take 255, of which browsers need some for a number and an
+/// ending of their own; and proxies limit the headers of a response.
+const SAVED_NAME_BYTES: usize = 200;
+/// The longest ending that stays when a name is cut, in bytes.
+const EXTENSION_BYTES: usize = 20;
 /// What a browser may do with a file that it opens as a page of its own: show it.
 const POLICY: &str = "sandbox; default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'; \
     frame-ancestors 'none'";
@@ -42,10 +47,17 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 }
 
 /// Open a file by its address, from `POST /v1/rooms/{room}/links`. Supports ranges.
-#[utoipa::path(get, path = "/v1/files/{token}/{name}", tag = "files",
+#[utoipa::path(get, path = "/v1/files/{token}/{name}", tag = "files", operation_id = "download_file",
     params(("token" = String, Path), ("name" = String, Path, description = "Has no effect"),
         ("download" = Option<String>, Query, description = "Browsers save the file instead of showing it")),
-    responses((status = 200), (status = 206), (status = 304), (status = 416)), security(()))]
+    responses(
+        (status = 200, description = "The file; `Content-Type` has its type",
+            body = inline(schema::Binary), content_type = "application/octet-stream"),
+        (status = 206, description = "The part that `Range` names",
+            body = inline(schema::Binary), content_type = "application/octet-stream"),
+        (status = 304, description = "The file has the tag that `If-None-Match` names"),
+        (status = 416, description = "`Range` is outside the file")),
+    security(()))]
 async fn download(
     State(rest): State<Rest>,
     Path((token, _)): Path<(String, String)>,
@@ -144,6 +156,10 @@ impl Requested {
 
 /// The value of `Content-Disposition`. Old clients get the name in ASCII, others as it is (RFC 6266).
 fn disposition(shown: &str, name: &str) -> String {
+    let dot = name.rfind('.').filter(|dot| name.len() - dot <= EXTENSION_BYTES);
+    let (stem, extension) = name.split_at(dot.unwrap_or(name.len()));
+    let name =
+        &format!("{}{extension}", &stem[..stem.floor_char_boundary(SAVED_NAME_BYTES - extension.len())]);
     let is_plain = |c: char| c == ' ' || c.is_ascii_graphic() && !matches!(c, '"' | '\\' | '%');
     let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
     format!("{shown}; filename=\"{plain}\"; filename*=UTF-8''{}", utf8_percent_encode(name, NON_ALPHANUMERIC))

@@ -34,7 +34,6 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// Your e-mail address.
 #[derive(Serialize, ToSchema)]
-#[schema(as = Email)]
 struct EmailState {
     /// The address. Absent if there is none.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -58,7 +57,7 @@ struct NewEmail {
 
 /// The secret of a link in a mail.
 #[derive(Deserialize, ToSchema)]
-struct EmailProof {
+struct EmailConfirmationRequest {
     /// The last part of the link.
     token: String,
 }
@@ -66,7 +65,8 @@ struct EmailProof {
 /// Get your e-mail address, and whether it is confirmed.
 ///
 /// Servers that send no mail answer `not_found`.
-#[utoipa::path(get, path = "/v1/me/email", tag = "accounts", responses((status = 200, body = EmailState)))]
+#[utoipa::path(get, path = "/v1/me/email", tag = "accounts", operation_id = "get_email",
+    responses((status = 200, body = EmailState)))]
 async fn email(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<Answer<EmailState>, Problem> {
     rest.mailer()?;
     state_of(&rest, caller.user).await
@@ -87,7 +87,7 @@ async fn change_email(
     rest.mailer()?;
     let is_removal = request.email.trim().is_empty();
     let mut rules = Validator::default();
-    let email = if is_removal { String::new() } else { rules.email(&request.email) };
+    let email = if is_removal { String::new() } else { rules.email(&request.email, rest.mailer.as_ref()) };
     rules.finish()?;
     let user = own_record(&rest, caller.user).await?;
     let is_known = user.email.as_ref() == Some(&email);
@@ -111,12 +111,12 @@ async fn change_email(
 }
 
 /// Confirm an e-mail address with the secret of the link that was mailed to it.
-#[utoipa::path(put, path = "/v1/email-confirmation", tag = "accounts", request_body = EmailProof,
-    responses((status = 204)), security(()))]
+#[utoipa::path(put, path = "/v1/email-confirmation", tag = "accounts", operation_id = "confirm_email",
+    request_body = EmailConfirmationRequest, responses((status = 204)), security(()))]
 async fn confirm(
     State(rest): State<Rest>,
     AnonymousClient(address): AnonymousClient,
-    Json(request): Json<EmailProof>,
+    Json(request): Json<EmailConfirmationRequest>,
 ) -> Result<StatusCode, Problem> {
     rest.mailer()?;
     let link = valid_link(&rest, &request.token, LinkPurpose::ConfirmEmail).await?;

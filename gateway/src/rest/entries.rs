@@ -40,7 +40,6 @@ struct EntriesQuery {
 
 /// A new entry.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = Post)]
 struct EntryRequest {
     /// `message`, `reply`, `edit`, `deletion` or `reaction`.
     #[schema(value_type = String, example = "message")]
@@ -50,7 +49,7 @@ struct EntryRequest {
     target: Option<Seq>,
     /// The content: a JSON object of at most 16 KiB.
     #[serde(deserialize_with = "Body::deserialize_checked")]
-    #[schema(value_type = Object)]
+    #[schema(value_type = schema::EntryRequestBody)]
     body: Result<Body, BodyError>,
     /// Makes a retry safe, together with `n`: a request with the same `writer` and `n` gets the same answer and adds no
     /// second entry. Choose a random id for each client. Without `writer` and `n`, every request adds an entry.
@@ -62,7 +61,6 @@ struct EntryRequest {
 
 /// The place of a new entry in the log.
 #[derive(Serialize, ToSchema)]
-#[schema(as = Posted)]
 struct PostedEntry {
     /// Its sequence number in the room.
     seq: Seq,
@@ -72,15 +70,14 @@ struct PostedEntry {
 
 /// A read mark.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = Read)]
 struct ReadMarkRequest {
     /// You have read all entries up to this sequence number.
     seq: Seq,
 }
 
 /// Read a page of the log.
-#[utoipa::path(get, path = "/v1/rooms/{room}/entries", tag = "entries", params(("room" = String, Path), EntriesQuery),
-    responses((status = 200, body = schema::Page)))]
+#[utoipa::path(get, path = "/v1/rooms/{room}/entries", tag = "entries", operation_id = "list_entries",
+    params(("room" = String, Path), EntriesQuery), responses((status = 200, body = schema::Page)))]
 async fn page(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -99,8 +96,8 @@ async fn page(
 }
 
 /// Add an entry to the room, such as a message.
-#[utoipa::path(post, path = "/v1/rooms/{room}/entries", tag = "entries", params(("room" = String, Path)),
-    request_body = EntryRequest, responses((status = 201, body = PostedEntry)))]
+#[utoipa::path(post, path = "/v1/rooms/{room}/entries", tag = "entries", operation_id = "send_entry",
+    params(("room" = String, Path)), request_body = EntryRequest, responses((status = 201, body = PostedEntry)))]
 async fn post(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -149,8 +146,8 @@ fn is_blank(body: &Body) -> bool {
 }
 
 /// Move your read mark forward. It never moves back.
-#[utoipa::path(put, path = "/v1/rooms/{room}/read", tag = "entries", params(("room" = String, Path)),
-    request_body = ReadMarkRequest, responses((status = 204)))]
+#[utoipa::path(put, path = "/v1/rooms/{room}/read", tag = "entries", operation_id = "set_read_mark",
+    params(("room" = String, Path)), request_body = ReadMarkRequest, responses((status = 204)))]
 async fn read(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,

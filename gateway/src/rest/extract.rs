@@ -6,9 +6,13 @@ use axum::{
     body::Bytes,
     extract::{FromRequest, FromRequestParts, Request, rejection::BytesRejection},
 };
-use http::{HeaderMap, StatusCode, header, request::Parts};
-use protocol::ErrorCode;
-use serde::de::DeserializeOwned;
+use http::{HeaderMap, StatusCode, Uri, header, request::Parts};
+use protocol::{ErrorCode, input};
+use serde::{
+    Deserializer,
+    de::{DeserializeOwned, Error as _},
+};
+use serde_json::{Map, Value};
 
 use crate::{
     ClientAddress,
@@ -16,7 +20,7 @@ use crate::{
     rest::{context::Rest, problem::Problem},
 };
 
-/// A JSON body, which needs the content type `application/json`.
+/// A JSON body, which needs the content type `application/json`. It is read by the rules of [`input`].
 pub(crate) struct Json<T>(pub(crate) T);
 
 impl<T: DeserializeOwned> FromRequest<Rest> for Json<T> {
@@ -32,7 +36,7 @@ impl<T: DeserializeOwned> FromRequest<Rest> for Json<T> {
     }
 }
 
-/// The same, but the body may be empty.
+/// The same, but the body may be empty or `null`.
 pub(crate) struct MaybeJson<T>(pub(crate) T);
 
 impl<T: DeserializeOwned + Default> FromRequest<Rest> for MaybeJson<T> {
@@ -41,7 +45,7 @@ impl<T: DeserializeOwned + Default> FromRequest<Rest> for MaybeJson<T> {
     async fn from_request(request: Request, rest: &Rest) -> Result<Self, Problem> {
         let is_json = is_json_declared(request.headers());
         let bytes = Bytes::from_request(request, rest).await.map_err(unreadable)?;
-        if bytes.is_empty() {
+        if bytes.is_empty() || (is_json && bytes.trim_ascii() == b"null") {
             return Ok(Self(T::default()));
         }
         if !is_json {
@@ -64,7 +68,19 @@ pub(crate) fn not_json() -> Problem {
 }
 
 fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
-    serde_json::from_slice(bytes).map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))
+    input::from_json(bytes).map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))
+}
+
+/// For `deserialize_with` of an optional object: it is absent if none of its fields has a value.
+pub(crate) fn unless_empty<'de, D: Deserializer<'de>, T: DeserializeOwned>(
+    deserializer: D,
+) -> Result<Option<T>, D::Error> {
+    let fields: Map<String, Value> = input::or_default(deserializer)?;
+    if fields.values().all(|value| value.is_null() || value.as_str() == Some("") || value.as_u64() == Some(0))
+    {
+        return Ok(None);
+    }
+    input::object(Value::Object(fields)).map(Some).map_err(D::Error::custom)
 }
 
 fn unreadable(rejection: BytesRejection) -> Problem {
@@ -88,14 +104,18 @@ impl<T: DeserializeOwned + Send> FromRequestParts<Rest> for Path<T> {
     }
 }
 
-/// The parameters of the query.
+/// The parameters of the query. Those without a value are absent.
 pub(crate) struct Query<T>(pub(crate) T);
 
 impl<T: DeserializeOwned> FromRequestParts<Rest> for Query<T> {
     type Rejection = Problem;
 
-    async fn from_request_parts(parts: &mut Parts, rest: &Rest) -> Result<Self, Problem> {
-        match axum::extract::Query::from_request_parts(parts, rest).await {
+    async fn from_request_parts(parts: &mut Parts, _: &Rest) -> Result<Self, Problem> {
+        let has_value = |pair: &&str| pair.split_once('=').is_some_and(|(_, value)| !value.is_empty());
+        let pairs: Vec<&str> = parts.uri.query().unwrap_or_default().split('&').filter(has_value).collect();
+        let uri = Uri::try_from(format!("/?{}", pairs.join("&")))
+            .map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))?;
+        match axum::extract::Query::try_from_uri(&uri) {
             Ok(axum::extract::Query(value)) => Ok(Self(value)),
             Err(rejection) => Err(Problem::new(ErrorCode::Invalid, rejection.body_text())),
         }

@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
-    file_service::{FileService, addresses::Size},
+    file_service::{FileService, addresses::Size, key_of},
     rest::{
         context::{Rest, RestContext},
         extract::{Json, Path, SignedIn},
@@ -35,7 +35,7 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// A file in a message.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Deserialize, ToSchema)]
-struct ShownFile {
+struct MessageFile {
     /// The message, or the edit that shows it.
     seq: Seq,
     /// The file's id.
@@ -45,14 +45,14 @@ struct ShownFile {
 
 /// Files to open.
 #[derive(Deserialize, ToSchema)]
-struct LinkRequest {
+struct FileLinkRequest {
     /// At most 100.
-    files: Vec<ShownFile>,
+    files: Vec<MessageFile>,
 }
 
 /// Addresses of files.
 #[derive(Serialize, ToSchema)]
-struct Links {
+struct FileLinkList {
     /// Those that you may open now, in the order of the request.
     links: Vec<FileLink>,
 }
@@ -74,13 +74,17 @@ struct FileLink {
     /// For a picture: one of at most 1,280 pixels.
     #[serde(skip_serializing_if = "Option::is_none")]
     preview_url: Option<String>,
+    /// Whether it is a picture that moves. Only `url` does; smaller ones show its first frame. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    animated: bool,
     /// When the addresses end, in milliseconds since 1970.
     expires_at: Millis,
 }
 
 /// A file in another room.
 #[derive(Deserialize, ToSchema)]
-struct Forwarded {
+struct ForwardFileRequest {
     /// The room that has it.
     #[schema(value_type = String)]
     room: RoomId,
@@ -92,26 +96,28 @@ struct Forwarded {
 }
 
 /// Get addresses of files in messages that you may read. Others are left out.
-#[utoipa::path(post, path = "/v1/rooms/{room}/links", tag = "files", params(("room" = String, Path)),
-    request_body = LinkRequest, responses((status = 200, body = Links)))]
+#[utoipa::path(post, path = "/v1/rooms/{room}/links", tag = "files", operation_id = "create_file_links",
+    params(("room" = String, Path)), request_body = FileLinkRequest, responses((status = 200, body = FileLinkList)))]
 async fn links(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Path(room): Path<RoomId>,
-    Json(LinkRequest { files: wanted }): Json<LinkRequest>,
-) -> Result<Answer<Links>, Problem> {
+    Json(FileLinkRequest { files: wanted }): Json<FileLinkRequest>,
+) -> Result<Answer<FileLinkList>, Problem> {
     rest.access(room, caller.user).await?.may_read()?;
     if wanted.len() > LINKS {
         return Err(Problem::field("files", format!("must have at most {LINKS} items")));
     }
     if rest.files.is_off() {
-        return Ok(Answer(Links { links: Vec::new() }));
+        return Ok(Answer(FileLinkList { links: Vec::new() }));
     }
     let files = rest.file_service()?;
     let found = rest.readable_files(files, caller.user, room, &wanted).await?;
     let prefix = rest.settings.files_url.as_deref().unwrap_or(rest.settings.path_prefix());
     let now = rest.clock.now();
-    let link = |(shown, file): (ShownFile, FileRecord)| {
+    let found = stream::iter(found).map(|(shown, file)| with_animation(files, shown, file));
+    let found: Vec<_> = found.buffered(CONCURRENT).collect().await;
+    let link = |(shown, file, animated): (MessageFile, FileRecord, bool)| {
         let FileState::Ready(content) = &file.state else { return None };
         let address = |size| files.addresses.path(file.file, size, &file.name, caller.user, now);
         let (path, expires_at) = address(Size::Original);
@@ -122,10 +128,33 @@ async fn links(
             url: format!("{prefix}{path}"),
             thumbnail_url: picture(smallest(content, Size::Thumbnail)),
             preview_url: picture(smallest(content, Size::Preview)),
+            animated,
             expires_at,
         })
     };
-    Ok(Answer(Links { links: found.into_iter().filter_map(link).collect() }))
+    Ok(Answer(FileLinkList { links: found.into_iter().filter_map(link).collect() }))
+}
+
+/// Adds whether a file is a picture that moves. Of those from older servers, the first bytes say it.
+async fn with_animation(
+    files: &FileService,
+    shown: MessageFile,
+    file: FileRecord,
+) -> (MessageFile, FileRecord, bool) {
+    let is_animated = match &file.state {
+        FileState::Ready(FileContent { picture: Some(picture), key, media_type, .. }) => {
+            match picture.is_animated {
+                Some(is_animated) => is_animated,
+                None if media_type == "image/jpeg" => false,
+                // If the storage fails, so does the download, which says why.
+                None => files.storage.may_move(key_of(*key), file.size).await.unwrap_or(false),
+            }
+        }
+        FileState::Ready(_) | FileState::Receiving | FileState::Refused { .. } | FileState::Removed(_) => {
+            false
+        }
+    };
+    (shown, file, is_animated)
 }
 
 /// The size that a picture is kept in if it is too small for the wanted one. So it is not loaded twice.
@@ -139,18 +168,19 @@ fn smallest(content: &FileContent, wanted: Size) -> Size {
 }
 
 /// Forward a file to this room without uploading it again. Put the answer into the list `files` of a message's body.
-#[utoipa::path(post, path = "/v1/rooms/{room}/files", tag = "files", params(("room" = String, Path)),
-    request_body = Forwarded, responses((status = 201, body = FileDescriptor)))]
+#[utoipa::path(post, path = "/v1/rooms/{room}/files", tag = "files", operation_id = "forward_file",
+    params(("room" = String, Path)),
+    request_body = ForwardFileRequest, responses((status = 201, body = FileDescriptor)))]
 async fn forward(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Path(room): Path<RoomId>,
-    Json(Forwarded { room: source, seq, file }): Json<Forwarded>,
+    Json(ForwardFileRequest { room: source, seq, file }): Json<ForwardFileRequest>,
 ) -> Result<(StatusCode, Answer<FileDescriptor>), Problem> {
     let files = rest.files_for_sending(room, caller.user).await?;
     let not_found = || Problem::new(ErrorCode::NotFound, "no such file");
     rest.access(source, caller.user).await?.may_read()?;
-    let found = rest.readable_files(files, caller.user, source, &[ShownFile { seq, file }]).await?;
+    let found = rest.readable_files(files, caller.user, source, &[MessageFile { seq, file }]).await?;
     let (_, found) = found.into_iter().next().ok_or_else(not_found)?;
     let forwarded = files.forward(&found, room, caller.user).await?.ok_or_else(not_found)?;
     let FileState::Ready(content) = &forwarded.state else { return Err(not_found()) };
@@ -164,14 +194,15 @@ impl RestContext {
         files: &FileService,
         user: UserId,
         room: RoomId,
-        wanted: &[ShownFile],
-    ) -> Result<Vec<(ShownFile, FileRecord)>, Problem> {
+        wanted: &[MessageFile],
+    ) -> Result<Vec<(MessageFile, FileRecord)>, Problem> {
+        // First, and for unknown files too: a refusal must not tell that the room has a file.
+        let entries = self.entries(user, room, wanted.iter().map(|shown| shown.seq).collect()).await?;
         let ids: Vec<FileId> = wanted.iter().map(|shown| shown.file).collect();
         let records = files.store.files(&ids).await?;
         let known = wanted.iter().copied().zip(records);
         let known = known.filter_map(|(shown, file)| Some((shown, file.filter(|file| file.room == room)?)));
-        let known: Vec<(ShownFile, FileRecord)> = known.collect();
-        let entries = self.entries(user, room, known.iter().map(|(shown, _)| shown.seq).collect()).await?;
+        let known: Vec<(MessageFile, FileRecord)> = known.collect();
         let mut readable = Vec::new();
         for (shown, file) in known {
             if entries.get(&shown.seq).is_some_and(|entry| shows(entry, &file))
@@ -187,7 +218,7 @@ impl RestContext {
     async fn is_added_by_edit(
         &self,
         user: UserId,
-        shown: ShownFile,
+        shown: MessageFile,
         file: &FileRecord,
     ) -> Result<bool, Problem> {
         let uses = self.store.file_uses(file.room, file.file).await?;

@@ -8,11 +8,10 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{
     ErrorCode, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
-    limits,
 };
 use serde::Deserialize;
 use store::{
-    accounts::UserRecord,
+    group_names,
     members::{MemberState, RoomRecord},
 };
 use utoipa::ToSchema;
@@ -23,6 +22,7 @@ use crate::rest::{
     extract::{Json, SignedIn},
     problem::Problem,
     rooms::{blocked, show_room},
+    strangers::Admission,
     views::{MyRoom, Profile},
 };
 
@@ -30,6 +30,10 @@ use crate::rest::{
 const FEWEST_OTHERS: usize = 2;
 /// Conversations of the same people whose members have changed since. After that many, the last one is used.
 const CHANGED: u8 = 16;
+/// Unanswered invitations to a group. More than it has places, because nobody can withdraw them.
+const MOST_INVITED: usize = 2 * GROUP_MEMBERS;
+/// Members, and invited users, who are read of a group: released servers have not limited invitations.
+const MOST_LISTED: usize = 1_000;
 /// People who are added at the same time.
 const CONCURRENT: usize = 8;
 
@@ -40,21 +44,21 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// The people of a group conversation.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = GroupPeople)]
-struct People {
+struct GroupRequest {
     /// The ids of 2 to 19 users besides you.
     #[schema(value_type = Vec<String>)]
     users: BTreeSet<UserId>,
 }
 
-/// Get the group conversation of these people and you. It is created if there is none. Who shares a room with you is in it at
-/// once, the others are invited. All members have the same rights; they read what was written since they joined.
-#[utoipa::path(put, path = "/v1/groups", tag = "rooms", request_body = People,
-    responses((status = 200, body = MyRoom)))]
+/// Get the group conversation of these people and you. It is created if there is none. Who knows you from a private room, a group
+/// or a direct room is in it at once; the others are invited, and so is who has left an earlier conversation of the same people. All
+/// members have the same rights; they read what was written since they joined.
+#[utoipa::path(put, path = "/v1/groups", tag = "rooms", operation_id = "open_group",
+    request_body = GroupRequest, responses((status = 200, body = MyRoom)))]
 async fn open(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
-    Json(request): Json<People>,
+    Json(request): Json<GroupRequest>,
 ) -> Result<Answer<MyRoom>, Problem> {
     let mut people = request.users;
     people.remove(&caller.user);
@@ -65,7 +69,7 @@ async fn open(
     people.insert(caller.user);
     let room = match rest.group_of(&people).await? {
         GroupPlace::Existing(room) => room,
-        GroupPlace::Free(room) => rest.create_group(caller.user, room, &people).await?,
+        GroupPlace::Free { room, left } => rest.create_group(caller.user, room, &people, &left).await?,
     };
     show_room(&rest, room, caller.user).await.map(Answer)
 }
@@ -73,20 +77,26 @@ async fn open(
 /// Where the conversation of some people is.
 enum GroupPlace {
     Existing(RoomId),
-    Free(RoomId),
+    /// `left` are those who have left earlier conversations of these people.
+    Free {
+        room: RoomId,
+        left: BTreeSet<UserId>,
+    },
 }
 
 impl RestContext {
     async fn group_of(&self, people: &BTreeSet<UserId>) -> Result<GroupPlace, Problem> {
+        let mut left = BTreeSet::new();
         for number in 0..CHANGED {
             let room = group_room(people, number);
-            match self.store.room(room).await? {
-                None => return Ok(GroupPlace::Free(room)),
-                Some(record) if !record.deleted && self.people_in(room).await? == *people => {
-                    return Ok(GroupPlace::Existing(room));
-                }
-                Some(_) => {}
+            let Some(record) = self.store.room(room).await? else {
+                return Ok(GroupPlace::Free { room, left });
+            };
+            let present = self.people_in(room).await?;
+            if !record.deleted && present == *people {
+                return Ok(GroupPlace::Existing(room));
             }
+            left.extend(people.difference(&present).copied());
         }
         Err(Problem::new(
             ErrorCode::Conflict,
@@ -96,10 +106,17 @@ impl RestContext {
 
     /// The members and invited users of a group conversation.
     async fn people_in(&self, room: RoomId) -> Result<BTreeSet<UserId>, Problem> {
-        // Those who have left are listed, too.
-        let members = self.store.members(room, None, None, 4 * GROUP_MEMBERS).await?.items.into_iter();
-        let is_in = |state| matches!(state, MemberState::Joined | MemberState::Invited);
-        Ok(members.filter(|member| is_in(member.state)).map(|member| member.user).collect())
+        let (mut people, invited) = tokio::try_join!(
+            self.users_in(room, MemberState::Joined),
+            self.users_in(room, MemberState::Invited)
+        )?;
+        people.extend(invited);
+        Ok(people)
+    }
+
+    async fn users_in(&self, room: RoomId, state: MemberState) -> Result<BTreeSet<UserId>, Problem> {
+        let members = self.store.members(room, Some(state), None, MOST_LISTED).await?.items;
+        Ok(members.iter().map(|member| member.user).collect())
     }
 
     async fn create_group(
@@ -107,22 +124,28 @@ impl RestContext {
         by: UserId,
         room: RoomId,
         people: &BTreeSet<UserId>,
+        left: &BTreeSet<UserId>,
     ) -> Result<RoomId, Problem> {
         let ids: Vec<UserId> = people.iter().copied().collect();
         let users = self.store.users(&ids).await?;
         if users.len() < ids.len() || users.iter().any(|user| user.disabled) {
             return Err(Problem::new(ErrorCode::NotFound, "no such user"));
         }
-        for user in ids.iter().filter(|user| **user != by) {
+        let others: Vec<UserId> = ids.into_iter().filter(|user| *user != by).collect();
+        for user in &others {
             if self.blocks(*user, by).await? {
                 return Err(blocked());
             }
         }
+        self.rates.new_rooms.take(&by)?;
+        // Before the room exists, so that a refusal leaves none behind.
+        let admissions = stream::iter(others.clone()).map(|user| self.approach(by, room, user));
+        let admissions: Vec<Admission> = admissions.buffered(CONCURRENT).try_collect().await?;
         let new = NewRoom {
             room,
             by,
             peer: None,
-            name: name_of(&users),
+            name: group_names::first_name(&users),
             topic: String::new(),
             visibility: Visibility::Private,
             durability: Durability::Durable,
@@ -133,16 +156,39 @@ impl RestContext {
             Err(refusal) if refusal.code == ErrorCode::Conflict => return Ok(room),
             created => created?,
         };
-        let others = ids.into_iter().filter(|user| *user != by);
-        let added = stream::iter(others).map(|user| self.add_to_group(by, room, user));
+        let added = stream::iter(others.into_iter().zip(admissions)).map(|(user, admission)| {
+            let admission = if left.contains(&user) { Admission::ByInvitation } else { admission };
+            self.add_to_group(by, room, user, admission)
+        });
         added.buffer_unordered(CONCURRENT).try_collect::<()>().await?;
         Ok(room)
     }
 
-    /// Invites a user to a group conversation. Who shares a room with the inviter need not accept.
-    pub(crate) async fn add_to_group(&self, by: UserId, room: RoomId, user: UserId) -> Result<(), Problem> {
+    /// Invites a user to a group conversation that exists. Who knows the inviter and never was in it need not accept.
+    pub(crate) async fn invite_to_group(
+        &self,
+        by: UserId,
+        room: RoomId,
+        user: UserId,
+    ) -> Result<(), Problem> {
+        let invited = self.users_in(room, MemberState::Invited).await?;
+        if invited.len() >= MOST_INVITED && !invited.contains(&user) {
+            let reason = format!("a group conversation has at most {MOST_INVITED} unanswered invitations");
+            return Err(Problem::new(ErrorCode::TooMany, reason));
+        }
+        let admission = self.approach(by, room, user).await?;
+        self.add_to_group(by, room, user, admission).await
+    }
+
+    async fn add_to_group(
+        &self,
+        by: UserId,
+        room: RoomId,
+        user: UserId,
+        admission: Admission,
+    ) -> Result<(), Problem> {
         self.rooms.command(room, by, RoomCommand::Invite(user)).await?;
-        if self.store.sharing_a_room(by, &[user]).await?.contains(&user) {
+        if admission == Admission::Direct {
             self.rooms.command(room, user, RoomCommand::Join { invite: None }).await?;
         }
         Ok(())
@@ -162,10 +208,4 @@ impl RestContext {
         let people: Vec<UserId> = people.into_iter().collect();
         Ok(Some(self.store.users(&people).await?.into_iter().map(Profile::from).collect()))
     }
-}
-
-/// A name for clients that don't know group conversations.
-fn name_of(users: &[UserRecord]) -> String {
-    let names: Vec<&str> = users.iter().map(|user| user.display_name.as_str()).collect();
-    names.join(", ").chars().take(limits::ROOM_NAME_CHARS).collect::<String>().trim().to_owned()
 }

@@ -11,9 +11,8 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
-    StoreError,
     accounts::SERVER_INVITES,
-    members::{InviteRecord, MemberState, UserRoom},
+    members::{InviteRecord, MAX_INVITES, MemberState, UserRoom, revoke_invites_of},
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -45,7 +44,6 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// A new invitation link.
 #[derive(Default, Deserialize, ToSchema)]
-#[schema(as = Wish)] // As released: the document shows the fields of `POST /v1/rooms`, whose body has the same name.
 struct InviteOptions {
     /// How long the link is valid, in seconds: at most 30 days. Default: 7 days.
     expires_in_s: Option<u64>,
@@ -55,7 +53,7 @@ struct InviteOptions {
 
 /// A new invitation link. Its secret is shown only here: the server keeps a hash of it.
 #[derive(Serialize, ToSchema)]
-struct NewInvite {
+struct CreatedInvite {
     #[serde(flatten)]
     invite: InviteView,
     /// The secret part of the link, which a client needs to join.
@@ -66,7 +64,6 @@ struct NewInvite {
 
 /// The parts of an invitation link.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = Link)]
 pub(crate) struct InviteLink {
     /// The room's id.
     #[schema(value_type = String)]
@@ -77,10 +74,9 @@ pub(crate) struct InviteLink {
 
 /// What an invitation link leads to.
 #[derive(Serialize, ToSchema)]
-#[schema(as = Preview)]
 struct InvitePreview {
     /// The room that the link is for.
-    room: PreviewRoom,
+    room: RoomPreview,
     /// When the link expires, in milliseconds since 1970.
     expires_at: Millis,
     /// Who has created the link.
@@ -90,7 +86,7 @@ struct InvitePreview {
 
 /// What a user sees of a room before joining it.
 #[derive(Serialize, ToSchema)]
-struct PreviewRoom {
+struct RoomPreview {
     /// The room's id.
     #[schema(value_type = String)]
     id: RoomId,
@@ -103,8 +99,8 @@ struct PreviewRoom {
 }
 
 /// List the room's invitation links that are valid.
-#[utoipa::path(get, path = "/v1/rooms/{room}/invites", tag = "invites", params(("room" = String, Path)),
-    responses((status = 200, body = All<InviteView>)))]
+#[utoipa::path(get, path = "/v1/rooms/{room}/invites", tag = "invites", operation_id = "list_invites",
+    params(("room" = String, Path)), responses((status = 200, body = All<InviteView>)))]
 async fn list(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -126,15 +122,16 @@ async fn list(
 }
 
 /// Create an invitation link.
-#[utoipa::path(post, path = "/v1/rooms/{room}/invites", tag = "invites", params(("room" = String, Path)),
-    request_body = Option<InviteOptions>, responses((status = 201, body = NewInvite)))]
+#[utoipa::path(post, path = "/v1/rooms/{room}/invites", tag = "invites", operation_id = "create_invite",
+    params(("room" = String, Path)),
+    request_body = Option<InviteOptions>, responses((status = 201, body = CreatedInvite)))]
 async fn create(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Address(address): Address,
     Path(room): Path<RoomId>,
     MaybeJson(request): MaybeJson<InviteOptions>,
-) -> Result<(StatusCode, Answer<NewInvite>), Problem> {
+) -> Result<(StatusCode, Answer<CreatedInvite>), Problem> {
     let seconds = request.expires_in_s.unwrap_or(DEFAULT_S);
     let mut rules = Validator::default();
     rules.require((1..=MOST_S).contains(&seconds), "expires_in_s", format!("1 to {MOST_S} seconds"));
@@ -145,8 +142,13 @@ async fn create(
     if access.room.visibility == Visibility::Direct || is_group(room) {
         return Err(Problem::new(ErrorCode::Forbidden, "conversations have no invitation links"));
     }
-    let secret = InviteSecret::random(&*rest.random);
     let now = rest.clock.now();
+    if rest.store.invites(room, now).await?.len() >= MAX_INVITES {
+        let reason = format!("a room has at most {MAX_INVITES} invitation links: revoke some");
+        return Err(Problem::new(ErrorCode::TooMany, reason));
+    }
+    rest.rates.invite_links.take(&caller.user)?;
+    let secret = InviteSecret::random(&*rest.random);
     let invite = InviteRecord {
         invite: InviteId::from_u128(rest.random.bits()),
         room,
@@ -163,7 +165,7 @@ async fn create(
     rest.audit(entry.with_detail(room.to_string())).await;
     let secret = secret.text();
     let url = link(&rest.settings.public_url, room, &secret);
-    Ok((StatusCode::CREATED, Answer(NewInvite { invite: InviteView::from(&invite), secret, url })))
+    Ok((StatusCode::CREATED, Answer(CreatedInvite { invite: InviteView::from(&invite), secret, url })))
 }
 
 /// The link that the web client opens; people keep them in mails.
@@ -172,7 +174,7 @@ pub(crate) fn link(public_url: &str, room: RoomId, secret: &str) -> String {
 }
 
 /// Revoke an invitation link.
-#[utoipa::path(delete, path = "/v1/rooms/{room}/invites/{invite}", tag = "invites",
+#[utoipa::path(delete, path = "/v1/rooms/{room}/invites/{invite}", tag = "invites", operation_id = "revoke_invite",
     params(("room" = String, Path), ("invite" = String, Path)), responses((status = 204)))]
 async fn revoke(
     State(rest): State<Rest>,
@@ -190,15 +192,15 @@ async fn revoke(
 }
 
 /// Show what an invitation link leads to, without joining.
-#[utoipa::path(post, path = "/v1/invites/preview", tag = "invites", request_body = InviteLink,
-    responses((status = 200, body = InvitePreview)))]
+#[utoipa::path(post, path = "/v1/invites/preview", tag = "invites", operation_id = "preview_invite",
+    request_body = InviteLink, responses((status = 200, body = InvitePreview)))]
 async fn preview(
     State(rest): State<Rest>,
     Json(link): Json<InviteLink>,
 ) -> Result<Answer<InvitePreview>, Problem> {
     let invite = valid_invite(&rest, link.room, &link.secret).await?;
     let room = rest.store.room(link.room).await?.filter(|room| !room.deleted).ok_or_else(invalid_invite)?;
-    let room = PreviewRoom { id: room.room, name: room.name, topic: room.topic, member_count: room.joined };
+    let room = RoomPreview { id: room.room, name: room.name, topic: room.topic, member_count: room.joined };
     let invited_by = rest.store.user(invite.created_by).await?.map(Profile::from);
     Ok(Answer(InvitePreview { room, expires_at: invite.expires_at, invited_by }))
 }
@@ -254,24 +256,17 @@ impl RestContext {
         Ok(self.store.user(invitation.from).await?.map(Profile::from))
     }
 
-    /// Whether the invitation links of this user are valid: only those of administrators are.
+    /// Whether the invitation links of this user are valid: only those of administrators whose account is not disabled are.
     async fn may_invite(&self, room: RoomId, user: UserId) -> Result<bool, Problem> {
-        let member = self.store.member(room, user).await?;
-        Ok(member.is_some_and(|member| member.is_joined() && member.role >= Role::Admin))
+        let (member, account) = tokio::try_join!(self.store.member(room, user), self.store.user(user))?;
+        let administers = member.is_some_and(|member| member.is_joined() && member.role >= Role::Admin);
+        Ok(administers && account.is_some_and(|account| !account.disabled))
     }
 
     /// Withdraws the invitation links of somebody who is no administrator any more. They are invalid already, but would
     /// be valid again if the user became one again.
     pub(crate) async fn end_invites_of(&self, room: RoomId, user: UserId) {
-        let ended = async {
-            for invite in self.store.invites(room, self.clock.now()).await? {
-                if invite.created_by == user {
-                    self.store.revoke_invite(room, invite.invite).await?;
-                }
-            }
-            Ok::<(), StoreError>(())
-        };
-        if let Err(error) = ended.await {
+        if let Err(error) = revoke_invites_of(&*self.store, room, user, self.clock.now()).await {
             tracing::warn!(room.id = %room, %error, "can't withdraw the invitation links of a former administrator");
         }
     }

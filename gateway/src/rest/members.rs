@@ -17,7 +17,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     audit::AuditEntry,
-    bans::Ban,
+    bans::BanRequest,
     context::Rest,
     extract::{Address, Json, MaybeJson, Path, Query, SignedIn},
     invites::invite_for,
@@ -45,21 +45,21 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// How to join a room.
 #[derive(Default, Deserialize, ToSchema)]
-struct Join {
+struct JoinRequest {
     /// The secret of an invitation link. Not needed for public rooms and for users who were invited by name.
     invite_secret: Option<String>,
 }
 
 /// How long to mute a member.
 #[derive(Default, Deserialize, ToSchema)]
-struct Mute {
+struct MuteRequest {
     /// When the member may send again, in milliseconds since 1970. Default: when somebody unmutes them.
     until: Option<Millis>,
 }
 
 /// A member's new role.
 #[derive(Deserialize, ToSchema)]
-struct NewRole {
+struct RoleRequest {
     /// The role.
     #[schema(value_type = schema::Role)]
     role: Role,
@@ -88,13 +88,13 @@ enum ListedState {
 }
 
 /// Join a room: a public one, one that you were invited to, or one that you have an invitation link for.
-#[utoipa::path(post, path = "/v1/rooms/{room}/join", tag = "members", params(("room" = String, Path)),
-    request_body = Option<Join>, responses((status = 200, body = MyRoom)))]
+#[utoipa::path(post, path = "/v1/rooms/{room}/join", tag = "members", operation_id = "join_room",
+    params(("room" = String, Path)), request_body = Option<JoinRequest>, responses((status = 200, body = MyRoom)))]
 async fn join(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Path(room): Path<RoomId>,
-    MaybeJson(request): MaybeJson<Join>,
+    MaybeJson(request): MaybeJson<JoinRequest>,
 ) -> Result<Answer<MyRoom>, Problem> {
     let member = rest.store.member(room, caller.user).await?;
     if request.invite_secret.is_some() && member.is_some_and(|member| member.is_joined()) {
@@ -110,8 +110,8 @@ async fn join(
 }
 
 /// Leave a room. Your invitation links to it end. In a direct room, the next message of the other user brings you back.
-#[utoipa::path(post, path = "/v1/rooms/{room}/leave", tag = "members", params(("room" = String, Path)),
-    responses((status = 204)))]
+#[utoipa::path(post, path = "/v1/rooms/{room}/leave", tag = "members", operation_id = "leave_room",
+    params(("room" = String, Path)), responses((status = 204)))]
 async fn leave(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -123,7 +123,7 @@ async fn leave(
 }
 
 /// List the members of a room.
-#[utoipa::path(get, path = "/v1/rooms/{room}/members", tag = "members",
+#[utoipa::path(get, path = "/v1/rooms/{room}/members", tag = "members", operation_id = "list_members",
     params(("room" = String, Path), MembersQuery), responses((status = 200, body = Items<MemberView>)))]
 async fn list(
     State(rest): State<Rest>,
@@ -166,8 +166,9 @@ fn safe_in_json(at: Millis) -> Millis {
     at.min(protocol::limits::MAX_COUNTER)
 }
 
-/// Invite a user to a room. In a group conversation, who shares a room with you is a member at once.
-#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/invite", tag = "members",
+/// Invite a user to a room. In a group conversation, who knows you and never was in it is a member at once. The answer is `too_many`
+/// if the user doesn't know you and has too many unanswered invitations.
+#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/invite", tag = "members", operation_id = "invite_member",
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn invite(
     State(rest): State<Rest>,
@@ -181,8 +182,9 @@ async fn invite(
         return Err(blocked());
     }
     if is_group(room) {
-        rest.add_to_group(caller.user, room, user).await?;
+        rest.invite_to_group(caller.user, room, user).await?;
     } else {
+        rest.approach(caller.user, room, user).await?;
         rest.rooms.command(room, caller.user, RoomCommand::Invite(user)).await?;
     }
     Ok(StatusCode::NO_CONTENT)
@@ -190,7 +192,7 @@ async fn invite(
 
 /// Remove a member from a room, without a ban. Their invitation links end, and they need a new invitation to come back,
 /// unless the room is public.
-#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/kick", tag = "members",
+#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/kick", tag = "members", operation_id = "kick_member",
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn kick(
     State(rest): State<Rest>,
@@ -208,15 +210,15 @@ async fn kick(
 }
 
 /// Ban a user: remove them from the room and keep them from joining again.
-#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/ban", tag = "members",
-    params(("room" = String, Path), ("user" = String, Path)), request_body = Option<Ban>,
+#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/ban", tag = "members", operation_id = "ban_member",
+    params(("room" = String, Path), ("user" = String, Path)), request_body = Option<BanRequest>,
     responses((status = 204)))]
 async fn ban(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Address(address): Address,
     Path((room, user)): Path<(RoomId, UserId)>,
-    MaybeJson(request): MaybeJson<Ban>,
+    MaybeJson(request): MaybeJson<BanRequest>,
 ) -> Result<StatusCode, Problem> {
     let mut rules = Validator::default();
     let reason = rules.reason(request.reason.as_deref().unwrap_or_default());
@@ -238,7 +240,7 @@ async fn ban(
 }
 
 /// Lift a ban, so that the user may join again.
-#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/unban", tag = "members",
+#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/unban", tag = "members", operation_id = "unban_member",
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn unban(
     State(rest): State<Rest>,
@@ -255,15 +257,15 @@ async fn unban(
 }
 
 /// Mute a member: they may read and not send.
-#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/mute", tag = "members",
-    params(("room" = String, Path), ("user" = String, Path)), request_body = Option<Mute>,
+#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/mute", tag = "members", operation_id = "mute_member",
+    params(("room" = String, Path), ("user" = String, Path)), request_body = Option<MuteRequest>,
     responses((status = 204)))]
 async fn mute(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Address(address): Address,
     Path((room, user)): Path<(RoomId, UserId)>,
-    MaybeJson(request): MaybeJson<Mute>,
+    MaybeJson(request): MaybeJson<MuteRequest>,
 ) -> Result<StatusCode, Problem> {
     if request.until.is_some_and(|until| until <= rest.clock.now()) {
         return Err(Problem::field("until", "must be in the future"));
@@ -277,7 +279,7 @@ async fn mute(
 }
 
 /// Unmute a member, so that they may send again.
-#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/unmute", tag = "members",
+#[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/unmute", tag = "members", operation_id = "unmute_member",
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn unmute(
     State(rest): State<Rest>,
@@ -294,15 +296,14 @@ async fn unmute(
 }
 
 /// Change the role of a member. The invitation links of somebody who is no administrator any more end.
-#[utoipa::path(put, path = "/v1/rooms/{room}/members/{user}/role", tag = "members",
-    params(("room" = String, Path), ("user" = String, Path)), request_body = NewRole,
-    responses((status = 204)))]
+#[utoipa::path(put, path = "/v1/rooms/{room}/members/{user}/role", tag = "members", operation_id = "set_member_role",
+    params(("room" = String, Path), ("user" = String, Path)), request_body = RoleRequest, responses((status = 204)))]
 async fn set_role(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Address(address): Address,
     Path((room, user)): Path<(RoomId, UserId)>,
-    Json(NewRole { role }): Json<NewRole>,
+    Json(RoleRequest { role }): Json<RoleRequest>,
 ) -> Result<StatusCode, Problem> {
     rest.rooms.command(room, caller.user, RoomCommand::SetRole { user, role }).await?;
     if role < Role::Admin {

@@ -1,15 +1,17 @@
 //! What you want to be notified of, and the browsers that show it while you are not connected.
 
+use std::collections::HashSet;
+
 use axum::{Json as Answer, extract::State};
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use http::{StatusCode, Uri};
-use protocol::{ErrorCode, Millis, RoomId, UserId, limits};
+use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
 use store::{
     members::MemberState,
     notifications::{
-        NotificationLevel, PushSubscription, QuietHours, RoomNotifications, SUBSCRIPTIONS_OF_A_SIGN_IN,
-        UserNotifications,
+        MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours, RoomNotifications,
+        SUBSCRIPTIONS_OF_A_SIGN_IN, UserNotifications,
     },
 };
 use utoipa::ToSchema;
@@ -17,7 +19,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{Json, Path, SignedIn},
+    extract::{Json, Path, SignedIn, unless_empty},
     problem::Problem,
     validate::Validator,
 };
@@ -53,30 +55,30 @@ struct QuietHoursView {
 
 /// What you want to be notified of, in all rooms.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = UserNotifications)]
-struct UserNotificationsRequest {
+struct NotificationSettingsRequest {
     /// Hours without notifications. Null or absent: none.
+    #[serde(default, deserialize_with = "unless_empty")]
     quiet_hours: Option<QuietHoursView>,
     /// Whether notifications contain the text of the message. Otherwise they only say who has written, and where. Default: no.
-    #[serde(default)]
+    #[serde(default, deserialize_with = "input::or_default")]
     show_text: bool,
 }
 
 /// What you have chosen.
 #[derive(Serialize, ToSchema)]
-#[schema(as = Notifications)]
-struct NotificationsView {
+#[schema(as = NotificationSettings)]
+struct NotificationSettingsView {
     /// Hours without notifications; null if there are none.
     quiet_hours: Option<QuietHoursView>,
     /// Whether notifications contain the text of the message.
     show_text: bool,
     /// The rooms for which you have chosen something.
-    rooms: Vec<RoomChoice>,
+    rooms: Vec<RoomNotificationOverride>,
 }
 
 /// What you have chosen for a room.
 #[derive(Serialize, ToSchema)]
-struct RoomChoice {
+struct RoomNotificationOverride {
     /// The room's id.
     #[schema(value_type = String)]
     room: RoomId,
@@ -86,7 +88,7 @@ struct RoomChoice {
 
 /// What you want to be notified of in a room.
 #[derive(Default, Serialize, Deserialize, ToSchema)]
-#[schema(as = RoomNotifications)]
+#[schema(as = RoomNotificationSettings)]
 struct RoomNotificationsView {
     /// `all` messages, those that mention you or everybody (`mentions`), or `nothing`. Null or absent: the default, which is `all`
     /// in direct rooms and group conversations, and `mentions` in other rooms.
@@ -103,29 +105,29 @@ impl From<RoomNotifications> for RoomNotificationsView {
 }
 
 /// Get what you want to be notified of.
-#[utoipa::path(get, path = "/v1/me/notifications", tag = "notifications",
-    responses((status = 200, body = NotificationsView)))]
+#[utoipa::path(get, path = "/v1/me/notifications", tag = "notifications", operation_id = "get_notification_settings",
+    responses((status = 200, body = NotificationSettingsView)))]
 async fn show(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
-) -> Result<Answer<NotificationsView>, Problem> {
+) -> Result<Answer<NotificationSettingsView>, Problem> {
     let settings = rest.store.notification_settings(caller.user).await?;
     let rooms = settings.rooms.into_iter();
     let rooms = rooms.filter(|(_, chosen)| *chosen != RoomNotifications::default());
-    Ok(Answer(NotificationsView {
+    Ok(Answer(NotificationSettingsView {
         quiet_hours: shown(settings.user.quiet),
         show_text: settings.user.shows_text,
-        rooms: rooms.map(|(room, chosen)| RoomChoice { room, chosen: chosen.into() }).collect(),
+        rooms: rooms.map(|(room, chosen)| RoomNotificationOverride { room, chosen: chosen.into() }).collect(),
     }))
 }
 
 /// Replace what you want to be notified of in all rooms.
-#[utoipa::path(put, path = "/v1/me/notifications", tag = "notifications", request_body = UserNotificationsRequest,
-    responses((status = 204)))]
+#[utoipa::path(put, path = "/v1/me/notifications", tag = "notifications", operation_id = "set_notification_settings",
+    request_body = NotificationSettingsRequest, responses((status = 204)))]
 async fn change(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
-    Json(request): Json<UserNotificationsRequest>,
+    Json(request): Json<NotificationSettingsRequest>,
 ) -> Result<StatusCode, Problem> {
     let quiet = request.quiet_hours.map(|hours| parsed(&hours)).transpose()?.unwrap_or_default();
     let chosen = UserNotifications { quiet, shows_text: request.show_text };
@@ -135,6 +137,7 @@ async fn change(
 
 /// Get what you want to be notified of in a room.
 #[utoipa::path(get, path = "/v1/rooms/{room}/notifications", tag = "notifications",
+    operation_id = "get_room_notification_settings",
     params(("room" = String, Path)), responses((status = 200, body = RoomNotificationsView)))]
 async fn show_room(
     State(rest): State<Rest>,
@@ -148,6 +151,7 @@ async fn show_room(
 
 /// Replace what you want to be notified of in a room.
 #[utoipa::path(put, path = "/v1/rooms/{room}/notifications", tag = "notifications",
+    operation_id = "set_room_notification_settings",
     params(("room" = String, Path)), request_body = RoomNotificationsView, responses((status = 204)))]
 async fn change_room(
     State(rest): State<Rest>,
@@ -158,13 +162,16 @@ async fn change_room(
     rest.require_member(room, caller.user).await?;
     let muted_until = request.muted_until.unwrap_or(0).min(limits::MAX_COUNTER);
     let chosen = RoomNotifications { level: request.level, muted_until };
+    if chosen != RoomNotifications::default() {
+        rest.make_space_for_choice(caller.user, room).await?;
+    }
     rest.store.set_room_notifications(caller.user, room, chosen).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// The browsers in which you get notifications.
 #[derive(Serialize, ToSchema)]
-struct Subscriptions {
+struct PushSubscriptionList {
     /// The `applicationServerKey` with which a browser subscribes. Null: this server sends no notifications.
     public_key: Option<String>,
     /// The subscriptions of the device that asks.
@@ -173,7 +180,7 @@ struct Subscriptions {
 
 /// A subscription.
 #[derive(Serialize, ToSchema)]
-#[schema(as = Subscription)]
+#[schema(as = PushSubscription)]
 struct SubscriptionView {
     /// Its id, which depends on the endpoint alone.
     id: String,
@@ -192,15 +199,15 @@ impl From<PushSubscription> for SubscriptionView {
 
 /// A browser's subscription, as `PushSubscription.toJSON()` returns it. Other fields are ignored.
 #[derive(Deserialize, ToSchema)]
-struct NewSubscription {
+struct PushSubscriptionRequest {
     /// The URL of its push service.
     endpoint: String,
-    keys: SubscriptionKeys,
+    keys: PushSubscriptionKeys,
 }
 
 /// The keys of a subscription, in base64url.
 #[derive(Deserialize, ToSchema)]
-struct SubscriptionKeys {
+struct PushSubscriptionKeys {
     /// The browser's public key.
     p256dh: String,
     /// The secret that it shares with this server.
@@ -208,27 +215,28 @@ struct SubscriptionKeys {
 }
 
 /// Get the key for subscriptions, and the subscriptions of this device.
-#[utoipa::path(get, path = "/v1/me/push", tag = "notifications", responses((status = 200, body = Subscriptions)))]
+#[utoipa::path(get, path = "/v1/me/push", tag = "notifications", operation_id = "list_push_subscriptions",
+    responses((status = 200, body = PushSubscriptionList)))]
 async fn subscriptions(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
-) -> Result<Answer<Subscriptions>, Problem> {
+) -> Result<Answer<PushSubscriptionList>, Problem> {
     let mut items = rest.store.push_subscriptions(caller.user).await?;
     items.retain(|subscription| subscription.device == caller.device);
     let items = items.into_iter().map(SubscriptionView::from).collect();
-    Ok(Answer(Subscriptions { public_key: rest.settings.push_key.clone(), items }))
+    Ok(Answer(PushSubscriptionList { public_key: rest.settings.push_key.clone(), items }))
 }
 
 /// Get notifications in this browser while you are not connected, until this device signs out.
 ///
 /// A device has at most 4 subscriptions: a new one replaces the oldest. Repeat the request each time that the browser starts:
 /// subscriptions can end without notice.
-#[utoipa::path(put, path = "/v1/me/push", tag = "notifications", request_body = NewSubscription,
-    responses((status = 200, body = SubscriptionView)))]
+#[utoipa::path(put, path = "/v1/me/push", tag = "notifications", operation_id = "create_push_subscription",
+    request_body = PushSubscriptionRequest, responses((status = 200, body = SubscriptionView)))]
 async fn subscribe(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
-    Json(request): Json<NewSubscription>,
+    Json(request): Json<PushSubscriptionRequest>,
 ) -> Result<Answer<SubscriptionView>, Problem> {
     if rest.settings.push_key.is_none() {
         return Err(Problem::new(ErrorCode::Unsupported, "this server sends no notifications"));
@@ -267,7 +275,7 @@ async fn subscribe(
 }
 
 /// End a subscription of this device.
-#[utoipa::path(delete, path = "/v1/me/push/{subscription}", tag = "notifications",
+#[utoipa::path(delete, path = "/v1/me/push/{subscription}", tag = "notifications", operation_id = "delete_push_subscription",
     params(("subscription" = String, Path)), responses((status = 204)))]
 async fn unsubscribe(
     State(rest): State<Rest>,
@@ -281,8 +289,35 @@ async fn unsubscribe(
 }
 
 impl RestContext {
+    /// Refuses a choice for one more room if the user has too many, also without those for rooms that they are no longer in.
+    async fn make_space_for_choice(&self, user: UserId, room: RoomId) -> Result<(), Problem> {
+        let chosen = self.store.notification_settings(user).await?.rooms;
+        if chosen.len() < MAX_ROOM_CHOICES || chosen.iter().any(|(of, _)| *of == room) {
+            return Ok(());
+        }
+        let (mut unused, mut cursor): (HashSet<RoomId>, _) =
+            (chosen.iter().map(|(of, _)| *of).collect(), None);
+        loop {
+            let page = self.store.rooms_of(user, cursor.as_deref(), MAX_ROOM_CHOICES).await?;
+            for mine in &page.items {
+                unused.remove(&mine.room.room);
+            }
+            cursor = page.next;
+            if cursor.is_none() {
+                break;
+            }
+        }
+        // Released servers have stored the default, too.
+        let default = chosen.iter().find(|(_, chosen)| *chosen == RoomNotifications::default());
+        let Some(unused) = default.map(|(of, _)| *of).or(unused.into_iter().min()) else {
+            let reason = format!("you can choose notifications for at most {MAX_ROOM_CHOICES} rooms");
+            return Err(Problem::new(ErrorCode::TooMany, reason));
+        };
+        Ok(self.store.set_room_notifications(user, unused, RoomNotifications::default()).await?)
+    }
+
     /// Refuses everybody who is not a member, in the same way for rooms that don't exist.
-    async fn require_member(&self, room: RoomId, user: UserId) -> Result<(), Problem> {
+    pub(crate) async fn require_member(&self, room: RoomId, user: UserId) -> Result<(), Problem> {
         match self.store.member(room, user).await?.map(|member| member.state) {
             Some(MemberState::Joined) => Ok(()),
             Some(MemberState::Banned) => {

@@ -33,14 +33,14 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// Whose password to reset.
 #[derive(Deserialize, ToSchema)]
-struct ForgottenPassword {
+struct PasswordResetRequest {
     /// The account's name, or its confirmed e-mail address.
     name: String,
 }
 
 /// The secret of a link in a mail, and a new password.
 #[derive(Deserialize, ToSchema)]
-struct ResetPassword {
+struct PasswordReset {
     /// The last part of the link.
     token: String,
     /// 8 to 256 bytes in UTF-8.
@@ -51,12 +51,12 @@ struct ResetPassword {
 ///
 /// The response is always the same, whether or not there is such an account with a confirmed address. Servers that send no
 /// mail answer `not_found`.
-#[utoipa::path(post, path = "/v1/password-reset", tag = "accounts", request_body = ForgottenPassword,
-    responses((status = 204)), security(()))]
+#[utoipa::path(post, path = "/v1/password-reset", tag = "accounts", operation_id = "request_password_reset",
+    request_body = PasswordResetRequest, responses((status = 204)), security(()))]
 async fn request_reset(
     State(rest): State<Rest>,
     AnonymousClient(address): AnonymousClient,
-    Json(request): Json<ForgottenPassword>,
+    Json(request): Json<PasswordResetRequest>,
 ) -> Result<StatusCode, Problem> {
     rest.mailer()?;
     rest.rates.mails_by_network.take(&network(address))?;
@@ -88,12 +88,12 @@ async fn send_reset(rest: &Rest, login: &str, address: IpAddr) -> Result<(), Pro
 }
 
 /// Choose a new password with the secret of the link from the mail, and sign out all devices.
-#[utoipa::path(put, path = "/v1/password-reset", tag = "accounts", request_body = ResetPassword,
-    responses((status = 204)), security(()))]
+#[utoipa::path(put, path = "/v1/password-reset", tag = "accounts", operation_id = "reset_password",
+    request_body = PasswordReset, responses((status = 204)), security(()))]
 async fn reset(
     State(rest): State<Rest>,
     AnonymousClient(address): AnonymousClient,
-    Json(request): Json<ResetPassword>,
+    Json(request): Json<PasswordReset>,
 ) -> Result<StatusCode, Problem> {
     rest.mailer()?;
     let mut rules = Validator::default();

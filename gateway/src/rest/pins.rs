@@ -2,16 +2,15 @@
 
 use actors::{rooms::NewEntry, session::Refusal};
 use axum::{Json as Answer, extract::State};
-use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
 use protocol::{
-    Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
-    client::HistoryFrom,
+    Body, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
+    current::CurrentMessage,
     entry::Durability,
     moderation::{PINS, Pins},
 };
 use serde::Serialize;
-use store::pins;
+use store::{pins, readable::Readable, reader::ReadAs};
 use telemetry::TraceContext;
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -27,8 +26,6 @@ use crate::rest::{
 const MOST: usize = 50;
 /// How often a change is tried when others change the list at the same time.
 const ATTEMPTS: usize = 5;
-/// Messages that are read from the store at the same time.
-const CONCURRENT: usize = 8;
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
@@ -38,14 +35,14 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 /// The pinned messages of a room.
 #[derive(Serialize, ToSchema)]
 struct PinnedMessages {
-    /// The one that was pinned last comes first. Each has the text that it was sent with.
+    /// The one that was pinned last comes first. Each is as it is now.
     #[schema(value_type = Vec<schema::Entry>)]
-    items: Vec<Entry>,
+    items: Vec<CurrentMessage>,
 }
 
 /// List the pinned messages of a room that you may read. Deleted ones are left out.
-#[utoipa::path(get, path = "/v1/rooms/{room}/pins", tag = "entries", params(("room" = String, Path)),
-    responses((status = 200, body = PinnedMessages)))]
+#[utoipa::path(get, path = "/v1/rooms/{room}/pins", tag = "entries", operation_id = "list_pins",
+    params(("room" = String, Path)), responses((status = 200, body = PinnedMessages)))]
 async fn list(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -57,13 +54,14 @@ async fn list(
         let _no_change = rest.pins.read().await;
         pins::read(&*rest.store, room).await?
     };
-    let messages = pinned.into_iter().map(|seq| rest.message(caller.user, room, seq));
-    let messages: Vec<Option<Entry>> = stream::iter(messages).buffered(CONCURRENT).try_collect().await?;
-    Ok(Answer(PinnedMessages { items: messages.into_iter().flatten().collect() }))
+    let mut items =
+        if pinned.is_empty() { Vec::new() } else { rest.messages(caller.user, room, &pinned).await? };
+    items.retain(|message| message.entry.masked.is_none());
+    Ok(Answer(PinnedMessages { items }))
 }
 
 /// Pin a message, so that everybody in the room finds it. A room has at most 50 pinned messages.
-#[utoipa::path(put, path = "/v1/rooms/{room}/pins/{seq}", tag = "entries",
+#[utoipa::path(put, path = "/v1/rooms/{room}/pins/{seq}", tag = "entries", operation_id = "pin_message",
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn pin(
     State(rest): State<Rest>,
@@ -74,7 +72,7 @@ async fn pin(
 }
 
 /// Unpin a message.
-#[utoipa::path(delete, path = "/v1/rooms/{room}/pins/{seq}", tag = "entries",
+#[utoipa::path(delete, path = "/v1/rooms/{room}/pins/{seq}", tag = "entries", operation_id = "unpin_message",
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn unpin(
     State(rest): State<Rest>,
@@ -92,6 +90,18 @@ async fn change(
     is_pinned: bool,
 ) -> Result<StatusCode, Problem> {
     let access = rest.access(room, user).await?.may_administer()?;
+    // Decided first, so that no answer tells whether a message is pinned that the user may not read.
+    if is_pinned {
+        if access.room.durability == Durability::Ephemeral {
+            return Err(Problem::new(ErrorCode::Invalid, "the messages of this room are not stored"));
+        }
+        rest.undeleted_message(user, room, seq).await?;
+    } else if !Readable::if_any(&*rest.store, user, ReadAs::Member, room)
+        .await?
+        .is_some_and(|of| of.contains(seq))
+    {
+        return Ok(StatusCode::NO_CONTENT);
+    }
     // Members hear of a change before it is noted where the new list is, and then ask for it.
     let _one = rest.pins.write().await;
     for attempt in 1.. {
@@ -102,11 +112,8 @@ async fn change(
         }
         pins.retain(|pinned| *pinned != seq);
         if is_pinned {
-            if access.room.durability == Durability::Ephemeral {
-                return Err(Problem::new(ErrorCode::Invalid, "the messages of this room are not stored"));
-            }
-            if rest.message(user, room, seq).await?.is_none() {
-                return Err(Problem::new(ErrorCode::NotFound, "no such message"));
+            if pins.len() >= MOST {
+                pins = rest.without_removed(user, room, pins).await?;
             }
             if pins.len() >= MOST {
                 let message = format!("a room has at most {MOST} pinned messages");
@@ -139,18 +146,19 @@ async fn change(
 }
 
 impl RestContext {
-    /// A message, if the user may read it and it is not deleted.
-    pub(crate) async fn message(
+    /// The pins without messages that were deleted, or removed by retention: no list shows them, so nobody would unpin them.
+    async fn without_removed(
         &self,
         user: UserId,
         room: RoomId,
-        seq: Seq,
-    ) -> Result<Option<Entry>, Problem> {
-        let page = self.rooms.page(user, room, Some(HistoryFrom::Around(seq)), 1).await?;
-        let is_meant = |entry: &Entry| {
-            entry.seq == seq && matches!(entry.kind, Kind::Message | Kind::Reply) && entry.masked.is_none()
-        };
-        Ok(page.entries.into_iter().find(is_meant))
+        mut pins: Vec<Seq>,
+    ) -> Result<Vec<Seq>, Problem> {
+        let kept = self.store.retention_state(room).await?.first();
+        let messages = self.messages(user, room, &pins).await?;
+        let is_deleted =
+            |seq: Seq| messages.iter().any(|one| one.entry.seq == seq && one.entry.masked.is_some());
+        pins.retain(|seq| *seq >= kept && !is_deleted(*seq));
+        Ok(pins)
     }
 
     /// Adds an entry that only administrators of the room may cause, as the first of its writer. Returns its sequence number.

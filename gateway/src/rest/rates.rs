@@ -105,4 +105,12 @@ pub(crate) struct RateLimiters {
     pub(crate) mails_to_address: KeyedRateLimiter,
     /// Mails to reset a password, by the account.
     pub(crate) resets_of_user: KeyedRateLimiter,
+    /// New rooms and group conversations, by user.
+    pub(crate) new_rooms: KeyedRateLimiter,
+    /// Invitations by name and new direct rooms, by sender.
+    pub(crate) invitations: KeyedRateLimiter,
+    /// New invitation links, by user.
+    pub(crate) invite_links: KeyedRateLimiter,
+    /// Threads that a user follows or reads for the first time without taking part, by user.
+    pub(crate) new_threads: KeyedRateLimiter,
 }

@@ -28,6 +28,7 @@ use crate::{
 /// Who may create an account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
+#[schema(as = RegistrationMode)]
 pub enum Registration {
     /// Everybody.
     #[default]
@@ -53,8 +54,8 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 }
 
 /// Get who may create an account on this server, and whether it sends mail.
-#[utoipa::path(get, path = "/v1/registration", tag = "accounts", responses((status = 200, body = RegistrationInfo)),
-    security(()))]
+#[utoipa::path(get, path = "/v1/registration", tag = "accounts", operation_id = "get_registration",
+    responses((status = 200, body = RegistrationInfo)), security(()))]
 async fn registration(State(rest): State<Rest>) -> Json<RegistrationInfo> {
     Json(RegistrationInfo { registration: rest.settings.registration, mail: rest.mailer.is_some() })
 }

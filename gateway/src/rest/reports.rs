@@ -5,23 +5,35 @@ use std::collections::{BTreeSet, HashMap};
 use actors::rooms::is_group;
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use protocol::{Entry, ErrorCode, Millis, RoomId, Seq, UserId, entry::Visibility, files};
+use protocol::{
+    Entry, ErrorCode, Millis, RoomId, Seq, UserId,
+    entry::{Durability, Visibility},
+    files,
+};
 use serde::{Deserialize, Serialize};
-use store::people::{Report, SERVER_REPORTS};
-use utoipa::ToSchema;
+use store::{
+    Listing, StoreError,
+    paging::{Listed, visible_page},
+    people::{Report, SERVER_REPORTS, report_lifetime},
+    readable::Readable,
+    reader::ReadAs,
+};
+use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     audit::AuditEntry,
     context::{Rest, RestContext},
-    extract::{Address, MaybeJson, Path, SignedIn},
+    extract::{Address, MaybeJson, Path, Query, SignedIn},
     problem::Problem,
     validate::Validator,
-    views::{All, Profile},
+    views::{Items, Profile},
 };
 
-/// The maximum number of reports in a list. The others appear when these are closed.
+/// The maximum number of reports in a page.
 const LISTED: usize = 200;
+/// The maximum number of reports by one user in one list. Further ones don't go there until some are closed.
+const PER_REPORTER: usize = 50;
 /// Characters of the message that a report keeps.
 const TEXT_CHARS: usize = 4_000;
 
@@ -37,10 +49,31 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// Why a message is reported.
 #[derive(Default, Deserialize, ToSchema)]
-#[schema(as = ReportReason)]
-struct Reason {
+struct ReportRequest {
     /// At most 256 characters.
     reason: Option<String>,
+}
+
+/// Which page of the reports.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct ReportsQuery {
+    /// The maximum number of items, 1 to 200. Default: 200.
+    limit: Option<usize>,
+    /// `next` of the previous page.
+    cursor: Option<String>,
+}
+
+/// A report that the store may not have deleted yet.
+struct Expiring {
+    report: Report,
+    expires_at: Millis,
+}
+
+impl Listed for Expiring {
+    fn cursor(&self) -> String {
+        self.report.cursor()
+    }
 }
 
 /// A message that somebody has reported.
@@ -60,28 +93,31 @@ struct ReportView {
     reporter: Profile,
     /// When, in milliseconds since 1970.
     at: Millis,
+    /// When the report and its text are deleted, in milliseconds since 1970: after 90 days, or after 7 if the room is ephemeral.
+    expires_at: Millis,
     /// Why, in the reporter's words.
     reason: String,
 }
 
 /// Report a message to the administrators of its room and of the server. They see what it says, who has written it, and who
-/// reports it. Reports of direct rooms and group conversations go to the administrators of the server only.
-#[utoipa::path(post, path = "/v1/rooms/{room}/entries/{seq}/report", tag = "reports",
-    params(("room" = String, Path), ("seq" = u64, Path)), request_body = Option<Reason>,
+/// reports it. Reports of direct rooms and group conversations go to the administrators of the server only. A report is kept
+/// for 90 days, one from an ephemeral room for 7. Each list takes 50 open reports of yours: if none takes this one, the answer is
+/// `too_many`.
+#[utoipa::path(post, path = "/v1/rooms/{room}/entries/{seq}/report", tag = "reports", operation_id = "report_message",
+    params(("room" = String, Path), ("seq" = u64, Path)), request_body = Option<ReportRequest>,
     responses((status = 204)))]
 async fn report(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Address(address): Address,
     Path((room, seq)): Path<(RoomId, Seq)>,
-    MaybeJson(request): MaybeJson<Reason>,
+    MaybeJson(request): MaybeJson<ReportRequest>,
 ) -> Result<StatusCode, Problem> {
     let mut rules = Validator::default();
     let reason = rules.reason(request.reason.as_deref().unwrap_or_default());
     rules.finish()?;
     let place = rest.access(room, caller.user).await?.may_read()?.room;
-    let found = rest.message(caller.user, room, seq).await?;
-    let message = found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such message"))?;
+    let message = rest.undeleted_message(caller.user, room, seq).await?.entry;
     let at = rest.clock.now();
     let told = Report {
         room,
@@ -92,29 +128,45 @@ async fn report(
         reason,
         text: text_of(&message),
     };
-    rest.store.put_report(SERVER_REPORTS, &told).await?;
-    if place.visibility != Visibility::Direct && !is_group(room) {
-        rest.store.put_report(room, &told).await?;
+    let has_administrators = place.visibility != Visibility::Direct && !is_group(room);
+    let is_taken = {
+        let _one = rest.reporting.lock().await;
+        let by_server = rest.add_report(SERVER_REPORTS, &told).await?;
+        let by_room = has_administrators && rest.add_report(room, &told).await?;
+        by_server || by_room
+    };
+    if !is_taken {
+        return Err(Problem::new(ErrorCode::TooMany, format!("you have {PER_REPORTER} open reports")));
     }
     let entry = AuditEntry::by(caller.user, "message.reported").on(message.from).from(address);
     rest.audit(entry.with_detail(format!("{seq} in {room}"))).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// List the reported messages of a room.
-#[utoipa::path(get, path = "/v1/rooms/{room}/reports", tag = "reports", params(("room" = String, Path)),
-    responses((status = 200, body = All<ReportView>)))]
+/// List the reported messages of a room, without those from before what you may read.
+#[utoipa::path(get, path = "/v1/rooms/{room}/reports", tag = "reports", operation_id = "list_room_reports",
+    params(("room" = String, Path), ReportsQuery), responses((status = 200, body = Items<ReportView>)))]
 async fn of_room(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Path(room): Path<RoomId>,
-) -> Result<Answer<All<ReportView>>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
-    rest.reports(room).await
+    Query(query): Query<ReportsQuery>,
+) -> Result<Answer<Items<ReportView>>, Problem> {
+    let access = rest.access(room, caller.user).await?.may_administer()?;
+    if access.room.durability == Durability::Durable {
+        let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Member, room).await?;
+        return rest.reports(room, query, |report| readable.is_some_and(|of| of.contains(report.seq))).await;
+    }
+    // The messages of an ephemeral room are not in its log, so only times can be compared.
+    let openings = rest.store.openings(room).await?;
+    let first = store::openings::first_for_member(access.room.history, &openings, access.member.joined_seq);
+    let rows = rest.store.rows_after(room, first.saturating_sub(1), first, 1).await?;
+    let since = rows.first().map_or(0, |row| row.at);
+    rest.reports(room, query, |report| report.at >= since).await
 }
 
 /// Close all reports of a message for the administrators of its room.
-#[utoipa::path(delete, path = "/v1/rooms/{room}/reports/{seq}", tag = "reports",
+#[utoipa::path(delete, path = "/v1/rooms/{room}/reports/{seq}", tag = "reports", operation_id = "close_room_reports",
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn close_in_room(
     State(rest): State<Rest>,
@@ -127,13 +179,17 @@ async fn close_in_room(
 }
 
 /// List the reported messages of all rooms.
-#[utoipa::path(get, path = "/v1/reports", tag = "reports", responses((status = 200, body = All<ReportView>)))]
-async fn of_server(State(rest): State<Rest>) -> Result<Answer<All<ReportView>>, Problem> {
-    rest.reports(SERVER_REPORTS).await
+#[utoipa::path(get, path = "/v1/reports", tag = "reports", operation_id = "list_server_reports",
+    params(ReportsQuery), responses((status = 200, body = Items<ReportView>)))]
+async fn of_server(
+    State(rest): State<Rest>,
+    Query(query): Query<ReportsQuery>,
+) -> Result<Answer<Items<ReportView>>, Problem> {
+    rest.reports(SERVER_REPORTS, query, |_| true).await
 }
 
 /// Close all reports of a message for the administrators of the server.
-#[utoipa::path(delete, path = "/v1/reports/{room}/{seq}", tag = "reports",
+#[utoipa::path(delete, path = "/v1/reports/{room}/{seq}", tag = "reports", operation_id = "close_server_reports",
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn close_on_server(
     State(rest): State<Rest>,
@@ -144,19 +200,56 @@ async fn close_on_server(
 }
 
 impl RestContext {
-    async fn reports(&self, to: RoomId) -> Result<Answer<All<ReportView>>, Problem> {
-        let reports = self.store.reports(to, LISTED).await?;
-        let people: BTreeSet<UserId> = reports.iter().flat_map(|told| [told.author, told.reporter]).collect();
+    /// Adds a report to a list, unless its reporter has too many there. Returns whether it did.
+    async fn add_report(&self, to: RoomId, report: &Report) -> Result<bool, StoreError> {
+        let open = self.store.reported_by(to, report.reporter).await?;
+        let has_space = open.len() < PER_REPORTER || open.contains(&(report.room, report.seq));
+        if has_space {
+            self.store.put_report(to, report).await?;
+        }
+        Ok(has_space)
+    }
+
+    async fn expiring_reports(
+        &self,
+        to: RoomId,
+        cursor: Option<String>,
+        limit: usize,
+    ) -> Result<Listing<Expiring>, StoreError> {
+        let Listing { items, next } = self.store.reports(to, cursor.as_deref(), limit).await?;
+        let mut rooms: Vec<RoomId> = items.iter().map(|report| report.room).collect();
+        rooms.dedup();
+        let rooms = self.store.rooms(&rooms).await?.into_iter();
+        let rooms: HashMap<RoomId, Durability> = rooms.map(|room| (room.room, room.durability)).collect();
+        let expiring = |report: Report| {
+            let lifetime = report_lifetime(rooms.get(&report.room).copied().unwrap_or(Durability::Durable));
+            Expiring { expires_at: report.at + lifetime, report }
+        };
+        Ok(Listing { items: items.into_iter().map(expiring).collect(), next })
+    }
+
+    async fn reports(
+        &self,
+        to: RoomId,
+        query: ReportsQuery,
+        may_read: impl Fn(&Report) -> bool,
+    ) -> Result<Answer<Items<ReportView>>, Problem> {
+        let (now, limit) = (self.clock.now(), query.limit.unwrap_or(LISTED).clamp(1, LISTED));
+        let read = |cursor, limit| self.expiring_reports(to, cursor, limit);
+        let is_visible = |one: &Expiring| one.expires_at > now && may_read(&one.report);
+        let Listing { items: reports, next } = visible_page(query.cursor, limit, read, is_visible).await?;
+        let people: BTreeSet<UserId> =
+            reports.iter().flat_map(|one| [one.report.author, one.report.reporter]).collect();
         let people: Vec<UserId> = people.into_iter().collect();
         let users = self.store.users(&people).await?;
         let users: HashMap<UserId, Profile> =
             users.into_iter().map(|user| (user.user, user.into())).collect();
-        let view = |told: Report| {
+        let view = |Expiring { report: told, expires_at }| {
             let (author, reporter) = (users.get(&told.author)?.clone(), users.get(&told.reporter)?.clone());
             let Report { room, seq, at, reason, text, .. } = told;
-            Some(ReportView { room, seq, text, author, reporter, at, reason })
+            Some(ReportView { room, seq, text, author, reporter, at, expires_at, reason })
         };
-        Ok(Answer(All { items: reports.into_iter().filter_map(view).collect() }))
+        Ok(Answer(Items { items: reports.into_iter().filter_map(view).collect(), next }))
     }
 }
 

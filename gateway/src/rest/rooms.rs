@@ -1,12 +1,13 @@
 //! Rooms: creating, finding, reading and changing them.
 
-use actors::rooms::{NewRoom, RoomCommand, direct_room};
+use actors::rooms::{NewRoom, ReadPosition, RoomCommand, direct_room, is_group};
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
 use protocol::{
     ErrorCode, Millis, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
+    input,
 };
 use serde::Deserialize;
 use store::members::{MemberState, RoomRecord, UserRoom};
@@ -41,8 +42,7 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// A new room.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = Wish)]
-struct CreateRoom {
+struct CreateRoomRequest {
     /// 1 to 64 characters.
     name: String,
     /// What the room is about: at most 256 characters.
@@ -60,16 +60,16 @@ struct CreateRoom {
 
 /// Changes to a room. A field that is left out keeps its value.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = Update)]
 struct RoomUpdate {
     /// 1 to 64 characters.
     name: Option<String>,
-    /// What the room is about: at most 256 characters.
+    /// What the room is about: at most 256 characters. An empty string removes it.
+    #[serde(default, deserialize_with = "input::any_text")]
     topic: Option<String>,
     /// `public` or `private`.
     #[schema(value_type = Option<schema::Visibility>)]
     visibility: Option<Visibility>,
-    /// How much of the log members can read.
+    /// How much of the log members can read. In a group conversation only `since_joined`.
     #[schema(value_type = Option<schema::HistoryAccess>)]
     history: Option<HistoryAccess>,
     /// Slow mode: how many seconds a member waits between two messages, at most 21,600 (six hours). 0 turns it off.
@@ -89,19 +89,20 @@ struct RoomSearch {
 }
 
 /// Create a room. You become its owner.
-#[utoipa::path(post, path = "/v1/rooms", tag = "rooms", request_body = CreateRoom,
-    responses((status = 201, body = RoomView)))]
+#[utoipa::path(post, path = "/v1/rooms", tag = "rooms", operation_id = "create_room",
+    request_body = CreateRoomRequest, responses((status = 201, body = RoomView)))]
 async fn create(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Address(address): Address,
-    Json(request): Json<CreateRoom>,
+    Json(request): Json<CreateRoomRequest>,
 ) -> Result<(StatusCode, Answer<RoomView>), Problem> {
     let mut rules = Validator::default();
     let name = rules.room_name(&request.name);
     let topic = rules.topic(request.topic.as_deref().unwrap_or_default());
     not_direct(&mut rules, Some(request.visibility));
     rules.finish()?;
+    rest.rates.new_rooms.take(&caller.user)?;
     let new = NewRoom {
         room: RoomId::from_u128(rest.random.bits()),
         by: caller.user,
@@ -122,9 +123,10 @@ fn not_direct(rules: &mut Validator, visibility: Option<Visibility>) {
 }
 
 /// Get the direct room with another user. It is created if there is none. You accept it with this request, or come back to
-/// it if you have left: once both have accepted the room or written in it, each sees when the other is online.
-#[utoipa::path(put, path = "/v1/direct/{user}", tag = "rooms", params(("user" = String, Path)),
-    responses((status = 200, body = MyRoom)))]
+/// it if you have left: once both have accepted the room or written in it, each sees when the other is online. The answer is
+/// `too_many` if the other one doesn't know you and has too many unanswered conversations and invitations.
+#[utoipa::path(put, path = "/v1/direct/{user}", tag = "rooms", operation_id = "open_direct_room",
+    params(("user" = String, Path)), responses((status = 200, body = MyRoom)))]
 async fn direct(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -151,6 +153,7 @@ async fn create_direct(rest: &Rest, by: UserId, peer: UserId) -> Result<(), Prob
     if rest.blocks(peer, by).await? {
         return Err(blocked());
     }
+    rest.approach(by, direct_room(by, peer), peer).await?;
     let new = NewRoom {
         room: direct_room(by, peer),
         by,
@@ -177,22 +180,21 @@ pub(crate) fn blocked() -> Problem {
 }
 
 /// List the rooms that you are a member of or invited to.
-#[utoipa::path(get, path = "/v1/rooms", tag = "rooms", params(PageQuery),
-    responses((status = 200, body = Items<MyRoom>)))]
+#[utoipa::path(get, path = "/v1/rooms", tag = "rooms", operation_id = "list_own_rooms",
+    params(PageQuery), responses((status = 200, body = Items<MyRoom>)))]
 async fn list(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<Items<MyRoom>>, Problem> {
     let mine = rest.store.rooms_of(caller.user, query.cursor.as_deref(), page_size(query.limit)).await?;
-    let views =
-        stream::iter(mine.items).map(|room| rest.my_room(caller.user, room, true)).buffered(CONCURRENT);
+    let views = stream::iter(mine.items).map(|room| rest.my_room(caller.user, room)).buffered(CONCURRENT);
     Ok(Answer(Items { items: views.try_collect().await?, next: mine.next }))
 }
 
 /// List or search public rooms.
-#[utoipa::path(get, path = "/v1/rooms/public", tag = "rooms", params(RoomSearch),
-    responses((status = 200, body = Items<RoomView>)))]
+#[utoipa::path(get, path = "/v1/rooms/public", tag = "rooms", operation_id = "list_public_rooms",
+    params(RoomSearch), responses((status = 200, body = Items<RoomView>)))]
 async fn public(
     State(rest): State<Rest>,
     Query(query): Query<RoomSearch>,
@@ -203,8 +205,8 @@ async fn public(
 }
 
 /// Get a room.
-#[utoipa::path(get, path = "/v1/rooms/{room}", tag = "rooms", params(("room" = String, Path)),
-    responses((status = 200, body = MyRoom)))]
+#[utoipa::path(get, path = "/v1/rooms/{room}", tag = "rooms", operation_id = "get_room",
+    params(("room" = String, Path)), responses((status = 200, body = MyRoom)))]
 async fn show(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -214,8 +216,8 @@ async fn show(
 }
 
 /// Update a room.
-#[utoipa::path(patch, path = "/v1/rooms/{room}", tag = "rooms", params(("room" = String, Path)),
-    request_body = RoomUpdate, responses((status = 200, body = RoomView)))]
+#[utoipa::path(patch, path = "/v1/rooms/{room}", tag = "rooms", operation_id = "update_room",
+    params(("room" = String, Path)), request_body = RoomUpdate, responses((status = 200, body = RoomView)))]
 async fn update(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -229,6 +231,11 @@ async fn update(
     not_direct(&mut rules, request.visibility);
     rules.slow_mode(request.slow_mode_s.unwrap_or(0));
     rules.finish()?;
+    if is_group(room) && request.history == Some(HistoryAccess::All) {
+        // The room refuses that, too, unless a released server has it.
+        rest.access(room, caller.user).await?.may_administer()?;
+        return Err(Problem::new(ErrorCode::Forbidden, "this is not possible in a group conversation"));
+    }
     let (visibility, history, slow_mode_s) = (request.visibility, request.history, request.slow_mode_s);
     let command = RoomCommand::Update { name, topic, visibility, history, slow_mode_s };
     let mut changed = rest.rooms.command(room, caller.user, command).await?;
@@ -239,8 +246,8 @@ async fn update(
 }
 
 /// Delete a room.
-#[utoipa::path(delete, path = "/v1/rooms/{room}", tag = "rooms", params(("room" = String, Path)),
-    responses((status = 204)))]
+#[utoipa::path(delete, path = "/v1/rooms/{room}", tag = "rooms", operation_id = "delete_room",
+    params(("room" = String, Path)), responses((status = 204)))]
 async fn delete(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -250,8 +257,8 @@ async fn delete(
     // The first check is for the case that this server fails before it asks for the second.
     rest.store.put_file_checks(&[room.as_u128()], rest.clock.now() + LATE_CHECK).await?;
     rest.rooms.command(room, caller.user, RoomCommand::Delete).await?;
-    rest.store.put_file_checks(&[room.as_u128()], rest.clock.now()).await?;
     rest.audit(AuditEntry::by(caller.user, "room.deleted").on(room).from(address)).await;
+    rest.store.put_file_checks(&[room.as_u128()], rest.clock.now()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -262,26 +269,25 @@ pub(crate) async fn show_room(rest: &Rest, room: RoomId, user: UserId) -> Result
         return Err(rest.banned(room, &access.member).await?);
     }
     let RoomAccess { room, member } = access.may_see()?;
-    rest.my_room(user, UserRoom { room, member }, false).await
+    rest.my_room(user, UserRoom { room, member }).await
 }
 
 impl RestContext {
-    /// The room with the membership of `user`, and with its newest entry if `last`.
-    pub(crate) async fn my_room(&self, user: UserId, mine: UserRoom, last: bool) -> Result<MyRoom, Problem> {
-        let (id, joined) = (mine.room.room, mine.member.is_joined());
+    /// The room with the membership of `user`, and for a member with its newest message.
+    pub(crate) async fn my_room(&self, user: UserId, mine: UserRoom) -> Result<MyRoom, Problem> {
+        let joined = mine.member.is_joined();
         let peer = self.peer(user, &mine.room).await?;
         let people = self.group_people(user, &mine.room).await?;
-        // If the newest entry can't be read now, the room is listed without it.
-        let page = if joined && last { self.rooms.page(user, id, None, 1).await.ok() } else { None };
-        let position = match &page {
-            _ if !joined => None,
-            Some(page) => Some(self.rooms.position_in_page(user, &mine, page).await?),
+        let preview = if joined { Some(self.rooms.preview(user, &mine).await) } else { None };
+        let (position, last) = match preview {
+            None => (None, None),
+            Some(Ok((position, last))) => (Some(position), last),
             // Only its owner knows the entries of an ephemeral room. If that can't be reached, they are lost soon.
-            None if mine.room.durability == Durability::Ephemeral => {
-                let found = if last { None } else { self.rooms.read_position(user, &mine).await.ok() };
-                Some(found.unwrap_or_default())
+            Some(Err(_)) if mine.room.durability == Durability::Ephemeral => {
+                (Some(ReadPosition::default()), None)
             }
-            None => Some(self.rooms.read_position(user, &mine).await?),
+            // If the newest message can't be read now, the room is shown without it.
+            Some(Err(_)) => (Some(self.rooms.read_position(user, &mine).await?), None),
         };
         let invited_by = self.inviter(&mine).await?;
         let UserRoom { room, member } = mine;
@@ -292,7 +298,7 @@ impl RestContext {
             unread: position.map(|position| position.unread),
             mentions: position.map(|position| position.mentions).filter(|mentions| *mentions > 0),
             read_seq: position.map(|position| position.read),
-            last: page.and_then(|page| page.entries.into_iter().next_back()),
+            last,
             peer,
             people,
             invited_by,

@@ -3,6 +3,8 @@
 
 use utoipa::ToSchema;
 
+use crate::rest::uploads::FileDescriptor;
+
 /// Who can find and join a room. `public`: every user. `private`: invited users. `direct`: its two members alone.
 #[derive(ToSchema)]
 #[schema(rename_all = "snake_case")]
@@ -47,6 +49,47 @@ pub(crate) enum Role {
     Owner,
 }
 
+/// The bytes of a file.
+#[derive(ToSchema)]
+#[schema(value_type = String, format = Binary)]
+pub(crate) struct Binary(Vec<u8>);
+
+/// The content of a new entry: a JSON object of at most 16 KiB. It may have fields of your own, and is stored as it was sent.
+#[derive(ToSchema)]
+pub(crate) struct EntryRequestBody {
+    /// The text of a message, reply or edit.
+    text: Option<String>,
+    /// Whom a message or reply mentions.
+    mentions: Option<Mentions>,
+    /// At most 10 files, each as `GET /v1/uploads/{upload}` has described it.
+    files: Option<Vec<FileDescriptor>>,
+    /// Whether a reply belongs to the thread of its target.
+    thread: Option<bool>,
+    /// Whether the room shows a reply in a thread, too.
+    also_in_room: Option<bool>,
+    /// The emoji of a reaction.
+    emoji: Option<String>,
+    /// Whether a reaction is removed.
+    remove: Option<bool>,
+}
+
+/// Whom a message mentions.
+#[derive(ToSchema)]
+pub(crate) struct Mentions {
+    /// The ids of at most 50 users.
+    users: Option<Vec<String>>,
+    /// Whether it mentions everybody in the room.
+    room: Option<bool>,
+}
+
+/// The content of an entry, as it was sent. Messages have the fields of `EntryRequestBody`. Check the type of each: a sender may have
+/// written any JSON.
+#[derive(ToSchema)]
+pub(crate) struct EntryBody {
+    /// The text of a message, reply or edit: normally a string.
+    text: Option<serde_json::Value>,
+}
+
 /// An entry of a room's log: a message, or an event such as a join.
 #[derive(ToSchema)]
 pub(crate) struct Entry {
@@ -63,8 +106,8 @@ pub(crate) struct Entry {
     #[schema(nullable = false)]
     target: Option<u64>,
     /// The content.
-    #[schema(nullable = false, value_type = Option<Object>)]
-    body: Option<serde_json::Value>,
+    #[schema(nullable = false)]
+    body: Option<EntryBody>,
     /// Why the content is missing: `deleted` or `erased`.
     #[schema(nullable = false)]
     masked: Option<String>,
@@ -74,6 +117,10 @@ pub(crate) struct Entry {
     /// The `n` that it was sent with. Only its sender sees it.
     #[schema(nullable = false)]
     n: Option<u64>,
+    /// When the message was edited last, in milliseconds since 1970. Only where messages are shown as they are now, not in the
+    /// log.
+    #[schema(nullable = false)]
+    edited_at: Option<u64>,
 }
 
 /// A page of the log.

@@ -9,6 +9,7 @@ use axum::{
 use http::{HeaderMap, StatusCode};
 use protocol::{CloseCode, DeviceId, ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
+use store::StoreError;
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -31,6 +32,10 @@ use crate::{
 
 /// The `client` whose refresh token is set as a cookie.
 const WEB: &str = "web";
+/// Devices of one user. A further one signs out the least used: a refusal would lock out programs that never sign out.
+const MAX_DEVICES: usize = 500;
+/// Devices that remain then, so that not every sign-in has to read them all.
+const KEPT_DEVICES: usize = 450;
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
@@ -44,7 +49,6 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 
 /// Name or e-mail address, and password.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = SignIn)]
 struct SignInRequest {
     /// The account's name, or its confirmed e-mail address. Case is ignored.
     name: String,
@@ -61,7 +65,6 @@ struct SignInRequest {
 
 /// A refresh token.
 #[derive(Default, Deserialize, ToSchema)]
-#[schema(as = Refresh)]
 struct RefreshRequest {
     /// The refresh token. Clients that signed in with `web` leave it out: their cookie holds it.
     refresh_token: Option<String>,
@@ -121,6 +124,9 @@ async fn sign_in(
         Ok(tokens) => {
             let entry = AuditEntry::by(tokens.user.user, "session.created").on(tokens.device).from(address);
             rest.audit(entry.with_detail(label)).await;
+            if let Err(error) = end_surplus_devices(&rest, tokens.user.user, tokens.device).await {
+                tracing::warn!(%error, "can't sign out the oldest devices of a user who has too many");
+            }
             Ok(sign_in_response(&rest, StatusCode::OK, tokens, web))
         }
         Err(refusal) => {
@@ -138,7 +144,8 @@ async fn sign_in(
 ///
 /// Each refresh token is replaced by the one in the response. A client that did not get the response may repeat the
 /// request within a minute. Any other use of a replaced token signs the device out, because it may have been stolen.
-#[utoipa::path(post, path = "/v1/sessions/refresh", tag = "sessions", request_body = RefreshRequest,
+#[utoipa::path(post, path = "/v1/sessions/refresh", tag = "sessions", operation_id = "refresh_session",
+    request_body = Option<RefreshRequest>,
     responses((status = 200, body = SignInResponse)), security(("refresh_cookie" = []), ()))]
 async fn refresh(
     State(rest): State<Rest>,
@@ -166,7 +173,8 @@ async fn refresh(
 /// Sign out this device.
 ///
 /// The access token says which device it is, or the refresh token if there is no valid access token.
-#[utoipa::path(delete, path = "/v1/sessions/current", tag = "sessions", request_body = Option<RefreshRequest>,
+#[utoipa::path(delete, path = "/v1/sessions/current", tag = "sessions", operation_id = "sign_out",
+    request_body = Option<RefreshRequest>,
     responses((status = 204)), security(("access_token" = []), ("refresh_cookie" = []), ()))]
 async fn sign_out_current(
     State(rest): State<Rest>,
@@ -210,7 +218,8 @@ async fn sign_out_everywhere(
 }
 
 /// List your devices that are signed in.
-#[utoipa::path(get, path = "/v1/sessions", tag = "sessions", responses((status = 200, body = All<DeviceView>)))]
+#[utoipa::path(get, path = "/v1/sessions", tag = "sessions", operation_id = "list_devices",
+    responses((status = 200, body = All<DeviceView>)))]
 async fn list(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -240,7 +249,8 @@ async fn sign_out_device(
 }
 
 /// Get a ticket to open a WebSocket with.
-#[utoipa::path(post, path = "/v1/tickets", tag = "sessions", responses((status = 201, body = TicketResponse)))]
+#[utoipa::path(post, path = "/v1/tickets", tag = "sessions", operation_id = "create_ticket",
+    responses((status = 201, body = TicketResponse)))]
 async fn ticket(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -315,6 +325,21 @@ async fn refresh_refused(rest: &Rest, error: RefreshError, address: std::net::Ip
             Problem::new(ErrorCode::Unauthenticated, "this refresh token was already used: sign in again")
         }
     }
+}
+
+/// Keeps a user to [`MAX_DEVICES`]. Those that have never refreshed their token go first, then those unused for longest.
+async fn end_surplus_devices(rest: &Rest, user: UserId, new: DeviceId) -> Result<(), StoreError> {
+    if rest.store.count_sign_ins(user).await? <= MAX_DEVICES {
+        return Ok(());
+    }
+    let mut devices = rest.store.sign_ins(user).await?;
+    devices.sort_by_key(|one| (one.device == new, one.tokens.previous.is_some(), one.last_used_at));
+    devices.truncate(devices.len().saturating_sub(KEPT_DEVICES));
+    for sign_in in devices {
+        rest.store.end_sign_in(sign_in.device).await?;
+        rest.users.sign_out(user, SignOutScope::Device(sign_in.device), CloseCode::SignedOut);
+    }
+    Ok(())
 }
 
 fn close_reused(rest: &Rest, user: UserId, device: DeviceId) {

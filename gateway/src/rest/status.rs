@@ -23,21 +23,24 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
 }
 
 /// Check that the process is alive.
-#[utoipa::path(get, path = "/healthz/live", tag = "health", responses((status = 200, description = "Alive")))]
+#[utoipa::path(get, path = "/healthz/live", tag = "health", operation_id = "check_liveness",
+    responses((status = 200, description = "Alive")), security(()))]
 async fn live() -> Response {
     health(true)
 }
 
 /// Check that this server takes clients and requests.
-#[utoipa::path(get, path = "/healthz/ready", tag = "health",
-    responses((status = 200, description = "Ready"), (status = 503, description = "Not ready")))]
+#[utoipa::path(get, path = "/healthz/ready", tag = "health", operation_id = "check_readiness",
+    responses((status = 200, description = "Ready"), (status = 503, description = "Not ready")),
+    security(()))]
 async fn ready(State(rest): State<Rest>) -> Response {
     health(rest.health.is_ready())
 }
 
 /// Check that this server has finished its start.
-#[utoipa::path(get, path = "/healthz/started", tag = "health",
-    responses((status = 200, description = "Started"), (status = 503, description = "Still starting")))]
+#[utoipa::path(get, path = "/healthz/started", tag = "health", operation_id = "check_startup",
+    responses((status = 200, description = "Started"), (status = 503, description = "Still starting")),
+    security(()))]
 async fn started(State(rest): State<Rest>) -> Response {
     health(rest.health.is_started())
 }
@@ -50,7 +53,8 @@ fn health(ok: bool) -> Response {
 /// Get the WebSocket URL to connect to.
 ///
 /// Ask again before each connection: every answer places one client.
-#[utoipa::path(get, path = "/v1/gateway", tag = "gateway", responses((status = 200, body = Advice)), security(()))]
+#[utoipa::path(get, path = "/v1/gateway", tag = "gateway", operation_id = "get_gateway",
+    responses((status = 200, body = Advice)), security(()))]
 async fn gateway(State(rest): State<Rest>) -> Json<Advice> {
     let own = || Advice { url: rest.settings.path_prefix().to_owned() + SOCKET_PATH, nodes: 1 };
     Json((rest.advise)().unwrap_or_else(own))

@@ -1,56 +1,35 @@
 //! Threads: replies to a message that are read beside the room.
 
-use std::cmp::Reverse;
-
 use axum::{Json as Answer, extract::State};
-use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
-use protocol::{Entry, ErrorCode, RoomId, Seq, UserId, client::HistoryFrom, limits};
+use protocol::{ErrorCode, RoomId, Seq, current::CurrentMessage, limits};
 use serde::{Deserialize, Serialize};
-use store::threads::{self, FollowedThread, ThreadEntry};
+use store::{
+    readable::Readable,
+    reader::ReadAs,
+    threads::{self, FollowedThread, ThreadEntry},
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::Rest,
     extract::{Json, Path, Query, SignedIn},
     problem::Problem,
     schema,
     views::{All, page_size},
 };
 
-/// The maximum number of threads in the list of one's own. Those with unread replies come first.
-const LISTED: usize = 100;
 /// The maximum number of messages whose threads are asked for at once.
 const RANGE: Seq = 1_000;
-/// Replies of one thread, and of one range, that are counted.
-const COUNTED: usize = 10_000;
-/// Entries and threads that are read from the store at the same time.
-const CONCURRENT: usize = 16;
+/// Replies of one thread that are counted, and replies per query.
+pub(crate) const COUNTED: usize = 10_000;
+/// Most queries for the threads of one range.
+const QUERIES: usize = 10;
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(mine)).routes(routes!(in_range)).routes(routes!(show, change))
-}
-
-/// A thread that you follow.
-#[derive(Serialize, ToSchema)]
-struct MyThread {
-    /// The id of the room.
-    #[schema(value_type = String)]
-    room: RoomId,
-    /// The message that began it.
-    #[schema(value_type = schema::Entry)]
-    root: Entry,
-    /// The number of replies.
-    replies: u64,
-    /// Those that you have not read.
-    unread: u64,
-    /// The newest reply.
-    #[schema(value_type = schema::Entry)]
-    last: Entry,
-    /// The last reply that you have read; 0 if none.
-    read_seq: Seq,
+    OpenApiRouter::new().routes(routes!(in_range)).routes(routes!(show, change))
 }
 
 /// How many replies the thread of a message has.
@@ -64,15 +43,15 @@ struct ThreadSize {
     last_seq: Seq,
 }
 
-/// A thread.
+/// A thread, with its messages as they are now.
 #[derive(Serialize, ToSchema)]
 struct Thread {
     /// The message that began it.
     #[schema(value_type = schema::Entry)]
-    root: Entry,
+    root: CurrentMessage,
     /// Replies, oldest first. Deleted ones have no body.
     #[schema(value_type = Vec<schema::Entry>)]
-    entries: Vec<Entry>,
+    entries: Vec<CurrentMessage>,
     /// The number of all replies that are not deleted.
     replies: u64,
     /// Whether you are told of new ones.
@@ -105,50 +84,16 @@ struct ThreadPage {
 
 /// What changes in how you see a thread. A field that is left out keeps its value.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = ThreadChange)]
-struct Change {
+struct ThreadUpdate {
     /// Whether you are told of new replies.
     following: Option<bool>,
     /// You have read all replies up to this sequence number.
     read: Option<Seq>,
 }
 
-/// List the threads that you follow, those with the newest replies first: at most 100. You follow a thread that you have begun,
-/// written in or been mentioned in, until you end that.
-#[utoipa::path(get, path = "/v1/threads", tag = "threads", responses((status = 200, body = All<MyThread>)))]
-async fn mine(
-    State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-) -> Result<Answer<All<MyThread>>, Problem> {
-    let followed = rest.store.threads_of(caller.user).await?.into_iter();
-    let followed = followed.filter(|thread| thread.following == Some(true));
-    let replies = async |thread: FollowedThread| -> Result<_, Problem> {
-        let FollowedThread { room, root, read, .. } = thread;
-        let replies = threads::replies(&*rest.store, room, root, root, COUNTED).await?;
-        let unread = replies.iter().filter(|reply| reply.seq > read).count() as u64;
-        Ok((thread, replies, unread))
-    };
-    let mut threads: Vec<_> =
-        stream::iter(followed).map(replies).buffer_unordered(CONCURRENT).try_collect().await?;
-    threads.retain(|(_, replies, _)| !replies.is_empty());
-    threads.sort_by_key(|(_, _, unread)| Reverse(*unread > 0));
-    threads.truncate(LISTED);
-    let view = async |(thread, replies, unread): (FollowedThread, Vec<ThreadEntry>, u64)| {
-        let FollowedThread { room, root, read, .. } = thread;
-        // Who has left a room keeps following its threads, in case they come back.
-        let root = rest.entry(caller.user, room, root).await.ok()??;
-        let last = rest.entry(caller.user, room, replies.last()?.seq).await.ok()??;
-        Some(MyThread { room, root, replies: replies.len() as u64, unread, last, read_seq: read })
-    };
-    let views = stream::iter(threads).map(view).buffer_unordered(CONCURRENT);
-    let mut items: Vec<MyThread> = views.filter_map(std::future::ready).collect().await;
-    items.sort_by_key(|thread| Reverse(thread.last.at));
-    Ok(Answer(All { items }))
-}
-
-/// List the threads that begin in a part of the log.
-#[utoipa::path(get, path = "/v1/rooms/{room}/threads", tag = "threads", params(("room" = String, Path), Range),
-    responses((status = 200, body = All<ThreadSize>)))]
+/// List the threads that begin in a part of the log, with messages that you may read.
+#[utoipa::path(get, path = "/v1/rooms/{room}/threads", tag = "threads", operation_id = "list_threads",
+    params(("room" = String, Path), Range), responses((status = 200, body = All<ThreadSize>)))]
 async fn in_range(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -159,8 +104,25 @@ async fn in_range(
         return Err(Problem::field("to", format!("0 to {} later than from", RANGE - 1)));
     }
     rest.access(room, caller.user).await?.may_read()?;
-    let replies = threads::replies(&*rest.store, room, from, to, COUNTED).await?;
-    Ok(Answer(All { items: sizes(&replies) }))
+    let mut items = Vec::new();
+    let Some(readable) = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await? else {
+        return Ok(Answer(All { items }));
+    };
+    let mut from = from.max(readable.first());
+    for _ in 0..QUERIES {
+        if from > to {
+            break;
+        }
+        let mut replies = rest.store.thread_entries(room, from, to, COUNTED).await?;
+        from = match replies[..] {
+            // The last thread may have more replies: the next query begins with it, unless it has filled this one alone.
+            [first, .., last] if replies.len() == COUNTED => last.root.max(first.root + 1),
+            _ => to + 1,
+        };
+        replies.retain(|reply| reply.root < from);
+        items.extend(sizes(&threads::without_deleted(&*rest.store, room, replies).await?));
+    }
+    Ok(Answer(All { items }))
 }
 
 fn sizes(replies: &[ThreadEntry]) -> Vec<ThreadSize> {
@@ -173,7 +135,7 @@ fn sizes(replies: &[ThreadEntry]) -> Vec<ThreadSize> {
 }
 
 /// Read a thread.
-#[utoipa::path(get, path = "/v1/rooms/{room}/threads/{seq}", tag = "threads",
+#[utoipa::path(get, path = "/v1/rooms/{room}/threads/{seq}", tag = "threads", operation_id = "get_thread",
     params(("room" = String, Path), ("seq" = u64, Path), ThreadPage), responses((status = 200, body = Thread)))]
 async fn show(
     State(rest): State<Rest>,
@@ -182,8 +144,7 @@ async fn show(
     Query(page): Query<ThreadPage>,
 ) -> Result<Answer<Thread>, Problem> {
     rest.access(room, caller.user).await?.may_read()?;
-    let found = rest.entry(caller.user, room, seq).await?.filter(|entry| entry.kind.is_message());
-    let root = found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such message"))?;
+    let root = rest.message(caller.user, room, seq).await?;
     let all = rest.store.thread_entries(room, seq, seq, COUNTED).await?;
     let after = page.after.unwrap_or(0);
     let mut wanted: Vec<Seq> = all.iter().map(|reply| reply.seq).filter(|seq| *seq > after).collect();
@@ -191,35 +152,29 @@ async fn show(
     let has_more = wanted.len() > size;
     wanted.truncate(size);
     let next = wanted.last().copied().filter(|_| has_more);
-    let entries = stream::iter(wanted).map(|seq| rest.entry(caller.user, room, seq)).buffered(CONCURRENT);
-    let entries: Vec<Option<Entry>> = entries.try_collect().await?;
+    let entries = rest.messages(caller.user, room, &wanted).await?;
     let FollowedThread { following, read, .. } = rest.store.thread_of(caller.user, room, seq).await?;
-    let replies = threads::replies(&*rest.store, room, seq, seq, COUNTED).await?.len() as u64;
-    Ok(Answer(Thread {
-        root,
-        entries: entries.into_iter().flatten().collect(),
-        replies,
-        following: following.unwrap_or(false),
-        read_seq: read,
-        next,
-    }))
+    let replies = threads::without_deleted(&*rest.store, room, all).await?.len() as u64;
+    Ok(Answer(Thread { root, entries, replies, following: following.unwrap_or(false), read_seq: read, next }))
 }
 
 /// Mark a thread as read, or begin or stop following it. All your devices are told.
-#[utoipa::path(put, path = "/v1/rooms/{room}/threads/{seq}", tag = "threads",
-    params(("room" = String, Path), ("seq" = u64, Path)), request_body = Change, responses((status = 204)))]
+#[utoipa::path(put, path = "/v1/rooms/{room}/threads/{seq}", tag = "threads", operation_id = "update_thread",
+    params(("room" = String, Path), ("seq" = u64, Path)), request_body = ThreadUpdate, responses((status = 204)))]
 async fn change(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
-    Json(Change { following, read }): Json<Change>,
+    Json(ThreadUpdate { following, read }): Json<ThreadUpdate>,
 ) -> Result<StatusCode, Problem> {
     let user = caller.user;
     if !rest.store.member(room, user).await?.is_some_and(|member| member.is_joined()) {
         return Err(Problem::new(ErrorCode::NotAMember, "only members follow threads"));
     }
-    if !rest.entry(user, room, seq).await?.is_some_and(|entry| entry.kind.is_message()) {
-        return Err(Problem::new(ErrorCode::NotFound, "no such message"));
+    rest.message(user, room, seq).await?;
+    let before = rest.store.thread_of(user, room, seq).await?;
+    if before.following.is_none() && before.read == 0 {
+        rest.rates.new_threads.take(&user)?;
     }
     if let Some(following) = following {
         rest.store.follow_thread(user, room, seq, following, rest.clock.now()).await?;
@@ -232,12 +187,4 @@ async fn change(
         rest.users.thread_read(user, room, seq, read);
     }
     Ok(StatusCode::NO_CONTENT)
-}
-
-impl RestContext {
-    /// An entry, if the user may read it. The body is missing if it is deleted.
-    async fn entry(&self, user: UserId, room: RoomId, seq: Seq) -> Result<Option<Entry>, Problem> {
-        let page = self.rooms.page(user, room, Some(HistoryFrom::Around(seq)), 1).await?;
-        Ok(page.entries.into_iter().find(|entry| entry.seq == seq))
-    }
 }

@@ -19,10 +19,12 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
     file_service::FileService,
+    listener::METHOD_OVERRIDE,
     rest::{
         context::{Rest, RestContext},
         extract::{Path, SignedIn},
         problem::Problem,
+        schema,
         validate::Validator,
     },
 };
@@ -39,8 +41,8 @@ const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
 const UPLOAD_METADATA: HeaderName = HeaderName::from_static("upload-metadata");
 const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
 /// Headers that pages of other origins may send.
-pub(crate) const REQUEST_HEADERS: [HeaderName; 4] =
-    [TUS_RESUMABLE, UPLOAD_LENGTH, UPLOAD_METADATA, UPLOAD_OFFSET];
+pub(crate) const REQUEST_HEADERS: [HeaderName; 5] =
+    [TUS_RESUMABLE, UPLOAD_LENGTH, UPLOAD_METADATA, UPLOAD_OFFSET, METHOD_OVERRIDE];
 /// Headers that they may read.
 pub(crate) const RESPONSE_HEADERS: [HeaderName; 4] =
     [header::LOCATION, TUS_RESUMABLE, UPLOAD_LENGTH, UPLOAD_OFFSET];
@@ -101,7 +103,7 @@ enum UploadState {
 #[derive(Serialize, ToSchema)]
 struct RefusalReason {
     /// `type`: files of this type are not accepted. `infected`: the virus scanner has found something. `too_large`: the virus scanner
-    /// can't check all of the file, or the storage can't keep it. Later versions may add some.
+    /// can't check all of the file, or the storage can't keep it. `no_space`: others have filled the room meanwhile. Later versions may add some.
     code: String,
     /// The reason for people. The text may change.
     message: String,
@@ -191,8 +193,8 @@ fn no_files(message: &'static str) -> Problem {
 }
 
 /// Find out what may be uploaded to a room.
-#[utoipa::path(get, path = "/v1/rooms/{room}/uploads", tag = "files", params(("room" = String, Path)),
-    responses((status = 200, body = UploadRules)))]
+#[utoipa::path(get, path = "/v1/rooms/{room}/uploads", tag = "files", operation_id = "get_upload_rules",
+    params(("room" = String, Path)), responses((status = 200, body = UploadRules)))]
 async fn limits(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -210,12 +212,13 @@ async fn limits(
 
 /// Begin an upload (tus 1.0). The response has its address as `Location`. After a day, an upload that is not finished ends, and so does
 /// a file that no message shows.
-#[utoipa::path(post, path = "/v1/rooms/{room}/uploads", tag = "files",
+#[utoipa::path(post, path = "/v1/rooms/{room}/uploads", tag = "files", operation_id = "create_upload",
     params(("room" = String, Path),
         ("Tus-Resumable" = String, Header, description = "`1.0.0`"),
         ("Upload-Length" = u64, Header, description = "All bytes of the file"),
         ("Upload-Metadata" = Option<String>, Header, description = "`filename`, a space, and the name in base64")),
-    responses((status = 201)))]
+    responses((status = 201, description = "The upload has begun",
+        headers(("Location" = String, description = "Its address, which ends with its id")))))]
 async fn create(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -232,8 +235,8 @@ async fn create(
 }
 
 /// Get the state of an upload, and the file once it is ready. While it is being processed, the answer waits for up to 10 seconds.
-#[utoipa::path(get, path = "/v1/uploads/{upload}", tag = "files", params(("upload" = String, Path)),
-    responses((status = 200, body = UploadView)))]
+#[utoipa::path(get, path = "/v1/uploads/{upload}", tag = "files", operation_id = "get_upload",
+    params(("upload" = String, Path)), responses((status = 200, body = UploadView)))]
 async fn show(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -256,8 +259,11 @@ async fn show(
 }
 
 /// Find out where to continue an upload (tus 1.0).
-#[utoipa::path(head, path = "/v1/uploads/{upload}", tag = "files", params(("upload" = String, Path)),
-    responses((status = 200)))]
+#[utoipa::path(head, path = "/v1/uploads/{upload}", tag = "files", operation_id = "get_upload_offset",
+    params(("upload" = String, Path)),
+    responses((status = 200, description = "The upload exists", headers(
+        ("Upload-Offset" = u64, description = "How many bytes have arrived"),
+        ("Upload-Length" = u64, description = "All bytes of the file")))))]
 async fn offset(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -270,11 +276,11 @@ async fn offset(
 }
 
 /// Add bytes to an upload (tus 1.0). If the connection breaks, those that have arrived are kept.
-#[utoipa::path(patch, path = "/v1/uploads/{upload}", tag = "files",
+#[utoipa::path(patch, path = "/v1/uploads/{upload}", tag = "files", operation_id = "append_to_upload",
     params(("upload" = String, Path),
         ("Tus-Resumable" = String, Header, description = "`1.0.0`"),
         ("Upload-Offset" = u64, Header, description = "The position of the first byte")),
-    request_body(content = Vec<u8>, content_type = "application/offset+octet-stream"),
+    request_body(content = inline(schema::Binary), content_type = "application/offset+octet-stream"),
     responses((status = 204)))]
 async fn append(
     State(rest): State<Rest>,
@@ -308,8 +314,8 @@ async fn append(
 }
 
 /// End an upload, or delete a file that no message shows (tus 1.0).
-#[utoipa::path(delete, path = "/v1/uploads/{upload}", tag = "files", params(("upload" = String, Path)),
-    responses((status = 204)))]
+#[utoipa::path(delete, path = "/v1/uploads/{upload}", tag = "files", operation_id = "delete_upload",
+    params(("upload" = String, Path)), responses((status = 204)))]
 async fn cancel(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,

@@ -7,7 +7,10 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Deserialize;
-use store::{accounts::UserRecord, members::RoomRecord};
+use store::{
+    accounts::{MAX_BLOCKS, UserRecord},
+    paging::joined_rooms,
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -20,8 +23,6 @@ use crate::rest::{
 
 /// The maximum number of ids in one query.
 const QUERY_IDS: usize = 100;
-/// Rooms of each user among which shared ones are looked for.
-const COMPARED_ROOMS: usize = 1_000;
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
@@ -49,7 +50,6 @@ struct UserSearch {
 
 /// The users whose profiles are wanted.
 #[derive(Deserialize, ToSchema)]
-#[schema(as = Ids)]
 struct UserIds {
     /// At most 100 user ids.
     #[schema(value_type = Vec<String>)]
@@ -57,8 +57,8 @@ struct UserIds {
 }
 
 /// List users, or find them by the beginning of their name or of a word in their display name.
-#[utoipa::path(get, path = "/v1/users", tag = "users", params(UserSearch),
-    responses((status = 200, body = Items<Profile>)))]
+#[utoipa::path(get, path = "/v1/users", tag = "users", operation_id = "list_users",
+    params(UserSearch), responses((status = 200, body = Items<Profile>)))]
 async fn find(
     State(rest): State<Rest>,
     Query(query): Query<UserSearch>,
@@ -69,8 +69,8 @@ async fn find(
 }
 
 /// Get many profiles at once. Users who don't exist are left out.
-#[utoipa::path(post, path = "/v1/users/query", tag = "users", request_body = UserIds,
-    responses((status = 200, body = All<Profile>)))]
+#[utoipa::path(post, path = "/v1/users/query", tag = "users", operation_id = "get_users",
+    request_body = UserIds, responses((status = 200, body = All<Profile>)))]
 async fn query(
     State(rest): State<Rest>,
     Json(query): Json<UserIds>,
@@ -83,28 +83,30 @@ async fn query(
 }
 
 /// Get a user's profile.
-#[utoipa::path(get, path = "/v1/users/{user}", tag = "users", params(("user" = String, Path)),
-    responses((status = 200, body = Profile)))]
+#[utoipa::path(get, path = "/v1/users/{user}", tag = "users", operation_id = "get_user",
+    params(("user" = String, Path)), responses((status = 200, body = Profile)))]
 async fn show(State(rest): State<Rest>, Path(user): Path<UserId>) -> Result<Answer<Profile>, Problem> {
     Ok(Answer(rest.profile(rest.existing_user(user).await?).await?))
 }
 
 /// List the rooms that both of you are members of, without direct rooms.
-#[utoipa::path(get, path = "/v1/users/{user}/rooms", tag = "users", params(("user" = String, Path)),
-    responses((status = 200, body = All<RoomView>)))]
+#[utoipa::path(get, path = "/v1/users/{user}/rooms", tag = "users", operation_id = "list_shared_rooms",
+    params(("user" = String, Path)), responses((status = 200, body = All<RoomView>)))]
 async fn shared(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<Answer<All<RoomView>>, Problem> {
-    let theirs: HashSet<RoomId> = rest.joined(user).await?.iter().map(|room| room.room).collect();
-    let mut both = rest.joined(caller.user).await?;
-    both.retain(|room| theirs.contains(&room.room));
-    Ok(Answer(All { items: both.into_iter().map(RoomView::from).collect() }))
+    let mine =
+        joined_rooms(&*rest.store, caller.user, |one| one.room.visibility != Visibility::Direct).await?;
+    let mine: HashSet<RoomId> = mine.items.iter().map(|one| one.room.room).collect();
+    let both = joined_rooms(&*rest.store, user, |one| mine.contains(&one.room.room)).await?;
+    Ok(Answer(All { items: both.items.into_iter().map(|one| one.room.into()).collect() }))
 }
 
 /// List the users you have blocked.
-#[utoipa::path(get, path = "/v1/me/blocks", tag = "users", responses((status = 200, body = All<Profile>)))]
+#[utoipa::path(get, path = "/v1/me/blocks", tag = "users", operation_id = "list_blocked_users",
+    responses((status = 200, body = All<Profile>)))]
 async fn blocks(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -116,8 +118,8 @@ async fn blocks(
 
 /// Block a user: they can't write to you in a direct room, and can't invite you to rooms. Neither of you sees any more
 /// whether the other one is online.
-#[utoipa::path(put, path = "/v1/me/blocks/{user}", tag = "users", params(("user" = String, Path)),
-    responses((status = 204)))]
+#[utoipa::path(put, path = "/v1/me/blocks/{user}", tag = "users", operation_id = "block_user",
+    params(("user" = String, Path)), responses((status = 204)))]
 async fn block(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -127,6 +129,10 @@ async fn block(
         return Err(Problem::new(ErrorCode::Invalid, "you can't block yourself"));
     }
     rest.existing_user(other).await?;
+    let blocked = rest.store.blocked_by(caller.user).await?;
+    if blocked.len() >= MAX_BLOCKS && !blocked.contains(&other) {
+        return Err(Problem::new(ErrorCode::TooMany, format!("you can block at most {MAX_BLOCKS} users")));
+    }
     rest.store.block(caller.user, other).await?;
     rest.users.blocked(caller.user);
     rest.in_direct_room(caller.user, other, RoomCommand::Block).await?;
@@ -134,8 +140,8 @@ async fn block(
 }
 
 /// Unblock a user.
-#[utoipa::path(delete, path = "/v1/me/blocks/{user}", tag = "users", params(("user" = String, Path)),
-    responses((status = 204)))]
+#[utoipa::path(delete, path = "/v1/me/blocks/{user}", tag = "users", operation_id = "unblock_user",
+    params(("user" = String, Path)), responses((status = 204)))]
 async fn unblock(
     State(rest): State<Rest>,
     SignedIn(caller): SignedIn,
@@ -151,13 +157,6 @@ impl RestContext {
     pub(crate) async fn existing_user(&self, user: UserId) -> Result<UserRecord, Problem> {
         let found = self.store.user(user).await?;
         found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))
-    }
-
-    /// The rooms that a user has joined, without direct ones.
-    async fn joined(&self, user: UserId) -> Result<Vec<RoomRecord>, Problem> {
-        let rooms = self.store.rooms_of(user, None, COMPARED_ROOMS).await?.items.into_iter();
-        let joined = rooms.filter(|one| one.member.is_joined() && one.room.visibility != Visibility::Direct);
-        Ok(joined.map(|one| one.room).collect())
     }
 
     /// Whether `user` has blocked `other`.

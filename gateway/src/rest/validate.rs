@@ -2,18 +2,17 @@
 
 use std::borrow::Cow;
 
-use protocol::limits;
+use protocol::{limits, markup::is_blank};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::{
     auth::common_passwords,
+    mail::{MailAddress, Mailer},
     rest::problem::{FieldProblem, Problem},
 };
 
 /// The minimum length of a user name, in characters.
 const NAME_CHARS_LEAST: usize = 3;
-/// The maximum length of an e-mail address, by RFC 5321.
-const EMAIL_BYTES: usize = 254;
 /// The maximum length of a device label, in characters.
 const LABEL_CHARS: usize = 64;
 /// The maximum length of a status text, in characters.
@@ -84,20 +83,14 @@ impl Validator {
         self.line("full_name", name, limits::DISPLAY_NAME_CHARS)
     }
 
-    /// An e-mail address. Only its form is checked: one `@`, something before it, and a domain with a dot or
-    /// `localhost`.
-    pub(crate) fn email(&mut self, email: &str) -> String {
+    /// An e-mail address that can get mail: from `mailer`, if this server sends any.
+    pub(crate) fn email(&mut self, email: &str, mailer: Option<&Mailer>) -> String {
         let email = email.trim();
-        let shaped = email.rsplit_once('@').is_some_and(|(local, domain)| {
-            let labels = || domain.split('.');
-            let plain = |c: char| c.is_alphanumeric() || c == '-';
-            !local.is_empty()
-                && !local.contains(['@', ' '])
-                && (labels().count() > 1 || domain == "localhost")
-                && labels().all(|label| !label.is_empty() && label.chars().all(plain))
-        });
-        let printable = !email.chars().any(|c| c.is_control() || c.is_whitespace());
-        self.require(shaped && printable && email.len() <= EMAIL_BYTES, "email", "not an e-mail address");
+        let checked =
+            MailAddress::parse(email).and_then(|to| mailer.map_or(Ok(()), |mailer| mailer.check(&to)));
+        if let Err(reason) = checked {
+            self.require(false, "email", reason.to_string());
+        }
         email.to_owned()
     }
 
@@ -139,20 +132,21 @@ impl Validator {
 
     /// A device label. A long one is cut instead of refused, because a program may have chosen it.
     pub(crate) fn label(label: Option<&str>, client: Option<&str>) -> String {
-        let text = label.filter(|label| !label.trim().is_empty()).or(client).unwrap_or("unknown");
+        let text = label.filter(|label| !is_blank(label)).or(client).unwrap_or("unknown");
         text.trim().nfc().filter(|c| is_visible(*c)).take(LABEL_CHARS).collect()
     }
 
     /// The name of a file, without folders. A long one is cut in front of its extension, because a program may have chosen it.
     pub(crate) fn file_name(name: &str) -> String {
         let name = name.rsplit(['/', '\\']).next().unwrap_or_default();
-        let name: String = name.trim().nfc().filter(|c| is_visible(*c)).collect();
+        let name: String = name.nfc().filter(|c| is_visible(*c)).collect();
+        let name = name.trim();
         let (stem, extension) = match name.rsplit_once('.') {
             Some((stem, extension)) if extension.chars().count() <= EXTENSION_CHARS => (stem, extension),
-            Some(_) | None => (name.as_str(), ""),
+            Some(_) | None => (name, ""),
         };
         if name.chars().count() <= FILE_NAME_CHARS {
-            return if name.is_empty() { "file".to_owned() } else { name };
+            return if name.chars().all(|c| c == '.') { "file" } else { name }.to_owned();
         }
         let stem: String = stem.chars().take(FILE_NAME_CHARS - 1 - EXTENSION_CHARS).collect();
         if extension.is_empty() { stem } else { format!("{stem}.{extension}") }
@@ -162,7 +156,11 @@ impl Validator {
     fn line(&mut self, field: &'static str, text: &str, most: usize) -> String {
         let text: String = text.trim().nfc().collect();
         self.require(text.chars().count() <= most, field, format!("must have at most {most} characters"));
-        self.require(text.chars().all(is_visible), field, "must not contain control characters");
+        if text.chars().all(is_visible) {
+            self.require(text.is_empty() || !is_blank(&text), field, "must have a visible character");
+        } else {
+            self.require(false, field, "must not contain control characters");
+        }
         text
     }
 }
@@ -171,7 +169,7 @@ impl Validator {
 /// of the text, with which one name could look like another.
 fn is_visible(c: char) -> bool {
     let changes_direction =
-        matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{2069}' | '\u{200e}' | '\u{200f}');
+        matches!(c, '\u{202a}'..='\u{202e}' | '\u{2066}'..='\u{206f}' | '\u{200e}' | '\u{200f}' | '\u{61c}');
     let breaks_line = matches!(c, '\u{2028}' | '\u{2029}' | '\u{feff}');
     !(c.is_control() || changes_direction || breaks_line)
 }
@@ -207,6 +205,30 @@ mod tests {
     }
 
     #[test]
+    fn no_name_is_invisible_or_turns_what_follows() {
+        let kinds =
+            [Validator::display_name, Validator::full_name, Validator::room_name, Validator::status_text];
+        for check in kinds {
+            for bad in [
+                "\u{200b}",
+                "\u{3164}",
+                "\u{2800} \u{2800}",
+                "\u{200d}\u{fe0f}",
+                "\u{e0041}",
+                "a\u{61c}",
+                "a\u{2067}",
+            ] {
+                assert_eq!(breaks(|rules| drop(check(rules, bad))), 1, "{bad:?}");
+            }
+            let scotland = "🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}";
+            for good in ["علی\u{200c}رضا", "ශ්\u{200d}රී", "👩\u{200d}💻", "❤\u{fe0f}", scotland]
+            {
+                assert_eq!(breaks(|rules| assert_eq!(check(rules, good), good)), 0, "{good:?}");
+            }
+        }
+    }
+
+    #[test]
     fn passwords_are_measured_in_their_composed_form_and_not_common() {
         assert_eq!(breaks(|rules| rules.password("password", "e\u{301}e\u{301}e\u{301}a")), 1, "7 bytes");
         assert_eq!(breaks(|rules| rules.password("password", "12 45 78")), 0);
@@ -217,10 +239,10 @@ mod tests {
     #[test]
     fn addresses_and_colours_have_a_format() {
         for good in ["a@b.c", "a.b+c@localhost", "ä@bücher.example"] {
-            assert_eq!(breaks(|rules| drop(rules.email(good))), 0, "{good}");
+            assert_eq!(breaks(|rules| drop(rules.email(good, None))), 0, "{good}");
         }
         for bad in ["a", "a@", "@b.c", "a@b", "a@b..c", "a b@c.d", "a@b@c.d", "a@b.c\n.d"] {
-            assert_eq!(breaks(|rules| drop(rules.email(bad))), 1, "{bad}");
+            assert_eq!(breaks(|rules| drop(rules.email(bad, None))), 1, "{bad}");
         }
         assert_eq!(breaks(|rules| drop(rules.colour("#A0b1c2"))), 0);
         for bad in ["", "a0b1c2", "#a0b1c", "#a0b1cg", "#a0b1c2d"] {
@@ -237,6 +259,8 @@ mod tests {
             ("gpj.\u{202e}exe", "gpj.exe"),
             ("", "file"),
             ("a/", "file"),
+            ("..", "file"),
+            ("\u{7} . ", "file"),
         ] {
             assert_eq!(Validator::file_name(given), kept, "{given:?}");
         }

@@ -1,7 +1,8 @@
 //! The JSON of users, rooms and members in responses.
 
 use protocol::{
-    DeviceId, Entry, ErrorCode, FileId, InviteId, Millis, RoomId, Seq, UserId,
+    DeviceId, ErrorCode, FileId, InviteId, Millis, RoomId, Seq, UserId,
+    current::CurrentMessage,
     entry::{Durability, HistoryAccess, Role, Visibility},
 };
 use serde::{Deserialize, Serialize};
@@ -77,6 +78,9 @@ pub(crate) struct Profile {
 impl From<UserRecord> for Profile {
     fn from(user: UserRecord) -> Self {
         let UserRecord { user: id, name, display_name, colour, avatar, disabled, .. } = user;
+        // Released servers took names of invisible characters.
+        let display_name =
+            if protocol::markup::is_blank(&display_name) { name.clone() } else { display_name };
         Self { id, name, display_name, colour, avatar, disabled, status: None }
     }
 }
@@ -146,6 +150,7 @@ impl RestContext {
 
 /// A device that is signed in.
 #[derive(Debug, Serialize, ToSchema)]
+#[schema(as = Device)]
 pub(crate) struct DeviceView {
     /// The device's id.
     #[schema(value_type = String)]
@@ -252,10 +257,10 @@ pub(crate) struct MyRoom {
     /// Your read mark: the sequence number of the last entry you have read; members only.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) read_seq: Option<Seq>,
-    /// The newest entry; only in lists, and only for members.
+    /// The newest message that the room shows and you may read, as it is now; members only.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<schema::Entry>)]
-    pub(crate) last: Option<Entry>,
+    pub(crate) last: Option<CurrentMessage>,
     /// The other user of a direct room.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) peer: Option<Profile>,
@@ -270,7 +275,6 @@ pub(crate) struct MyRoom {
 /// A user's membership of a room. `none`: neither a member, nor invited, nor banned.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
 #[serde(rename_all = "snake_case")]
-#[schema(as = Standing)]
 pub(crate) enum MembershipState {
     /// A member.
     Joined,

@@ -81,17 +81,21 @@ impl UnidentifiedSocket {
             match self.socket.next().await {
                 SocketEvent::Frame(Ok(ClientFrame::Identify(request))) => return Ok(request),
                 SocketEvent::Frame(_) => return Err(SocketEnd::Close(CloseCode::ProtocolError)),
-                SocketEvent::Control if controls < EARLY_CONTROLS => controls += 1,
-                SocketEvent::Control => return Err(SocketEnd::Close(CloseCode::Flood)),
+                SocketEvent::Control | SocketEvent::Pong(_) if controls < EARLY_CONTROLS => controls += 1,
+                SocketEvent::Control | SocketEvent::Pong(_) => {
+                    return Err(SocketEnd::Close(CloseCode::Flood));
+                }
                 SocketEvent::Stop(_) => return Err(SocketEnd::Close(CloseCode::GoingAway)),
                 SocketEvent::Ended(ending) => return Err(ending),
-                SocketEvent::Tick | SocketEvent::Notice(_) => {}
+                SocketEvent::Tick | SocketEvent::Report | SocketEvent::Notice(_) => {}
             }
         }
     }
 
     async fn check(&self, request: &Identify, identifier: &dyn Identifier) -> Result<Identity, ErrorCode> {
-        let credential = match (&request.token, &request.ticket, &self.ticket) {
+        let [token, ticket, in_address] = [&request.token, &request.ticket, &self.ticket]
+            .map(|text| text.as_deref().filter(|text| !text.is_empty()));
+        let credential = match (token, ticket, in_address) {
             (Some(token), _, _) => Credential::Token(token),
             (None, Some(ticket), _) | (None, None, Some(ticket)) => Credential::Ticket(ticket),
             (None, None, None) => return Err(ErrorCode::Unauthenticated),

@@ -22,7 +22,11 @@ impl SessionContext {
             }),
             Work::CatchUp { room, at, limit } => Box::pin(async move {
                 let page = gateway.rooms.missed_page(session.user, room, at, limit);
-                WorkResult::CatchUp { room, at, read: in_time(deadline, page).await }
+                let read = in_time(deadline, page).await;
+                if let Ok(page) = &read {
+                    gateway.rooms.readable_from(room, session.id, page.first);
+                }
+                WorkResult::CatchUp { room, at, read }
             }),
             Work::Mark(mark) => Box::pin(async move {
                 let read = gateway.rooms.mark_read(&gateway.users, session.user, mark.room, mark.seq);

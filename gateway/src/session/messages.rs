@@ -137,6 +137,17 @@ pub(super) enum SocketEnd {
     Reset,
 }
 
+impl SocketEnd {
+    /// The server's reason to close, if it has one.
+    pub(super) fn code(self) -> Option<CloseCode> {
+        match self {
+            Self::Close(code) => Some(code),
+            Self::Reset => Some(CloseCode::Slow),
+            Self::Disconnected => None,
+        }
+    }
+}
+
 /// What the last poll of a socket has written.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct WriteProgress {

@@ -6,6 +6,7 @@ use std::{
     time::Duration,
 };
 
+use super::reports::SocketReports;
 use crate::{Counters, counters::UnsentFrames, outbox::SocketOutbox};
 
 /// Between two clients that reconnect: hundreds are back within a second, and take a quarter of one core on the other
@@ -13,7 +14,10 @@ use crate::{Counters, counters::UnsentFrames, outbox::SocketOutbox};
 const RECONNECT_INTERVAL: Duration = Duration::from_millis(1);
 
 #[derive(Default)]
-pub(crate) struct SessionRegistry(Mutex<Sockets>);
+pub(crate) struct SessionRegistry {
+    sockets: Mutex<Sockets>,
+    pub(crate) reports: Arc<SocketReports>,
+}
 
 #[derive(Default)]
 struct Sockets {
@@ -76,7 +80,7 @@ impl SessionRegistry {
     }
 
     fn lock(&self) -> MutexGuard<'_, Sockets> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+        self.sockets.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -98,5 +102,15 @@ impl Meter {
     /// What waits to be sent in all outboxes. Takes some 0.1 µs for each.
     pub fn unsent(&self) -> UnsentFrames {
         self.registry.unsent()
+    }
+
+    /// Bytes that all WebSockets take while they are idle, without TLS and the kernel's buffers.
+    pub fn socket_bytes(&self) -> usize {
+        self.registry.lock().open.len() * super::idle_bytes()
+    }
+
+    /// Reports on the sockets of single users.
+    pub fn reports(&self) -> Arc<SocketReports> {
+        Arc::clone(&self.registry.reports)
     }
 }

@@ -31,8 +31,12 @@ use crate::{
 pub(super) enum SocketEvent {
     /// The client sent a frame, or something that is none.
     Frame(Result<ClientFrame, DecodeError>),
-    /// A ping or pong.
+    /// A ping, or a pong without payload.
     Control,
+    /// A pong with this payload.
+    Pong(Bytes),
+    /// An operator asks for the session's state.
+    Report,
     /// An actor tells the session something.
     Notice(Notice),
     /// The session's timer has fired.
@@ -94,9 +98,9 @@ impl SessionSocket {
         let _ = self.outbox.push(&[bytes], FrameClass::Answer);
     }
 
-    pub(super) fn ping(&mut self) {
+    pub(super) fn ping(&mut self, payload: Bytes) {
         // `feed` hands it to the outbox, which takes it at once or ends the session.
-        let _ = self.web.feed(Message::Ping(Bytes::new())).now_or_never();
+        let _ = self.web.feed(Message::Ping(payload)).now_or_never();
     }
 
     /// The next event.
@@ -114,6 +118,7 @@ impl SessionSocket {
                 Signal::Stop(after) => SocketEvent::Stop(after),
                 Signal::End(code) => SocketEvent::Ended(SocketEnd::Close(code)),
                 Signal::Tick => SocketEvent::Tick,
+                Signal::Report => SocketEvent::Report,
                 Signal::Notice(notice) => SocketEvent::Notice(notice),
             });
         }
@@ -132,6 +137,7 @@ impl SessionSocket {
             return Poll::Ready(match read {
                 Some(Ok(Message::Text(text))) => self.frame(Encoding::Json, text.as_bytes()),
                 Some(Ok(Message::Binary(bytes))) => self.frame(Encoding::MessagePack, &bytes),
+                Some(Ok(Message::Pong(payload))) if !payload.is_empty() => SocketEvent::Pong(payload),
                 Some(Ok(Message::Ping(_) | Message::Pong(_))) => SocketEvent::Control,
                 // tungstenite answers it at the next poll, which finds the end.
                 Some(Ok(Message::Close(_) | Message::Frame(_))) => continue,
@@ -147,7 +153,11 @@ impl SessionSocket {
         if encoding != self.outbox.encoding() {
             return SocketEvent::Ended(SocketEnd::Close(CloseCode::ProtocolError));
         }
-        SocketEvent::Frame(encoding.decode_client(bytes))
+        let frame = encoding.decode_client(bytes);
+        if matches!(frame, Ok(ClientFrame::Identify(_))) {
+            self.outbox.set_features(encoding.decode_features(bytes));
+        }
+        SocketEvent::Frame(frame)
     }
 
     /// Adds what the outbox has counted to the metrics, and frees memory that an idle connection does not need.

@@ -16,7 +16,8 @@ use std::{sync::Arc, time::Duration};
 
 use actors::{Notice, session::Refusal};
 use protocol::{
-    ClientFrame, CloseCode, DecodeError, DeviceId, ErrorCode, Millis, RoomId, ServerFrame, SessionId, UserId,
+    ClientFrame, CloseCode, DecodeError, DeviceId, ErrorCode, Millis, RoomId, Seq, ServerFrame, SessionId,
+    UserId,
     client::{PresenceStatus, RequestId},
     server::{Goodbye, Pong},
 };
@@ -111,6 +112,11 @@ impl SessionState {
     /// The rooms that are open or being opened.
     pub(super) fn rooms(&self) -> impl Iterator<Item = RoomId> {
         self.rooms.all()
+    }
+
+    /// The rooms that the client reads from the log, each with its position.
+    pub(super) fn rooms_behind(&self) -> impl Iterator<Item = (RoomId, Seq)> {
+        self.rooms.all_behind()
     }
 
     /// When [`SessionInput::Tick`] is due, if the oldest unanswered send was last tried at `oldest_send`.

@@ -10,13 +10,14 @@ use std::{
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId};
 use store::{
-    Accounts, Audit, Emails, Files, Listing, Marks, Members, Notifications, People, RoomLog, StoreError,
-    Threads,
+    Accounts, Audit, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People, Preferences,
+    RoomLog, StoreError, Threads,
     accounts::{NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
     audit::AuditRecord,
     emails::{Digest, EmailConfirmation, MailLink},
-    files::{FileCheck, FileOwner, FileRecord, FileSpace, SharedContent},
+    files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
     log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
+    log_index::{BucketIndex, EditRecord},
     members::{
         DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
     },
@@ -24,6 +25,7 @@ use store::{
     notifications::{NotificationSettings, PushSubscription, RoomNotifications, UserNotifications},
     openings::Opening,
     people::{Report, StatusText},
+    preferences::{PreferenceChanges, PreferenceValues},
     retention::RetentionPolicy,
     threads::{FollowedThread, ThreadEntry},
 };
@@ -320,9 +322,16 @@ pass_on! { RoomLog:
     fn writer_marks(room: RoomId, after: Option<WriterId>, limit: usize) -> Vec<WriterMark>;
     fn put_derived(room: RoomId, derived: &DerivedUpdates) -> ();
     fn erase(room: RoomId, rows: &[Row]) -> bool;
+    fn replace_body(room: RoomId, row: &Row, body: &protocol::Body) -> bool;
     fn retention_state(room: RoomId) -> RetentionState;
     fn set_oldest_bucket(room: RoomId, oldest: u64) -> ();
     fn empty_bucket(room: RoomId, bucket: u64, now: Millis) -> ();
+}
+
+pass_on! { LogIndex:
+    fn bucket_indexes(room: RoomId, first: u64) -> Vec<BucketIndex>;
+    fn edits(room: RoomId, targets: &[Seq]) -> Vec<EditRecord>;
+    fn put_bucket_index(room: RoomId, index: BucketIndex, edits: &[EditRecord]) -> ();
 }
 
 pass_on! { Members:
@@ -362,6 +371,9 @@ pass_on! { Accounts:
     fn block(user: UserId, other: UserId) -> ();
     fn unblock(user: UserId, other: UserId) -> ();
     fn blocked_by(user: UserId) -> Vec<UserId>;
+    fn stranger_counts(user: UserId) -> Option<String>;
+    fn replace_stranger_counts(user: UserId, old: Option<&str>, new: &str) -> bool;
+    fn count_sign_ins(user: UserId) -> usize;
     fn create_sign_in(sign_in: &SignIn) -> ();
     fn sign_in(device: DeviceId) -> Option<SignIn>;
     fn sign_ins(user: UserId) -> Vec<SignIn>;
@@ -380,15 +392,22 @@ pass_on! { People:
     fn set_status_text(user: UserId, status: Option<&StatusText>) -> ();
     fn status_texts(users: &[UserId]) -> Vec<Option<StatusText>>;
     fn put_report(to: RoomId, report: &Report) -> ();
-    fn reports(to: RoomId, limit: usize) -> Vec<Report>;
+    fn reports(to: RoomId, cursor: Option<&str>, limit: usize) -> Listing<Report>;
+    fn reported_by(to: RoomId, reporter: UserId) -> Vec<(RoomId, Seq)>;
+    fn erase_reports(user: UserId) -> ();
     fn delete_reports(to: RoomId, room: RoomId, seq: Seq) -> ();
+}
+
+pass_on! { Preferences:
+    fn preferences(user: UserId) -> PreferenceValues;
+    fn change_preferences(user: UserId, changes: &PreferenceChanges) -> Option<PreferenceValues>;
 }
 
 pass_on! { Threads:
     fn thread_entries(room: RoomId, first: Seq, last: Seq, limit: usize) -> Vec<ThreadEntry>;
     fn follow_thread(user: UserId, room: RoomId, root: Seq, following: bool, at: Millis) -> ();
     fn thread_followers(room: RoomId, root: Seq) -> Vec<UserId>;
-    fn threads_of(user: UserId) -> Vec<FollowedThread>;
+    fn threads_in(user: UserId, room: RoomId) -> Vec<FollowedThread>;
     fn thread_of(user: UserId, room: RoomId, root: Seq) -> FollowedThread;
     fn put_thread_mark(user: UserId, room: RoomId, root: Seq, seq: Seq) -> ();
 }
@@ -400,6 +419,7 @@ pass_on! { Files:
     fn delete_file(file: &FileRecord) -> ();
     fn files_of(owner: FileOwner, cursor: Option<&str>, limit: usize) -> Listing<FileId>;
     fn file_space(owner: FileOwner) -> FileSpace;
+    fn file_usage(owner: FileOwner) -> FileUsage;
     fn share_content(hash: [u8; 32], file: FileId, key: FileId) -> SharedContent;
     fn release_content(hash: [u8; 32], file: FileId, key: FileId) -> Vec<FileId>;
     fn file_uses(room: RoomId, file: FileId) -> Vec<Seq>;
@@ -427,6 +447,7 @@ pass_on! { Marks:
     fn put_read_mark(user: UserId, room: RoomId, seq: Seq) -> Seq;
     fn read_marks(user: UserId, rooms: &[RoomId]) -> Vec<Seq>;
     fn mentions(user: UserId) -> Vec<(RoomId, Seq)>;
+    fn mentions_in(user: UserId, room: RoomId) -> Vec<Seq>;
     fn delete_mentions(user: UserId, room: RoomId, upto: Seq) -> ();
     fn put_last_seen(user: UserId, at: Millis) -> ();
     fn last_seen(users: &[UserId]) -> Vec<Option<Millis>>;

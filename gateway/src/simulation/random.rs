@@ -1,6 +1,6 @@
 //! Random numbers from a seed, and a clock that follows the simulation's time.
 
-use std::sync::Mutex;
+use std::{sync::Mutex, time::Duration};
 
 use actors::{Clock, SecureRandom};
 use protocol::Millis;
@@ -62,5 +62,9 @@ impl WallClock {
 impl Clock for WallClock {
     fn now(&self) -> Millis {
         START + self.ahead + self.began.elapsed().as_millis() as u64
+    }
+
+    fn uptime(&self) -> Duration {
+        self.began.elapsed()
     }
 }

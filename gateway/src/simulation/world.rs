@@ -9,11 +9,12 @@ use client::{
     record::Seen,
 };
 use protocol::{
-    Body, ErrorCode, Kind, RoomId, Seq, UserId,
+    Body, DeviceId, ErrorCode, Kind, Millis, RoomId, Seq, UserId,
     entry::{Durability, HistoryAccess, Membership, MembershipChange, Visibility},
 };
 use store::{
-    Marks, Members, RoomLog,
+    Accounts, Marks, Members, RoomLog,
+    accounts::{SignIn, TokenFamily},
     log::{DURABLE_INCARNATION, Row},
     reader,
 };
@@ -100,6 +101,9 @@ impl World {
                 }
                 sleep(Duration::from_millis(50)).await;
             }
+        }
+        for (user, device) in DEVICES.into_iter().chain(IDLE_DEVICES) {
+            servers.database.memory.create_sign_in(&sign_in(user, device)).await.expect("memory never fails");
         }
         let mut start = |(user, device)| Person::start(user, device, random, &servers, began);
         let people: Vec<Person> = DEVICES.into_iter().map(&mut start).collect();
@@ -276,7 +280,7 @@ impl World {
                     person.client.caught_up(room, head).await;
                 }
             };
-            if tokio::time::timeout_at(deadline, arrived).await.is_err() {
+            if tokio::time::timeout_at(deadline, arrived).await.is_err() || person.client.ending().is_some() {
                 self.wrong.push(format!("progress: {} waits: {}", person.user, person.client.waiting()));
             }
         }
@@ -303,14 +307,16 @@ impl World {
         }
     }
 
-    /// The messages behind a user's read mark, counted in the log.
+    /// The messages behind a user's read mark that are not deleted, counted in the log.
     async fn unread(&self, user: UserId, room: RoomId) -> u64 {
         let store = &self.servers.database.memory;
         let mark = store.read_marks(user, &[room]).await.expect("the memory answers")[0];
         let member = store.member(room, user).await.expect("the memory answers");
         let read = mark.max(member.map_or(0, |member| member.joined_seq));
         let rows = self.rows(room).await;
-        rows.iter().filter(|row| row.seq > read && row.kind.is_message()).count() as u64
+        let deleted: Vec<Seq> = rows.iter().filter_map(|row| Some(row.deletion()?.target)).collect();
+        let unread = rows.iter().filter(|row| row.seq > read && row.kind.is_message());
+        unread.filter(|row| !deleted.contains(&row.seq)).count() as u64
     }
 
     /// The last user leaves. The others have to see that, and each other.
@@ -459,4 +465,17 @@ fn received_while_absent<'a>(
             |(from, until): &Absence| line.seq > *from && until.is_none_or(|until| stored < until);
         absences.iter().any(is_absent).then_some(line.seq)
     })
+}
+
+/// Servers look it up after a link was down, and end the sessions of a device that has none.
+fn sign_in(user: u128, device: u128) -> SignIn {
+    SignIn {
+        device: DeviceId::from_u128(device),
+        user: UserId::from_u128(user),
+        label: String::new(),
+        created_at: 0,
+        last_used_at: 0,
+        expires_at: Millis::MAX,
+        tokens: TokenFamily { current: [0; 32], previous: None, rotated_at: 0 },
+    }
 }

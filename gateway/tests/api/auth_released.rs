@@ -6,6 +6,7 @@ use std::{
     fs,
     net::{IpAddr, Ipv4Addr},
     sync::Arc,
+    time::Duration,
 };
 
 use actors::{Clock, SecureRandom};
@@ -23,6 +24,10 @@ struct FixedClock(Millis);
 impl Clock for FixedClock {
     fn now(&self) -> Millis {
         self.0
+    }
+
+    fn uptime(&self) -> Duration {
+        Duration::ZERO
     }
 }
 

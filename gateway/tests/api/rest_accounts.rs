@@ -5,6 +5,7 @@ use http::header;
 use protocol::{CloseCode, ErrorCode};
 use rookery_gateway::auth::{Credential, Identity, throttle::ThrottlePolicy};
 use serde_json::json;
+use store::accounts::ProfileChange;
 
 use crate::support::{
     eventually,
@@ -53,6 +54,27 @@ async fn invalid_fields_of_an_account_are_named() {
     let change = json!({ "display_name": "Ann ", "colour": "#ABCDEF", "full_name": "" });
     let me = server.patch("/v1/me").by(&ann).json(change).send().await.expect(200).json();
     assert_eq!((me["display_name"].as_str(), me["colour"].as_str()), (Some("Ann"), Some("#abcdef")));
+}
+
+#[tokio::test]
+async fn an_invisible_name_is_refused_and_a_stored_one_is_replaced_by_the_user_name() {
+    let server = server().await;
+    let ann = server.sign_up("ann").await;
+    let blank = "\u{3164}\u{200b}";
+    for (request, field) in [
+        (server.patch("/v1/me"), "display_name"),
+        (server.put("/v1/me/status"), "text"),
+        (server.post("/v1/rooms"), "name"),
+    ] {
+        let mut body = json!({ field: blank });
+        if field == "name" {
+            body["visibility"] = "public".into();
+        }
+        assert_eq!(request.by(&ann).json(body).send().await.expect(400).fields(), [field]);
+    }
+    let change = ProfileChange { display_name: Some(blank.to_owned()), ..ProfileChange::default() };
+    server.store.update_profile(ann.id, &change).await.unwrap();
+    assert_eq!(server.get("/v1/me").by(&ann).send().await.expect(200).json()["display_name"], "ann");
 }
 
 #[tokio::test]

@@ -241,6 +241,7 @@ impl Scene {
             .replace("{token}", "guessed")
             + match (route.method.as_str(), route.path) {
                 ("GET", "/v1/rooms/{room}/threads") => "?from=1&to=9",
+                ("GET", "/v1/rooms/{room}/messages") => "?seqs=1,3",
                 ("GET", "/v1/search") => "?q=hello",
                 _ => "",
             }
@@ -277,6 +278,7 @@ impl Scene {
             ("POST", "/v1/password-reset") => json!({ "name": "owner" }),
             ("PUT", "/v1/password-reset") => json!({ "token": "guessed", "new_password": PASSWORD }),
             ("PUT", "/v1/me/blocks/{user}") => return None,
+            ("PATCH", "/v1/me/preferences") => json!({ "values": { "theme": "dark" } }),
             ("PUT", "/v1/me/status") => json!({ "text": "working" }),
             ("POST", "/v1/rooms/{room}/entries/{seq}/report") => json!({ "reason": "spam" }),
             ("PUT", "/v1/me/notifications") | ("PUT", "/v1/rooms/{room}/notifications") => json!({}),

@@ -1,10 +1,12 @@
 //! What holds for every answer: headers, refusals, documents, the web client.
 
+use std::collections::BTreeSet;
+
 use futures_util::FutureExt;
 use http::{Method, header};
 use protocol::limits;
 use rookery_gateway::rest::{Advice, RestSettings};
-use rookery_test_surface::{assert_kept, documents};
+use rookery_test_surface::{assert_kept_as, documents, rest::promises};
 use serde_json::{Value, json};
 
 use crate::support::rest::{ORIGIN, RestServer, lenient, server, server_with};
@@ -143,9 +145,36 @@ async fn documents_are_served() {
 }
 
 #[tokio::test]
+async fn the_document_describes_and_names_everything() {
+    let api = server().await.get("/v1/openapi.json").send().await.expect(200).json();
+    let mut names = BTreeSet::new();
+    for (path, item) in api["paths"].as_object().unwrap() {
+        for (method, operation) in item.as_object().unwrap() {
+            let name = operation["operationId"].as_str().unwrap();
+            assert!(name.contains('_'), "{method} {path}: `{name}` needs a verb and a noun");
+            assert!(names.insert(name), "{method} {path}: another operation is called `{name}`");
+            let tags = api["tags"].as_array().unwrap();
+            assert!(tags.iter().any(|tag| tag["name"] == operation["tags"][0]), "{name} has a known tag");
+            for (status, response) in operation["responses"].as_object().unwrap() {
+                let description = response["description"].as_str().unwrap_or_default();
+                assert!(!description.is_empty(), "{name} {status}");
+                assert!(description != "Done." || status == "204", "{name} {status} says what it answers");
+            }
+        }
+    }
+    for (name, schema) in api["components"]["schemas"].as_object().unwrap() {
+        let is_plain = name.starts_with(char::is_uppercase) && name.chars().all(char::is_alphabetic);
+        assert!(is_plain && !name.ends_with("View"), "{name}");
+        assert!(schema["description"].is_string(), "{name} is described");
+        // Generators for Go give this name to the constructor.
+        assert!(api["components"]["schemas"][format!("New{name}")].is_null(), "New{name}");
+    }
+}
+
+#[tokio::test]
 async fn public_surface_of_rest_is_kept() {
     let api = server().await.get("/v1/openapi.json").send().await.expect(200).json();
-    assert_kept("openapi", &documents::openapi(&api));
+    assert_kept_as("openapi", &documents::openapi(&api), promises);
 }
 
 /// The document's copies of the protocol's shapes against a fixture of the protocol.
@@ -170,7 +199,8 @@ async fn the_described_page_has_the_fields_of_the_protocols() {
         writer: Some(protocol::WriterId::from_u128(1)),
         n: Some(1),
     };
-    assert_eq!(described("Entry"), names(&serde_json::to_value(&entry).unwrap()));
+    let edited = protocol::current::CurrentMessage { entry: entry.clone(), edited_at: Some(2) };
+    assert_eq!(described("Entry"), names(&serde_json::to_value(edited).unwrap()));
     let page = protocol::server::Page {
         id: None,
         room: protocol::RoomId::from_u128(1),

@@ -155,3 +155,44 @@ async fn only_a_confirmed_address_gets_mails_and_only_where_the_server_sends_the
     choose(&without, &ann, "rooms", 404).await;
     assert_eq!(without.get("/v1/me/email").by(&ann).send().await.json().get("digest"), None);
 }
+
+#[tokio::test]
+async fn a_mail_has_edits_and_mentions_however_much_lies_between_and_no_markup() {
+    let server = server().await;
+    let (ann, bob, room, _) = ann_and_bob(&server).await;
+    choose(&server, &ann, "messages", 204).await;
+    let edited = send(&server, &bob, &room, mention(&ann, "at 8")).await;
+    for _ in 0..1_000 {
+        send(&server, &bob, &room, message("to nobody")).await;
+    }
+    send(&server, &bob, &room, mention(&ann, "`late`")).await;
+    let edit = json!({ "kind": "edit", "target": edited, "body": { "text": "at **9**" } });
+    send(&server, &bob, &room, edit).await;
+    server.clock.advance(DAY);
+    let text = &sent(&server).await[0].text;
+    assert!(text.contains("\n    @bob: at 9\n    @bob: late\n"), "{text}");
+}
+
+#[tokio::test]
+async fn strangers_come_last_in_a_mail_and_their_names_are_no_links() {
+    let server = server().await;
+    let ann = confirmed(&server, "ann", "ann@example.org").await;
+    choose(&server, &ann, "messages", 204).await;
+    let write = async |name: &str| {
+        let user = server.sign_up(name).await;
+        let room = server.put(&format!("/v1/direct/{}", ann.id)).by(&user).send().await.expect(200).json();
+        send(&server, &user, room["id"].as_str().unwrap(), message("Hello")).await;
+        user
+    };
+    for number in 0..25 {
+        write(&format!("bank{number}.example")).await;
+    }
+    let bob = write("bob.smith").await;
+    let room = server.put(&format!("/v1/direct/{}", bob.id)).by(&ann).send().await.expect(200).json();
+    send(&server, &bob, room["id"].as_str().unwrap(), message("Thank you")).await;
+    server.clock.advance(DAY);
+    let text = sent(&server).await.remove(0).text;
+    let titles: Vec<&str> = text.lines().filter(|line| line.starts_with("1 message from")).collect();
+    assert_eq!((titles.len(), titles[0]), (6, "1 message from @bob.smith"), "{text}");
+    assert!(text.contains("[.]example: Hello") && !text.contains(".example"), "{text}");
+}

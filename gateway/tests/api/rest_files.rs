@@ -116,6 +116,25 @@ async fn browsers_show_pictures_and_save_them_when_asked_to() {
 }
 
 #[tokio::test]
+async fn a_link_says_whether_a_picture_moves_also_if_an_older_server_has_stored_it() {
+    const FRAME: &[u8] = b"\x2c\0\0\0\0\x01\0\x01\0\0\x02\x02\x44\x01\0";
+    let gif = [b"GIF89a\x01\0\x01\0\x80\0\0\0\0\0\xff\xff\xff", FRAME, FRAME, b";"].concat();
+    let (server, room, ann, _) = with_room("all").await;
+    for (bytes, animated) in [(gif.as_slice(), json!(true)), (PICTURE, Value::Null)] {
+        let file = server.upload(&ann, room, "a", bytes).await;
+        let seq = server.send_files(&ann, room, &[&file]).await;
+        assert_eq!(server.links(&ann, room, &[(seq, &file)]).await[0]["animated"], animated);
+        server.idle().await;
+        let id: FileId = file["id"].as_str().unwrap().parse().unwrap();
+        let mut old = server.store.files(&[id]).await.unwrap().remove(0).unwrap();
+        let store::files::FileState::Ready(content) = &mut old.state else { panic!("{old:?}") };
+        content.picture.as_mut().unwrap().is_animated = None;
+        assert!(server.store.change_file(&old).await.unwrap());
+        assert_eq!(server.links(&ann, room, &[(seq, &file)]).await[0]["animated"], animated);
+    }
+}
+
+#[tokio::test]
 async fn only_messages_that_somebody_may_read_open_their_files() {
     let (server, room, ann, ben) = with_room("since_joined").await;
     let file = server.upload(&ann, room, "a.txt", b"hello").await;

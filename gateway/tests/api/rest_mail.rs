@@ -261,3 +261,34 @@ async fn a_device_that_is_known_is_not_delayed_when_it_signs_in_by_address() {
     let body = json!({ "name": "ann@example.org", "password": PASSWORD, "device_proof": proof });
     server.post("/v1/sessions").json(body).send().await.expect(200);
 }
+
+#[tokio::test]
+async fn an_address_that_would_get_no_mail_is_refused_with_the_reason() {
+    let server = server().await;
+    let ann = server.sign_up("ann").await;
+    let change = async |email: &str| {
+        server.put("/v1/me/email").by(&ann).json(json!({ "email": email, "password": PASSWORD })).send().await
+    };
+    for (email, reason) in [
+        ("ann..b@example.org", "two dots"),
+        ("ann,b@example.org", "must not contain ','"),
+        ("ann@-example.org", "domain"),
+        ("änn@example.org", "ASCII"),
+    ] {
+        let account = json!({ "name": "bob", "password": PASSWORD, "email": email });
+        for answer in [change(email).await, server.post("/v1/accounts").json(account).send().await] {
+            let answer = answer.expect(400);
+            assert!(answer.fields() == ["email"] && answer.text.contains(reason), "{email}: {}", answer.text);
+        }
+    }
+    server.mailer.takes_utf8().store(true, std::sync::atomic::Ordering::Relaxed);
+    change("änn@bücher.example").await.expect(200);
+}
+
+#[tokio::test]
+async fn nobody_mails_a_link_to_a_stranger_by_the_name_of_an_account() {
+    let server = server().await;
+    sign_up(&server, "www.bank.example", "stranger@example.org").await;
+    let text = server.mails().await.remove(0).text;
+    assert!(text.contains("account www[.]bank[.]example\n") && !text.contains("bank.example"), "{text}");
+}

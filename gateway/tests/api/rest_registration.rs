@@ -135,3 +135,25 @@ async fn a_link_to_a_deleted_room_creates_no_account() {
     register(&server, "bob", Some(&invite)).await.refused("invite_invalid");
     assert_eq!(server.store.user_by_name("bob").await.unwrap(), None);
 }
+
+#[tokio::test]
+async fn the_links_of_a_disabled_or_erased_administrator_lead_nowhere() {
+    for is_erased in [false, true] {
+        let (server, ann) = server_with_ann().await;
+        let (room, invite) = room_invite(&server, &ann, json!({})).await;
+        let (_, other) = server_invite(&server, 1).await;
+        let bob = signed_in(&register(&server, "bob", Some(&other)).await.expect(201));
+        let preview = async || server.post("/v1/invites/preview").by(&bob).json(invite.clone()).send().await;
+        preview().await.expect(200);
+        if is_erased {
+            server.store.erase_profile(ann.id).await.unwrap();
+        } else {
+            server.store.set_disabled(ann.id, true).await.unwrap();
+        }
+        preview().await.refused("invite_invalid");
+        let join = server.post(&format!("/v1/rooms/{room}/join")).by(&bob);
+        join.json(json!({ "invite_secret": invite["secret"] })).send().await.refused("invite_invalid");
+        register(&server, "eve", Some(&invite)).await.refused("invite_invalid");
+        assert_eq!(server.store.user_by_name("eve").await.unwrap(), None);
+    }
+}

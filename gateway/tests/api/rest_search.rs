@@ -1,10 +1,18 @@
 //! Search in messages over REST: what is found, and that nobody finds what they may not read.
 
-use std::time::{Duration, Instant};
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use protocol::{RoomId, Seq};
-use search::index::Forget;
+use search::{
+    EmbeddedIndex, IndexError, Indexer, MessageIndex,
+    index::{Candidates, Forget, IndexQuery, RoomUpdate},
+    query::Term,
+};
 use serde_json::{Value, json};
+use tokio_util::sync::CancellationToken;
 
 use crate::support::rest::{RestServer, SignedInUser, server_with_search};
 
@@ -164,6 +172,152 @@ async fn people_find_only_what_they_may_read_at_that_moment() {
     // A private room is like one that doesn't exist.
     let named = server.get("/v1/search?q=in:cellar").by(&eve).send().await.expect(400);
     assert_eq!(named.fields(), ["q"]);
+}
+
+#[tokio::test]
+async fn people_and_rooms_are_named_as_they_are_shown_and_hits_have_no_markup() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = server_with_search(folder.path()).await;
+    let (ann, cd, cm) =
+        (server.sign_up("ann").await, server.sign_up("cd1").await, server.sign_up("cm2").await);
+    let room = server.create_room(&ann, json!({ "name": "Ann's Back Yard", "visibility": "public" })).await;
+    for (person, name) in [(&cd, "Chloé Dupont"), (&cm, "Chloé O'Neil")] {
+        server.patch("/v1/me").by(person).json(json!({ "display_name": name })).send().await.expect(200);
+        server.join(person, room).await;
+    }
+    let sentence =
+        "we plan to meet at the old mill by the river on the first day of spring if it does not rain";
+    let long = server.send_message(&ann, room, sentence).await;
+    let star = server.send_message(&cd, room, "the **final** plan ⭐").await;
+    let draft = server.send_message(&cm, room, "a draft plan: www.example.org").await;
+    indexed(&server, &ann, "draft").await;
+    for (query, expected) in [
+        ("from:Chloé", &[draft, star][..]),
+        ("from:chloe plan", &[draft, star]),
+        ("from:Dupont", &[star]),
+        ("from:Chloé Dupont plan", &[star]),
+        ("from: “chloe o’neil”", &[draft]),
+        ("from:@cd1 from:me", &[star, long]),
+        ("plan -from:Chloé", &[long]),
+        ("in:Ann’s Back Yard final", &[star]),
+        ("plan -in:\"ann's back yard\"", &[]),
+        ("plan -draft", &[star, long]),
+        ("„final plan“", &[star]),
+        ("„plan final“", &[]),
+        ("⭐", &[star]),
+        ("plan?! \"fin", &[star]),
+        ("has:link", &[draft]),
+        (sentence, &[long]),
+    ] {
+        assert_eq!(found(&server, &ann, query).await, expected, "{query}");
+    }
+    assert_eq!(texts(&search(&server, &ann, "final").await["items"][0]["text"]), "the [final] plan ⭐");
+
+    // It is 08:00 UTC on 15 January. Nine hours behind, that is the day before.
+    for (offsets, count) in [("", 0), ("2027-01-15:-480", 0), ("2027-01-14:0,2027-01-15:-540", 3)] {
+        let path = format!("{}&day_offsets={offsets}", path("on:2027-01-14"));
+        let answer = server.get(&path).by(&ann).send().await.expect(200).json();
+        assert_eq!(answer["items"].as_array().unwrap().len(), count, "{offsets}");
+    }
+}
+
+#[tokio::test]
+async fn what_somebody_may_not_read_leaves_no_trace_in_an_answer() {
+    let folder = tempfile::tempdir().unwrap();
+    let server = server_with_search(folder.path()).await;
+    let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
+    let eve = server.sign_up("eve").await;
+    server.put(&format!("/v1/direct/{}", bob.id)).by(&ann).send().await;
+    let direct = actors::rooms::direct_room(ann.id, bob.id);
+    let late = json!({ "name": "Late", "visibility": "public", "history": "since_joined" });
+    let (late, opened) = (server.create_room(&ann, late.clone()).await, server.create_room(&ann, late).await);
+    // More rooms than are looked up in advance, with an older message that she may read.
+    let mut readable = 0;
+    for number in 0..12 {
+        let own = server.create_room(&eve, json!({ "name": "Own", "visibility": "private" })).await;
+        if number == 0 {
+            readable = server.send_message(&eve, own, "apples").await;
+        }
+    }
+    server.clock.advance(1_000);
+    for room in [direct, late, opened] {
+        for _ in 0..6 {
+            server.send_message(&ann, room, "secret apples").await;
+        }
+        server.send_message(&ann, room, &format!("last{room}")).await;
+        indexed(&server, &ann, &format!("last{room}")).await;
+    }
+    let all = json!({ "history": "all" });
+    server.patch(&format!("/v1/rooms/{opened}")).by(&ann).json(all).send().await.expect(200);
+    server.join(&eve, late).await;
+    server.join(&eve, opened).await;
+    let answer = async |query: &str, more: &str| {
+        server.get(&format!("{}&limit=1{more}", path(query))).by(&eve).send().await.expect(200).text
+    };
+    let nothing = answer(&format!("secret in:{}", RoomId::from_u128(404)), "").await;
+    for place in [
+        format!("in:{direct}"),
+        format!("in:{late}"),
+        format!("in:{opened}"),
+        "in:late".into(),
+        String::new(),
+    ] {
+        for more in ["", "&sort=best", "&cursor=9000000000000000000"] {
+            for words in ["secret", "never", "from:ann", "-apples"] {
+                assert_eq!(
+                    answer(&format!("{words} {place}"), more).await,
+                    nothing,
+                    "{words} {place} {more}"
+                );
+            }
+        }
+    }
+    let first: Value = serde_json::from_str(&answer("apples", "").await).unwrap();
+    assert_eq!(first["items"][0]["seq"], readable, "hidden messages don't fill the page");
+}
+
+/// An index that only older servers have written.
+struct OlderIndex(EmbeddedIndex);
+
+#[async_trait::async_trait]
+impl MessageIndex for OlderIndex {
+    async fn positions(&self, rooms: &[RoomId]) -> Result<Vec<Seq>, IndexError> {
+        self.0.positions(rooms).await
+    }
+
+    async fn current_positions(&self, rooms: &[RoomId]) -> Result<Vec<Seq>, IndexError> {
+        Ok(vec![0; rooms.len()])
+    }
+
+    async fn update(&self, updates: Vec<RoomUpdate>) -> Result<(), IndexError> {
+        self.0.update(updates).await
+    }
+
+    async fn forget(&self, what: Forget) -> Result<(), IndexError> {
+        self.0.forget(what).await
+    }
+
+    async fn find(&self, query: IndexQuery) -> Result<Candidates, IndexError> {
+        self.0.find(query).await
+    }
+}
+
+#[tokio::test]
+async fn what_older_servers_have_indexed_is_indexed_again() {
+    let server = crate::support::rest::server().await;
+    let ann = server.sign_up("ann").await;
+    let room = server.create_room(&ann, json!({ "name": "Room", "visibility": "public" })).await;
+    let upto = server.send_message(&ann, room, "⭐").await;
+    let folder = tempfile::tempdir().unwrap();
+    let index = Arc::new(OlderIndex(EmbeddedIndex::open(folder.path(), 0).unwrap()));
+    let without_words = RoomUpdate { room, upto, documents: Vec::new(), deleted: Vec::new(), first: 1 };
+    index.update(vec![without_words]).await.unwrap();
+    let (indexer, _handle) =
+        Indexer::new(Arc::clone(&server.store), Arc::clone(&index) as _, Arc::new(|_| true));
+    assert!(indexer.index_all(&CancellationToken::new()).await.unwrap());
+    let terms = Term::of("⭐", false).into_iter().collect();
+    let query = IndexQuery { terms, rooms: vec![room], limit: 10, ..IndexQuery::default() };
+    assert_eq!(index.find(query).await.unwrap().found.len(), 1);
 }
 
 #[tokio::test]

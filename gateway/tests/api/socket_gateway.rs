@@ -85,10 +85,78 @@ async fn the_host_of_files_has_nothing_but_files() {
 async fn headers_have_a_size_and_a_deadline() {
     let header_timeout = Duration::from_millis(200);
     let server = server_with(SocketSettings { header_timeout, ..settings() }).await;
-    let long = format!("GET /whoami HTTP/1.1\r\nhost: a\r\nx: {}\r\n\r\n", "x".repeat(10_000));
+    let long = format!("GET /whoami HTTP/1.1\r\nhost: a\r\nx: {}\r\n\r\n", "x".repeat(33_000));
     assert!(raw(server.address(), &long).await.starts_with("HTTP/1.1 431"));
     let unfinished = raw(server.address(), "GET /whoami HTTP/1.1\r\nhost:").await;
     assert!(unfinished.is_empty() || unfinished.starts_with("HTTP/1.1 408"), "{unfinished}");
+}
+
+#[tokio::test]
+async fn large_cookies_of_other_applications_are_no_obstacle() {
+    let (server, cookie) = (server().await, format!("other={}", "x".repeat(30_000)));
+    let request = format!("GET /whoami HTTP/1.1\r\nhost: a\r\ncookie: {cookie}\r\nconnection: close\r\n\r\n");
+    assert!(raw(server.address(), &request).await.starts_with("HTTP/1.1 200"));
+    assert_eq!(server.status(server.request(&[("cookie", &cookie)])).await, 101);
+}
+
+/// Sends a request, reads its response, and leaves the connection open.
+async fn ask_on(socket: &mut TcpStream) {
+    socket.write_all(b"GET /whoami HTTP/1.1\r\nhost: a\r\n\r\n").await.unwrap();
+    let mut answer = Vec::new();
+    while !answer.ends_with(b"127.0.0.1") {
+        assert_ne!(timeout(PATIENCE, socket.read_buf(&mut answer)).await.unwrap().unwrap(), 0);
+    }
+}
+
+async fn used_connection(address: std::net::SocketAddr) -> TcpStream {
+    let mut socket = TcpStream::connect(address).await.unwrap();
+    ask_on(&mut socket).await;
+    socket
+}
+
+async fn assert_closes(socket: &mut TcpStream) {
+    let _ = timeout(PATIENCE, socket.read_to_end(&mut Vec::new())).await.expect("the connection ends");
+}
+
+/// A long pause between requests, and a short time for headers.
+fn patient() -> SocketSettings {
+    SocketSettings { header_timeout: Duration::from_millis(500), keep_alive: PATIENCE * 10, ..settings() }
+}
+
+#[tokio::test]
+async fn an_idle_connection_outlasts_the_deadline_for_headers_but_not_a_stop() {
+    let server = server_with(patient()).await;
+    let mut idle = used_connection(server.address()).await;
+    let mut slow = used_connection(server.address()).await;
+    // Its end shows that the deadline has passed.
+    assert_closes(&mut TcpStream::connect(server.address()).await.unwrap()).await;
+    slow.write_all(b"GET /who").await.unwrap();
+    assert_closes(&mut slow).await;
+    ask_on(&mut idle).await;
+    timeout(PATIENCE, server.gateway.stop(PATIENCE * 10)).await.expect("the stop does not wait");
+    assert_closes(&mut idle).await;
+}
+
+#[tokio::test]
+async fn an_idle_connection_ends_after_its_time() {
+    let server = server_with(SocketSettings { keep_alive: Duration::from_millis(700), ..patient() }).await;
+    assert_closes(&mut used_connection(server.address()).await).await;
+}
+
+#[tokio::test]
+async fn idle_connections_make_room_unless_they_are_a_proxy_s() {
+    for crowded in [
+        SocketSettings { max_connections_per_address: 1, ..patient() },
+        SocketSettings { max_connections: 1, ..patient() },
+    ] {
+        let server = server_with(crowded).await;
+        assert_closes(&mut used_connection(server.address()).await).await;
+    }
+    let trusted_proxies = vec!["127.0.0.1".parse().unwrap()];
+    let server = server_with(SocketSettings { max_connections: 2, trusted_proxies, ..patient() }).await;
+    let mut idle = used_connection(server.address()).await;
+    assert_closes(&mut TcpStream::connect(server.address()).await.unwrap()).await;
+    ask_on(&mut idle).await;
 }
 
 #[tokio::test]

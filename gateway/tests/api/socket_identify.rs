@@ -73,6 +73,19 @@ async fn a_client_that_pings_too_often_is_told_to_wait_and_stays_connected() {
 }
 
 #[tokio::test]
+async fn what_a_client_does_not_have_may_be_null_or_empty() {
+    let server = server().await;
+    for identify in [
+        json!({ "type": "identify", "token": "1.4", "id": null, "ticket": null, "resume": null, "changes": null }),
+        json!({ "type": "identify", "token": "", "ticket": "ticket-1", "client": "", "resume": {} }),
+    ] {
+        let mut client = server.connect().await;
+        client.send_frame(identify).await;
+        assert_eq!(client.next().await["type"], "welcome");
+    }
+}
+
+#[tokio::test]
 async fn tickets_are_taken_from_the_frame_and_from_the_address() {
     let server = server().await;
     server.client_with(json!({ "type": "identify", "ticket": "ticket-1" })).await;
@@ -250,4 +263,27 @@ async fn a_flood_is_slowed_down_and_then_closed() {
     let _ = futures_util::SinkExt::flush(&mut client.socket).await;
     assert_eq!(client.close_code().await, 4202);
     assert_eq!(client.receive("error").await["code"], "rate_limited");
+}
+
+#[tokio::test]
+async fn only_connections_that_ask_for_changes_are_told_of_them() {
+    let server = server().await;
+    server.create_room(1, &[2]).await;
+    let asking = |token: &str| json!({ "type": "identify", "token": token, "changes": true });
+    let (mut own, mut watcher) =
+        (server.client_with(asking("1")).await, server.client_with(asking("2")).await);
+    let mut released = server.client(1).await;
+    for client in [&mut watcher, &mut released] {
+        client.send_frame(json!({ "type": "watch", "users": [user(1)] })).await;
+        client.receive("presence").await;
+    }
+    server.actors.users.preferences_changed(user(1));
+    server.actors.users.profile_changed(user(1));
+    assert_eq!(own.receive("changed").await, json!({ "type": "changed", "preferences": true }));
+    for client in [&mut own, &mut watcher] {
+        assert_eq!(client.receive("changed").await, json!({ "type": "changed", "profiles": [user(1)] }));
+    }
+    released.send_frame(json!({ "type": "ping" })).await;
+    released.receive("pong").await;
+    assert!(released.set_aside.iter().all(|frame| frame["type"] != "changed"));
 }

@@ -3,11 +3,15 @@
 use std::time::Duration;
 
 use actors::rooms::RoomCommand;
-use protocol::{ErrorCode, entry::Durability, limits};
+use protocol::{
+    ErrorCode,
+    entry::{Durability, HistoryAccess},
+    limits,
+};
 use rookery_gateway::SocketSettings;
 use serde_json::json;
 
-use crate::support::socket::{room, server, server_with, settings, user};
+use crate::support::socket::{message_frame, room, server, server_with, settings, user};
 
 #[tokio::test]
 async fn a_message_reaches_all_members_and_is_acknowledged() {
@@ -280,4 +284,41 @@ async fn signing_out_closes_the_users_sockets_at_once() {
     let which = actors::users::SignOutScope::Device(device);
     server.actors.users.sign_out(user(1), which, protocol::CloseCode::SignedOut);
     assert_eq!(client.close_code().await, 4103);
+}
+
+#[tokio::test]
+async fn a_stream_has_no_edits_of_messages_from_before_one_has_joined() {
+    for durability in [Durability::Durable, Durability::Ephemeral] {
+        let server = server().await;
+        server.create_room_with(1, &[], durability).await;
+        let history = Some(HistoryAccess::SinceJoined);
+        let update =
+            RoomCommand::Update { name: None, topic: None, visibility: None, history, slow_mode_s: None };
+        server.command(1, 1, update).await;
+        let mut ann = server.client(1).await;
+        ann.open(1, None).await;
+        ann.send_message(1, 1, "a secret").await;
+        let old = ann.receive("ack").await["seq"].clone();
+        server.command(1, 2, RoomCommand::Join { invite: None }).await;
+        let (mut live, mut later) = (server.client(2).await, server.client(2).await);
+        live.open(1, None).await;
+        let mut edit = message_frame(1, ann.writer, 2, "a secret!");
+        (edit["kind"], edit["target"]) = (json!("edit"), old);
+        ann.send_frame(edit).await;
+        ann.receive("ack").await;
+        later.open(1, None).await;
+        for (client, expected) in
+            [(&mut ann, json!({ "text": "a secret!" })), (&mut live, json!({})), (&mut later, json!({}))]
+        {
+            let body = loop {
+                let frame = client.receive("entries").await;
+                if let Some(edit) =
+                    frame["entries"].as_array().unwrap().iter().find(|entry| entry["kind"] == "edit")
+                {
+                    break edit["body"].clone();
+                }
+            };
+            assert_eq!(body, expected, "{durability:?}");
+        }
+    }
 }

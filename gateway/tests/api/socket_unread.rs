@@ -75,6 +75,35 @@ async fn mentions_are_counted_until_they_are_read() {
 }
 
 #[tokio::test]
+async fn deleted_messages_and_mentions_are_not_unread() {
+    let (server, mut alice, mut phone) = people().await;
+    let mentions = |mentions: Value| json!({ "text": "look", "mentions": mentions });
+    let kept = say(&mut alice, "message", None, json!({ "text": "this stays" })).await;
+    let by_name = say(&mut alice, "message", None, mentions(json!({ "users": [user(2)] }))).await;
+    let everybody = say(&mut alice, "message", None, mentions(json!({ "room": true }))).await;
+    let reaction = say(&mut alice, "reaction", Some(kept), json!({ "emoji": "👍" })).await;
+    let edit = say(&mut alice, "edit", Some(kept), json!({ "text": "This stays" })).await;
+    let aside = say(&mut alice, "reply", Some(kept), json!({ "text": "aside", "thread": true })).await;
+    let mut last = 0;
+    for (targets, left) in
+        [(vec![reaction, edit, aside], (3, 2)), (vec![by_name, by_name], (2, 1)), (vec![everybody], (1, 0))]
+    {
+        for target in targets {
+            last = say(&mut alice, "deletion", Some(target), json!({})).await;
+        }
+        assert_eq!(told(&mut phone, last).await, left);
+    }
+    assert_eq!(told(&mut server.client(3).await, last).await, (1, 0), "the same after signing in");
+    phone.send_frame(json!({ "type": "read", "room": room(1), "seq": kept })).await;
+    let mark = phone.receive("read_mark").await;
+    assert_eq!((&mark["unread"], mark.get("mentions")), (&json!(0), None));
+
+    say(&mut alice, "message", None, json!({ "text": "new" })).await;
+    let last = say(&mut alice, "deletion", Some(kept), json!({})).await;
+    assert_eq!(told(&mut phone, last).await, (1, 0), "what was read is not subtracted");
+}
+
+#[tokio::test]
 async fn followers_of_a_thread_are_told_and_the_room_stays_read() {
     let (server, mut alice, mut phone) = people().await;
     let root = say(&mut alice, "message", None, json!({ "text": "Who waters?" })).await;
@@ -97,6 +126,8 @@ async fn followers_of_a_thread_are_told_and_the_room_stays_read() {
     let last = say(&mut alice, "reply", Some(root), body).await;
     assert_eq!(news(&mut carol).await["head"], last);
     assert_eq!(told(&mut server.client(2).await, last).await, (0, 0));
+    say(&mut alice, "deletion", Some(last), json!({})).await;
+    assert_eq!(news(&mut carol).await, json!({ "room": room(1), "root": root }), "a reply was deleted");
 }
 
 #[tokio::test]

@@ -6,16 +6,16 @@ use std::{
 };
 
 use actors::{
-    Actors, Environment, FrameEncoder, Notice, Outbox, Peers, SecureRandom, Session,
+    Actors, Environment, Notice, Outbox, Peers, SecureRandom, Session,
     session::{FrameClass, PushOutcome},
 };
 use axum::{Router, body::Body};
 use files::{FileStorage, ProcessingOptions, ScannerAddress, StorageOptions};
 use http::{HeaderMap, Method, Request, StatusCode, header};
 use http_body_util::BodyExt;
-use protocol::{DeviceId, Encoding, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId};
+use protocol::{DeviceId, Encoding, RoomId, Seq, SessionId, UserId, WriterId, server::Changed};
 use rookery_gateway::{
-    ClientAddress,
+    ClientAddress, Frames,
     auth::{Auth, AuthSettings, passwords::PasswordSettings},
     file_service::{FileAccess, FileParts, FileService, FileSettings},
     mail::{Mail, Mailer},
@@ -39,22 +39,17 @@ const HOST: &str = "chat.test";
 /// A PNG file with two red and two green pixels.
 pub const PICTURE: &[u8] = b"\x89PNG\x0d\x0a\x1a\x0a\x00\x00\x00\x0dIHDR\x00\x00\x00\x02\x00\x00\x00\x02\x08\x02\x00\x00\x00\xfd\xd4\x9as\x00\x00\x00\x11IDATx\x9cc\xf8\xcf\xc0\x00D`\xe2?\x03\x00\x1d\xf0\x03\xfd\xa03\x09\x89\x00\x00\x00\x00IEND\xaeB`\x82";
 
-/// Encodes every frame as nothing: these tests look at notices alone.
-struct NullEncoder;
-
-impl FrameEncoder for NullEncoder {
-    fn encode(&self, _: &ServerFrame, _: Encoding) -> bytes::Bytes {
-        bytes::Bytes::new()
-    }
-}
-
 /// The outbox of a socket that only records what the actors tell its session.
 #[derive(Default)]
-pub struct RecordingOutbox(Mutex<Vec<Notice>>);
+pub struct RecordingOutbox(Mutex<Vec<Notice>>, Mutex<Vec<Changed>>);
 
 impl RecordingOutbox {
     pub fn notices(&self) -> Vec<Notice> {
         self.0.lock().unwrap().clone()
+    }
+
+    pub fn changes(&self) -> Vec<Changed> {
+        self.1.lock().unwrap().clone()
     }
 }
 
@@ -65,6 +60,10 @@ impl Outbox for RecordingOutbox {
 
     fn push(&self, _: &[bytes::Bytes], _: FrameClass) -> PushOutcome {
         PushOutcome::Taken
+    }
+
+    fn push_changed(&self, changed: &Changed) {
+        self.1.lock().unwrap().push(changed.clone());
     }
 
     fn settle(&self, _: RoomId, _: WriterId, _: u64) -> bool {
@@ -136,8 +135,11 @@ pub async fn server_with(auth: AuthSettings, settings: RestSettings) -> RestServ
 
 /// A server with search in messages, which indexes them within two seconds.
 pub async fn server_with_search(folder: &std::path::Path) -> RestServer {
+    server_with_index(Arc::new(EmbeddedIndex::open(folder, 0).unwrap())).await
+}
+
+pub async fn server_with_index(index: Arc<dyn MessageIndex>) -> RestServer {
     let (auth, rest) = lenient();
-    let index = Arc::new(EmbeddedIndex::open(folder, 0).unwrap());
     start(Arc::new(MemoryStore::new()), auth, rest, Surroundings { index, ..Surroundings::default() }).await
 }
 
@@ -160,6 +162,12 @@ pub async fn server_with_scanner(address: String) -> RestServer {
     start(Arc::new(MemoryStore::new()), auth, rest, surroundings).await
 }
 
+/// A server with these limits for files.
+pub async fn server_with_files(files: FileSettings) -> RestServer {
+    let (auth, rest) = lenient();
+    start(Arc::new(MemoryStore::new()), auth, rest, Surroundings { files, ..Surroundings::default() }).await
+}
+
 pub async fn server_without_mail() -> RestServer {
     let (auth, rest) = lenient();
     let surroundings = Surroundings { sends_mail: false, ..Surroundings::default() };
@@ -172,11 +180,14 @@ struct Surroundings {
     index: Arc<dyn MessageIndex>,
     peers: Option<Arc<dyn Peers>>,
     scanner: Option<ScannerAddress>,
+    files: FileSettings,
 }
 
 impl Default for Surroundings {
     fn default() -> Self {
-        Self { sends_mail: true, index: Arc::new(EmptyIndex), peers: None, scanner: None }
+        let files =
+            FileSettings { file_bytes: 3_000_000, user_bytes: Some(5_000_000), ..FileSettings::default() };
+        Self { sends_mail: true, index: Arc::new(EmptyIndex), peers: None, scanner: None, files }
     }
 }
 
@@ -184,7 +195,7 @@ async fn start(
     store: Arc<dyn Store>,
     auth: AuthSettings,
     settings: RestSettings,
-    Surroundings { sends_mail, index, peers, scanner }: Surroundings,
+    Surroundings { sends_mail, index, peers, scanner, files }: Surroundings,
 ) -> RestServer {
     let (mailer, mails) = Mailer::new();
     let (mails, tasks) = (tokio::sync::Mutex::new(mails), TaskTracker::new());
@@ -194,7 +205,7 @@ async fn start(
         clock: Arc::clone(&clock) as _,
         random: Arc::clone(&random) as _,
         store: Arc::clone(&store),
-        encode: Arc::new(NullEncoder),
+        encode: Arc::new(Frames),
         peers,
         tracer: telemetry::Tracer::off(),
         settings: Arc::default(),
@@ -223,11 +234,7 @@ async fn start(
         random: Arc::clone(&random) as _,
         tasks: tasks.clone(),
         key: [7; 32],
-        settings: FileSettings {
-            file_bytes: 3_000_000,
-            user_bytes: Some(5_000_000),
-            ..FileSettings::default()
-        },
+        settings: files,
     });
     let access = FileAccess::pending();
     access.open(Arc::clone(&files));

@@ -34,6 +34,7 @@ use tokio_tungstenite::{
 use super::{
     PATIENCE,
     fakes::{FakeClock, FakeRandom, START},
+    rest::RestServer,
 };
 
 /// A sign-in that has ended.
@@ -121,6 +122,21 @@ pub async fn server_of(settings: SocketSettings, actors: ActorSettings) -> Socke
         settings,
     };
     SocketServer { gateway: Gateway::start(parts).await.unwrap(), actors, store, clock }
+}
+
+/// A gateway for the users and rooms of a server with the REST API.
+pub async fn gateway_of(rest: &RestServer) -> Gateway {
+    let parts = GatewayParts {
+        rooms: rest.actors.rooms.clone(),
+        users: rest.actors.users.clone(),
+        identifier: rest.auth.clone(),
+        router: rest.router.clone(),
+        clock: rest.clock.clone(),
+        random: rest.random.clone(),
+        tracer: telemetry::Tracer::off(),
+        settings: settings(),
+    };
+    Gateway::start(parts).await.unwrap()
 }
 
 pub fn user(number: u128) -> UserId {

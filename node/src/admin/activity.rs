@@ -1,15 +1,29 @@
 //! Shows the activity log.
 
+use std::collections::BTreeSet;
+
 use anyhow::{Result, bail};
 use clap::Args;
+use protocol::{Kind, RoomId, entry::RoomChange};
 use serde::{Deserialize, Serialize};
-use serde_json::json;
+use serde_json::{Value, json};
 use store::{
     Listing,
     audit::{AuditQuery, AuditRecord, audit_names_of},
+    fold,
+    members::RoomRecord,
 };
 
-use super::service::{AdminService, OutputSender, PAGE, send_item};
+use super::{
+    names::{Names, readable_time},
+    service::{AdminService, OutputSender, PAGE, send_item},
+};
+
+const ROOM_DELETED: &str = "room.deleted";
+/// Rooms of one name that are searched for. With more, the operator has to name one by its id.
+const MAX_ROOMS: usize = 100;
+/// Entries at the end of a deleted room's log among which its deletion is.
+const LAST_ENTRIES: u64 = 64;
 
 const MINUTE: u64 = 60_000;
 const DAY: u64 = 24 * 60 * MINUTE;
@@ -51,18 +65,10 @@ fn span(text: &str) -> Result<u64> {
 impl AdminService {
     /// Sends entries, newest first; if there are more than the limit, also the cursor for the next ones.
     pub(super) async fn audit(&self, filter: ActivityFilter, output: &OutputSender) -> Result<()> {
-        let ActivityFilter { limit, action, about, since, until, mut cursor } = filter;
-        let about = match about {
-            Some(about) => audit_names_of(&*self.store, &about).await?,
-            None => Vec::new(),
-        };
-        let now = self.clock.now();
-        let since = since.map_or(0, |ago| now.saturating_sub(ago));
-        let until = until.map_or(u64::MAX, |ago| now.saturating_sub(ago));
-        let acts = AuditQuery { action, about, since, until };
-        let mut left = limit;
+        let query = self.query(&filter).await?;
+        let (mut left, mut cursor) = (filter.limit, filter.cursor);
         while left > 0 {
-            let Listing { items, next } = acts.find(&*self.store, cursor.as_deref(), left.min(PAGE)).await?;
+            let Listing { items, next } = query.find(&*self.store, cursor.as_deref(), left.min(PAGE)).await?;
             left -= items.len().min(left);
             for act in items {
                 let AuditRecord { at, actor, action, subject, address, detail } = act;
@@ -79,6 +85,132 @@ impl AdminService {
         }
         send_item(output, json!({ "next": cursor })).await
     }
+
+    /// The same with names and readable times, and only about the rooms with this name or id, if one is given.
+    pub(super) async fn activity(
+        &self,
+        room: Option<&str>,
+        filter: ActivityFilter,
+        output: &OutputSender,
+    ) -> Result<()> {
+        let query = self.query(&filter).await?;
+        let rooms = match room {
+            Some(room) => self.find_rooms(room).await?,
+            None => Vec::new(),
+        };
+        let ids: Vec<String> = rooms.iter().map(|room| room.room.to_string()).collect();
+        // Deletions that were not listed yet. With a cursor, an earlier command may have listed them.
+        let mut deleted: Vec<RoomId> = rooms
+            .iter()
+            .filter(|room| room.deleted && filter.cursor.is_none())
+            .map(|room| room.room)
+            .collect();
+        let (mut left, mut cursor) = (filter.limit, filter.cursor);
+        while left > 0 {
+            let Listing { mut items, next } =
+                query.find(&*self.store, cursor.as_deref(), left.min(PAGE)).await?;
+            items.retain(|act| ids.is_empty() || ids_in(act).any(|id| ids.iter().any(|room| room == id)));
+            left -= items.len().min(left);
+            for act in items.iter().filter(|act| act.action == ROOM_DELETED) {
+                deleted.retain(|room| room.to_string() != act.subject);
+            }
+            self.send_readable(&items, output).await?;
+            cursor = next;
+            if cursor.is_none() {
+                let mut unlisted = Vec::new();
+                for room in deleted {
+                    unlisted.extend(self.deletion_of(room).await?.filter(|act| query.matches(act)));
+                }
+                return self.send_readable(&unlisted, output).await;
+            }
+        }
+        send_item(output, json!({ "next": cursor })).await
+    }
+
+    async fn query(&self, filter: &ActivityFilter) -> Result<AuditQuery> {
+        let about = match &filter.about {
+            Some(about) => audit_names_of(&*self.store, about).await?,
+            None => Vec::new(),
+        };
+        let now = self.clock.now();
+        let since = filter.since.map_or(0, |ago| now.saturating_sub(ago));
+        let until = filter.until.map_or(u64::MAX, |ago| now.saturating_sub(ago));
+        Ok(AuditQuery { action: filter.action.clone(), about, since, until })
+    }
+
+    /// The room with this id, or else all with this name, whatever its case and accents. Deleted rooms keep their names.
+    async fn find_rooms(&self, room: &str) -> Result<Vec<RoomRecord>> {
+        if let Ok(id) = room.parse()
+            && let Some(found) = self.store.room(id).await?
+        {
+            return Ok(vec![found]);
+        }
+        let name = fold(room.trim());
+        let (mut found, mut cursor) = (Vec::new(), None);
+        loop {
+            let Listing { items, next } = self.store.all_rooms(cursor.as_deref(), PAGE).await?;
+            found.extend(items.into_iter().filter(|room| !name.is_empty() && fold(&room.name) == name));
+            if found.len() > MAX_ROOMS {
+                bail!("more than {MAX_ROOMS} rooms are named {room:?}: use an id from list-rooms");
+            }
+            cursor = next;
+            match (&cursor, found.is_empty()) {
+                (Some(_), _) => {}
+                (None, true) => bail!("there is no room {room:?}: expected a name or an id from list-rooms"),
+                (None, false) => return Ok(found),
+            }
+        }
+    }
+
+    /// The deletion of a room as its own log has it. That outlasts the activity log, and a crash can't lose it.
+    async fn deletion_of(&self, room: RoomId) -> Result<Option<AuditRecord>> {
+        let head = self.store.heads(&[room]).await?.first().copied().unwrap_or(0);
+        let rows = self.store.rows_after(room, head.saturating_sub(LAST_ENTRIES), head, PAGE).await?;
+        let deletion = rows.into_iter().filter(|row| row.kind == Kind::Room).find(|row| {
+            row.body
+                .as_ref()
+                .and_then(|body| body.parse::<RoomChange>().ok())
+                .is_some_and(|change| change.deleted)
+        });
+        Ok(deletion.map(|row| AuditRecord {
+            at: row.at,
+            actor: Some(row.from),
+            action: ROOM_DELETED.to_owned(),
+            subject: room.to_string(),
+            address: None,
+            detail: "from the room's log".to_owned(),
+        }))
+    }
+
+    async fn send_readable(&self, acts: &[AuditRecord], output: &OutputSender) -> Result<()> {
+        let (mut users, mut rooms) = (BTreeSet::new(), BTreeSet::new());
+        for act in acts {
+            users.extend(act.actor.into_iter().chain(ids_in(act).filter_map(|id| id.parse().ok())));
+            rooms.extend(ids_in(act).filter_map(|id| id.parse::<RoomId>().ok()));
+        }
+        let names = Names::of(&*self.store, users, rooms).await?;
+        for act in acts {
+            send_item(output, readable(act, &names)).await?;
+        }
+        Ok(())
+    }
+}
+
+/// The words of a record that may be ids. Leaves out what a client has chosen: the name of a failed sign-in, and the label of a
+/// device.
+fn ids_in(act: &AuditRecord) -> impl Iterator<Item = &str> {
+    let is_chosen = matches!(act.action.as_str(), "session.created" | "session.refused");
+    std::iter::once(act.subject.as_str()).chain(act.detail.split(' ')).filter(move |_| !is_chosen)
+}
+
+fn readable(act: &AuditRecord, names: &Names) -> Value {
+    let user_name = ids_in(act).find_map(|id| names.user(id.parse().ok()?));
+    let room = ids_in(act).filter_map(|id| id.parse().ok()).find(|room| names.room(*room).is_some());
+    json!({
+        "time": readable_time(act.at), "action": act.action, "actor": act.actor,
+        "actor_name": act.actor.and_then(|actor| names.user(actor)), "subject": act.subject, "user_name": user_name,
+        "room_name": room.and_then(|room| names.room(room)), "address": act.address, "detail": act.detail,
+    })
 }
 
 #[cfg(test)]

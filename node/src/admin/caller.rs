@@ -15,7 +15,7 @@ use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request as HttpRequest, client::conn::http1};
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
-use tokio::{net::UnixStream, sync::mpsc};
+use tokio::sync::mpsc;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use super::{
@@ -77,7 +77,7 @@ fn ask_password() -> Result<String> {
     }
     let mut line = String::new();
     stdin().lock().read_line(&mut line)?;
-    Ok(line.trim_end_matches(['\n', '\r']).to_owned())
+    Ok(line.trim_start_matches('\u{feff}').trim_end_matches(['\n', '\r']).to_owned())
 }
 
 async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(AdminService, Actors)> {
@@ -151,9 +151,7 @@ impl AdminService {
 /// Fails unless the running server is ready.
 pub(crate) async fn check_health(config: &Config) -> Result<()> {
     let socket = config.admin_socket().context("admin.socket is \"off\"")?;
-    let stream = UnixStream::connect(&socket)
-        .await
-        .with_context(|| format!("no server is listening on {}", socket.display()))?;
+    let stream = super::socket::connect(&socket, "").await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     let request =
         HttpRequest::get("/healthz/ready").header("host", "rookery").body(Full::<Bytes>::default())?;
@@ -165,9 +163,7 @@ pub(crate) async fn check_health(config: &Config) -> Result<()> {
 }
 
 async fn ask(socket: &Path, request: &AdminRequest) -> Result<()> {
-    let stream = UnixStream::connect(socket).await.with_context(|| {
-        format!("no server is listening on {}: start it, or use --offline", socket.display())
-    })?;
+    let stream = super::socket::connect(socket, ": start it, or use --offline").await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     let body: Bytes = serde_json::to_vec(request)?.into();
     let mut printer = Printer::new(request);

@@ -16,8 +16,8 @@ use super::{
     request::Drawing,
 };
 
-/// The function that takes the samples. What it calls, itself, and the next one, through which the kernel calls it, are on top
-/// of each stack and are left out.
+/// The function that takes the samples in released servers. What it calls, itself, and the next one, through which the kernel
+/// calls it, are on top of each of their stacks and are left out.
 const SAMPLER: &str = "perf_signal_handler";
 
 /// Draws the samples in the output of a profile, and puts the name of the picture's file in their place.

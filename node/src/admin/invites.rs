@@ -2,9 +2,13 @@
 
 use anyhow::{Result, bail};
 use gateway::rest::{Registration, registration::create_server_invite};
-use protocol::InviteId;
+use protocol::{InviteId, UserId};
 use serde_json::{Value, json};
-use store::{accounts::SERVER_INVITES, members::InviteRecord};
+use store::{
+    accounts::SERVER_INVITES,
+    members::{InviteRecord, revoke_invites_of},
+    strangers::rooms_ever_of,
+};
 
 use super::service::{AdminService, OutputSender, send_item};
 
@@ -42,6 +46,14 @@ impl AdminService {
         }
         self.store.revoke_invite(SERVER_INVITES, invite).await?;
         self.note("invite.revoked", invite).await
+    }
+
+    /// Withdraws the links that a user has made for rooms, so that they stay invalid when the account is enabled again.
+    pub(super) async fn end_invites_of(&self, user: UserId) -> Result<()> {
+        for room in rooms_ever_of(&*self.store, user).await? {
+            revoke_invites_of(&*self.store, room, user, self.clock.now()).await?;
+        }
+        Ok(())
     }
 }
 

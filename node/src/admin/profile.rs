@@ -6,6 +6,7 @@
 use std::{
     fs::File,
     io::Read as _,
+    ops::Range,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -16,8 +17,8 @@ use object::{
     elf::{ELF_NOTE_GNU, FileHeader64, NT_GNU_BUILD_ID},
     read::elf::{FileHeader as _, ProgramHeader as _},
 };
-use pprof::{ProfilerGuard, ProfilerGuardBuilder};
 use procfs::process::{MMapPath, Process};
+use profiler::{Profile, Profiler};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -27,9 +28,9 @@ use super::{
 };
 
 /// Samples per second of CPU time. Not 100, which would be in step with periodic timers and miss or overstate their work.
-const FREQUENCY: i32 = 99;
-/// Libraries in which stack traces can't be taken: the unwinder itself, and the one that the kernel provides.
-const BLIND: &[&str] = &["libgcc", "vdso"];
+const FREQUENCY: u32 = 99;
+/// The libraries that unwind stacks. Stack traces can't be taken within them, nor in the one that the kernel provides.
+const UNWINDER: [&str; 2] = ["libgcc", "ld-linux"];
 /// What is read of a program to find its build id.
 const HEADER_BYTES: u64 = 64 * 1024;
 /// Key of the samples in the output.
@@ -50,7 +51,7 @@ pub(super) struct Samples {
 pub(super) struct Stack {
     pub(super) thread: String,
     /// How often it was seen.
-    pub(super) count: isize,
+    pub(super) count: usize,
     /// The calls, from the innermost on.
     pub(super) calls: Vec<Call>,
 }
@@ -69,44 +70,54 @@ impl AdminService {
     /// instead.
     pub(super) async fn profile(&self, seconds: u64, draws: bool, output: &OutputSender) -> Result<()> {
         self.cluster()?;
-        let guard = ProfilerGuardBuilder::default().frequency(FREQUENCY).blocklist(BLIND).build();
-        let guard = guard.context("can't start profiling: another profile may be running")?;
-        // The profiler has read the program's symbols, for a stack trace that nobody needs.
-        backtrace::clear_symbol_cache();
+        let profiler = Profiler::start(Duration::from_secs(1) / FREQUENCY, excluded_code()?);
+        let profiler = profiler.context("can't start profiling")?;
         tokio::time::sleep(Duration::from_secs(seconds)).await;
-        let (key, count, samples) = tokio::task::spawn_blocking(move || {
-            let samples = take(&guard);
+        let told = tokio::task::spawn_blocking(move || {
+            let told = describe(&profiler.finish(), seconds, draws);
             backtrace::clear_symbol_cache();
-            let samples = samples?;
-            let count: isize = samples.stacks.iter().map(|stack| stack.count).sum();
-            anyhow::Ok(if draws {
-                (FLAME_GRAPH, count, Value::String(flame_graph::draw(&samples, None)?))
-            } else {
-                (SAMPLES, count, serde_json::to_value(samples)?)
-            })
-        })
-        .await??;
-        let told = json!({
-            "seconds": seconds, "samples": count, "samples_a_processor_second": FREQUENCY, "memory": memory()?,
-            key: samples,
+            profiler::release_free_memory();
+            told
         });
+        let mut told = told.await??;
+        told["memory"] = memory()?;
         send_item(output, told).await
     }
 }
 
-fn take(guard: &ProfilerGuard<'_>) -> Result<Samples> {
-    let report = guard.report().build_unresolved().context("can't read the samples")?;
-    if report.data.is_empty() {
+fn excluded_code() -> Result<Vec<Range<usize>>> {
+    let maps = Process::myself()?.maps()?;
+    let excluded = maps.iter().filter(|map| match &map.pathname {
+        MMapPath::Path(path) => path
+            .file_name()
+            .is_some_and(|name| UNWINDER.iter().any(|start| name.to_string_lossy().starts_with(start))),
+        other => *other == MMapPath::Vdso,
+    });
+    Ok(excluded.map(|map| map.address.0 as usize..map.address.1 as usize).collect())
+}
+
+fn describe(profile: &Profile, seconds: u64, draws: bool) -> Result<Value> {
+    if profile.stacks.is_empty() {
         bail!("the server used almost no CPU time: try more --seconds");
     }
     let program = Program::running()?;
-    let stacks = report.data.iter().map(|(sample, count)| Stack {
-        thread: String::from_utf8_lossy(&sample.thread_name[..sample.thread_name_length]).into_owned(),
-        count: *count,
-        calls: sample.frames.iter().map(|frame| program.call(frame.ip().addr())).collect(),
+    let stacks = profile.stacks.iter().map(|stack| Stack {
+        thread: stack.thread.clone(),
+        count: stack.count,
+        calls: stack.addresses.iter().map(|address| program.call(*address)).collect(),
     });
     let stacks = stacks.collect();
-    Ok(Samples { program: program.file, build_id: program.build_id, stacks })
+    let samples = Samples { program: program.file, build_id: program.build_id, stacks };
+    let count: usize = profile.stacks.iter().map(|stack| stack.count).sum();
+    let mut told = json!({
+        "seconds": seconds, "samples": count, "dropped_samples": profile.dropped, "samples_a_processor_second": FREQUENCY,
+    });
+    if draws {
+        told[FLAME_GRAPH] = Value::String(flame_graph::draw(&samples, None)?);
+    } else {
+        told[SAMPLES] = serde_json::to_value(samples)?;
+    }
+    Ok(told)
 }
 
 /// The file of this process, and where it is in memory.
@@ -135,7 +146,7 @@ impl Program {
     fn call(&self, address: usize) -> Call {
         if (self.start..self.end).contains(&(address as u64)) {
             // It is where the call returns to, which may belong to the next statement.
-            return Call::Address(address as u64 - self.start - 1);
+            return Call::Address((address as u64 - self.start).saturating_sub(1));
         }
         let mut name = None;
         // Libraries have few symbols, so this takes little memory.
@@ -165,8 +176,7 @@ pub(super) fn build_id(file: &Path) -> Result<String> {
     Ok(String::new())
 }
 
-/// Memory use from the kernel's view, because the allocator's own statistics need unsafe code. Heap and stacks are anonymous
-/// memory.
+/// Memory use from the kernel's view. Heap and stacks are anonymous memory.
 fn memory() -> Result<Value> {
     let status = Process::myself()?.status()?;
     let bytes = |kib: Option<u64>| kib.map(|kib| kib * 1024);

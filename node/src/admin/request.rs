@@ -146,6 +146,19 @@ pub(crate) enum AdminRequest {
     },
     /// Show the activity log, newest first: sign-ins, changes to rooms and roles, actions of administrators.
     Audit(ActivityFilter),
+    /// The same for people: with names of users and rooms, and readable times. Shows, for example, who has deleted a room.
+    Activity {
+        /// Only entries about this room, which may be deleted: its name or id.
+        #[arg(long)]
+        room: Option<String>,
+        #[command(flatten)]
+        filter: ActivityFilter,
+    },
+    /// Show the sockets of a user on all servers: round trip, what waits for them, last errors, and why earlier ones have closed.
+    Sockets {
+        /// Name or id of the user.
+        user: String,
+    },
     /// List the nodes of the cluster as this server sees them, with its links to them.
     Nodes,
     /// Show which node a room is placed on, and whether it is active on this server.

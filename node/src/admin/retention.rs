@@ -2,19 +2,20 @@
 //! after the other and add up the results.
 
 use anyhow::{Context, Result, bail};
-use protocol::{CloseCode, RoomId, UserId};
+use protocol::{RoomId, Seq, UserId};
 use search::index::Forget;
 use serde_json::json;
 use store::{
     Listing,
     erasure::Erased,
+    group_names,
     log::BUCKET_ROWS,
     notifications::{RoomNotifications, UserNotifications},
-    people::{SERVER_REPORTS, erase_reports},
     retention::RetentionPolicy,
 };
 
 use super::service::{AdminService, OutputSender, PAGE, send_item};
+use crate::erased_names;
 
 impl AdminService {
     pub(super) async fn set_retention(
@@ -114,8 +115,15 @@ impl AdminService {
         if !yes {
             bail!("this permanently erases everything that {user} has written: confirm with --yes");
         }
+        self.disable(user).await?;
+        // While the display name is still known. The owners of these rooms do the rest below.
+        for group in erased_names::groups_of(&*self.store, user).await? {
+            group_names::erase(&*self.store, group, Seq::MAX, Some(user)).await?;
+        }
         self.store.erase_profile(user).await?;
-        self.sign_out(user, CloseCode::Disabled).await?;
+        if let Some(users) = self.connected() {
+            users.profile_changed(user);
+        }
         self.erase_notification_settings(user).await?;
         self.note("account.erased", user).await?;
         let mut totals = ErasureTotals::default();
@@ -130,7 +138,7 @@ impl AdminService {
                 break;
             }
         }
-        erase_reports(&*self.store, SERVER_REPORTS, user).await?;
+        self.store.erase_reports(user).await?;
         // Their files go with the messages. Those in rooms that failed stay until the command is repeated.
         self.store.put_file_checks(&[user.as_u128()], self.clock.now()).await?;
         let ErasureTotals { rooms, erased, already_erased, failures } = totals;
@@ -162,7 +170,6 @@ impl AdminService {
         output: &OutputSender,
     ) -> Result<()> {
         totals.rooms += 1;
-        erase_reports(&*self.store, room, user).await?;
         let erased = self.rooms.erase(room, user).await;
         // Even what is erased already: the index may not have known.
         if let Some(search) = &self.search

@@ -31,7 +31,10 @@ use super::{
     request::{AdminRequest, OutputLine},
     service::{AdminService, OUTPUT_QUEUE},
 };
-use crate::{config, metrics::Metrics};
+use crate::{
+    config::{self, HostName},
+    metrics::Metrics,
+};
 
 /// Concurrent connections of operators. Further ones wait in the listen queue.
 const CONNECTIONS: usize = 16;
@@ -76,7 +79,7 @@ struct Restrictions {
     token: Option<Vec<u8>>,
     /// Accepted `Host` headers of requests without a token. They keep pages in an operator's browser from reaching this address
     /// under another name.
-    hosts: Vec<String>,
+    hosts: Vec<HostName>,
 }
 
 /// Removes the socket's file when the server stops.
@@ -116,7 +119,7 @@ impl AdminServer {
         {
             return Err(error).with_context(|| format!("admin.socket {} can't be replaced", path.display()));
         }
-        let listener = UnixListener::bind(path)
+        let listener = super::socket::bind(path)
             .with_context(|| format!("admin.socket {} can't be opened", path.display()))?;
         let file = SocketFile(path.to_owned());
         std::fs::set_permissions(path, std::fs::Permissions::from_mode(0o600))?;
@@ -139,7 +142,7 @@ impl AdminServer {
             .await
             .with_context(|| format!("admin.listen {address} can't be opened"))?;
         let address = listener.local_addr()?;
-        let hosts = config.hosts.iter().cloned().chain([address.to_string()]).collect();
+        let hosts = config.hosts(address);
         let access = Access::Restricted(Arc::new(Restrictions { token, hosts }));
         let server = self.clone();
         self.tasks.spawn(async move {
@@ -191,7 +194,9 @@ impl AdminServer {
         if let Err(refusal) = access.authorize(&path, request.headers()) {
             return refusal;
         }
-        match (request.method(), path.as_str()) {
+        // hyper leaves the body out of a response to HEAD.
+        let method = if request.method() == Method::HEAD { Method::GET } else { request.method().clone() };
+        match (&method, path.as_str()) {
             (&Method::GET, "/healthz/live") => text_response(StatusCode::OK, "ok\n"),
             (&Method::GET, "/healthz/ready") => health_response(self.health.is_ready()),
             (&Method::GET, "/healthz/started") => health_response(self.health.is_started()),
@@ -215,7 +220,7 @@ impl AdminServer {
         let Ok(Ok(body)) = timeout(REQUEST, body).await else {
             return text_response(StatusCode::BAD_REQUEST, "the request took too long, or is too large\n");
         };
-        let request: AdminRequest = match serde_json::from_slice(&body.to_bytes()) {
+        let request: AdminRequest = match protocol::input::from_json(&body.to_bytes()) {
             Ok(request) => request,
             Err(error) => {
                 return text_response(StatusCode::BAD_REQUEST, format!("invalid request: {error}\n"));
@@ -262,8 +267,12 @@ impl Access {
             let is_known = shown.is_some_and(|shown| equal_in_constant_time(shown.as_bytes(), token));
             return if is_known { Ok(()) } else { Err(unauthorized()) };
         }
-        if !told(header::HOST).is_some_and(|host| restrictions.hosts.iter().any(|known| known == host)) {
-            return Err(text_response(StatusCode::MISDIRECTED_REQUEST, "unknown host\n"));
+        let host = told(header::HOST).and_then(HostName::parse);
+        if !host.is_some_and(|host| restrictions.hosts.iter().any(|known| known.covers(&host))) {
+            return Err(text_response(
+                StatusCode::MISDIRECTED_REQUEST,
+                "unknown host: add it to admin.hosts\n",
+            ));
         }
         if is_page || matches!(path, "/metrics" | "/cluster.json") { Ok(()) } else { Err(unauthorized()) }
     }
@@ -278,8 +287,9 @@ fn equal_in_constant_time(one: &[u8], other: &[u8]) -> bool {
     one.len() == other.len() && one.iter().zip(other).fold(0, |differs, (a, b)| differs | (a ^ b)) == 0
 }
 
-fn read_token(file: &Path) -> Result<Vec<u8>> {
-    let text = std::fs::read_to_string(file)
+pub(crate) fn read_token(file: &Path) -> Result<Vec<u8>> {
+    let text = credentials::read_text(file)
+        .map_err(|error| anyhow::anyhow!(error.reason))
         .with_context(|| format!("can't read admin.token_file {}", file.display()))?;
     let token = text.trim().as_bytes().to_vec();
     if token.len() < config::TOKEN_CHARS {
@@ -342,7 +352,7 @@ mod tests {
     use super::*;
 
     fn access(token: Option<&str>) -> Access {
-        let hosts = vec!["127.0.0.1:9090".to_owned()];
+        let hosts = vec![HostName::parse("127.0.0.1:9090").unwrap()];
         Access::Restricted(Arc::new(Restrictions {
             token: token.map(|token| token.as_bytes().to_vec()),
             hosts,

@@ -96,6 +96,8 @@ impl AdminService {
             AdminRequest::Files { limit } => self.files(limit, output).await,
             AdminRequest::CleanFiles => self.clean_files(output).await,
             AdminRequest::Audit(filter) => self.audit(filter, output).await,
+            AdminRequest::Activity { room, filter } => self.activity(room.as_deref(), filter, output).await,
+            AdminRequest::Sockets { user } => self.sockets(&user, output).await,
             AdminRequest::Nodes => self.nodes(output).await,
             AdminRequest::Where { room } => self.place(room, output).await,
             AdminRequest::Rooms => self.active_rooms(output).await,
@@ -144,11 +146,23 @@ impl AdminService {
 
     async fn set_disabled(&self, user: &str, disabled: bool) -> Result<()> {
         let user = self.find(user).await?;
-        self.store.set_disabled(user.user, disabled).await?;
         if disabled {
-            self.sign_out(user.user, CloseCode::Disabled).await?;
+            self.disable(user.user).await?;
+        } else {
+            if user.disabled {
+                // A released server may have disabled the account, and left them.
+                self.end_invites_of(user.user).await?;
+            }
+            self.store.set_disabled(user.user, false).await?;
         }
         self.note(if disabled { "account.disabled" } else { "account.enabled" }, user.user).await
+    }
+
+    /// Disables an account, and ends its sign-ins and invitation links.
+    pub(super) async fn disable(&self, user: UserId) -> Result<()> {
+        self.store.set_disabled(user, true).await?;
+        self.sign_out(user, CloseCode::Disabled).await?;
+        self.end_invites_of(user).await
     }
 
     async fn revoke(&self, user: &str) -> Result<()> {

@@ -34,7 +34,7 @@ pub(crate) struct S3Config {
     pub(crate) prefix: String,
     pub(crate) access_key: String,
     secret_key: HiddenText,
-    secret_key_file: PathBuf,
+    pub(crate) secret_key_file: PathBuf,
     pub(crate) path_style: bool,
     pub(crate) allow_http: bool,
     pub(crate) ca_file: PathBuf,

@@ -39,6 +39,13 @@ impl MailConfig {
         secret("mail.password_file", &self.password.0, &self.password_file)
     }
 
+    /// The files that are read, with their keys.
+    pub(crate) fn files(&self) -> Vec<(&'static str, &PathBuf)> {
+        let password = (!self.user.is_empty()).then_some(("mail.password_file", &self.password_file));
+        let ca = (self.encryption != MailEncryption::None).then_some(("mail.ca_file", &self.ca_file));
+        password.into_iter().chain(ca).collect()
+    }
+
     /// Whom mails are from.
     pub(crate) fn sender(&self) -> Result<Sender> {
         let text = self.sender.trim();

@@ -22,7 +22,7 @@ pub(crate) struct SearchConfig {
 pub(crate) struct OpenSearchConfig {
     pub(crate) url: String,
     user: String,
-    password_file: PathBuf,
+    pub(crate) password_file: PathBuf,
     pub(crate) prefix: String,
     allow_http: bool,
     pub(crate) ca_file: PathBuf,

@@ -13,28 +13,65 @@ use super::{
 #[derive(Debug, Clone, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct TelemetryConfig {
-    pub(crate) endpoint: String,
-    pub(crate) protocol: OtlpProtocol,
+    pub(super) endpoint: String,
+    pub(super) protocol: OtlpProtocol,
     headers: HiddenText,
-    headers_file: PathBuf,
-    pub(crate) timeout_ms: u32,
+    pub(crate) headers_file: PathBuf,
+    pub(super) timeout_ms: u32,
     pub(crate) service_name: String,
-    attributes: Vec<String>,
+    pub(super) attributes: Vec<String>,
     pub(crate) metrics_s: u32,
     pub(crate) ratio: f64,
     pub(crate) extra_per_second: u32,
     pub(crate) slow_ms: u32,
     pub(crate) queue: usize,
+    /// Where traces go, by the keys above and OpenTelemetry's variables; `None` if they are not exported.
+    #[serde(skip)]
+    pub(crate) traces: Option<Destination>,
+    /// The same for metrics.
+    #[serde(skip)]
+    pub(crate) metrics: Option<Destination>,
+    /// Whether a collector for metrics is named, even if exports are switched off.
+    #[serde(skip)]
+    pub(super) has_metrics_endpoint: bool,
+    /// Whether `OTEL_TRACES_SAMPLER` lets the traces of clients decide.
+    #[serde(skip)]
+    pub(crate) parent_based: bool,
+}
+
+/// Where one signal is exported to.
+#[derive(Debug, Clone)]
+pub(crate) struct Destination {
+    /// For HTTP with the signal's path.
+    pub(crate) endpoint: String,
+    pub(crate) protocol: OtlpProtocol,
+    /// `None`: those of [`TelemetryConfig::headers`].
+    pub(crate) headers: Option<Vec<(String, HiddenText)>>,
+    pub(crate) timeout_ms: u32,
 }
 
 impl TelemetryConfig {
+    /// `signal`: the one whose usual path HTTP adds to the endpoint.
+    pub(super) fn destination(
+        &self,
+        endpoint: &str,
+        protocol: OtlpProtocol,
+        signal: Option<&str>,
+    ) -> Destination {
+        let endpoint = match signal.filter(|_| protocol == OtlpProtocol::Http) {
+            Some(signal) => format!("{}/v1/{signal}", endpoint.trim_end_matches('/')),
+            None => endpoint.to_owned(),
+        };
+        Destination { endpoint, protocol, headers: None, timeout_ms: self.timeout_ms }
+    }
+
     /// Names and values of the HTTP headers, from the file if there is one.
     pub(crate) fn headers(&self) -> Result<Vec<(String, String)>> {
         let file = &self.headers_file;
         let text = if file.as_os_str().is_empty() {
             self.headers.0.clone()
         } else {
-            let text = std::fs::read_to_string(file);
+            let text = credentials::read_text(file).map_err(|error| anyhow::anyhow!(error.reason));
             let text =
                 text.with_context(|| format!("can't read telemetry.headers_file {}", file.display()))?;
             text.lines().next().unwrap_or_default().to_owned()
@@ -61,7 +98,7 @@ impl TelemetryConfig {
     pub(super) fn check(&self) -> Result<()> {
         if !self.endpoint.is_empty() {
             collector("telemetry.endpoint", &self.endpoint)?;
-        } else if self.metrics_s > 0 {
+        } else if self.metrics_s > 0 && !self.has_metrics_endpoint {
             bail!("telemetry.metrics_s is {}, but telemetry.endpoint is empty: set it, too", self.metrics_s);
         }
         if !self.headers.0.is_empty() && !self.headers_file.as_os_str().is_empty() {

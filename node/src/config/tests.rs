@@ -1,5 +1,8 @@
 use super::*;
 
+mod normalize;
+mod otel;
+
 fn load(text: &str, environment: &[(&str, &str)]) -> Result<Config> {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("rookery.toml");
@@ -51,15 +54,6 @@ fn every_list_can_be_given_in_the_environment() {
 }
 
 #[test]
-fn the_documentation_shows_the_default_file() {
-    let page = include_str!("../../../docs/configuration.md");
-    assert!(
-        page.contains(&format!("```toml\n{DEFAULTS}```\n")),
-        "docs/configuration.md shows another default file"
-    );
-}
-
-#[test]
 fn a_file_goes_over_the_defaults_and_the_environment_over_both() {
     let text = "[listen]\naddress = \"127.0.0.1:1\"\n[rooms]\nidle_s = 7\n";
     let config = load(text, &[("ROOKERY__LISTEN__ADDRESS", "127.0.0.1:2")]).unwrap();
@@ -96,36 +90,6 @@ fn values_of_the_environment_are_taken_as_they_are_written() {
     assert!(config.listen.hosts.is_empty() && config.listen.behind_proxy);
     assert_eq!((config.cluster.interval_ms, config.telemetry.ratio), (100, 1.0));
     names_all(&refusal("", &[("ROOKERY__ROOMS__IDLE_S", "long")]), &["rooms.idle_s", "long", "integer"]);
-}
-
-#[test]
-fn the_standard_variables_of_opentelemetry_stand_between_the_defaults_and_the_file() {
-    let standard = [
-        ("OTEL_EXPORTER_OTLP_ENDPOINT", "http://collector:4318"),
-        ("OTEL_EXPORTER_OTLP_PROTOCOL", "http/protobuf"),
-        ("OTEL_EXPORTER_OTLP_HEADERS", "authorization=Bearer%20abc, x-key = 1%2"),
-        ("OTEL_RESOURCE_ATTRIBUTES", "service.name=other,deployment.environment.name=a%2Cb"),
-        ("OTEL_SERVICE_NAME", "chat"),
-        ("OTEL_TRACES_SAMPLER", "always_off"),
-    ];
-    let telemetry = |text: &str, variables: &[(&str, &str)]| load(text, variables).unwrap().telemetry;
-    let pair = |name: &str, value: &str| (name.to_owned(), value.to_owned());
-    let told = telemetry("", &standard);
-    assert_eq!((told.endpoint.as_str(), told.protocol), ("http://collector:4318", OtlpProtocol::Http));
-    assert_eq!(told.headers().unwrap(), [pair("authorization", "Bearer abc"), pair("x-key", "1%2")]);
-    assert_eq!(told.service_name, "chat");
-    assert_eq!(told.attributes().unwrap(), [pair("deployment.environment.name", "a,b")]);
-    let named = telemetry("", &standard[3..4]);
-    assert_eq!((named.service_name.as_str(), named.endpoint.as_str()), ("other", ""));
-
-    let file = "[telemetry]\nendpoint = \"\"\nservice_name = \"rookery\"\nheaders_file = \"f\"\n";
-    let chosen = telemetry(file, &standard);
-    assert_eq!((chosen.endpoint.as_str(), chosen.service_name.as_str()), ("", "rookery"));
-    let own = telemetry("[telemetry]\nendpoint = \"http://mine:4317\"\n", &standard);
-    assert_eq!((own.endpoint.as_str(), own.protocol), ("http://mine:4317", OtlpProtocol::Grpc));
-    assert!(own.headers().unwrap().is_empty(), "credentials of another collector");
-    // Meant for other programs.
-    assert_eq!(telemetry("", &[("OTEL_EXPORTER_OTLP_ENDPOINT", "collector:4317")]).endpoint, "");
 }
 
 #[test]

@@ -2,7 +2,14 @@
 //!
 //! The session is opened here, and not by a transport of `lettre`, whose errors don't say which command was refused.
 
-use std::{net::IpAddr, time::Duration};
+use std::{
+    net::IpAddr,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use anyhow::Context;
 use hyper::Uri;
@@ -12,7 +19,7 @@ use lettre::{
         Error,
         authentication::{Credentials, DEFAULT_MECHANISMS},
         client::{AsyncSmtpConnection, Certificate, CertificateStore, TlsParameters},
-        extension::ClientId,
+        extension::{ClientId, Extension},
     },
 };
 use tokio::time::timeout;
@@ -63,6 +70,8 @@ pub(super) struct MailServer {
     encryption: Encryption,
     hello_name: ClientId,
     credentials: Option<Credentials>,
+    /// Whether it took addresses that are not ASCII in the last session.
+    takes_utf8: Arc<AtomicBool>,
 }
 
 enum Encryption {
@@ -72,7 +81,11 @@ enum Encryption {
 }
 
 impl MailServer {
-    pub(super) fn new(config: &MailConfig, public_url: &str) -> anyhow::Result<Self> {
+    pub(super) fn new(
+        config: &MailConfig,
+        public_url: &str,
+        takes_utf8: Arc<AtomicBool>,
+    ) -> anyhow::Result<Self> {
         let encryption = match config.encryption {
             MailEncryption::None => Encryption::None,
             MailEncryption::StartTls => Encryption::StartTls(tls(config)?),
@@ -85,7 +98,14 @@ impl MailServer {
             true => None,
             false => Some(Credentials::new(config.user.clone(), config.password()?)),
         };
-        Ok(Self { host: config.server.clone(), port: config.port, encryption, hello_name, credentials })
+        Ok(Self {
+            host: config.server.clone(),
+            port: config.port,
+            encryption,
+            hello_name,
+            credentials,
+            takes_utf8,
+        })
     }
 
     /// Opens a session, and ends it.
@@ -117,6 +137,10 @@ impl MailServer {
         if let Some(credentials) = &self.credentials {
             connection.auth(DEFAULT_MECHANISMS, credentials).await.map_err(SmtpError::Session)?;
         }
+        // The address is in a header, too.
+        let needed = [Extension::SmtpUtfEight, Extension::EightBitMime];
+        let takes_utf8 = needed.into_iter().all(|needed| connection.server_info().supports_feature(needed));
+        self.takes_utf8.store(takes_utf8, Ordering::Relaxed);
         Ok(connection)
     }
 }
@@ -133,17 +157,16 @@ async fn in_session(
 fn tls(config: &MailConfig) -> anyhow::Result<TlsParameters> {
     let mut tls = TlsParameters::builder(config.server.clone());
     if !config.ca_file.as_os_str().is_empty() {
-        let read = || Ok::<_, anyhow::Error>(Certificate::from_pem(&std::fs::read(&config.ca_file)?)?);
-        let ca = read().with_context(|| format!("can't read mail.ca_file {}", config.ca_file.display()))?;
-        tls = tls.certificate_store(CertificateStore::None).add_root_certificate(ca);
+        tls = tls.certificate_store(CertificateStore::None);
+        for ca in credentials::read_certificates(&config.ca_file).context("can't read mail.ca_file")? {
+            tls = tls.add_root_certificate(Certificate::from_der(ca.to_vec())?);
+        }
     }
     tls.build_rustls().context("can't use TLS for mail.server")
 }
 
 #[cfg(test)]
 mod tests {
-    use std::sync::Arc;
-
     use tokio::{
         io::{AsyncBufReadExt, AsyncRead, AsyncWrite, AsyncWriteExt, BufReader},
         net::{TcpListener, TcpStream},
@@ -194,6 +217,7 @@ mod tests {
             encryption,
             hello_name: ClientId::default(),
             credentials: Some(Credentials::new("chat".to_owned(), "secret".to_owned())),
+            takes_utf8: Arc::default(),
         };
         let address = || "ann@example.org".parse().unwrap();
         let envelope = Envelope::new(Some(address()), vec![address()]).unwrap();

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use telemetry::metrics::{Family, Number, Values};
-use x509_parser::pem::Pem;
+use x509_parser::parse_x509_certificate;
 
 /// A file with certificates, and what they are used for.
 pub(crate) struct CertificateFile {
@@ -25,9 +25,10 @@ pub(super) fn read(files: &[CertificateFile]) -> Family {
 
 /// The whole chain is needed, so its earliest end counts. `None` if the file can't be read.
 fn earliest_expiry(path: &Path) -> Option<u64> {
-    let text = std::fs::read(path).ok()?;
-    let chain = Pem::iter_from_buffer(&text).filter_map(Result::ok);
-    let ends = chain.filter_map(|pem| Some(pem.parse_x509().ok()?.validity().not_after.timestamp()));
+    let chain = credentials::read_certificates(path).ok()?;
+    let ends = chain
+        .iter()
+        .filter_map(|der| Some(parse_x509_certificate(der).ok()?.1.validity().not_after.timestamp()));
     ends.min().map(|end| u64::try_from(end).unwrap_or(0))
 }
 

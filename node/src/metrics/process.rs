@@ -46,6 +46,12 @@ fn usage() -> ProcResult<Vec<Family>> {
     Ok(families)
 }
 
+pub(super) fn dropped_lines() -> Family {
+    let help =
+        "Lines that were dropped because standard output or standard error was too slow, closed or full";
+    Family::total("rookery_log_lines_dropped", help, telemetry::output::dropped_lines())
+}
+
 /// Warnings and errors by the module that logs them.
 pub(super) fn problems(counts: Vec<ProblemCounter>) -> Family {
     let value = |ProblemCounter { target, is_error, count }| {

@@ -13,8 +13,8 @@ use telemetry::{
 };
 
 use super::{
-    CertificateFile, certificates, cluster, files, gateway as sockets, mail, notifications, process, rooms,
-    store as database,
+    CertificateFile, Disks, certificates, cluster, files, gateway as sockets, mail, memory, notifications,
+    process, rooms, store as database,
 };
 use crate::cluster_view::tests::two;
 
@@ -28,8 +28,11 @@ fn all() -> Vec<Family> {
     [
         vec![certificates::read(&[CertificateFile { purpose: "clients", path }])],
         vec![process::build(), process::errors(&[]), process::problems(vec![problem])],
-        vec![process::spans(SpanExportCounts::default()), process::clock(true)],
+        vec![process::spans(SpanExportCounts::default()), process::clock(true), process::dropped_lines()],
         process::read(),
+        vec![memory::parts(&[])],
+        memory::limit(),
+        Disks::of(vec![("store", folder.path().to_owned())]).unwrap().read(),
         process::runtime(&runtime.metrics()),
         sockets::read(&Counters::default(), UnsentFrames::default()),
         vec![sockets::proofs(&AuthCounters::default())],

@@ -15,12 +15,12 @@ const BEFORE: u64 = 200;
 async fn send(client: &client::Client, room: RoomId, count: u64) {
     for number in 0..count {
         while client.unsettled() >= 20 {
-            within("an answer", client.settled()).await;
+            within("an answer", client.wait_settled()).await.unwrap();
         }
         let body = Body::text(&format!("{CANARY} {number}")).unwrap();
         client.try_send(room, Kind::Message, None, body).unwrap();
     }
-    within("all answers", client.settled()).await;
+    within("all answers", client.wait_settled()).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -31,7 +31,7 @@ async fn a_server_in_use_is_backed_up_and_restored_without_its_sign_ins_and_eras
     bob.join(room).await.unwrap();
     let client = connect(&bob, Encoding::Json, WriterId::from_u128(0xb0b));
     client.open(room);
-    within("the stream", client.live(room)).await;
+    within("the stream", client.wait_live(room)).await.unwrap();
     send(&client, room, BEFORE).await;
 
     let file = server.folder().join("backup.db");
@@ -79,7 +79,7 @@ async fn a_server_in_use_is_backed_up_and_restored_without_its_sign_ins_and_eras
     // The room grows beyond what a client has seen before. Its position is void nevertheless.
     let client = connect(&alice, Encoding::Json, WriterId::from_u128(0xa11ce));
     client.open(room);
-    within("the stream", client.live(room)).await;
+    within("the stream", client.wait_live(room)).await.unwrap();
     send(&client, room, 2 * BEFORE + 100).await;
     assert!(server.export(room).head() > newest);
     let resume = Resume { after: newest, open: true, incarnation: Some(Incarnation(1)) };

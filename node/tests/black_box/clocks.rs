@@ -72,9 +72,10 @@ async fn a_clock_that_is_set_back_an_hour_makes_nobody_wait_for_it() {
 
     server.set_clock("-1h");
     let ask = async |person: &Rest| person.call(HttpMethod::GET, "/v1/me", None).await.unwrap();
-    eventually("the earlier time", async || ask(&bob).await.status != 200).await;
+    let old_token = server.rest().with_token(&bob.session().access_token);
+    eventually("the earlier time", async || ask(&old_token).await.status != 200).await;
     assert_eq!(
-        ask(&bob).await.code(),
+        ask(&old_token).await.code(),
         Some("expired"),
         "his token is from the future, and he stays signed in"
     );
@@ -92,7 +93,7 @@ async fn a_start_far_ahead_deletes_nothing_until_that_clock_has_moved_on_by_a_we
     let room = alice.create_room("long").await.unwrap();
     let client = connect(&alice, Encoding::MessagePack, WriterId::from_u128(0xa11ce));
     client.open(room);
-    within("the stream", client.live(room)).await;
+    within("the stream", client.wait_live(room)).await.unwrap();
     send(&client, room, "old", BLOCK + 300).await;
     // The bucket can go once a later append says that the writers' marks include it.
     send(&client, room, "last", 1).await;

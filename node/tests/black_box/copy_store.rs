@@ -11,15 +11,15 @@ async fn send_messages(server: &Server, room: RoomId, random: &mut TestRandom) {
     let alice = server.rest().sign_in("alice", PASSWORD).await.unwrap();
     let client = connect(&alice, Encoding::Json, random.writer());
     client.open(room);
-    within("the stream", client.live(room)).await;
+    within("the stream", client.wait_live(room)).await.unwrap();
     for number in 0..MESSAGES {
         while client.unsettled() >= 20 {
-            within("an answer", client.settled()).await;
+            within("an answer", client.wait_settled()).await.unwrap();
         }
         let body = Body::text(&format!("{CANARY} {number}")).unwrap();
         client.try_send(room, Kind::Message, None, body).unwrap();
     }
-    within("all answers", client.settled()).await;
+    within("all answers", client.wait_settled()).await.unwrap();
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -63,7 +63,7 @@ impl Participants {
         }
         for client in &clients {
             for room in &rooms {
-                within("the stream of a room", client.live(*room)).await;
+                within("the stream of a room", client.wait_live(*room)).await.unwrap();
             }
         }
         Self { users, rooms, clients }
@@ -274,7 +274,7 @@ async fn kill_again_and_again(mut server: Server) {
 /// Waits until every message has its answer and every client has all entries. REST and the admin export agree on the log.
 async fn settle(server: &Server, participants: &Participants) {
     for client in &participants.clients {
-        if tokio::time::timeout(PATIENCE, client.settled()).await.is_err() {
+        if tokio::time::timeout(PATIENCE, client.wait_settled()).await != Ok(Ok(())) {
             panic!("no answer to all messages: {}\n{}", client.waiting(), server.log());
         }
     }
@@ -284,7 +284,7 @@ async fn settle(server: &Server, participants: &Participants) {
         assert_eq!(head, server.export(*room).head());
         assert_eq!(head as usize, entries.len());
         for client in &participants.clients {
-            within("the end of a stream", client.caught_up(*room, head)).await;
+            within("the end of a stream", client.wait_caught_up(*room, head)).await.unwrap();
         }
     }
 }

@@ -133,3 +133,16 @@ async fn what_a_bucket_can_not_do_is_said_at_the_start() {
     let log = server.log();
     assert!(log.contains("the limit is 50000 MiB") && log.contains("the bucket has versioning"), "{log}");
 }
+
+#[tokio::test]
+async fn a_client_that_has_only_post_names_the_method_of_an_upload_in_a_header() {
+    let server = Server::start(&[]);
+    let alice = server.user("alice").await;
+    let room = alice.create_room("files").await.unwrap();
+    let upload = Upload::begin(&server, &alice, room, "notes.txt", 10).await;
+    assert_eq!(upload.post_as(&server, "PATCH", b"half").await.status, 204);
+    assert_eq!(upload.post_as(&server, "HEAD", b"").await.headers["upload-offset"], "4");
+    assert_eq!(upload.post_as(&server, "DELETE", b"").await.status, 204);
+    let gone = upload.post_as(&server, "HEAD", b"").await;
+    assert_eq!((gone.status, gone.headers["content-length"].as_str()), (404, "0"));
+}

@@ -31,7 +31,7 @@ impl AttackedServer {
         let room = bob.create_room("quiet").await.unwrap();
         let bystander = connect(&bob, Encoding::Json, WriterId::from_u128(0xb0b));
         bystander.open(room);
-        within("the bystander's stream", bystander.live(room)).await;
+        within("the bystander's stream", bystander.wait_live(room)).await.unwrap();
         Self { server, people: vec![mallory.clone(), bob], mallory, bystander, room }
     }
 
@@ -47,7 +47,7 @@ impl AttackedServer {
     async fn assert_unharmed(&self) {
         let body = Body::text(&format!("{CANARY} still here")).unwrap();
         let message = self.bystander.try_send(self.room, Kind::Message, None, body).unwrap();
-        let outcome = within("the bystander's ack", self.bystander.answered(message)).await;
+        let outcome = within("the bystander's ack", self.bystander.wait_answered(message)).await.unwrap();
         assert!(matches!(outcome, Outcome::Acked(_)), "{outcome:?}");
         assert_eq!(self.bystander.record().connections, 1);
         self.server.assert_quiet(&self.people);

@@ -78,6 +78,8 @@ async fn people_confirm_their_address_and_choose_a_new_password_by_mail() {
     let account = json!({ "name": "ann", "password": PASSWORD, "email": "ann@example.org" });
     assert_eq!(ask(HttpMethod::POST, "/v1/accounts", account).await, 201);
     let token = secret(&mails, &url, "confirm-email");
+    let account = json!({ "name": "bob", "password": PASSWORD, "email": "böb@example.org" });
+    assert_eq!(ask(HttpMethod::POST, "/v1/accounts", account).await, 400, "the mail server lacks SMTPUTF8");
     assert_eq!(ask(HttpMethod::PUT, "/v1/email-confirmation", json!({ "token": token })).await, 204);
     server.rest().sign_in("ann@example.org", PASSWORD).await.unwrap();
     assert_eq!(ask(HttpMethod::POST, "/v1/password-reset", json!({ "name": "ann" })).await, 204);

@@ -6,7 +6,10 @@
 //! * [`stopped`]: a client that reads nothing while 100 MB pass;
 //! * [`invalid_input`]: input that no correct client sends;
 //! * [`lifecycle`]: start, stop, TLS; [`start`]: with few open files, and before the database;
+//! * [`signals`]: reloading, and a log that nobody reads; [`server_files`]: encodings, owners and paths;
+//! * [`configuration`]: what `check-config` accepts, a server starts with and obeys;
 //! * [`mail`]: confirming an e-mail address and resetting a password;
+//! * [`erased_names`]: names of erased users in group conversations;
 //! * [`proxies`]: nginx, HAProxy and Caddy in front of a server;
 //! * [`backup`]: a copy of a server in use, and a server from that copy;
 //! * [`copy_store`]: moving from SQLite into a database;
@@ -14,9 +17,10 @@
 //! * [`push`]: notifications for people who are not connected;
 //! * [`registration`]: who can create an account, and host names;
 //! * [`released`]: data folders of released servers;
+//! * [`rust_sdk`]: bots, and the examples in its README;
 //! * [`terminal`]: the commands for scripts;
 //! * [`traces`]: the spans of a message, from its sender to its receivers;
-//! * [`admin`]: admin commands;
+//! * [`admin`]: admin commands; [`diagnostics`]: those about sockets, memory and deleted rooms;
 //! * [`retention`]: deleting old messages and erasing users;
 //! * [`clocks`]: a clock that is set back, or far ahead;
 //! * [`support`]: what these tests share with those of clusters.
@@ -26,8 +30,11 @@
 mod admin;
 mod backup;
 mod clocks;
+mod configuration;
 mod copy_store;
 mod crash;
+mod diagnostics;
+mod erased_names;
 mod files;
 mod invalid_input;
 mod lifecycle;
@@ -38,7 +45,10 @@ mod push;
 mod registration;
 mod released;
 mod retention;
+mod rust_sdk;
 mod sends;
+mod server_files;
+mod signals;
 mod start;
 mod stopped;
 #[path = "../support/mod.rs"]

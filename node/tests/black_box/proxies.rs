@@ -244,10 +244,10 @@ async fn people_chat_through(proxy: impl FnOnce(&str) -> Proxy, keeps_sockets: b
         sleep(Duration::from_millis(5)).await;
     }
     within("all messages", async {
-        clients[0].settled().await;
+        clients[0].wait_settled().await.unwrap();
         let Outcome::Acked(head) = clients[0].outcome(MESSAGES - 1) else { panic!("not stored") };
         for client in &clients {
-            client.caught_up(room, head).await;
+            client.wait_caught_up(room, head).await.unwrap();
         }
     })
     .await;
@@ -295,9 +295,9 @@ async fn people_chat_under_a_path_of_nginx(pass: &str) {
     clients.iter().for_each(|client| client.open(room));
     send(&clients[0], room, 1);
     within("the message", async {
-        clients[0].settled().await;
+        clients[0].wait_settled().await.unwrap();
         let Outcome::Acked(head) = clients[0].outcome(0) else { panic!("not stored") };
-        clients[1].caught_up(room, head).await;
+        clients[1].wait_caught_up(room, head).await.unwrap();
     })
     .await;
 

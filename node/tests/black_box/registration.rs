@@ -45,6 +45,20 @@ async fn people_with_a_link_of_an_administrator_create_accounts() {
 }
 
 #[tokio::test]
+async fn links_end_with_the_account_and_do_not_come_back_with_it() {
+    let server = Server::start(&[("AUTH__REGISTRATION", "invited")]);
+    server.admin(&["create-user", "alice"], &format!("{PASSWORD}\n"));
+    let alice = server.rest().sign_in("alice", PASSWORD).await.unwrap();
+    let path = format!("/v1/rooms/{}/invites", alice.create_room("Garden").await.unwrap());
+    let invite = parts(&alice.call(HttpMethod::POST, &path, None).await.unwrap().body["url"]);
+    assert_eq!(register(&server, "bob", Some(&invite)).await, 201);
+    for command in ["disable", "enable"] {
+        server.admin(&[command, "alice"], "");
+        assert_eq!(register(&server, "eve", Some(&invite)).await, 410, "after {command}");
+    }
+}
+
+#[tokio::test]
 async fn on_a_closed_server_only_administrators_create_accounts() {
     let server = Server::start(&[("AUTH__REGISTRATION", "closed")]);
     assert!(server.log().contains("only administrators create accounts"), "{}", server.log());

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, fs, path::Path, time::UNIX_EPOCH};
 
 use client::{Rest, rest::HttpMethod};
+use protocol::{Kind, threads::ThreadReply};
 use serde_json::{Value, json};
 
 use crate::support::{
@@ -41,6 +42,32 @@ fn corrected(release: &str, status: &Value, expected: Value) -> (Value, Value) {
         return (json!(404), json!({ "code": "not_found" }));
     }
     (status.clone(), expected)
+}
+
+/// What is answered today of the rooms in a response. Releases counted deleted messages as unread, and showed an entry of any
+/// kind as the last one.
+async fn with_corrected_rooms(release: &str, who: &Rest, mut expected: Value) -> Value {
+    let rooms = match expected.get_mut("items").and_then(Value::as_array_mut) {
+        Some(items) => &mut items[..],
+        None => std::slice::from_mut(&mut expected),
+    };
+    for room in rooms.iter_mut().filter(|room| room["durability"] == "durable") {
+        let (Some(unread), Some(read)) = (room["unread"].as_u64(), room["read_seq"].as_u64()) else {
+            continue;
+        };
+        let log = who.log(room["id"].as_str().unwrap().parse().unwrap()).await.unwrap();
+        let deletions = log.iter().filter(|entry| entry.kind == Kind::Deletion && entry.target > Some(read));
+        // The first release counts all entries, so also the deletions themselves.
+        let each = if release == "d61934f" { 2 } else { 1 };
+        room["unread"] = json!(unread - each * deletions.count() as u64);
+        if room.get("last").is_some_and(|last| last["kind"] != "message") {
+            let last = log
+                .iter()
+                .rfind(|entry| ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()));
+            room["last"] = json!({ "seq": last.unwrap().seq });
+        }
+    }
+    expected
 }
 
 async fn assert_answer(who: &Rest, method: &str, path: &str, body: &Value, status: &Value, expected: &Value) {
@@ -103,6 +130,7 @@ async fn assert_served_and_continued(release: &str) {
     for show in told["shows"].as_array().unwrap() {
         let (who, path) = (&people[show[0].as_str().unwrap()], show[1].as_str().unwrap());
         let (status, expected) = corrected(release, &show[2], without_expired(show[3].clone(), now));
+        let expected = with_corrected_rooms(release, who, expected).await;
         assert_answer(who, "GET", path, &Value::Null, &status, &expected).await;
     }
     for file in told["opens"].as_array().into_iter().flatten() {

@@ -36,7 +36,7 @@ pub(crate) async fn send(client: &Client, room: RoomId, words: &str, count: u64)
         })
         .await;
     }
-    within("the answers", client.settled()).await;
+    within("the answers", client.wait_settled()).await.unwrap();
 }
 
 #[tokio::test]
@@ -47,7 +47,7 @@ async fn old_blocks_of_a_room_are_deleted_on_request() {
     let id = room.to_string();
     let clients = [connect(&alice, Encoding::MessagePack, WriterId::from_u128(0xa11ce))];
     clients[0].open(room);
-    within("the stream", clients[0].live(room)).await;
+    within("the stream", clients[0].wait_live(room)).await.unwrap();
     send(&clients[0], room, "once", BLOCK + 100).await;
 
     assert_eq!(
@@ -95,13 +95,15 @@ async fn an_erased_user_leaves_no_content_behind() {
         bob.join(room).await.unwrap();
         clients.iter().for_each(|client| client.open(room));
         for (client, whose) in clients.iter().zip([ALICES, BOBS]) {
-            within("the stream", client.live(room)).await;
+            within("the stream", client.wait_live(room)).await.unwrap();
             send(client, room, whose, 40).await;
         }
     }
     for client in &clients {
         for room in rooms {
-            within("what everybody said", client.caught_up(room, exported(&server, room).head())).await;
+            within("what everybody said", client.wait_caught_up(room, exported(&server, room).head()))
+                .await
+                .unwrap();
         }
     }
     // Erasure includes rooms that bob has left.

@@ -77,3 +77,15 @@ async fn a_server_that_waits_for_its_database_stops_on_a_signal() {
     server.signal("TERM");
     assert!(server.ended().await.0.success(), "{}", server.log());
 }
+
+/// By default, systemd leaves a service stopped after five starts within 10 s.
+#[test]
+fn systemd_never_gives_up_starting_the_server() {
+    let unit = include_str!("../../../deploy/systemd/rookery.service");
+    let has = |section: &str, setting: &str| {
+        let lines = unit.lines().skip_while(|line| *line != section).skip(1);
+        lines.take_while(|line| !line.starts_with('[')).any(|line| line == setting)
+    };
+    assert!(has("[Unit]", "StartLimitIntervalSec=0"), "systemd ignores it in other sections");
+    assert!(has("[Service]", "Restart=on-failure"));
+}

@@ -46,7 +46,7 @@ impl TracedRoom {
             people.iter().map(|person| connect(person, Encoding::Json, random.writer())).collect();
         for client in &clients {
             client.open(room);
-            within("the room", client.live(room)).await;
+            within("the room", client.wait_live(room)).await.unwrap();
         }
         Self { server, people, room, clients }
     }
@@ -57,7 +57,7 @@ impl TracedRoom {
             Some(traceparent) => client.try_send_within(traceparent, self.room, Kind::Message, None, body),
             None => client.try_send(self.room, Kind::Message, None, body),
         };
-        let outcome = within("an answer", client.answered(message.unwrap())).await;
+        let outcome = within("an answer", client.wait_answered(message.unwrap())).await.unwrap();
         assert!(matches!(outcome, Outcome::Acked(_)), "{outcome:?}");
     }
 
@@ -131,7 +131,7 @@ async fn refused_and_slow_messages_have_a_span_although_they_are_not_sampled() {
     traced.say(None).await;
     let (client, body) = (&traced.clients[0], Body::text(CANARY).unwrap());
     let message = client.try_send(traced.room, Kind::Edit, Some(999), body).unwrap();
-    within("a refusal", client.answered(message)).await;
+    within("a refusal", client.wait_answered(message)).await.unwrap();
     let spans = collector.until("both", |spans| named(spans, "send").len() == 2).await;
     let failed = |span: &&Span| span.has_failed;
     let sends = named(&spans, "send");

@@ -11,8 +11,8 @@ use crate::{
     support::{PASSWORD, POLL, Server, TestRandom, within},
 };
 
-/// Clients of one user.
-const CLIENTS: u64 = 12;
+/// Clients of one user. Advice that nobody has followed leaves a node ahead by a few, which must not matter.
+const CLIENTS: u64 = 30;
 /// So many that each possible answer has come at least once.
 const REQUESTS: usize = 200;
 
@@ -47,7 +47,7 @@ async fn sockets(server: &Server) -> u64 {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn clients_are_sent_to_nodes_that_are_ready_and_never_to_one_that_stops() {
-    let mut nodes = Nodes::three().await;
+    let mut nodes = Nodes::three_with(&[("LIMITS__SOCKETS_PER_USER", "100")]).await;
     let urls: Vec<String> = nodes.servers.iter().map(socket_url).collect();
     for server in &nodes.servers {
         assert_advises(server, &urls).await;
@@ -60,7 +60,7 @@ async fn clients_are_sent_to_nodes_that_are_ready_and_never_to_one_that_stops() 
         .map(|settings| Client::start(settings, tokio::time::Instant::now()))
         .collect();
     for client in &clients {
-        within("a session", client.connected()).await;
+        within("a session", client.wait_connected()).await.unwrap();
     }
     let mut counts = Vec::new();
     for server in &nodes.servers {

@@ -13,7 +13,9 @@
 //! * [`connect_advice`]: clients are told which node to connect to;
 //! * [`traces`]: the spans of a message on all nodes;
 //! * [`untrusted_nodes`]: nodes that must not join;
+//! * [`secrets`]: the same secrets in different encodings;
 //! * [`monitoring`]: metrics, rules and dashboards, with a real [`prometheus`];
+//! * [`diagnostics`]: an operator asks about sockets on other nodes;
 //! * [`support`]: what these tests share with those of one server.
 
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
@@ -31,6 +33,7 @@ mod switch;
 mod clocks;
 mod connect_advice;
 mod database_cuts;
+mod diagnostics;
 mod failover;
 mod files;
 mod monitoring;
@@ -42,6 +45,7 @@ mod prometheus;
 mod rest_traffic;
 mod restarts;
 mod search;
+mod secrets;
 mod traces;
 mod untrusted_nodes;
 mod upgrade;

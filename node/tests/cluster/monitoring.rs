@@ -144,8 +144,8 @@ async fn exported_metrics_are_documented_and_used_by_dashboards_and_rules() {
 }
 
 #[test]
-fn alerts_fire_for_failing_servers_only() {
-    let tests = root().join("deploy/prometheus/rules.test.yml");
-    let tested = prometheus::command("promtool").args(["test", "rules"]).arg(tests).output().unwrap();
+fn alerts_fire_for_failing_servers_only_and_in_time() {
+    let tests = ["rules", "timing"].map(|name| root().join(format!("deploy/prometheus/{name}.test.yml")));
+    let tested = prometheus::command("promtool").args(["test", "rules"]).args(tests).output().unwrap();
     assert!(tested.status.success(), "{tested:?}");
 }

@@ -92,8 +92,12 @@ impl Nodes {
 
     /// The same with another build of `rookery`.
     pub(crate) async fn three_of(program: &Path, own: &[(&str, &str)]) -> Self {
-        let addresses = std::iter::repeat_with(free_addresses).take(3).collect();
-        Self::run(addresses, own, |server| server.set_program(program)).await
+        Self::three_adjusted(own, |server| server.set_program(program)).await
+    }
+
+    /// The same with a change to each server before it starts.
+    pub(crate) async fn three_adjusted(own: &[(&str, &str)], adjust: impl FnMut(&mut Server)) -> Self {
+        Self::run(std::iter::repeat_with(free_addresses).take(3).collect(), own, adjust).await
     }
 
     /// The same with an address of the database for each node.

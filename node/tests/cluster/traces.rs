@@ -24,7 +24,7 @@ async fn one_message_is_one_trace_over_all_nodes() {
     let (body, traceparent) = (Body::text(CANARY).unwrap(), format!("00-{TRACE}-00f067aa0ba902b7-01"));
     let said =
         workload.clients[0].try_send_within(&traceparent, workload.rooms[1], Kind::Message, None, body);
-    within("an answer", workload.clients[0].answered(said.unwrap())).await;
+    within("an answer", workload.clients[0].wait_answered(said.unwrap())).await.unwrap();
     // Three spans up to the log, one for each node's delivery and one for each client's flush.
     let spans = collector.until("the trace", |spans| paths(spans, TRACE).len() == 3 + 3 + 6);
     let seen: BTreeSet<String> = paths(&spans.await, TRACE).into_iter().collect();

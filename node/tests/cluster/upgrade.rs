@@ -10,7 +10,7 @@ use crate::{
     files::with_bucket,
     nodes::{Nodes, name},
     restarts::MAX_ACK_TIME,
-    support::{CANARY, PASSWORD, Release, Server, TestRandom, check, connect, within},
+    support::{CANARY, PASSWORD, Release, Server, TestRandom, check, connect, windows_text, within},
     workload::Workload,
 };
 
@@ -49,13 +49,28 @@ fn assert_no_errors(server: &Server) {
     assert!(errors.is_empty(), "{errors:#?}");
 }
 
+/// A released server would log an error for the request.
+fn assert_old_servers_are_not_asked(new: &Server, workload: &Workload) {
+    let user = workload.users[0].session().user.id.to_string();
+    let summary = tokio::task::block_in_place(|| new.admin(&["sockets", &user], "")).pop().unwrap();
+    assert!(summary["not_asked"].to_string().contains("its version is too old"), "{summary}");
+}
+
 #[expect(clippy::print_stdout, reason = "shown when the test fails")]
 async fn update_a_cluster_and_go_back(release: Release) {
     let released = release.program();
-    let variables = match release {
+    let mut variables = match release {
         Release::D61934f => vec![OFFLINE_AFTER],
         Release::A36f68c => with_bucket(&[OFFLINE_AFTER, NO_STOP_DELAY]),
     };
+    // Releases take the bytes of such files literally.
+    let folder = tempfile::tempdir().unwrap();
+    let secret = folder.path().join("secret");
+    let encode = if release == Release::D61934f { windows_text::utf8 } else { windows_text::utf16 };
+    fs::write(&secret, encode("0123456789abcdef0123456789abcdef\n")).unwrap();
+    variables.extend(
+        ["CLUSTER__SECRET_FILE", "AUTH__SEAL_SECRET_FILE"].map(|key| (key, secret.to_str().unwrap())),
+    );
     let mut nodes = Nodes::three_of(&released, &variables).await;
     let mut workload = Workload::start(&nodes).await;
     let mut meetings = 0..;
@@ -75,6 +90,12 @@ async fn update_a_cluster_and_go_back(release: Release) {
                     if release >= Release::A36f68c {
                         meeting::meet_with_mentions_threads_and_files(here, there, number).await;
                     }
+                }
+                let changed = &nodes.servers[place];
+                let (old, new) = if program == present() { (next, changed) } else { (changed, next) };
+                assert_old_servers_are_not_asked(new, &workload);
+                if release >= Release::A36f68c {
+                    meeting::delete_unread_messages(old, new, meetings.next().unwrap()).await;
                 }
             }
         }
@@ -102,7 +123,7 @@ async fn update_a_single_server_and_go_back(release: Release) {
         client.try_send(room, Kind::Message, None, body).unwrap()
     };
     let first = say(0);
-    within("an answer of the release", client.answered(first)).await;
+    within("an answer of the release", client.wait_answered(first)).await.unwrap();
     let written = alice.log(room).await.unwrap();
     // These are answered by the one version or the other.
     (1..MESSAGES).for_each(|number| {
@@ -110,27 +131,23 @@ async fn update_a_single_server_and_go_back(release: Release) {
     });
     stop(&mut server).await;
     start(&mut server, present());
-    within("all answers", client.settled()).await;
+    within("all answers", client.wait_settled()).await.unwrap();
     let log = alice.log(room).await.unwrap();
     assert_eq!(log[..written.len()], written);
-    within("the end of the stream", client.caught_up(room, log.last().unwrap().seq)).await;
+    within("the end of the stream", client.wait_caught_up(room, log.last().unwrap().seq)).await.unwrap();
     server.rest().sign_in("alice", PASSWORD).await.unwrap();
     let report = check(&server, &[room], &[client]);
     assert!(report.violations.is_empty(), "{report}");
 
     stop(&mut server).await;
-    // A release can't open newer tables. Then an operator can only go back to the copy from before the update.
-    let copy = release.copy_before_update();
-    if let Some(copy) = copy {
-        server.set_program(&released);
-        let refusal = server.error(&["serve"], "");
-        assert!(refusal.contains("use a newer program"), "{refusal}");
-        fs::rename(server.data().join(copy), server.data().join("rookery.db")).unwrap();
-    }
+    // A release can't open newer tables, so an operator can only go back to the copy from before the update.
+    server.set_program(&released);
+    let refusal = server.error(&["serve"], "");
+    assert!(refusal.contains("use a newer program"), "{refusal}");
+    fs::rename(server.data().join(release.copy_before_update()), server.data().join("rookery.db")).unwrap();
     start(&mut server, &released);
     let back = alice.log(room).await.unwrap();
-    let least = if copy.is_some() { written.len() } else { log.len() };
-    assert!(back.len() >= least && log.starts_with(&back), "{} of {} entries", back.len(), log.len());
+    assert!(back.len() >= written.len() && log.starts_with(&back), "{} of {} entries", back.len(), log.len());
     assert_no_errors(&server);
     server.assert_quiet(&[alice]);
 }

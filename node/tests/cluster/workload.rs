@@ -61,7 +61,7 @@ impl Workload {
         }
         for client in &clients {
             for room in &rooms {
-                within("the stream of a room", client.live(*room)).await;
+                within("the stream of a room", client.wait_live(*room)).await.unwrap();
             }
         }
         Self { users, rooms, clients, tasks: Vec::new() }
@@ -110,7 +110,7 @@ impl Workload {
         let body = Body::text(&format!("{CANARY} and this")).unwrap();
         let client = &self.clients[client];
         let message = client.try_send(self.rooms[room], Kind::Message, None, body).unwrap();
-        match within("an answer", client.answered(message)).await {
+        match within("an answer", client.wait_answered(message)).await.unwrap() {
             Outcome::Acked(seq) | Outcome::Stored(Some(seq)) => seq,
             other => panic!("not in the log: {other:?}"),
         }
@@ -141,15 +141,23 @@ impl Workload {
             task.task.await.unwrap();
         }
         for (place, client) in self.clients.iter().enumerate() {
-            let settled = tokio::time::timeout(PATIENCE, client.settled()).await;
-            assert!(settled.is_ok(), "client {place} has no answer to all messages: {}", client.waiting());
+            let settled = tokio::time::timeout(PATIENCE, client.wait_settled()).await;
+            assert!(
+                settled == Ok(Ok(())),
+                "client {place} has no answer to all messages: {}",
+                client.waiting()
+            );
         }
         for room in &self.rooms {
             let head = self.users[0].log(*room).await.unwrap().last().unwrap().seq;
             for (place, client) in self.clients.iter().enumerate() {
-                let caught_up = client.caught_up(*room, head);
+                let caught_up = client.wait_caught_up(*room, head);
                 let caught_up = tokio::time::timeout(PATIENCE, caught_up).await;
-                assert!(caught_up.is_ok(), "client {place} is behind {head} in {room}: {}", client.waiting());
+                assert!(
+                    caught_up == Ok(Ok(())),
+                    "client {place} is behind {head} in {room}: {}",
+                    client.waiting()
+                );
             }
         }
         let clients = std::mem::take(&mut self.clients).into_iter();

@@ -1,6 +1,6 @@
 //! Users of a server: clients that reconnect by themselves, and bare sockets.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, sync::LazyLock, time::Duration};
 
 use client::{
     Client, Rest, Settings,
@@ -15,11 +15,14 @@ use protocol::{
 
 use super::{Server, within};
 
+/// The checker compares the times of all clients.
+static BEGUN: LazyLock<tokio::time::Instant> = LazyLock::new(tokio::time::Instant::now);
+
 /// Connects a client that reconnects quickly.
 pub(crate) fn connect(rest: &Rest, encoding: Encoding, writer: WriterId) -> Client {
     let backoff = (Duration::from_millis(20), Duration::from_millis(500));
     let settings = Settings { encoding, backoff, ..Settings::new(rest.clone(), writer) };
-    Client::start(settings, tokio::time::Instant::now())
+    Client::start(settings, *BEGUN)
 }
 
 /// The same sign-in on another server.

@@ -3,13 +3,15 @@
 //! * [`server`]: a server process with a folder of its own, and what operators ask of it; [`wall_clock`]: its clock;
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets;
 //! * [`uploads`]: files over connections that break;
-//! * [`release`]: released servers.
+//! * [`release`]: released servers;
+//! * [`windows_text`]: files of Windows editors.
 
 mod clients;
 mod release;
 mod server;
 pub(crate) mod uploads;
 mod wall_clock;
+pub(crate) mod windows_text;
 
 use std::{
     net::{Ipv4Addr, TcpListener, UdpSocket},

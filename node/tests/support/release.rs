@@ -19,11 +19,11 @@ impl Release {
         PathBuf::from(String::from_utf8(built.stdout).unwrap().trim_end())
     }
 
-    /// The copy that an update makes of its SQLite database; `None` if today's tables are the same.
-    pub(crate) fn copy_before_update(self) -> Option<&'static str> {
+    /// The copy that an update makes of its SQLite database.
+    pub(crate) fn copy_before_update(self) -> &'static str {
         match self {
-            Self::D61934f => Some("rookery.schema-2.db"),
-            Self::A36f68c => None,
+            Self::D61934f => "rookery.schema-2.db",
+            Self::A36f68c => "rookery.schema-4.db",
         }
     }
 }

@@ -95,6 +95,14 @@ impl Upload {
         Self { path, token }
     }
 
+    /// Sends `POST` in place of another method.
+    pub(crate) async fn post_as(&self, server: &Server, method: &str, body: &[u8]) -> HttpAnswer {
+        let headers = self.headers("0");
+        let mut headers: Vec<_> = headers.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        headers.push(("x-http-method-override", method));
+        ask(server, ("POST", &self.path), &headers, body).await
+    }
+
     /// Where to go on.
     pub(crate) async fn offset(&self, server: &Server) -> usize {
         let headers = [("authorization", self.token.as_str()), ("tus-resumable", "1.0.0")];

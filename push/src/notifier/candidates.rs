@@ -1,13 +1,14 @@
 //! Whom a message concerns.
 
 use std::{
+    cmp::Reverse,
     collections::{BTreeMap, HashMap},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
 use actors::rooms::CommittedMessages;
-use protocol::{Entry, RoomId, Seq, UserId, mentions::Mentions, threads::ThreadReply};
+use protocol::{Millis, RoomId, Seq, UserId, mentions::Mentions, threads::ThreadReply};
 use store::{Store, StoreError, members::MemberState};
 use tokio::time::Instant;
 
@@ -19,27 +20,45 @@ const REMEMBERED: Duration = Duration::from_secs(30);
 const MAX_ROOMS: usize = 10_000;
 /// Members in one query.
 const PAGE: usize = 500;
+/// Messages that are remembered for one notification, in case the best ones are deleted or may not be shown.
+const MAX_CHOICES: usize = 8;
 
-/// Somebody whom a message concerns.
+/// Somebody whom messages of a room concern.
 #[derive(Debug, Clone)]
 pub(crate) struct Candidate {
     pub(crate) user: UserId,
     pub(crate) room: RoomId,
     /// Whether the room is a direct room or group conversation.
     pub(crate) is_conversation: bool,
-    /// Whether the message mentions them, by name or with the whole room.
+    /// The best first: the newest one counts, but a mention is not hidden by other messages.
+    pub(crate) messages: Vec<NewMessage>,
+}
+
+/// A message that concerns somebody. What it says is read when the notification is sent.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NewMessage {
+    pub(crate) seq: Seq,
+    pub(crate) at: Millis,
+    pub(crate) from: UserId,
+    /// Whether it mentions them, by name or with the whole room.
     pub(crate) is_mentioned: bool,
     /// The message that began the thread which it is in, if it is in one.
     pub(crate) thread: Option<Seq>,
-    pub(crate) message: Entry,
 }
 
 impl Candidate {
-    /// Adds a later message of the same room: the newest one counts, but a mention is not hidden by other messages.
+    /// Adds later messages of the same room.
     pub(crate) fn merge(&mut self, later: Self) {
-        if later.is_mentioned || !self.is_mentioned {
-            *self = later;
+        later.messages.into_iter().for_each(|message| self.add(message));
+    }
+
+    fn add(&mut self, new: NewMessage) {
+        match self.messages.iter_mut().find(|known| (known.seq, known.at) == (new.seq, new.at)) {
+            Some(known) => known.is_mentioned |= new.is_mentioned,
+            None => self.messages.push(new),
         }
+        self.messages.sort_by_key(|message| Reverse((message.is_mentioned, message.seq)));
+        self.messages.truncate(MAX_CHOICES);
     }
 }
 
@@ -104,12 +123,15 @@ impl Notifier {
                 if user == message.from {
                     continue;
                 }
-                let (room, message) = (*room, message.clone());
-                let new = Candidate { user, room, is_conversation, is_mentioned, thread, message };
-                match candidates.get_mut(&user) {
-                    Some(earlier) => earlier.merge(new),
-                    None => drop(candidates.insert(user, new)),
-                }
+                let first = Candidate { user, room: *room, is_conversation, messages: Vec::new() };
+                let (seq, at, from) = (message.seq, message.at, message.from);
+                candidates.entry(user).or_insert(first).add(NewMessage {
+                    seq,
+                    at,
+                    from,
+                    is_mentioned,
+                    thread,
+                });
             }
         }
         Ok(candidates.into_values())

@@ -1,13 +1,22 @@
 //! What is sent, and to which browsers.
 
-use actors::rooms::is_group;
+use actors::{Rooms, rooms::is_group, session::Refusal};
 use futures_util::future::join_all;
-use protocol::{Millis, RoomId, Seq, UserId, files};
+use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, current::CurrentMessage};
 use serde::Serialize;
-use store::{StoreError, members::MemberState, notifications::PushSubscription};
+use store::{
+    StoreError,
+    members::MemberState,
+    notifications::{NotificationSettings, PushSubscription},
+    strangers::is_from_stranger,
+};
 use tokio::time::sleep;
 
-use super::{Notifier, candidates::Candidate, decision::is_wanted};
+use super::{
+    Notifier,
+    candidates::{Candidate, NewMessage},
+    decision::is_wanted,
+};
 use crate::{
     counters::PushOutcome,
     encryption::MAX_PAYLOAD_BYTES,
@@ -42,40 +51,75 @@ struct Payload<'a> {
     /// The message that began the thread; absent if the message is in none.
     #[serde(skip_serializing_if = "Option::is_none")]
     thread: Option<Seq>,
-    /// The beginning of the message, if the user wants it.
+    /// The beginning of the message without markup, if the user wants it.
     #[serde(skip_serializing_if = "Option::is_none")]
     text: Option<&'a str>,
 }
 
 /// A notification that is ready to be sent.
-pub(super) struct Notification {
+#[derive(Clone)]
+struct Notification {
     payload: Vec<u8>,
-    room: RoomId,
     urgency: Urgency,
-    subscriptions: Vec<PushSubscription>,
+    /// Whether it is for a direct room that a stranger has begun.
+    is_from_stranger: bool,
+}
+
+/// Why a notification can't be prepared.
+#[derive(Debug, thiserror::Error)]
+enum LookupError {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Room(#[from] Refusal),
 }
 
 impl Notifier {
-    /// Looks up whether the user wants and may have the notification, and what it says.
-    pub(super) async fn prepare(&self, candidate: &Candidate) -> Result<Option<Notification>, StoreError> {
-        let Candidate { user, room, is_conversation, is_mentioned, thread, message } = candidate;
-        let is_meant = *is_mentioned || thread.is_some();
-        let subscriptions = self.valid_subscriptions(*user).await?;
-        if subscriptions.is_empty() {
-            return Ok(None);
+    /// Sends a notification to all browsers of the user.
+    pub(super) async fn send(&self, candidate: &Candidate, rooms: &Rooms) {
+        let subscriptions = self.look_up(async { Ok(self.valid_subscriptions(candidate.user).await?) }).await;
+        let Some(subscriptions) = subscriptions.filter(|all: &Vec<_>| !all.is_empty()) else { return };
+        let Some(notification) = self.look_up(self.prepare(candidate, rooms)).await.flatten() else { return };
+        if notification.is_from_stranger && !self.counts_for_strangers(candidate.user).await {
+            return;
         }
+        let deliveries = subscriptions.iter().map(async |subscription| {
+            let outcome = self.deliver_to(subscription, notification.clone(), candidate, rooms).await;
+            self.counters.of(outcome).add(1);
+        });
+        join_all(deliveries).await;
+    }
+
+    /// Counts a notification from a stranger; `false` if the user has got too many.
+    async fn counts_for_strangers(&self, user: UserId) -> bool {
+        let counted = async { Ok(self.stranger_limits.notification(user, self.clock.now()).await?) };
+        self.look_up(counted).await == Some(true)
+    }
+
+    /// Runs one of the few lookups that may run at the same time; `None` if it fails.
+    async fn look_up<T>(&self, lookup: impl Future<Output = Result<T, LookupError>>) -> Option<T> {
+        let _permit = self.lookups.acquire().await;
+        lookup.await.inspect_err(|error| tracing::warn!(%error, "can't prepare a notification")).ok()
+    }
+
+    /// Looks up whether the user wants and may have a notification at this moment, and what it says.
+    async fn prepare(
+        &self,
+        candidate: &Candidate,
+        rooms: &Rooms,
+    ) -> Result<Option<Notification>, LookupError> {
+        let Candidate { user, room, is_conversation, .. } = candidate;
         let settings = self.store.notification_settings(*user).await?;
-        if !is_wanted(&settings, *room, (*is_conversation, is_meant), self.clock.now())
-            || !self.may_have(candidate).await?
-        {
+        let Some((message, current)) = self.choose(candidate, &settings, rooms).await? else {
             return Ok(None);
-        }
+        };
         let (Some(record), Some(author)) =
             (self.store.room(*room).await?, self.store.user(message.from).await?)
         else {
             return Ok(None);
         };
-        let text = text_of(candidate).filter(|_| settings.user.shows_text);
+        let text = current.plain_text().filter(|_| settings.user.shows_text);
+        let text: Option<String> = text.map(|text| text.chars().take(TEXT_CHARS).collect());
         let mut payload = Payload {
             kind: "message",
             user: *user,
@@ -84,10 +128,15 @@ impl Notifier {
             seq: message.seq,
             at: message.at,
             from: message.from,
-            from_name: &author.display_name,
+            // Released servers took names of invisible characters.
+            from_name: if protocol::markup::is_blank(&author.display_name) {
+                &author.name
+            } else {
+                &author.display_name
+            },
             is_direct: *is_conversation && !is_group(*room),
-            is_mentioned: *is_mentioned,
-            thread: *thread,
+            is_mentioned: message.is_mentioned,
+            thread: message.thread,
             text: text.as_deref(),
         };
         let mut encoded = encode(&payload);
@@ -95,26 +144,56 @@ impl Notifier {
             payload.text = None;
             encoded = encode(&payload);
         }
-        let urgency = if *is_conversation || is_meant { Urgency::High } else { Urgency::Normal };
-        Ok(Some(Notification { payload: encoded, room: *room, urgency, subscriptions }))
+        let urgency = if *is_conversation || is_meant(&message) { Urgency::High } else { Urgency::Normal };
+        let member = if payload.is_direct { self.store.member(*room, *user).await? } else { None };
+        let is_from_stranger = match member {
+            Some(member) => is_from_stranger(&*self.store, &record, &member, message.from).await?,
+            None => false,
+        };
+        Ok(Some(Notification { payload: encoded, urgency, is_from_stranger }))
     }
 
-    /// Whether the user may read the message, has not read it yet, and has not blocked its author.
-    async fn may_have(&self, candidate: &Candidate) -> Result<bool, StoreError> {
-        let Candidate { user, room, thread, message, .. } = candidate;
-        let member = self.store.member(*room, *user).await?;
+    /// The best message that the user wants to know of, has not read yet and may read, as it is now.
+    async fn choose(
+        &self,
+        candidate: &Candidate,
+        settings: &NotificationSettings,
+        rooms: &Rooms,
+    ) -> Result<Option<(NewMessage, CurrentMessage)>, LookupError> {
+        let Candidate { user, room, is_conversation, messages } = candidate;
+        for message in messages {
+            if !is_wanted(settings, *room, (*is_conversation, is_meant(message)), self.clock.now())
+                || !self.is_new_to(*user, *room, message).await?
+            {
+                continue;
+            }
+            let current = match rooms.messages(*user, *room, &[message.seq]).await {
+                Err(Refusal {
+                    code: ErrorCode::NotFound | ErrorCode::NotAMember | ErrorCode::Banned,
+                    ..
+                }) => break,
+                found => found?.pop(),
+            };
+            // An ephemeral room that has restarted has another message under the same number.
+            let is_same = |now: &CurrentMessage| (now.entry.at, now.entry.from) == (message.at, message.from);
+            if let Some(current) = current.filter(|now| is_same(now) && now.entry.masked.is_none()) {
+                return Ok(Some((*message, current)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Whether the user is a member, has not read the message yet, and has not blocked its author.
+    async fn is_new_to(&self, user: UserId, room: RoomId, message: &NewMessage) -> Result<bool, StoreError> {
+        let member = self.store.member(room, user).await?;
         if member.is_none_or(|member| member.state != MemberState::Joined) {
             return Ok(false);
         }
-        let read = match thread {
-            Some(root) => self.store.thread_of(*user, *room, *root).await?.read,
-            None => self.store.read_marks(*user, &[*room]).await?.first().copied().unwrap_or(0),
+        let read = match message.thread {
+            Some(root) => self.store.thread_of(user, room, root).await?.read,
+            None => self.store.read_marks(user, &[room]).await?.first().copied().unwrap_or(0),
         };
-        if read >= message.seq {
-            return Ok(false);
-        }
-        let is_deleted = !self.store.deletions(*room, message.seq, message.seq).await?.is_empty();
-        Ok(!is_deleted && !self.store.blocked_by(*user).await?.contains(&message.from))
+        Ok(read < message.seq && !self.store.blocked_by(user).await?.contains(&message.from))
     }
 
     /// The user's newest subscriptions. Deletes those whose sign-in has expired.
@@ -132,21 +211,18 @@ impl Notifier {
         Ok(valid)
     }
 
-    /// Sends a notification to all browsers of the user.
-    pub(super) async fn deliver(&self, notification: &Notification) {
-        let deliveries = notification.subscriptions.iter().map(async |subscription| {
-            let outcome = self.deliver_to(subscription, notification).await;
-            self.counters.of(outcome).add(1);
-        });
-        join_all(deliveries).await;
-    }
-
-    async fn deliver_to(&self, to: &PushSubscription, notification: &Notification) -> PushOutcome {
-        let Notification { payload, room, urgency, .. } = notification;
-        let topic = topic(to, *room);
+    async fn deliver_to(
+        &self,
+        to: &PushSubscription,
+        mut notification: Notification,
+        candidate: &Candidate,
+        rooms: &Rooms,
+    ) -> PushOutcome {
+        let topic = topic(to, candidate.room);
         let mut attempt = 1;
         loop {
-            match self.push.send(to, payload, &topic, *urgency, &*self.clock).await {
+            match self.push.send(to, &notification.payload, &topic, notification.urgency, &*self.clock).await
+            {
                 Ok(()) => return PushOutcome::Sent,
                 Err(PushError::Gone) => {
                     self.delete(to).await;
@@ -156,6 +232,11 @@ impl Notifier {
                 Err(PushError::Later { after, .. }) if attempt < ATTEMPTS => {
                     sleep(after.unwrap_or(self.settings.retry * attempt)).await;
                     attempt += 1;
+                    // The message, and whether the user may read it, may have changed meanwhile.
+                    match Box::pin(self.look_up(self.prepare(candidate, rooms))).await.flatten() {
+                        Some(again) => notification = again,
+                        None => return PushOutcome::Dropped,
+                    }
                 }
                 Err(error) => {
                     tracing::warn!(user.id = %to.user, %error, "a notification was not sent");
@@ -180,9 +261,9 @@ fn encode(payload: &Payload<'_>) -> Vec<u8> {
     serde_json::to_vec(payload).expect("it has string keys")
 }
 
-fn text_of(candidate: &Candidate) -> Option<String> {
-    let text = files::text_of(candidate.message.body.as_ref()?)?;
-    Some(text.chars().take(TEXT_CHARS).collect())
+/// Whether the message is for the user in particular: it mentions them, or is in one of their threads.
+fn is_meant(message: &NewMessage) -> bool {
+    message.is_mentioned || message.thread.is_some()
 }
 
 /// Names the room towards a push service, differently for each browser, so that it can't find out who is in the same room. 32

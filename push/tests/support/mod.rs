@@ -62,6 +62,10 @@ impl Clock for FixedClock {
         if self.is_ahead.load(Relaxed) { 2 * NOW } else { NOW }
     }
 
+    fn uptime(&self) -> Duration {
+        Duration::ZERO
+    }
+
     fn trusted_now(&self) -> Option<Millis> {
         (!self.is_ahead.load(Relaxed)).then_some(NOW)
     }
@@ -366,10 +370,21 @@ impl Scene {
 
     /// Posts a message, or a reply if the body has the field `to`.
     pub(crate) async fn post(&self, room: RoomId, from: UserId, body: &Value) -> Seq {
-        let writer = WriterId::from_u128(self.sends.fetch_add(1, Relaxed).into());
         let target = body["to"].as_u64();
-        let body = Body::new(body).unwrap();
         let kind = if target.is_some() { Kind::Reply } else { Kind::Message };
+        self.post_entry(room, from, (kind, target), body).await
+    }
+
+    /// Posts an entry of any kind.
+    pub(crate) async fn post_entry(
+        &self,
+        room: RoomId,
+        from: UserId,
+        (kind, target): (Kind, Option<Seq>),
+        body: &Value,
+    ) -> Seq {
+        let writer = WriterId::from_u128(self.sends.fetch_add(1, Relaxed).into());
+        let body = Body::new(body).unwrap();
         let entry = NewEntry { user: from, writer, n: 1, kind, target, body, trace: TraceContext::default() };
         self.actors.rooms.post(room, entry).await.unwrap().0
     }

@@ -10,10 +10,7 @@ use hyper_util::{
     client::legacy::{Client as HttpClient, connect::HttpConnector},
     rt::TokioExecutor,
 };
-use rustls::{
-    ClientConfig, RootCertStore,
-    pki_types::{CertificateDer, pem::PemObject},
-};
+use rustls::{ClientConfig, RootCertStore};
 use serde::{
     Deserialize,
     de::{DeserializeOwned, IgnoredAny},
@@ -86,8 +83,7 @@ impl Client {
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
         if let Some(file) = &options.ca_file {
             let named = |error: &dyn std::fmt::Display| invalid(format!("{}: {error}", file.display()));
-            for certificate in CertificateDer::pem_file_iter(file).map_err(|error| named(&error))? {
-                let certificate = certificate.map_err(|error| named(&error))?;
+            for certificate in credentials::read_certificates(file).map_err(|error| named(&error.reason))? {
                 roots.add(certificate).map_err(|error| named(&error))?;
             }
         }

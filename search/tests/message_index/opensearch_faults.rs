@@ -19,6 +19,7 @@ pub(crate) async fn run(server: &OpenSearch) {
     positions_end_with_their_index_whichever_request_fails(&Scene::new(server, "lost").await).await;
     a_loss_is_noticed_although_another_server_has_repaired_it(&Scene::new(server, "shared").await).await;
     positions_of_older_servers_count_for_their_index_only(&Scene::new(server, "older").await).await;
+    what_older_servers_have_indexed_is_found_until_it_is_replaced(&Scene::new(server, "mixed").await).await;
 }
 
 struct Scene<'a> {
@@ -172,6 +173,21 @@ async fn a_loss_is_noticed_although_another_server_has_repaired_it(scene: &Scene
     // A position that was on its way.
     scene.admin(&format!("PUT /shared-rooms/_doc/{ROOM}"), r#"{"upto":3,"messages":"the lost one"}"#);
     assert_eq!(scene.position().await, Ok(0));
+}
+
+async fn what_older_servers_have_indexed_is_found_until_it_is_replaced(scene: &Scene<'_>) {
+    let current = async || scene.index.current_positions(&[ROOM]).await.unwrap()[0];
+    // An older server owns the room for a while. It takes the star for punctuation.
+    let version = "version=4&version_type=external_gte&refresh=true";
+    let document = format!(r#"{{"room":"{ROOM}","seq":4,"place":{},"text":"gold "}}"#, 1_u64 << 60);
+    scene.admin(&format!("PUT /mixed-messages/_doc/{ROOM}-4?{version}"), &document);
+    scene.admin(&format!("PUT /mixed-rooms/_doc/{ROOM}?{version}"), r#"{"upto":4}"#);
+    assert_eq!((scene.position().await, current().await), (Ok(4), 3));
+    assert_eq!((scene.found("gold").await, scene.found("⭐").await), (Ok(vec![4]), Ok(vec![])));
+    scene.index.update(vec![suite::update(ROOM, 1, 4..=4, |_| "gold ⭐".to_owned())]).await.unwrap();
+    assert_eq!((scene.found("⭐").await, current().await), (Ok(vec![4]), 4));
+    scene.index.forget(Forget::Room(ROOM)).await.unwrap();
+    assert_eq!((scene.position().await, current().await), (Ok(0), 0));
 }
 
 async fn positions_of_older_servers_count_for_their_index_only(scene: &Scene<'_>) {

@@ -1,6 +1,6 @@
 //! What every index has to do.
 
-use std::{ops::RangeInclusive, sync::Arc};
+use std::{collections::HashMap, ops::RangeInclusive, sync::Arc};
 
 use protocol::{Body, Millis, RoomId, Seq, UserId, mentions::Mentions};
 use rookery_search::{
@@ -34,9 +34,10 @@ pub(crate) fn update(
 }
 
 fn query(text: &str, rooms: &[RoomId]) -> IndexQuery {
-    let Query { terms, has_file, has_link, since, until, .. } = Query::parse(text, 0).unwrap();
+    let Query { terms, excluded, has_file, has_link, since, until, .. } = Query::parse(text, 0).unwrap();
     IndexQuery {
         terms,
+        excluded,
         has_file,
         has_link,
         since,
@@ -59,6 +60,8 @@ pub(crate) async fn run(index: Arc<dyn MessageIndex>) {
     finds_in_the_given_rooms_only(index, [30, 31, 32].map(RoomId::from_u128)).await;
     continues_where_a_page_has_ended(index, RoomId::from_u128(40)).await;
     follows_edits_and_deletions(index, RoomId::from_u128(50)).await;
+    passes_over_what_lies_before_the_first_entry(index, RoomId::from_u128(80)).await;
+    words_of_other_rooms_hide_nothing(index, [90, 91].map(RoomId::from_u128)).await;
     forgets(index, [60, 61].map(RoomId::from_u128)).await;
     tells_milliseconds_apart_with_many_messages(index, RoomId::from_u128(70)).await;
 }
@@ -71,8 +74,9 @@ async fn finds_words_in_all_scripts(index: &dyn MessageIndex, room: RoomId) {
         "release notes 1.2",
         "notes of the release",
         "🎉 party",
+        "⭐️ un**believ**able www.example.org",
     ];
-    let messages = update(room, 1, 1..=6, |seq| texts[seq as usize - 1].to_owned());
+    let messages = update(room, 1, 1..=7, |seq| texts[seq as usize - 1].to_owned());
     index.update(vec![messages]).await.unwrap();
     for (wanted, seqs) in [
         ("ETE ", &[1][..]),
@@ -88,6 +92,15 @@ async fn finds_words_in_all_scripts(index: &dyn MessageIndex, room: RoomId) {
         ("\"notes 1.2\"", &[4]),
         ("🎉", &[6]),
         ("release missing ", &[]),
+        ("⭐", &[7]),
+        ("unbelievable has:link", &[7]),
+        ("\"the releas", &[5]),
+        ("\"the releax", &[]),
+        ("release -the", &[4]),
+        ("release -th", &[5, 4]),
+        ("release -\"release notes\" -party", &[5]),
+        ("-release -東京 -서울", &[7, 6, 1]),
+        ("notes of the release ".repeat(20).as_str(), &[5]),
     ] {
         assert_eq!(found(index, query(wanted, &[room])).await, seqs, "{wanted}");
     }
@@ -107,7 +120,9 @@ async fn finds_by_author_time_files_and_mentions(index: &dyn MessageIndex, room:
     index.update(vec![first]).await.unwrap();
     let all = query("plan", &[room]);
     assert_eq!(found(index, all.clone()).await, [4, 3, 2, 1]);
-    assert_eq!(found(index, IndexQuery { from: Some(user(2)), ..all.clone() }).await, [3, 2]);
+    assert_eq!(found(index, IndexQuery { from: vec![user(2), user(9)], ..all.clone() }).await, [3, 2]);
+    assert_eq!(found(index, IndexQuery { not_from: vec![user(2)], ..all.clone() }).await, [4, 1]);
+    assert_eq!(found(index, query("-has:file -has:link", &[room])).await, [4, 3]);
     assert_eq!(found(index, IndexQuery { mentions: Some(user(7)), ..all.clone() }).await, [4, 3]);
     assert_eq!(found(index, IndexQuery { mentions: Some(user(8)), ..all }).await, [4]);
     assert_eq!(found(index, query("has:file", &[room])).await, [2]);
@@ -133,6 +148,25 @@ async fn finds_in_the_given_rooms_only(index: &dyn MessageIndex, rooms: [RoomId;
     assert_eq!(found.iter().map(|found| found.room).collect::<Vec<_>>(), [rooms[2]; 2]);
     let first = index.find(IndexQuery { limit: 5, ..query("on:1970-01-01", &many) }).await.unwrap();
     assert_eq!(first.found.len(), 5);
+}
+
+async fn words_of_other_rooms_hide_nothing(index: &dyn MessageIndex, [own, other]: [RoomId; 2]) {
+    let similar = update(other, 1, 1..=300, |seq| format!("internationa{seq}"));
+    index.update(vec![update(own, 1, 1..=1, |_| "an international plan".to_owned()), similar]).await.unwrap();
+    assert_eq!(found(index, query("\"an internat", &[own])).await, [1]);
+}
+
+async fn passes_over_what_lies_before_the_first_entry(index: &dyn MessageIndex, room: RoomId) {
+    index.update(vec![update(room, 1, 1..=200, |_| "early".to_owned())]).await.unwrap();
+    // Alone, and among more rooms than are named in the query to the engine.
+    for others in [0, 600] {
+        let others = (20_000..20_000 + others).map(|id| (RoomId::from_u128(id), 1_000));
+        let first: HashMap<RoomId, Seq> = others.chain([(room, 199)]).collect();
+        let rooms: Vec<RoomId> = first.keys().copied().collect();
+        let answer = index.find(IndexQuery { first, limit: 3, ..query("early", &rooms) }).await.unwrap();
+        let seqs: Vec<Seq> = answer.found.iter().map(|found| found.seq).collect();
+        assert_eq!((seqs, answer.next), (vec![200, 199], None));
+    }
 }
 
 async fn tells_milliseconds_apart_with_many_messages(index: &dyn MessageIndex, room: RoomId) {

@@ -13,11 +13,8 @@ use crate::{
     threads::FollowedThread,
 };
 
-/// Reports that are copied for each room.
-const MOST_REPORTS: usize = 100_000;
-
-/// Copies signing keys, invitations to the server, accounts with blocked users, notification settings, sign-ins and last-seen
-/// times, and the audit log.
+/// Copies signing keys, invitations to the server, accounts with blocked users, notification settings, preferences, sign-ins
+/// and last-seen times, and the audit log.
 pub(super) async fn copy(
     from: &dyn Store,
     to: &dyn Store,
@@ -46,6 +43,7 @@ pub(super) async fn copy(
                 copied.sign_ins += 1;
             }
             copy_notifications(from, to, user.user).await?;
+            copy_preferences(from, to, user.user).await?;
         }
         let ids: Vec<UserId> = items.iter().map(|user| user.user).collect();
         for (user, status) in ids.iter().zip(from.status_texts(&ids).await?) {
@@ -74,10 +72,17 @@ pub(super) async fn copy_reports(
     to: &dyn Store,
     recipient: RoomId,
 ) -> Result<(), StoreError> {
-    for report in from.reports(recipient, MOST_REPORTS).await? {
-        to.put_report(recipient, &report).await?;
+    let mut cursor = None;
+    loop {
+        let Listing { items, next } = from.reports(recipient, cursor.as_deref(), PAGE_ITEMS).await?;
+        for report in items {
+            to.put_report(recipient, &report).await?;
+        }
+        cursor = next;
+        if cursor.is_none() {
+            return Ok(());
+        }
     }
-    Ok(())
 }
 
 async fn copy_user(from: &dyn Store, to: &dyn Store, user: &UserRecord) -> Result<(), StoreError> {
@@ -99,8 +104,22 @@ async fn copy_user(from: &dyn Store, to: &dyn Store, user: &UserRecord) -> Resul
     if let Some(digest) = from.digest(user.user).await? {
         to.put_digest(&digest).await?;
     }
+    if let Some(counts) = from.stranger_counts(user.user).await? {
+        // An earlier attempt may have copied them.
+        to.replace_stranger_counts(user.user, None, &counts).await?;
+    }
     for other in from.blocked_by(user.user).await? {
         to.block(user.user, other).await?;
+    }
+    Ok(())
+}
+
+async fn copy_preferences(from: &dyn Store, to: &dyn Store, user: UserId) -> Result<(), StoreError> {
+    let values = from.preferences(user).await?.into_iter().map(|(name, value)| (name, Some(value)));
+    let values: Vec<_> = values.collect();
+    for values in values.chunks(PAGE_ITEMS) {
+        let changed = to.change_preferences(user, &values.iter().cloned().collect()).await?;
+        changed.ok_or_else(|| differs(format!("the preferences of {user}")))?;
     }
     Ok(())
 }
@@ -131,7 +150,6 @@ pub(super) async fn copy_marks(
         let Listing { items, next } = from.all_users(cursor.as_deref(), PAGE_ITEMS).await?;
         for user in items.iter().map(|user| user.user) {
             copy_read_marks(from, to, user).await?;
-            copy_mentions_and_threads(from, to, user).await?;
             files::copy(from, to, user, copied).await?;
         }
         cursor = next;
@@ -141,12 +159,18 @@ pub(super) async fn copy_marks(
     }
 }
 
-async fn copy_mentions_and_threads(from: &dyn Store, to: &dyn Store, user: UserId) -> Result<(), StoreError> {
-    for (room, seq) in from.mentions(user).await? {
-        let mentions = vec![Mention { user, seq }];
+async fn copy_mentions_and_threads(
+    from: &dyn Store,
+    to: &dyn Store,
+    user: UserId,
+    room: RoomId,
+) -> Result<(), StoreError> {
+    let mentions: Vec<_> =
+        from.mentions_in(user, room).await?.into_iter().map(|seq| Mention { user, seq }).collect();
+    if !mentions.is_empty() {
         to.put_derived(room, &DerivedUpdates { mentions, ..DerivedUpdates::default() }).await?;
     }
-    for FollowedThread { room, root, following, read } in from.threads_of(user).await? {
+    for FollowedThread { root, following, read, .. } in from.threads_in(user, room).await? {
         if let Some(following) = following {
             to.follow_thread(user, room, root, following, 0).await?;
         }
@@ -159,6 +183,9 @@ async fn copy_read_marks(from: &dyn Store, to: &dyn Store, user: UserId) -> Resu
     let mut cursor = None;
     loop {
         let Listing { items: rooms, next } = from.rooms_ever_of(user, cursor.as_deref(), PAGE_ITEMS).await?;
+        for room in &rooms {
+            copy_mentions_and_threads(from, to, user, *room).await?;
+        }
         for (room, seq) in rooms.iter().zip(from.read_marks(user, &rooms).await?) {
             if seq > 0 {
                 to.put_read_mark(user, *room, seq).await?;

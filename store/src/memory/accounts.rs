@@ -3,7 +3,7 @@
 use std::cmp::Reverse;
 
 use async_trait::async_trait;
-use protocol::{DeviceId, FileId, Millis, UserId};
+use protocol::{DeviceId, FileId, Millis, UserId, entry::Durability};
 
 use super::{MemoryStore, State};
 use crate::{
@@ -114,7 +114,9 @@ impl Accounts for MemoryStore {
         found.avatar = None;
         found.disabled = true;
         state.status_texts.remove(&user);
+        state.preferences.remove(&user);
         state.drop_email(user);
+        state.stranger_counts.remove(&user);
         Ok(true)
     }
 
@@ -132,6 +134,28 @@ impl Accounts for MemoryStore {
         let state = self.state();
         let blocks = state.blocks.range((user, UserId::from_u128(0))..).take_while(|(who, _)| *who == user);
         Ok(blocks.take(10_000).map(|(_, other)| *other).collect())
+    }
+
+    async fn stranger_counts(&self, user: UserId) -> Result<Option<String>, StoreError> {
+        Ok(self.request(|state| state.stranger_counts.get(&user).cloned()).await)
+    }
+
+    async fn replace_stranger_counts(
+        &self,
+        user: UserId,
+        old: Option<&str>,
+        new: &str,
+    ) -> Result<bool, StoreError> {
+        let mut state = self.state();
+        let is_unchanged = state.stranger_counts.get(&user).map(String::as_str) == old;
+        if is_unchanged {
+            state.stranger_counts.insert(user, new.to_owned());
+        }
+        Ok(is_unchanged)
+    }
+
+    async fn count_sign_ins(&self, user: UserId) -> Result<usize, StoreError> {
+        Ok(self.state().sign_ins.values().filter(|sign_in| sign_in.user == user).count())
     }
 
     async fn create_sign_in(&self, sign_in: &SignIn) -> Result<(), StoreError> {
@@ -203,7 +227,11 @@ impl Accounts for MemoryStore {
         let mut state = self.state();
         state.tickets.retain(|_, ticket| ticket.expires_at > now);
         state.mail_links.retain(|_, link| link.expires_at > now);
-        state.reports.retain(|_, report| report.at >= crate::people::oldest_report(now));
+        let super::State { reports, rooms, .. } = &mut *state;
+        reports.retain(|_, report| {
+            let durability = rooms.get(&report.room).map_or(Durability::Durable, |room| room.durability);
+            report.at >= crate::people::oldest_report(durability, now)
+        });
         Ok(false)
     }
 

@@ -8,7 +8,10 @@ use protocol::{FileId, Millis, RoomId, Seq};
 use super::MemoryStore;
 use crate::{
     Files, Listing, StoreError,
-    files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUse, NAMED_USERS, SharedContent, unused_keys},
+    files::{
+        FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, FileUse, NAMED_USERS, SharedContent,
+        unused_keys,
+    },
     listing,
     log::bucket_of,
 };
@@ -79,6 +82,14 @@ impl Files for MemoryStore {
             files: space.files + 1,
             bytes: space.bytes + file.size,
         }))
+    }
+
+    async fn file_usage(&self, owner: FileOwner) -> Result<FileUsage, StoreError> {
+        let mut usage = FileUsage::default();
+        for file in self.state().files.values().filter(|file| owner.owns(file)) {
+            usage.add(file.file, file.size, file.version);
+        }
+        Ok(usage)
     }
 
     async fn share_content(

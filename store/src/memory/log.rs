@@ -3,16 +3,17 @@
 use std::collections::{BTreeMap, HashMap, btree_map};
 
 use async_trait::async_trait;
-use protocol::{Millis, RoomId, Seq, UserId, WriterId};
+use protocol::{Body, Millis, RoomId, Seq, UserId, WriterId};
 
 use super::{MemoryStore, State};
 use crate::{
     RoomLog, StoreError,
     log::{
         Append, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark,
-        check_erasure, counts_from,
+        check_erasure,
     },
     members::DerivedUpdates,
+    unread::{NEWEST_ROWS, counts_from},
 };
 
 /// The log of one room.
@@ -27,6 +28,10 @@ pub(super) struct Log {
 impl Log {
     pub(super) fn head(&self) -> Seq {
         self.buckets.last_key_value().map_or(0, |(_, header)| header.last_seq)
+    }
+
+    fn marks_upto(&self) -> Seq {
+        self.buckets.last_key_value().map_or(0, |(_, header)| header.marks_upto)
     }
 
     pub(super) fn author(&self, seq: Seq) -> Option<UserId> {
@@ -174,8 +179,9 @@ impl RoomLog for MemoryStore {
     async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError> {
         let mut counts = Vec::with_capacity(marks.len());
         for (room, mark) in marks {
-            let newest = self.rows_before(*room, Seq::MAX, 1).await?;
-            counts.push(counts_from(self, *room, newest.first(), *mark).await?);
+            let derived_upto = self.state().log(*room).map_or(0, Log::marks_upto);
+            let newest = self.rows_before(*room, Seq::MAX, NEWEST_ROWS).await?;
+            counts.push(counts_from(self, *room, newest, derived_upto, *mark).await?);
         }
         Ok(counts)
     }
@@ -214,6 +220,15 @@ impl RoomLog for MemoryStore {
         Ok(true)
     }
 
+    async fn replace_body(&self, room: RoomId, row: &Row, body: &Body) -> Result<bool, StoreError> {
+        let new = row.with_body(body)?;
+        let mut state = self.state();
+        let stored = state.logs.get_mut(&room).and_then(|log| log.rows.get_mut(&row.seq));
+        let Some(stored) = stored.filter(|stored| **stored == *row) else { return Ok(false) };
+        *stored = new;
+        Ok(true)
+    }
+
     async fn retention_state(&self, room: RoomId) -> Result<RetentionState, StoreError> {
         Ok(self.state().log(room).map_or_else(RetentionState::default, |log| log.kept))
     }
@@ -233,6 +248,8 @@ impl RoomLog for MemoryStore {
         let last = (bucket + 1) * BUCKET_ROWS;
         log.rows = log.rows.split_off(&(last + 1));
         state.thread_entries.retain(|(of, entry)| *of != room || entry.root > last);
+        state.edits.retain(|(of, edit)| *of != room || edit.target > last);
+        state.bucket_indexes.remove(&(room, bucket));
         state.file_uses.retain(|(of, used)| *of != room || used.seq > last);
         Ok(())
     }

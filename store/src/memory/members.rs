@@ -20,7 +20,8 @@ impl State {
         if let Some(record) = &derived.room
             && self.rooms.get(&room).is_none_or(|kept| kept.applied_seq <= record.applied_seq)
         {
-            self.rooms.insert(room, record.clone());
+            let history = crate::groups::history_of(room, record.history);
+            self.rooms.insert(room, RoomRecord { history, ..record.clone() });
         }
         for member in &derived.members {
             let kept = self.members.entry((room, member.user)).or_insert(*member);

@@ -39,7 +39,11 @@ impl Notifications for MemoryStore {
         room: RoomId,
         chosen: RoomNotifications,
     ) -> Result<(), StoreError> {
-        self.state().room_notifications.insert((user, room), chosen);
+        if chosen == RoomNotifications::default() {
+            self.state().room_notifications.remove(&(user, room));
+        } else {
+            self.state().room_notifications.insert((user, room), chosen);
+        }
         Ok(())
     }
 

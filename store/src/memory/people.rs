@@ -5,8 +5,9 @@ use protocol::{RoomId, Seq, UserId};
 
 use super::MemoryStore;
 use crate::{
-    People, StoreError,
-    people::{Report, StatusText},
+    Listing, People, StoreError, listing,
+    paging::Listed,
+    people::{Report, ReportPlace, StatusText},
 };
 
 #[async_trait]
@@ -31,10 +32,30 @@ impl People for MemoryStore {
         Ok(())
     }
 
-    async fn reports(&self, to: RoomId, limit: usize) -> Result<Vec<Report>, StoreError> {
+    async fn reports(
+        &self,
+        to: RoomId,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<Report>, StoreError> {
+        let (ReportPlace(room, seq, reporter), limit) =
+            (ReportPlace::of(cursor)?, listing::clamp_limit(limit));
         let state = self.state();
-        let reports = state.reports.iter().filter(|((place, ..), _)| *place == to);
-        Ok(reports.take(limit).map(|(_, report)| report.clone()).collect())
+        let reports =
+            state.reports.iter().filter(|(key, _)| key.0 == to && **key > (to, room, seq, reporter));
+        let reports = reports.take(limit + 1).map(|(_, report)| report.clone()).collect();
+        Ok(listing::paginate(reports, limit, Report::cursor))
+    }
+
+    async fn reported_by(&self, to: RoomId, reporter: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
+        let state = self.state();
+        let own = state.reports.keys().filter(|(place, .., by)| (*place, *by) == (to, reporter));
+        Ok(own.map(|(_, room, seq, _)| (*room, *seq)).collect())
+    }
+
+    async fn erase_reports(&self, user: UserId) -> Result<(), StoreError> {
+        self.state().reports.retain(|_, report| ![report.author, report.reporter].contains(&user));
+        Ok(())
     }
 
     async fn delete_reports(&self, to: RoomId, room: RoomId, seq: Seq) -> Result<(), StoreError> {

@@ -63,10 +63,10 @@ impl Threads for MemoryStore {
         Ok(followers.take(MAX_FOLLOWED).map(|((user, ..), _)| *user).collect())
     }
 
-    async fn threads_of(&self, user: UserId) -> Result<Vec<FollowedThread>, StoreError> {
+    async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError> {
         let state = self.state();
-        let threads = state.threads.iter().filter(|((of, ..), _)| *of == user).take(MAX_FOLLOWED);
-        Ok(threads.map(|((_, room, root), view)| view.of(*room, *root)).collect())
+        let threads = state.threads.range((user, room, 0)..=(user, room, Seq::MAX)).rev().take(MAX_FOLLOWED);
+        Ok(threads.map(|((_, _, root), view)| view.of(room, *root)).collect())
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {

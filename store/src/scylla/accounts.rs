@@ -189,6 +189,8 @@ impl Core {
             self.leave_email(email, user).await?;
         }
         self.drop_digest(user).await?;
+        self.cas(&self.statements.drop_stranger_counts, (user.to_bytes(),)).await?;
+        self.erase_preferences(user).await?;
         self.drop_display_name(&found, &[]).await?;
         self.upsert(&self.statements.drop_status_text, (user.to_bytes(),)).await?;
         self.cas(&self.statements.erase_profile, (ERASED_NAME, user.to_bytes())).await
@@ -467,6 +469,29 @@ impl Accounts for ScyllaStore {
         found.iter().map(|(other,)| Ok(UserId::from_u128(bits(other)?))).collect()
     }
 
+    async fn stranger_counts(&self, user: UserId) -> Result<Option<String>, StoreError> {
+        let found: Option<(String,)> =
+            self.core.first(&self.core.statements.stranger_counts, (user.to_bytes(),)).await?;
+        Ok(found.map(|(counts,)| counts))
+    }
+
+    async fn replace_stranger_counts(
+        &self,
+        user: UserId,
+        old: Option<&str>,
+        new: &str,
+    ) -> Result<bool, StoreError> {
+        let (core, user) = (&self.core, user.to_bytes());
+        match old {
+            Some(old) => core.cas(&core.statements.replace_stranger_counts, (new, user, old)).await,
+            None => core.cas(&core.statements.create_stranger_counts, (user, new)).await,
+        }
+    }
+
+    async fn count_sign_ins(&self, user: UserId) -> Result<usize, StoreError> {
+        Ok(self.core.devices(user).await?.len())
+    }
+
     async fn create_sign_in(&self, sign_in: &SignIn) -> Result<(), StoreError> {
         self.core.create_sign_in(sign_in).await?;
         // A server of version 0.1.0 may have created the account.
@@ -515,7 +540,8 @@ impl Accounts for ScyllaStore {
     }
 
     /// The tables have a time to live.
-    async fn delete_expired(&self, _: Millis) -> Result<bool, StoreError> {
+    async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError> {
+        self.core.delete_ephemeral_reports(now).await?;
         Ok(false)
     }
 

@@ -81,49 +81,54 @@ impl HeaderRow {
     }
 }
 
-/// A log row as columns.
-#[derive(DeserializeRow)]
-pub(super) struct LogRow {
-    seq: i64,
-    e: i64,
-    writer: Vec<u8>,
-    n: i64,
-    sender: Vec<u8>,
-    at: i64,
-    kind: String,
-    target: Option<i64>,
-    body: Option<String>,
-    crc: i64,
-    messages: Option<i64>,
-    room_mentions: Option<i64>,
+/// A log row as columns, and last a static column of its bucket.
+pub(super) type LogColumns = (
+    i64,
+    i64,
+    Vec<u8>,
+    i64,
+    Vec<u8>,
+    i64,
+    String,
+    Option<i64>,
+    Option<String>,
+    i64,
+    Option<i64>,
+    Option<i64>,
+    Option<i64>,
+);
+
+/// Converts log rows and verifies their checksums. Also returns the static column; 0 without rows.
+pub(super) fn log_rows(room: RoomId, found: Vec<LogColumns>) -> Result<(Vec<Row>, Seq), StoreError> {
+    let of_bucket = found.last().and_then(|columns| columns.12).map_or(0, i64::cast_unsigned);
+    let rows: Result<_, _> = found.into_iter().map(|columns| log_row(room, columns)).collect();
+    Ok((rows?, of_bucket))
 }
 
-impl LogRow {
-    /// Converts the row and verifies its checksum.
-    pub(super) fn row(self, room: RoomId) -> Result<Row, StoreError> {
-        let seq = self.seq.cast_unsigned();
-        let corrupt = |what: &str| StoreError::Corrupt(format!("room {room}: row {seq}: {what}"));
-        let body = self.body.filter(|text| !text.is_empty()).map(Body::from_stored).transpose();
-        let row = Row {
-            seq,
-            epoch: self.e.cast_unsigned(),
-            writer: WriterId::from_u128(bits(&self.writer)?),
-            n: self.n.cast_unsigned(),
-            from: UserId::from_u128(bits(&self.sender)?),
-            at: self.at.cast_unsigned(),
-            kind: Kind::from_name(&self.kind),
-            target: self.target.map(i64::cast_unsigned),
-            body: body.map_err(|_| corrupt("its body is not JSON"))?,
-            counts: self.messages.zip(self.room_mentions).map(|(messages, room_mentions)| MessageCounts {
-                messages: messages.cast_unsigned(),
-                room_mentions: room_mentions.cast_unsigned(),
-            }),
-        };
-        if i64::from(row.checksum()) != self.crc {
-            return Err(corrupt("its checksum is wrong"));
-        }
-        Ok(row)
+fn log_row(room: RoomId, columns: LogColumns) -> Result<Row, StoreError> {
+    let (seq, epoch, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, _) = columns;
+    let seq = seq.cast_unsigned();
+    let corrupt = |what: &str| StoreError::Corrupt(format!("room {room}: row {seq}: {what}"));
+    let body = body.filter(|text| !text.is_empty()).map(Body::from_stored).transpose();
+    let row = Row {
+        seq,
+        epoch: epoch.cast_unsigned(),
+        writer: WriterId::from_u128(bits(&writer)?),
+        n: n.cast_unsigned(),
+        from: UserId::from_u128(bits(&sender)?),
+        at: at.cast_unsigned(),
+        kind: Kind::from_name(&kind),
+        target: target.map(i64::cast_unsigned),
+        body: body.map_err(|_| corrupt("its body is not JSON"))?,
+        counts: messages.zip(room_mentions).map(|(messages, room_mentions)| MessageCounts {
+            messages: messages.cast_unsigned(),
+            room_mentions: room_mentions.cast_unsigned(),
+        }),
+    };
+    if i64::from(row.checksum()) != crc {
+        return Err(corrupt("its checksum is wrong"));
     }
+    Ok(row)
 }
 
 /// The values of one statement in an append's batch.
@@ -194,11 +199,12 @@ pub(super) struct RoomRow {
 
 impl RoomRow {
     pub(super) fn record(self) -> Result<RoomRecord, StoreError> {
+        let room = RoomId::from_u128(bits(&self.room)?);
         Ok(RoomRecord {
-            room: RoomId::from_u128(bits(&self.room)?),
+            room,
             visibility: NamedEnum::from_name(&self.visibility)?,
             durability: NamedEnum::from_name(&self.durability)?,
-            history: NamedEnum::from_name(&self.history)?,
+            history: crate::groups::history_of(room, NamedEnum::from_name(&self.history)?),
             name: self.name,
             topic: self.topic,
             slow_mode_s: small(self.slow_mode_s)?,

@@ -25,13 +25,19 @@ use super::{
 use crate::{
     Files, Listing, StoreError,
     enum_names::NamedEnum,
-    files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUse, NAMED_USERS, SharedContent, unused_keys},
+    files::{
+        FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, FileUse, NAMED_USERS, SharedContent,
+        unused_keys,
+    },
     listing,
     log::{BUCKET_ROWS, bucket_of},
 };
 
 /// Partitions of the table of checks.
 const CHECK_SLOTS: i32 = 16;
+
+/// Files of an owner per query.
+const OWNED_ROWS: usize = 4_000;
 
 /// The timestamp of a deletion, above every version of a file.
 const DELETED: i64 = 1 << 40;
@@ -261,6 +267,23 @@ impl Files for ScyllaStore {
             self.core.first(&self.core.statements.file_space, values).await?;
         let (files, bytes) = found.unwrap_or_default();
         Ok(FileSpace { files: files.cast_unsigned(), bytes: bytes.unwrap_or(0).cast_unsigned() })
+    }
+
+    async fn file_usage(&self, owner: FileOwner) -> Result<FileUsage, StoreError> {
+        let (mut usage, mut after) = (FileUsage::default(), Vec::<u8>::new());
+        loop {
+            let values = (owner.to_bytes(), after, limit(OWNED_ROWS));
+            let mut found: Vec<(Vec<u8>, i64, i64)> =
+                self.core.rows(&self.core.statements.file_usage, values).await?;
+            for (id, size, version) in &found {
+                usage.add(file(id)?, size.cast_unsigned(), version.cast_unsigned());
+            }
+            let is_full = found.len() == OWNED_ROWS;
+            match found.pop() {
+                Some((last, _, _)) if is_full => after = last,
+                Some(_) | None => return Ok(usage),
+            }
+        }
     }
 
     async fn share_content(

@@ -3,6 +3,9 @@
 //!
 //! All servers of a cluster know a common mark. They keep it in a row with a time to live, beside the lock for
 //! migrations. If a cluster stops, its lease expires after [`LEASE_DURATION`].
+//!
+//! A server whose mark has an alias keeps the lease under the mark that it finds there, so that released servers can still
+//! start. It writes the alias into a second row, for servers that know only that.
 
 use std::time::Duration;
 
@@ -14,6 +17,29 @@ pub const LEASE_DURATION: Duration = Duration::from_secs(60);
 
 /// The row of the lease. Row 0 is the lock for migrations.
 pub(super) const SLOT: i32 = 1;
+/// The row of the alias.
+const ALIAS_SLOT: i32 = 2;
+
+/// What the servers of a cluster recognise their lease by.
+#[derive(Debug, Clone, Copy)]
+pub struct LeaseMark {
+    /// The mark that a new lease gets.
+    pub mark: u128,
+    /// The mark of servers that have the same secret in another encoding.
+    pub alias: Option<u128>,
+}
+
+impl From<u128> for LeaseMark {
+    fn from(mark: u128) -> Self {
+        Self { mark, alias: None }
+    }
+}
+
+impl LeaseMark {
+    fn all(self) -> impl Iterator<Item = u128> {
+        std::iter::once(self.mark).chain(self.alias)
+    }
+}
 
 impl ScyllaStore {
     /// Acquires or renews the lease for the cluster with this mark. Returns whether the cluster has it. Repeat the call
@@ -22,11 +48,24 @@ impl ScyllaStore {
     /// # Errors
     /// * [`StoreError::Unavailable`] or [`StoreError::Unknown`]: try again;
     /// * [`StoreError::Invalid`]: the keyspace has another home data centre since this store was opened.
-    pub async fn acquire_lease(&self, mark: u128, also: Option<u128>) -> Result<bool, StoreError> {
+    pub async fn acquire_lease(
+        &self,
+        mark: impl Into<LeaseMark>,
+        also: Option<LeaseMark>,
+    ) -> Result<bool, StoreError> {
+        let own: LeaseMark = mark.into();
         // The last attempt is for servers that start at the same time: another one may have written the mark meanwhile.
-        let is_acquired = self.renew_lease(mark, also).await?
-            || self.create_lease(mark).await?
-            || self.renew_lease(mark, None).await?;
+        let is_held = self.renew_lease(own, also).await?
+            || self.create_mark(SLOT, own.mark).await?
+            || self.renew_lease(own, None).await?;
+        if is_held && let Some(alias) = own.alias {
+            self.write_alias(alias).await?;
+        }
+        // The servers that write the alias renew the lease, too. It expires before their alias does.
+        let is_acquired = is_held
+            || self.alias().await?.is_some_and(|found| {
+                own.all().chain(also.into_iter().flat_map(LeaseMark::all)).any(|known| known == found)
+            });
         // A migration changes the home and then looks for leases; a server has its lease and then looks for the home. So at
         // least one of them notices the other.
         if is_acquired && self.core.has_several_data_centres {
@@ -35,23 +74,39 @@ impl ScyllaStore {
         Ok(is_acquired)
     }
 
-    async fn renew_lease(&self, mark: u128, also: Option<u128>) -> Result<bool, StoreError> {
-        for held in [Some(mark), also].into_iter().flatten() {
-            if self.replace_mark(mark, held).await? {
+    async fn renew_lease(&self, own: LeaseMark, also: Option<LeaseMark>) -> Result<bool, StoreError> {
+        let kept = own.all().map(|held| (held, held));
+        let replaced = also.into_iter().flat_map(LeaseMark::all).map(|held| (own.mark, held));
+        for (mark, held) in kept.chain(replaced).collect::<Vec<_>>() {
+            if self.replace_mark(SLOT, mark, held).await? {
                 return Ok(true);
             }
         }
         Ok(false)
     }
 
-    async fn replace_mark(&self, mark: u128, held: u128) -> Result<bool, StoreError> {
-        let values = (seconds(), mark.to_be_bytes(), SLOT, held.to_be_bytes());
+    async fn alias(&self) -> Result<Option<u128>, StoreError> {
+        let rows: Vec<(Option<Vec<u8>>,)> =
+            self.core.rows(&self.core.statements.lease_holder, (ALIAS_SLOT,)).await?;
+        Ok(rows.into_iter().find_map(|(holder,)| holder?.try_into().ok()).map(u128::from_be_bytes))
+    }
+
+    /// A condition fails only if another server of this cluster writes at the same time.
+    async fn write_alias(&self, alias: u128) -> Result<bool, StoreError> {
+        match self.alias().await? {
+            Some(held) => self.replace_mark(ALIAS_SLOT, alias, held).await,
+            None => self.create_mark(ALIAS_SLOT, alias).await,
+        }
+    }
+
+    async fn replace_mark(&self, slot: i32, mark: u128, held: u128) -> Result<bool, StoreError> {
+        let values = (seconds(), mark.to_be_bytes(), slot, held.to_be_bytes());
         let done = self.core.session().execute_unpaged(&self.core.statements.renew_lease, values).await;
         response::is_applied(done.map_err(|error| errors::of_write(&error))?)
     }
 
-    async fn create_lease(&self, mark: u128) -> Result<bool, StoreError> {
-        let values = (SLOT, mark.to_be_bytes(), seconds());
+    async fn create_mark(&self, slot: i32, mark: u128) -> Result<bool, StoreError> {
+        let values = (slot, mark.to_be_bytes(), seconds());
         let done = self.core.session().execute_unpaged(&self.core.statements.create_lease, values).await;
         response::is_applied(done.map_err(|error| errors::of_write(&error))?)
     }

@@ -1,24 +1,25 @@
 //! Room logs over CQL. Each append is one conditional batch in one partition.
 
-use std::{sync::Arc, time::Instant};
+use std::{collections::BTreeSet, sync::Arc, time::Instant};
 
 use async_trait::async_trait;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
-use protocol::{Millis, RoomId, Seq, WriterId};
+use protocol::{Body, Millis, RoomId, Seq, WriterId};
 use scylla::statement::batch::{Batch, BatchStatement, BatchType};
 
 use super::{
-    Core, FAN_OUT, ScyllaStore,
-    codec::{AppendValues, HeaderRow, LogRow, bits, int, limit, position},
+    Core, FAN_OUT, MAX_LISTED, ScyllaStore,
+    codec::{AppendValues, HeaderRow, bits, int, limit, log_rows, position},
     shared_reads::RowRange,
 };
 use crate::{
     RoomLog, StoreError,
     log::{
         Append, AppendPermit, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, LogCounts, RetentionState,
-        Row, WriterMark, bucket_of, check_erasure, counts_from,
+        Row, WriterMark, bucket_of, check_erasure,
     },
     members::DerivedUpdates,
+    unread::{NEWEST_ROWS, counts_from},
 };
 
 impl Core {
@@ -66,6 +67,7 @@ impl Core {
         self.counts.metrics.write(began, self.record_cas(done))
     }
 
+    /// Rows of one bucket in rising order, and the bucket's last entry.
     pub(super) async fn rows_of_bucket(
         &self,
         room: RoomId,
@@ -73,10 +75,18 @@ impl Core {
         after: Seq,
         upto: Seq,
         most: usize,
-    ) -> Result<Vec<Row>, StoreError> {
+    ) -> Result<(Vec<Row>, Seq), StoreError> {
         let values = (room.to_bytes(), int(bucket), position(after), position(upto), limit(most));
-        let found: Vec<LogRow> = self.rows(&self.statements.log_after, values).await?;
-        found.into_iter().map(|row| row.row(room)).collect()
+        log_rows(room, self.rows(&self.statements.log_after, values).await?)
+    }
+
+    /// The entry from which on the rows of a bucket that ends with `last` are readable. A bucket that is not full is the
+    /// newest one, which retention never removes: most reads need no query for this.
+    async fn first_readable(&self, room: RoomId, last: Seq) -> Result<Seq, StoreError> {
+        if !last.is_multiple_of(BUCKET_ROWS) {
+            return Ok(1);
+        }
+        Ok(self.head(room).await?.kept.first())
     }
 
     async fn rows_after(
@@ -89,10 +99,9 @@ impl Core {
         if after >= upto || limit == 0 {
             return Ok(Vec::new());
         }
-        let rows = self.rows_of_bucket(room, bucket_of(after + 1), after, upto, limit);
-        let (head, mut rows) = tokio::try_join!(self.head(room), rows)?;
+        let (mut rows, last) = self.rows_of_bucket(room, bucket_of(after + 1), after, upto, limit).await?;
         let mut at = rows.last().map_or(after, |row| row.seq);
-        let gone = head.kept.first() - 1;
+        let gone = self.first_readable(room, last).await? - 1;
         if gone > after {
             // Rows below the oldest readable bucket can be deleted at any moment.
             rows.clear();
@@ -102,7 +111,7 @@ impl Core {
         }
         while rows.len() < limit && at < upto && at.is_multiple_of(BUCKET_ROWS) {
             let most = limit - rows.len();
-            let more = self.rows_of_bucket(room, bucket_of(at + 1), at, upto, most).await?;
+            let (more, _) = self.rows_of_bucket(room, bucket_of(at + 1), at, upto, most).await?;
             let Some(last) = more.last() else { break };
             at = last.seq;
             rows.extend(more);
@@ -120,16 +129,17 @@ impl Core {
         if newest == 0 || most == 0 {
             return Ok(Vec::new());
         }
-        let rows = self.rows_below(room, newest + 1, most);
-        let (head, mut rows) = tokio::try_join!(self.head(room), rows)?;
-        let first = head.kept.first();
+        let (mut rows, last) = self.rows_below(room, newest + 1, most).await?;
+        let mut first = self.first_readable(room, last).await?;
         rows.retain(|row| row.seq >= first);
         while let Some(lowest) = rows.last().map(|row| row.seq) {
             // Continue in the bucket below only if this one was read down to its first row.
             if rows.len() >= most || lowest <= first || !(lowest - 1).is_multiple_of(BUCKET_ROWS) {
                 break;
             }
-            let more = self.rows_below(room, lowest, most - rows.len()).await?;
+            let (mut more, last) = self.rows_below(room, lowest, most - rows.len()).await?;
+            first = self.first_readable(room, last).await?;
+            more.retain(|row| row.seq >= first);
             if more.is_empty() {
                 break;
             }
@@ -139,29 +149,51 @@ impl Core {
         Ok(rows)
     }
 
-    /// The newest row that a quorum knows.
-    async fn newest_row(&self, room: RoomId) -> Result<Option<Row>, StoreError> {
+    /// At most [`MAX_LISTED`] rows of one bucket, in rising order.
+    async fn listed_rows(&self, room: RoomId, seqs: Vec<Seq>) -> Result<Vec<Row>, StoreError> {
+        let Some(bucket) = seqs.first().copied().map(bucket_of) else { return Ok(Vec::new()) };
+        let values = (room.to_bytes(), int(bucket), seqs.into_iter().map(position).collect::<Vec<_>>());
+        let (mut rows, last) = log_rows(room, self.rows(&self.statements.log_at, values).await?)?;
+        let first = self.first_readable(room, last).await?;
+        rows.retain(|row| row.seq >= first);
+        rows.sort_unstable_by_key(|row| row.seq);
+        Ok(rows)
+    }
+
+    /// The newest rows that a quorum knows, in order, and the entry up to which the derived tables are complete.
+    async fn log_end(&self, room: RoomId) -> Result<(Vec<Row>, Seq), StoreError> {
         let mut bucket = self.head(room).await?.bucket;
-        let mut newest = None;
+        let mut full = None;
         loop {
-            match self.rows_below(room, (bucket + 1) * BUCKET_ROWS + 1, 1).await?.pop() {
-                Some(row) if row.seq.is_multiple_of(BUCKET_ROWS) => newest = Some(row),
-                Some(row) => return Ok(Some(row)),
+            let end = self.bucket_end(room, bucket).await?;
+            match end.0.last().map(|row| row.seq) {
+                Some(last) if last.is_multiple_of(BUCKET_ROWS) => full = Some(end),
+                Some(_) => return Ok(end),
                 // An owner creates a bucket before it appends to it.
-                None if newest.is_none() && bucket > 0 => {
-                    return Ok(self.rows_below(room, bucket * BUCKET_ROWS + 1, 1).await?.pop());
-                }
-                None => return Ok(newest),
+                None if full.is_none() && bucket > 0 => return self.bucket_end(room, bucket - 1).await,
+                None => return Ok(full.unwrap_or_default()),
             }
             bucket += 1;
         }
     }
 
-    /// The highest rows below `before` in one bucket, in falling order.
-    async fn rows_below(&self, room: RoomId, before: Seq, most: usize) -> Result<Vec<Row>, StoreError> {
+    /// As [`Self::log_end`], within one bucket.
+    async fn bucket_end(&self, room: RoomId, bucket: u64) -> Result<(Vec<Row>, Seq), StoreError> {
+        let values = (room.to_bytes(), int(bucket), limit(NEWEST_ROWS));
+        let (mut rows, marks_upto) = log_rows(room, self.rows(&self.statements.log_end, values).await?)?;
+        rows.reverse();
+        Ok((rows, marks_upto))
+    }
+
+    /// The highest rows below `before` in one bucket, in falling order, and the bucket's last entry.
+    async fn rows_below(
+        &self,
+        room: RoomId,
+        before: Seq,
+        most: usize,
+    ) -> Result<(Vec<Row>, Seq), StoreError> {
         let values = (room.to_bytes(), int(bucket_of(before - 1)), position(before), limit(most));
-        let found: Vec<LogRow> = self.rows(&self.statements.log_before, values).await?;
-        found.into_iter().map(|row| row.row(room)).collect()
+        log_rows(room, self.rows(&self.statements.log_before, values).await?)
     }
 
     /// The newest sequence number that a quorum knows. Cheaper than a linearizable read, and may lag behind by appends
@@ -299,6 +331,13 @@ impl RoomLog for ScyllaStore {
         self.core.rows_before(room, before, limit).await
     }
 
+    async fn rows_at(&self, room: RoomId, seqs: &BTreeSet<Seq>) -> Result<Vec<Row>, StoreError> {
+        let seqs: Vec<Seq> = seqs.range(1..).copied().collect();
+        let buckets = seqs.chunk_by(|one, next| bucket_of(*one) == bucket_of(*next));
+        let lists: Vec<Vec<Seq>> = buckets.flat_map(|seqs| seqs.chunks(MAX_LISTED)).map(Vec::from).collect();
+        stream::iter(lists).map(|seqs| self.core.listed_rows(room, seqs)).buffered(FAN_OUT).try_concat().await
+    }
+
     async fn committed_rows_after(
         &self,
         room: RoomId,
@@ -332,10 +371,11 @@ impl RoomLog for ScyllaStore {
 
     async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError> {
         let count = |(room, mark)| async move {
-            let newest = self.core.newest_row(room).await?;
-            counts_from(self, room, newest.as_ref(), mark).await
+            let (newest, derived_upto) = self.core.log_end(room).await?;
+            counts_from(self, room, newest, derived_upto, mark).await
         };
-        stream::iter(marks.to_vec()).map(count).buffered(FAN_OUT).try_collect().await
+        let limited = |mark| self.count_limiter.run(count(mark));
+        stream::iter(marks.to_vec()).map(limited).buffered(FAN_OUT).try_collect().await
     }
 
     async fn writer_mark(&self, room: RoomId, writer: WriterId) -> Result<Option<WriterMark>, StoreError> {
@@ -369,6 +409,12 @@ impl RoomLog for ScyllaStore {
     async fn erase(&self, room: RoomId, rows: &[Row]) -> Result<bool, StoreError> {
         check_erasure(rows)?;
         self.core.erase(room, rows).await
+    }
+
+    async fn replace_body(&self, room: RoomId, row: &Row, body: &Body) -> Result<bool, StoreError> {
+        let (before, after) = (i64::from(row.checksum()), i64::from(row.with_body(body)?.checksum()));
+        let values = (body.as_json(), after, room.to_bytes(), int(bucket_of(row.seq)), int(row.seq), before);
+        self.core.cas(&self.core.statements.log_replace_body, values).await
     }
 
     async fn retention_state(&self, room: RoomId) -> Result<RetentionState, StoreError> {

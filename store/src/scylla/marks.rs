@@ -5,7 +5,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{Millis, RoomId, Seq, UserId};
 
 use super::{
-    Core, FAN_OUT, ScyllaStore,
+    Core, FAN_OUT, MAX_LISTED, ScyllaStore,
     codec::{Id, bits, int, limit, position},
 };
 use crate::{
@@ -38,12 +38,6 @@ impl Core {
             .await
     }
 
-    async fn read_mark(&self, user: UserId, room: RoomId) -> Result<Seq, StoreError> {
-        let found: Option<(i64,)> =
-            self.first(&self.statements.read_mark, (user.to_bytes(), room.to_bytes())).await?;
-        Ok(found.map_or(0, |(seq,)| seq.cast_unsigned()))
-    }
-
     async fn last_seen(&self, user: UserId) -> Result<Option<Millis>, StoreError> {
         let found: Option<(i64,)> = self.first(&self.statements.last_seen, (user.to_bytes(),)).await?;
         Ok(found.map(|(at,)| at.cast_unsigned()))
@@ -74,15 +68,21 @@ impl Marks for ScyllaStore {
         let core = &self.core;
         let seq = seq.min(position(seq).cast_unsigned());
         core.put_read_mark(user, room, seq).await?;
-        Ok(core.read_mark(user, room).await?.max(seq))
+        Ok(self.read_marks(user, &[room]).await?.into_iter().fold(seq, Seq::max))
     }
 
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError> {
-        stream::iter(rooms.to_vec())
-            .map(|room| self.core.read_mark(user, room))
-            .buffered(FAN_OUT)
-            .try_collect()
-            .await
+        let (core, mut marks) = (&self.core, Vec::with_capacity(rooms.len()));
+        for rooms in rooms.chunks(MAX_LISTED) {
+            let ids: Vec<_> = rooms.iter().map(|room| room.to_bytes()).collect();
+            let found: Vec<(Vec<u8>, i64)> =
+                core.rows(&core.statements.read_marks, (user.to_bytes(), &ids)).await?;
+            let mark = |id: &[u8; 16]| {
+                found.iter().find(|(room, _)| room == id).map_or(0, |(_, seq)| seq.cast_unsigned())
+            };
+            marks.extend(ids.iter().map(mark));
+        }
+        Ok(marks)
     }
 
     async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
@@ -92,6 +92,12 @@ impl Marks for ScyllaStore {
             .into_iter()
             .map(|(room, seq)| Ok((RoomId::from_u128(bits(&room)?), seq.cast_unsigned())))
             .collect()
+    }
+
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
+        let values = (user.to_bytes(), room.to_bytes(), limit(MAX_MENTIONS));
+        let found: Vec<(i64,)> = self.core.rows(&self.core.statements.mentions_in, values).await?;
+        Ok(found.into_iter().map(|(seq,)| seq.cast_unsigned()).collect())
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {

@@ -10,7 +10,7 @@ use super::{
     codec::{InviteRow, MemberRow, UserRoomRow, bits, int, limit},
 };
 use crate::{
-    Accounts, Listing, Members, StoreError, listing,
+    Accounts, Listing, Members, RoomLog, StoreError, listing,
     log::newest_bucket,
     members::{DeletionRecord, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom},
     openings::Opening,
@@ -228,6 +228,13 @@ impl Members for ScyllaStore {
     }
 
     async fn deletions_upto(&self, room: RoomId) -> Result<Seq, StoreError> {
+        // An older value is true, too. So this needs no serial read, which would contend with the room's appends.
+        let bucket = self.bucket_hint(room).await?;
+        if let Some(header) =
+            self.committed_header(room, bucket).await?.filter(|header| !header.is_full(bucket))
+        {
+            return Ok(header.marks_upto);
+        }
         Ok(newest_bucket(self, room).await?.map_or(0, |(_, header)| header.marks_upto))
     }
 

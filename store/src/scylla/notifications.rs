@@ -84,7 +84,11 @@ impl Notifications for ScyllaStore {
         }
         let level = chosen.level.map_or("", NamedEnum::name);
         let values = (user.to_bytes(), room.to_bytes(), level, int(chosen.muted_until));
-        core.upsert(&core.statements.put_room_notification, values).await?;
+        if chosen == RoomNotifications::default() {
+            core.upsert(&core.statements.drop_room_notification, (user.to_bytes(), room.to_bytes())).await?;
+        } else {
+            core.upsert(&core.statements.put_room_notification, values).await?;
+        }
         if !wants_all {
             core.upsert(&core.statements.put_notified_of_all, listed).await?;
         }

@@ -1,19 +1,58 @@
 //! Status texts and reports.
 
+use std::collections::{HashMap, hash_map::Entry};
+
 use async_trait::async_trait;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::{RoomId, Seq, UserId};
+use protocol::{Millis, RoomId, Seq, UserId, entry::Durability};
+use scylla::client::pager::TypedRowStream;
 
 use super::{
     Core, FAN_OUT, ScyllaStore,
     codec::{bits, int, limit},
 };
 use crate::{
-    People, StoreError,
-    people::{Report, StatusText},
+    Listing, People, StoreError, listing,
+    paging::Listed,
+    people::{Report, ReportPlace, StatusText, oldest_report},
 };
 
+/// Recipient, room, message, reporter, author and time of a report.
+type ReportHead = (Vec<u8>, Vec<u8>, i64, Vec<u8>, Vec<u8>, i64);
+
+fn unavailable(error: impl std::fmt::Display) -> StoreError {
+    StoreError::Unavailable(error.to_string())
+}
+
 impl Core {
+    async fn all_reports(&self) -> Result<TypedRowStream<ReportHead>, StoreError> {
+        let pages = self.session().execute_iter(self.statements.all_reports.clone(), ()).await;
+        pages.map_err(unavailable)?.rows_stream().map_err(super::errors::corrupt)
+    }
+
+    /// Deletes the expired reports from ephemeral rooms. The table's time to live is that of the others.
+    pub(super) async fn delete_ephemeral_reports(&self, now: Millis) -> Result<(), StoreError> {
+        let mut rooms: HashMap<RoomId, bool> = HashMap::new();
+        let mut reports = self.all_reports().await?;
+        while let Some(report) = reports.next().await {
+            let (to, room, seq, reporter, _, at) = report.map_err(unavailable)?;
+            if at.cast_unsigned() >= oldest_report(Durability::Ephemeral, now) {
+                continue;
+            }
+            let is_ephemeral = match rooms.entry(RoomId::from_u128(bits(&room)?)) {
+                Entry::Occupied(known) => *known.get(),
+                Entry::Vacant(new) => {
+                    let record = self.room(*new.key()).await?;
+                    *new.insert(record.is_some_and(|room| room.durability == Durability::Ephemeral))
+                }
+            };
+            if is_ephemeral {
+                self.upsert(&self.statements.drop_report, (to, room, seq, reporter)).await?;
+            }
+        }
+        Ok(())
+    }
+
     async fn status_text(&self, user: UserId) -> Result<Option<StatusText>, StoreError> {
         let found: Option<(String, Option<i64>)> =
             self.first(&self.statements.status_text, (user.to_bytes(),)).await?;
@@ -55,9 +94,15 @@ impl People for ScyllaStore {
         self.core.upsert(&self.core.statements.put_report, values).await
     }
 
-    async fn reports(&self, to: RoomId, most: usize) -> Result<Vec<Report>, StoreError> {
+    async fn reports(
+        &self,
+        to: RoomId,
+        cursor: Option<&str>,
+        most: usize,
+    ) -> Result<Listing<Report>, StoreError> {
         type Columns = (Vec<u8>, i64, Vec<u8>, Vec<u8>, i64, String, String);
-        let values = (to.to_bytes(), limit(most));
+        let (ReportPlace(room, seq, reporter), most) = (ReportPlace::of(cursor)?, listing::clamp_limit(most));
+        let values = (to.to_bytes(), room.to_bytes(), int(seq), reporter.to_bytes(), limit(most + 1));
         let found: Vec<Columns> = self.core.rows(&self.core.statements.reports, values).await?;
         let report = |(room, seq, reporter, author, at, reason, text): Columns| {
             Ok(Report {
@@ -70,7 +115,28 @@ impl People for ScyllaStore {
                 text,
             })
         };
-        found.into_iter().map(report).collect()
+        let reports = found.into_iter().map(report).collect::<Result<_, StoreError>>()?;
+        Ok(listing::paginate(reports, most, Report::cursor))
+    }
+
+    async fn reported_by(&self, to: RoomId, reporter: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
+        let values = (to.to_bytes(), reporter.to_bytes());
+        let found: Vec<(Vec<u8>, i64)> = self.core.rows(&self.core.statements.reported_by, values).await?;
+        found
+            .into_iter()
+            .map(|(room, seq)| Ok((RoomId::from_u128(bits(&room)?), seq.cast_unsigned())))
+            .collect()
+    }
+
+    async fn erase_reports(&self, user: UserId) -> Result<(), StoreError> {
+        let mut reports = self.core.all_reports().await?;
+        while let Some(report) = reports.next().await {
+            let (to, room, seq, reporter, author, _) = report.map_err(unavailable)?;
+            if [bits(&reporter)?, bits(&author)?].contains(&user.as_u128()) {
+                self.core.upsert(&self.core.statements.drop_report, (to, room, seq, reporter)).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn delete_reports(&self, to: RoomId, room: RoomId, seq: Seq) -> Result<(), StoreError> {

@@ -82,7 +82,7 @@ impl Core {
         Ok(found)
     }
 
-    async fn devices(&self, user: UserId) -> Result<Vec<DeviceId>, StoreError> {
+    pub(super) async fn devices(&self, user: UserId) -> Result<Vec<DeviceId>, StoreError> {
         let found: Vec<(Vec<u8>,)> = self.rows(&self.statements.sign_ins_of, (user.to_bytes(),)).await?;
         found.iter().map(|(device,)| Ok(DeviceId::from_u128(bits(device)?))).collect()
     }

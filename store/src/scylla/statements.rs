@@ -24,7 +24,13 @@ macro_rules! statements {
                 profiles: &Profiles,
                 keyspace: &str,
             ) -> Result<Self, StoreError> {
-                Ok(Self { $($name: prepare(session, profiles, keyspace, Kind::$kind, $cql).await?,)+ })
+                // A loop: with an `await` for each line, this function has 700 KB of code.
+                let mut prepared = Vec::new();
+                for (kind, cql) in [$((Kind::$kind, $cql)),+] {
+                    prepared.push(prepare(session, profiles, keyspace, kind, cql).await?);
+                }
+                let Ok([$($name),+]) = <[_; _]>::try_from(prepared) else { unreachable!("one for each line") };
+                Ok(Self { $($name),+ })
             }
         }
     };
@@ -63,6 +69,7 @@ async fn prepare(
 
 statements! {
     // Which cluster uses the keyspace.
+    lease_holder: Serial = "SELECT holder FROM {ks}.schema_lock WHERE slot = ?";
     renew_lease: Conditional = "UPDATE {ks}.schema_lock USING TTL ? SET holder = ? WHERE slot = ? IF holder = ?";
     create_lease: Conditional =
         "INSERT INTO {ks}.schema_lock (slot, holder) VALUES (?, ?) IF NOT EXISTS USING TTL ?";
@@ -83,6 +90,8 @@ statements! {
     // The condition is the unchanged row. An empty text marks an erased body.
     log_erase: Conditional =
         "UPDATE {ks}.room_log SET body = '', crc = ? WHERE room = ? AND bucket = ? AND seq = ? IF crc = ?";
+    log_replace_body: Conditional =
+        "UPDATE {ks}.room_log SET body = ?, crc = ? WHERE room = ? AND bucket = ? AND seq = ? IF crc = ?";
     log_header: Serial =
         "SELECT epoch, last_seq, owner, write_id, dev_upto, member_seq FROM {ks}.room_log
          WHERE room = ? AND bucket = ? LIMIT 1";
@@ -90,11 +99,18 @@ statements! {
         "SELECT epoch, last_seq, owner, write_id, dev_upto, member_seq FROM {ks}.room_log
          WHERE room = ? AND bucket = ? LIMIT 1";
     log_after: Read =
-        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions FROM {ks}.room_log
-         WHERE room = ? AND bucket = ? AND seq > ? AND seq <= ? ORDER BY seq ASC LIMIT ?";
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, last_seq
+         FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq > ? AND seq <= ? ORDER BY seq ASC LIMIT ?";
+    log_at: Read =
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, last_seq
+         FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq IN ?";
     log_before: Read =
-        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions FROM {ks}.room_log
-         WHERE room = ? AND bucket = ? AND seq < ? LIMIT ?";
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, last_seq
+         FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq < ? LIMIT ?";
+    // Without a condition on `seq`, an empty bucket would give a row of static columns.
+    log_end: Read =
+        "SELECT seq, e, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, dev_upto
+         FROM {ks}.room_log WHERE room = ? AND bucket = ? AND seq > 0 LIMIT ?";
     head: Read = "SELECT bucket, oldest, emptied FROM {ks}.room_head WHERE room = ?";
     put_head: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET bucket = ? WHERE room = ?";
     put_oldest: Upsert = "UPDATE {ks}.room_head USING TIMESTAMP ? SET oldest = ? WHERE room = ?";
@@ -205,6 +221,10 @@ statements! {
     sign_ins_of: Read = "SELECT device FROM {ks}.sign_in_by_user WHERE user = ? LIMIT 10000";
     put_sign_in_of: Upsert = "INSERT INTO {ks}.sign_in_by_user (user, device) VALUES (?, ?) USING TIMESTAMP 1";
     drop_sign_in_of: Upsert = "DELETE FROM {ks}.sign_in_by_user USING TIMESTAMP 2 WHERE user = ? AND device = ?";
+    stranger_counts: Serial = "SELECT counts FROM {ks}.stranger_counts WHERE user = ?";
+    create_stranger_counts: Conditional = "INSERT INTO {ks}.stranger_counts (user, counts) VALUES (?, ?) IF NOT EXISTS";
+    replace_stranger_counts: Conditional = "UPDATE {ks}.stranger_counts SET counts = ? WHERE user = ? IF counts = ?";
+    drop_stranger_counts: Conditional = "DELETE FROM {ks}.stranger_counts WHERE user = ? IF EXISTS";
     put_ticket: Conditional =
         "INSERT INTO {ks}.ticket (hash, user, device, expires_at) VALUES (?, ?, ?, ?) IF NOT EXISTS";
     ticket: Serial = "SELECT user, device, expires_at FROM {ks}.ticket WHERE hash = ?";
@@ -234,11 +254,25 @@ statements! {
     put_status_text: Upsert = "INSERT INTO {ks}.status_text (user, text, until) VALUES (?, ?, ?)";
     drop_status_text: Upsert = "DELETE FROM {ks}.status_text WHERE user = ?";
     reports: Read =
-        "SELECT room, seq, reporter, author, at, reason, text FROM {ks}.report WHERE recipient = ? LIMIT ?";
+        "SELECT room, seq, reporter, author, at, reason, text FROM {ks}.report
+         WHERE recipient = ? AND (room, seq, reporter) > (?, ?, ?) LIMIT ?";
+    reported_by: Read = "SELECT room, seq FROM {ks}.report WHERE recipient = ? AND reporter = ? ALLOW FILTERING";
+    all_reports: Read = "SELECT recipient, room, seq, reporter, author, at FROM {ks}.report";
+    drop_report: Upsert = "DELETE FROM {ks}.report WHERE recipient = ? AND room = ? AND seq = ? AND reporter = ?";
     put_report: Upsert =
         "INSERT INTO {ks}.report (recipient, room, seq, reporter, author, at, reason, text)
          VALUES (?, ?, ?, ?, ?, ?, ?, ?)";
     drop_reports: Upsert = "DELETE FROM {ks}.report WHERE recipient = ? AND room = ? AND seq = ?";
+
+    // The index of the logs.
+    edits: Read =
+        "SELECT seq FROM {ks}.edit WHERE room = ? AND bucket = ? AND target = ? ORDER BY target DESC, seq DESC LIMIT ?";
+    put_edit: Upsert = "INSERT INTO {ks}.edit (room, bucket, target, seq) VALUES (?, ?, ?, ?)";
+    drop_edits: Upsert = "DELETE FROM {ks}.edit WHERE room = ? AND bucket = ?";
+    bucket_indexes: Read = "SELECT bucket, upto, last_message FROM {ks}.bucket_index WHERE room = ? AND bucket >= ?";
+    put_bucket_index: Upsert =
+        "INSERT INTO {ks}.bucket_index (room, bucket, upto, last_message) VALUES (?, ?, ?, ?) USING TIMESTAMP ?";
+    drop_bucket_index: Upsert = "DELETE FROM {ks}.bucket_index WHERE room = ? AND bucket = ?";
 
     // Threads.
     thread_entries: Read =
@@ -249,7 +283,9 @@ statements! {
         "SELECT user, following FROM {ks}.thread_follower WHERE room = ? AND root = ? LIMIT ?";
     put_thread_follower: Upsert =
         "UPDATE {ks}.thread_follower USING TIMESTAMP ? SET following = ? WHERE room = ? AND root = ? AND user = ?";
-    threads_of: Read = "SELECT room, root, following, read FROM {ks}.followed_thread WHERE user = ? LIMIT ?";
+    threads_in: Read =
+        "SELECT room, root, following, read FROM {ks}.followed_thread WHERE user = ? AND room = ?
+         ORDER BY room DESC, root DESC LIMIT ?";
     thread_of: Read =
         "SELECT following, read FROM {ks}.followed_thread WHERE user = ? AND room = ? AND root = ?";
     following_written: Read =
@@ -273,6 +309,7 @@ statements! {
     drop_owned_file: Upsert = "DELETE FROM {ks}.owned_file USING TIMESTAMP ? WHERE owner = ? AND file = ?";
     owned_files: Read = "SELECT file FROM {ks}.owned_file WHERE owner = ? AND file > ? LIMIT ?";
     file_space: Read = "SELECT count(*), sum(size) FROM {ks}.owned_file WHERE owner = ?";
+    file_usage: Read = "SELECT file, size, writetime(size) FROM {ks}.owned_file WHERE owner = ? AND file > ? LIMIT ?";
     content: Serial = "SELECT file, key, version FROM {ks}.content WHERE hash = ? LIMIT ?";
     change_content: Conditional =
         "UPDATE {ks}.content SET key = ?, version = ? WHERE hash = ? IF version = ?";
@@ -296,8 +333,9 @@ statements! {
     drop_file_check: Upsert = "DELETE FROM {ks}.file_check WHERE slot = ? AND at = ? AND subject = ?";
 
     // Read marks, last-seen times and the audit log.
-    read_mark: Read = "SELECT seq FROM {ks}.read_mark WHERE user = ? AND room = ?";
+    read_marks: Read = "SELECT room, seq FROM {ks}.read_mark WHERE user = ? AND room IN ?";
     mentions: Read = "SELECT room, seq FROM {ks}.mention WHERE user = ? LIMIT ?";
+    mentions_in: Read = "SELECT seq FROM {ks}.mention WHERE user = ? AND room = ? LIMIT ?";
     put_mention: Upsert = "INSERT INTO {ks}.mention (user, room, seq) VALUES (?, ?, ?) USING TIMESTAMP ?";
     drop_mentions: Upsert =
         "DELETE FROM {ks}.mention USING TIMESTAMP ? WHERE user = ? AND room = ? AND seq <= ?";
@@ -315,6 +353,12 @@ statements! {
         "SELECT at, id, actor, action, subject, address, detail FROM {ks}.audit
          WHERE day = ? AND (at, id) < (?, ?) LIMIT ?";
 
+    // Preferences.
+    preferences: Read = "SELECT name, value, version FROM {ks}.preference WHERE user = ?";
+    change_preferences: Conditional = "UPDATE {ks}.preference SET version = ? WHERE user = ? IF version = ?";
+    put_preference: Conditional = "INSERT INTO {ks}.preference (user, name, value) VALUES (?, ?, ?)";
+    drop_preference: Conditional = "DELETE FROM {ks}.preference WHERE user = ? AND name = ?";
+
     // Notifications.
     user_notification: Read =
         "SELECT quiet_from, quiet_until, utc_offset, shows_text FROM {ks}.user_notification WHERE user = ?";
@@ -325,6 +369,7 @@ statements! {
         "SELECT room, level, muted_until FROM {ks}.room_notification WHERE user = ? LIMIT 5000";
     put_room_notification: Upsert =
         "INSERT INTO {ks}.room_notification (user, room, level, muted_until) VALUES (?, ?, ?, ?)";
+    drop_room_notification: Upsert = "DELETE FROM {ks}.room_notification WHERE user = ? AND room = ?";
     notified_of_all: Read = "SELECT user, wants_all FROM {ks}.notified_of_all WHERE room = ? LIMIT 5000";
     put_notified_of_all: Upsert = "INSERT INTO {ks}.notified_of_all (room, user, wants_all) VALUES (?, ?, ?)";
     push_subscriptions: Read =

@@ -57,7 +57,7 @@ impl Core {
     async fn first_author(&self, room: RoomId, root: Seq) -> Result<Option<(Seq, UserId)>, StoreError> {
         let before = root.saturating_sub(1);
         match self.rows_of_bucket(room, bucket_of(before + 1), before, root, 1).await {
-            Ok(rows) => Ok(rows.first().map(|row| (root, row.from))),
+            Ok((rows, _)) => Ok(rows.first().map(|row| (root, row.from))),
             Err(StoreError::Corrupt(_)) => Ok(None),
             Err(error) => Err(error),
         }
@@ -154,10 +154,10 @@ impl Threads for ScyllaStore {
         following.map(|(user, _)| Ok(UserId::from_u128(bits(&user)?))).collect()
     }
 
-    async fn threads_of(&self, user: UserId) -> Result<Vec<FollowedThread>, StoreError> {
+    async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError> {
         type Columns = (Vec<u8>, i64, Option<bool>, Option<i64>);
-        let values = (user.to_bytes(), limit(MAX_FOLLOWED));
-        let found: Vec<Columns> = self.core.rows(&self.core.statements.threads_of, values).await?;
+        let values = (user.to_bytes(), room.to_bytes(), limit(MAX_FOLLOWED));
+        let found: Vec<Columns> = self.core.rows(&self.core.statements.threads_in, values).await?;
         let thread = |(room, root, following, read): Columns| {
             let (room, root) = (RoomId::from_u128(bits(&room)?), root.cast_unsigned());
             Ok(FollowedThread { room, root, following, read: read.unwrap_or(0).cast_unsigned() })

@@ -1,14 +1,19 @@
 //! TLS for connections to the database.
 
-use std::{path::Path, sync::Arc};
+use std::{
+    path::{Path, PathBuf},
+    sync::Arc,
+};
 
+use credentials::{Identity, Reloading};
 use rustls::{
     ClientConfig, DigitallySignedStruct, Error, RootCertStore, SignatureScheme,
     client::{
-        WebPkiServerVerifier,
+        ResolvesClientCert, WebPkiServerVerifier,
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
     },
-    pki_types::{CertificateDer, PrivateKeyDer, ServerName, UnixTime, pem::PemObject},
+    pki_types::{CertificateDer, ServerName, UnixTime},
+    sign::CertifiedKey,
 };
 
 use super::options::TlsOptions;
@@ -23,7 +28,7 @@ pub(super) fn config(options: &TlsOptions) -> Result<Arc<ClientConfig>, StoreErr
         |error: &dyn std::fmt::Display| StoreError::Invalid(format!("TLS to the database: {error}"));
     let provider = Arc::new(rustls::crypto::ring::default_provider());
     let mut roots = RootCertStore::empty();
-    for root in certificates(&options.ca_file)? {
+    for root in credentials::read_certificates(&options.ca_file).map_err(|error| invalid(&error))? {
         roots.add(root).map_err(|error| in_file(&options.ca_file, &error))?;
     }
     let verifier = WebPkiServerVerifier::builder_with_provider(Arc::new(roots), provider.clone())
@@ -42,10 +47,8 @@ pub(super) fn config(options: &TlsOptions) -> Result<Arc<ClientConfig>, StoreErr
     };
     let config = match (&options.certificate_file, &options.key_file) {
         (Some(chain), Some(key)) => {
-            let private = PrivateKeyDer::from_pem_file(key).map_err(|error| in_file(key, &error))?;
-            builder
-                .with_client_auth_cert(certificates(chain)?, private)
-                .map_err(|error| in_file(chain, &error))?
+            let certificate = ClientCertificate::load(chain.clone(), key.clone());
+            builder.with_client_cert_resolver(Arc::new(certificate.map_err(|error| invalid(&error))?))
         }
         (None, None) => builder.with_no_client_auth(),
         (Some(_), None) | (None, Some(_)) => {
@@ -55,13 +58,30 @@ pub(super) fn config(options: &TlsOptions) -> Result<Arc<ClientConfig>, StoreErr
     Ok(Arc::new(config))
 }
 
-fn certificates(file: &Path) -> Result<Vec<CertificateDer<'static>>, StoreError> {
-    let found = CertificateDer::pem_file_iter(file).and_then(Iterator::collect::<Result<Vec<_>, _>>);
-    let found = found.map_err(|error| in_file(file, &error))?;
-    if found.is_empty() {
-        return Err(in_file(file, &"holds no certificate"));
+/// This server's certificate. Changed files are loaded for the next connection.
+#[derive(Debug)]
+struct ClientCertificate(Reloading<Arc<CertifiedKey>>);
+
+impl ClientCertificate {
+    fn load(chain: PathBuf, key: PathBuf) -> Result<Self, String> {
+        let paths = vec![chain.clone(), key.clone()];
+        let load = move || {
+            let identity = Identity::read(&chain, &key).map_err(|error| error.to_string())?;
+            identity.certified().map(Arc::new).map_err(|error| error.to_string())
+        };
+        Reloading::new("database", paths, load).map(Self)
     }
-    Ok(found)
+}
+
+impl ResolvesClientCert for ClientCertificate {
+    fn resolve(&self, _: &[&[u8]], _: &[SignatureScheme]) -> Option<Arc<CertifiedKey>> {
+        self.0.refresh();
+        Some(self.0.get())
+    }
+
+    fn has_certs(&self) -> bool {
+        true
+    }
 }
 
 fn in_file(file: &Path, error: &dyn std::fmt::Display) -> StoreError {
@@ -107,5 +127,31 @@ impl ServerCertVerifier for OneName {
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
         self.verifier.supported_verify_schemes()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_next_connection_has_the_renewed_certificate_once_its_key_is_there() {
+        let folder = tempfile::tempdir().unwrap();
+        let (chain, key) = (folder.path().join("client.pem"), folder.path().join("client.key"));
+        let [old, new] =
+            [(); 2].map(|()| rcgen::generate_simple_self_signed(["rookery".to_owned()]).unwrap());
+        std::fs::write(&chain, old.cert.pem()).unwrap();
+        std::fs::write(&key, old.signing_key.serialize_pem()).unwrap();
+        let certificate = ClientCertificate::load(chain.clone(), key.clone()).unwrap();
+        let shown = || certificate.resolve(&[], &[]).unwrap().cert[0].clone();
+        let replace = |file: &Path, text: String| {
+            let next = folder.path().join("next");
+            std::fs::write(&next, text).unwrap();
+            std::fs::rename(next, file).unwrap();
+        };
+        replace(&chain, new.cert.pem());
+        assert_eq!(shown(), *old.cert.der(), "the key does not fit yet");
+        replace(&key, new.signing_key.serialize_pem());
+        assert_eq!(shown(), *new.cert.der());
     }
 }

@@ -1,7 +1,7 @@
 //! Accounts and sign-ins in SQLite.
 
 use async_trait::async_trait;
-use protocol::{DeviceId, FileId, Millis, UserId};
+use protocol::{DeviceId, FileId, Millis, UserId, entry::Durability};
 use rusqlite::{Connection, OptionalExtension, Row, params};
 
 use super::{
@@ -127,7 +127,9 @@ impl Accounts for SqliteStore {
     async fn erase_profile(&self, user: UserId) -> Result<bool, StoreError> {
         self.write(move |db| {
             db.prepare_cached("DELETE FROM status_text WHERE user = ?1")?.execute([user.to_bytes()])?;
+            db.prepare_cached("DELETE FROM preference WHERE user = ?1")?.execute([user.to_bytes()])?;
             drop_email(db, user)?;
+            db.prepare_cached("DELETE FROM stranger_counts WHERE user = ?1")?.execute([user.to_bytes()])?;
             let mut update = db.prepare_cached(
                 "UPDATE account SET display_name = ?2, full_name = NULL, email = NULL, email_key = NULL, avatar = NULL,
                      disabled = 1
@@ -160,6 +162,44 @@ impl Accounts for SqliteStore {
         self.read(move |db| {
             let sql = "SELECT other FROM block WHERE user = ?1 ORDER BY other LIMIT 10000";
             codec::collect(db.prepare_cached(sql)?.query([user.to_bytes()])?, |row| codec::user_id(row, 0))
+        })
+        .await
+    }
+
+    async fn stranger_counts(&self, user: UserId) -> Result<Option<String>, StoreError> {
+        self.read(move |db| {
+            let mut query = db.prepare_cached("SELECT counts FROM stranger_counts WHERE user = ?1")?;
+            codec::first(query.query([user.to_bytes()])?, |row| row.value(0))
+        })
+        .await
+    }
+
+    async fn replace_stranger_counts(
+        &self,
+        user: UserId,
+        old: Option<&str>,
+        new: &str,
+    ) -> Result<bool, StoreError> {
+        let (old, new) = (old.map(str::to_owned), new.to_owned());
+        self.write(move |db| {
+            let changed = match old {
+                Some(old) => db
+                    .prepare_cached("UPDATE stranger_counts SET counts = ?2 WHERE user = ?1 AND counts = ?3")?
+                    .execute(params![user.to_bytes(), new, old])?,
+                None => db
+                    .prepare_cached("INSERT INTO stranger_counts VALUES (?1, ?2) ON CONFLICT DO NOTHING")?
+                    .execute(params![user.to_bytes(), new])?,
+            };
+            Ok(changed > 0)
+        })
+        .await
+    }
+
+    async fn count_sign_ins(&self, user: UserId) -> Result<usize, StoreError> {
+        self.read(move |db| {
+            let mut query = db.prepare_cached("SELECT count(*) FROM sign_in WHERE user = ?1")?;
+            let count: u32 = query.query_row([user.to_bytes()], |row| row.get(0))?;
+            Ok(count as usize)
         })
         .await
     }
@@ -274,7 +314,11 @@ impl Accounts for SqliteStore {
 
     async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError> {
         self.write(move |db| {
-            db.prepare_cached("DELETE FROM report WHERE at < ?1")?.execute([int(oldest_report(now))])?;
+            let mut reports = db.prepare_cached(
+                "DELETE FROM report WHERE at < ?1
+                 OR at < ?2 AND (SELECT durability FROM room WHERE room.room = report.room) = 'ephemeral'",
+            )?;
+            reports.execute([Durability::Durable, Durability::Ephemeral].map(|of| int(oldest_report(of, now))))?;
             let mut has_more = false;
             for table in ["ticket", "mail_link"] {
                 let sql = format!(

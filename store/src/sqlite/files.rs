@@ -11,7 +11,9 @@ use super::{
 use crate::{
     Files, Listing, StoreError,
     enum_names::NamedEnum,
-    files::{FileCheck, FileOwner, FileRecord, FileSpace, NAMED_USERS, SharedContent, unused_keys},
+    files::{
+        FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, NAMED_USERS, SharedContent, unused_keys,
+    },
     listing,
     log::BUCKET_ROWS,
 };
@@ -135,6 +137,21 @@ impl Files for SqliteStore {
                 Ok(FileSpace { files: row.number(0)?, bytes: row.number(1)? })
             })?;
             Ok(space.unwrap_or_default())
+        })
+        .await
+    }
+
+    async fn file_usage(&self, owner: FileOwner) -> Result<FileUsage, StoreError> {
+        self.read(move |db| {
+            let sql =
+                format!("SELECT file, size, version FROM file WHERE {} = ?1 ORDER BY file", column(owner));
+            let mut query = db.prepare_cached(&sql)?;
+            let mut rows = query.query([owner.to_bytes()])?;
+            let mut usage = FileUsage::default();
+            while let Some(row) = rows.next()? {
+                usage.add(codec::file_id(row, 0)?, row.number(1)?, row.number(2)?);
+            }
+            Ok(usage)
         })
         .await
     }

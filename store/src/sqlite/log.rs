@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use async_trait::async_trait;
-use protocol::{Millis, RoomId, Seq, WriterId};
+use protocol::{Body, Millis, RoomId, Seq, WriterId};
 use rusqlite::{Connection, Statement, params};
 
 use super::{
@@ -22,6 +22,7 @@ use crate::{
         bucket_of, check_erasure,
     },
     members::DerivedUpdates,
+    unread::DeletionSearch,
 };
 
 /// Rooms whose messages are counted in one query: some 5 ms, for which other readers may wait.
@@ -197,10 +198,21 @@ impl RoomLog for SqliteStore {
                 let newest = with_buffered_rows(db, *room, newest, |db| rows_before(db, *room, Seq::MAX, 1))?;
                 let from = (mark.saturating_sub(1), Seq::MAX >> 1);
                 let first = with_buffered_rows(db, *room, first, |db| rows_after(db, *room, from, 1))?;
-                Ok(LogCounts::of(newest.last(), first.first(), *mark))
+                let log = LogCounts::of(newest.last(), first.first(), *mark);
+                match DeletionSearch::of(*room, &log, first.first(), *mark) {
+                    Some(search) if has_deletions(db, *room, search.after)? => Ok((log, Some(search))),
+                    Some(_) | None => Ok((log, None)),
+                }
             };
-            let part: Vec<_> = self.read(move |db| logs.iter().map(|log| count(db, log)).collect()).await?;
-            counts.extend(part);
+            let part: Vec<(LogCounts, Option<DeletionSearch>)> =
+                self.read(move |db| logs.iter().map(|log| count(db, log)).collect()).await?;
+            for (mut log, search) in part {
+                if let Some(search) = search {
+                    // Deletions are written together with their rows.
+                    log.deleted = search.run(self, &[]).await?;
+                }
+                counts.push(log);
+            }
         }
         Ok(counts)
     }
@@ -265,6 +277,21 @@ impl RoomLog for SqliteStore {
         .await
     }
 
+    async fn replace_body(&self, room: RoomId, row: &Row, body: &Body) -> Result<bool, StoreError> {
+        let (seq, before, after) = (row.seq, row.checksum(), row.with_body(body)?.checksum());
+        let body = body.clone();
+        self.write_log(move |buffered_log| {
+            buffered_log.changes_rows(room);
+            buffered_log.flush_room(room)?;
+            buffered_log.delete_flushed(room, seq, seq)?;
+            let sql = "UPDATE room_log SET body = ?3, crc = ?4 WHERE room = ?1 AND seq = ?2 AND crc = ?5";
+            let values = params![room.to_bytes(), int(seq), body.as_json(), after, before];
+            let changed = buffered_log.db().prepare_cached(sql)?.execute(values)?;
+            Ok(changed > 0)
+        })
+        .await
+    }
+
     async fn retention_state(&self, room: RoomId) -> Result<RetentionState, StoreError> {
         self.read(move |db| retention::retention_state(db, room)).await
     }
@@ -288,6 +315,12 @@ impl RoomLog for SqliteStore {
 /// A sequence number for comparisons. Callers pass very large ones for "no limit", which would become negative.
 fn position(seq: Seq) -> i64 {
     i64::try_from(seq).unwrap_or(i64::MAX)
+}
+
+/// Whether an entry behind this one is deleted.
+fn has_deletions(db: &Connection, room: RoomId, after: Seq) -> Result<bool, SqliteError> {
+    let mut query = db.prepare_cached("SELECT 1 FROM mask WHERE room = ?1 AND target > ?2")?;
+    Ok(query.exists(params![room.to_bytes(), position(after)])?)
 }
 
 fn rows_after(

@@ -66,6 +66,16 @@ impl Marks for SqliteStore {
         .await
     }
 
+    async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
+        self.read(move |db| {
+            let sql = "SELECT seq FROM mention WHERE user = ?1 AND room = ?2 ORDER BY seq LIMIT ?3";
+            let mut query = db.prepare_cached(sql)?;
+            let found = query.query(params![user.to_bytes(), room.to_bytes(), codec::rows(MAX_MENTIONS)])?;
+            codec::collect(found, |row| row.number(0))
+        })
+        .await
+    }
+
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {
         self.write(move |db| {
             let sql = "DELETE FROM mention WHERE user = ?1 AND room = ?2 AND seq <= ?3";

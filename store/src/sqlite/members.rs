@@ -313,11 +313,12 @@ fn room(db: &Connection, room: RoomId) -> Result<Option<RoomRecord>, SqliteError
 }
 
 fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
+    let room = codec::room_id(row, 0)?;
     Ok(RoomRecord {
-        room: codec::room_id(row, 0)?,
+        room,
         visibility: row.named(1)?,
         durability: row.named(2)?,
-        history: row.named(3)?,
+        history: crate::groups::history_of(room, row.named(3)?),
         name: row.value(4)?,
         topic: row.value(5)?,
         slow_mode_s: row.value(6)?,

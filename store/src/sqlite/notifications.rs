@@ -57,6 +57,12 @@ impl Notifications for SqliteStore {
         chosen: RoomNotifications,
     ) -> Result<(), StoreError> {
         self.write(move |db| {
+            if chosen == RoomNotifications::default() {
+                let mut delete =
+                    db.prepare_cached("DELETE FROM room_notification WHERE user = ?1 AND room = ?2")?;
+                delete.execute([user.to_bytes(), room.to_bytes()])?;
+                return Ok(());
+            }
             let level = chosen.level.map_or("", NamedEnum::name);
             let mut upsert =
                 db.prepare_cached("INSERT OR REPLACE INTO room_notification VALUES (?1, ?2, ?3, ?4)")?;

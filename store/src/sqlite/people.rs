@@ -9,8 +9,9 @@ use super::{
     codec::{self, RowExt, int},
 };
 use crate::{
-    People, StoreError,
-    people::{Report, StatusText},
+    Listing, People, StoreError, listing,
+    paging::Listed,
+    people::{Report, ReportPlace, StatusText},
 };
 
 #[async_trait]
@@ -70,13 +71,22 @@ impl People for SqliteStore {
         .await
     }
 
-    async fn reports(&self, to: RoomId, limit: usize) -> Result<Vec<Report>, StoreError> {
+    async fn reports(
+        &self,
+        to: RoomId,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<Report>, StoreError> {
+        let (ReportPlace(room, seq, reporter), limit) =
+            (ReportPlace::of(cursor)?, listing::clamp_limit(limit));
         self.read(move |db| {
             let mut query = db.prepare_cached(
-                "SELECT room, seq, reporter, author, at, reason, text FROM report WHERE recipient = ?1
-                 ORDER BY room, seq, reporter LIMIT ?2",
+                "SELECT room, seq, reporter, author, at, reason, text FROM report
+                 WHERE recipient = ?1 AND (room, seq, reporter) > (?2, ?3, ?4) ORDER BY room, seq, reporter LIMIT ?5",
             )?;
-            codec::collect(query.query(params![to.to_bytes(), codec::rows(limit)])?, |row| {
+            let rows = codec::rows(limit + 1);
+            let found = query.query(params![to.to_bytes(), room.to_bytes(), int(seq), reporter.to_bytes(), rows])?;
+            let reports = codec::collect(found, |row| {
                 Ok(Report {
                     room: codec::room_id(row, 0)?,
                     seq: row.number(1)?,
@@ -86,7 +96,28 @@ impl People for SqliteStore {
                     reason: row.value(5)?,
                     text: row.value(6)?,
                 })
-            })
+            })?;
+            Ok(listing::paginate(reports, limit, Report::cursor))
+        })
+        .await
+    }
+
+    async fn reported_by(&self, to: RoomId, reporter: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
+        self.read(move |db| {
+            let sql =
+                "SELECT room, seq FROM report WHERE recipient = ?1 AND reporter = ?2 ORDER BY room, seq";
+            let mut query = db.prepare_cached(sql)?;
+            let found = query.query([to.to_bytes(), reporter.to_bytes()])?;
+            codec::collect(found, |row| Ok((codec::room_id(row, 0)?, row.number(1)?)))
+        })
+        .await
+    }
+
+    async fn erase_reports(&self, user: UserId) -> Result<(), StoreError> {
+        self.write(move |db| {
+            db.prepare_cached("DELETE FROM report WHERE reporter = ?1 OR author = ?1")?
+                .execute([user.to_bytes()])?;
+            Ok(())
         })
         .await
     }

@@ -47,6 +47,10 @@ pub(super) fn delete_some_rows(db: &Connection, room: RoomId, bucket: u64) -> Re
     }
     let mut threads = db.prepare_cached("DELETE FROM thread_entry WHERE room = ?1 AND root <= ?2")?;
     threads.execute(params![room.to_bytes(), int(last)])?;
+    let mut edits = db.prepare_cached("DELETE FROM edit WHERE room = ?1 AND target <= ?2")?;
+    edits.execute(params![room.to_bytes(), int(last)])?;
+    let mut indexes = db.prepare_cached("DELETE FROM bucket_index WHERE room = ?1 AND bucket <= ?2")?;
+    indexes.execute(params![room.to_bytes(), int(bucket)])?;
     let mut files = db.prepare_cached("DELETE FROM file_use WHERE room = ?1 AND seq <= ?2")?;
     files.execute(params![room.to_bytes(), int(last)])?;
     let mut update = db.prepare_cached("UPDATE room_kept SET emptied = ?2 WHERE room = ?1")?;

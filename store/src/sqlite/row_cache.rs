@@ -53,6 +53,10 @@ impl RowCache {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
+    pub(super) fn bytes(&self) -> usize {
+        self.blocks().bytes
+    }
+
     /// The block that begins with `first`; or, if it is not kept, what [`Self::keep`] needs after reading it.
     pub(super) fn get(&self, room: RoomId, first: Seq) -> Result<Arc<Vec<Row>>, u64> {
         let mut blocks = self.blocks();

@@ -19,6 +19,7 @@ const STEPS: &[&str] = &[
     include_str!("schema/2.sql"),
     include_str!("schema/3.sql"),
     include_str!("schema/4.sql"),
+    include_str!("schema/5.sql"),
 ];
 
 /// Migrates the database to the newest version. Copies an existing database first.
@@ -26,7 +27,7 @@ pub(super) fn migrate(db: &mut Connection, file: &Path) -> Result<(), SqliteErro
     let (found, known) = (known_version(db)?, newest());
     if (1..known).contains(&found) {
         let copy = back_up(db, file, found)?;
-        tracing::info!(copy = %copy.display(), from = found, to = known, "migrating the database; the previous version was copied");
+        tracing::info!(copy = %copy.display(), from = found, to = known, kept_days = super::update_copies::KEPT_DAYS, "migrating the database; the previous version was copied");
     }
     for (step, version) in STEPS.iter().zip(1u32..).skip_while(|(_, version)| *version <= found) {
         let change = db.transaction_with_behavior(TransactionBehavior::Immediate)?;

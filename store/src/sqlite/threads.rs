@@ -104,10 +104,12 @@ impl Threads for SqliteStore {
         .await
     }
 
-    async fn threads_of(&self, user: UserId) -> Result<Vec<FollowedThread>, StoreError> {
+    async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError> {
         self.read(move |db| {
-            let mut query = db.prepare_cached(&format!("{VIEW} WHERE user = ?1 LIMIT ?2"))?;
-            codec::collect(query.query(params![user.to_bytes(), codec::rows(MAX_FOLLOWED)])?, view)
+            let sql = format!("{VIEW} WHERE user = ?1 AND room = ?2 ORDER BY root DESC LIMIT ?3");
+            let mut query = db.prepare_cached(&sql)?;
+            let found = query.query(params![user.to_bytes(), room.to_bytes(), codec::rows(MAX_FOLLOWED)])?;
+            codec::collect(found, view)
         })
         .await
     }

@@ -188,6 +188,7 @@ pub(crate) async fn sign_ins_end_alone_or_all_but_one(store: Arc<dyn Store>) {
         found.iter().map(|sign_in| sign_in.device.as_u128()).collect::<Vec<_>>()
     };
     assert_eq!(of_alice().await, [2, 3, 1], "newest first");
+    assert_eq!(store.count_sign_ins(ALICE).await, Ok(3));
     assert!(store.end_sign_in(DeviceId::from_u128(3)).await.unwrap());
     assert!(!store.end_sign_in(DeviceId::from_u128(3)).await.unwrap());
     assert_eq!(store.sign_in(DeviceId::from_u128(3)).await.unwrap(), None);

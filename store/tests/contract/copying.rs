@@ -78,7 +78,9 @@ async fn furnish(store: &Arc<dyn Store>) {
     store.confirm_email(ALICE, "alice@example.org").await.unwrap();
     store.put_digest(&digest()).await.unwrap();
     store.block(ALICE, BOB).await.unwrap();
+    store.replace_stranger_counts(ALICE, None, "{}").await.unwrap();
     store.set_status_text(BOB, Some(&away())).await.unwrap();
+    store.change_preferences(BOB, &[("order".to_owned(), Some("[2,1]".to_owned()))].into()).await.unwrap();
     store.create_file(&picture(), 90).await.unwrap();
     store.share_content([7; 32], PICTURE, PICTURE).await.unwrap();
     store.create_file(&file(FileId::from_u128(78), ALICE), 90).await.unwrap();
@@ -176,9 +178,11 @@ async fn assert_furnished(store: &Arc<dyn Store>) {
     assert_eq!(store.files(&[PICTURE]).await.unwrap(), [Some(picture())]);
     assert_eq!(store.release_content([7; 32], PICTURE, PICTURE).await.unwrap(), [PICTURE]);
     assert_eq!(store.blocked_by(ALICE).await.unwrap(), [BOB]);
+    assert_eq!(store.stranger_counts(ALICE).await.unwrap().as_deref(), Some("{}"));
     assert_eq!(store.status_texts(&[BOB]).await.unwrap(), [Some(away())]);
+    assert_eq!(store.preferences(BOB).await.unwrap(), [("order".to_owned(), "[2,1]".to_owned())].into());
     for recipient in [SERVER_REPORTS, ROOM] {
-        assert_eq!(store.reports(recipient, 10).await.unwrap(), [report()]);
+        assert_eq!(store.reports(recipient, None, 10).await.unwrap().items, [report()]);
     }
     let sign_ins = store.sign_ins(ALICE).await.unwrap();
     assert_eq!((sign_ins.len(), sign_ins[0].tokens.previous), (1, Some([2; 32])));

@@ -4,14 +4,18 @@ use std::sync::Arc;
 
 use protocol::{Body, Kind, RoomId, Seq};
 use rookery_store::{
-    Store,
-    log::{LogCounts, MessageCounts, Row},
+    Store, erasure,
+    log::{Append, BUCKET_ROWS, LogCounts, MessageCounts, Row},
+    marks::count_unread,
     members::{DerivedUpdates, Mention},
     owner,
+    scylla::ScyllaStore,
 };
 use serde_json::json;
 
-use crate::support::{ALICE, BOB, ROOM, SeededRandom, batch, committed, message, owner_of};
+use crate::support::{
+    ALICE, BOB, ROOM, SeededRandom, batch, committed, fill, keyspaces::Keyspace, message, owner_of,
+};
 
 fn counts(messages: u64, room_mentions: u64) -> MessageCounts {
     MessageCounts { messages, room_mentions }
@@ -43,19 +47,15 @@ pub(crate) async fn messages_are_counted_up_to_any_entry(store: Arc<dyn Store>) 
         [(0, counts(0, 0)), (1, counts(1, 0)), (3, counts(2, 1)), (7, counts(5, 2)), (8, counts(6, 3))];
     let marks: Vec<_> = read.iter().map(|(mark, _)| (ROOM, *mark)).chain([(other, 0)]).collect();
     let found = store.log_counts(&marks).await.unwrap();
-    let expected = read.iter().map(|(_, read)| LogCounts {
-        head: 8,
-        total: counts(6, 3),
-        read: *read,
-        last_author: Some(ALICE),
-    });
-    assert_eq!(found, expected.chain([LogCounts::default()]).collect::<Vec<_>>());
+    let found: Vec<_> = found.iter().map(|log| (log.head, log.total, log.read)).collect();
+    let expected = read.iter().map(|(_, read)| (8, counts(6, 3), *read));
+    assert_eq!(found, expected.chain([Default::default()]).collect::<Vec<_>>());
 }
 
 pub(crate) async fn rows_of_the_first_release_count_as_messages(store: Arc<dyn Store>) {
     let mut random = SeededRandom(1);
     let ownership = owner_of(&*store, ROOM).await;
-    let append = rookery_store::log::Append {
+    let append = Append {
         room: ROOM,
         epoch: ownership.epoch(),
         expected_last: 0,
@@ -71,6 +71,104 @@ pub(crate) async fn rows_of_the_first_release_count_as_messages(store: Arc<dyn S
     drop(committed(claimed.ownership.append(&*store, batch(rows, &mut random)).await));
     let found = store.log_counts(&[(ROOM, 1), (ROOM, 4)]).await.unwrap();
     assert_eq!(found.iter().map(|log| log.unread().messages).collect::<Vec<_>>(), [4, 1]);
+}
+
+fn about(seq: Seq, epoch: u64, kind: Kind, target: Seq) -> Row {
+    Row { kind, target: Some(target), ..message(seq, epoch, seq) }
+}
+
+async fn unread(store: &dyn Store, marks: &[Seq]) -> Vec<MessageCounts> {
+    let marks: Vec<_> = marks.iter().map(|mark| (ROOM, *mark)).collect();
+    store.log_counts(&marks).await.unwrap().iter().map(LogCounts::unread).collect()
+}
+
+pub(crate) async fn deleted_messages_behind_the_mark_are_not_unread(store: Arc<dyn Store>) {
+    let mut random = SeededRandom(1);
+    // The second message, which mentions everybody, is the first row of a bucket.
+    let base = BUCKET_ROWS - 1;
+    let ownership = fill(&*store, owner_of(&*store, ROOM).await, base, &mut random).await;
+    let epoch = ownership.epoch();
+    let ownership = fill(&*store, ownership, 1, &mut random).await;
+    let reply =
+        |seq, body| Row { body: Some(Body::new(&body).unwrap()), ..about(seq, epoch, Kind::Reply, 1) };
+    let mut rows = vec![
+        reply(base + 2, json!({ "text": "@room", "mentions": { "room": true } })),
+        about(base + 3, epoch, Kind::Reaction, 1),
+        about(base + 4, epoch, Kind::Edit, 1),
+        reply(base + 5, json!({ "text": "aside", "thread": true })),
+        reply(base + 6, json!({ "text": "both", "thread": true, "also_in_room": true })),
+        message(base + 7, epoch, base + 7),
+    ];
+    let targets = [base + 2, base + 2, base + 3, base + 4, base + 5, base + 6, 5];
+    rows.extend(
+        targets.iter().zip(base + 8..).map(|(target, seq)| about(seq, epoch, Kind::Deletion, *target)),
+    );
+    let ownership = committed(ownership.append(&*store, batch(rows, &mut random)).await);
+
+    let marks = [0, 5, base, base + 2, base + 6, base + 7];
+    let expected = [base + 1, base - 3, 2, 1, 1, 0].map(|messages| counts(messages, 0));
+    assert_eq!(unread(&*store, &marks).await, expected);
+    erasure::run_deleted(&*store, ROOM, &targets, ownership.head(), 0).await.unwrap();
+    assert_eq!(unread(&*store, &marks).await, expected, "without their bodies");
+    store.set_oldest_bucket(ROOM, 1).await.unwrap();
+    assert_eq!(unread(&*store, &[0]).await[0].messages, 1, "what retention has removed is subtracted once");
+}
+
+#[tokio::test]
+async fn a_count_with_many_deletions_takes_few_queries_over_cql() {
+    let keyspace = Keyspace::take().await;
+    let (store, mut random) = (ScyllaStore::open(keyspace.options()).await.unwrap(), SeededRandom(1));
+    let ownership = fill(&store, owner_of(&store, ROOM).await, 2_000, &mut random).await;
+    let epoch = ownership.epoch();
+    let rows = (1..=40).map(|n| about(2_000 + n, epoch, Kind::Deletion, n * 50)).collect();
+    drop(committed(ownership.append(&store, batch(rows, &mut random)).await));
+    let before = store.stats().reads;
+    assert_eq!(unread(&store, &[10]).await[0].messages, 1_950);
+    // The newest bucket, the end of the log, what the tables may lack, the mark's row, the deletions, and their rows.
+    assert!(store.stats().reads - before <= 6, "{} reads", store.stats().reads - before);
+}
+
+/// The first rows of a log, as a server wrote them that ended before it updated the derived tables.
+async fn append_bare(store: &dyn Store, epoch: u64, rows: Vec<Row>, derived: DerivedUpdates) {
+    let append = Append {
+        room: ROOM,
+        epoch,
+        expected_last: 0,
+        write_id: 1,
+        marks_upto: 0,
+        member_seq: 0,
+        rows,
+        derived,
+    };
+    store.append(&append).await.unwrap();
+}
+
+pub(crate) async fn deletions_of_the_first_release_are_not_unread(store: Arc<dyn Store>) {
+    let epoch = owner_of(&*store, ROOM).await.epoch();
+    let mut rows: Vec<_> = (1..=3).map(|seq| message(seq, epoch, seq)).collect();
+    rows.push(about(4, epoch, Kind::Deletion, 2));
+    let deletions = rows.iter().filter_map(Row::deletion).collect();
+    append_bare(&*store, epoch, rows, DerivedUpdates { deletions, ..DerivedUpdates::default() }).await;
+    assert_eq!(unread(&*store, &[0, 1]).await, [counts(2, 0), counts(1, 0)]);
+}
+
+pub(crate) async fn deletions_and_own_messages_count_before_the_tables_have_them(store: Arc<dyn Store>) {
+    if !store.is_shared() {
+        return; // it writes log and tables in one transaction
+    }
+    let epoch = owner_of(&*store, ROOM).await.epoch();
+    let mut rows: Vec<_> = (1..=9).map(|seq| message(seq, epoch, seq)).collect();
+    rows[1].from = BOB;
+    rows[3] = about(4, epoch, Kind::Deletion, 3);
+    let mut total = MessageCounts::default();
+    for row in &mut rows {
+        total = total.with(row);
+        row.counts = Some(total);
+    }
+    append_bare(&*store, epoch, rows, DerivedUpdates::default()).await;
+    let (mark, log) = count_unread(&*store, BOB, &[(ROOM, 0)]).await.unwrap().remove(0);
+    assert_eq!((mark, log.unread()), (2, counts(5, 0)));
+    assert_eq!(store.read_marks(BOB, &[ROOM]).await.unwrap(), [2]);
 }
 
 pub(crate) async fn mentions_are_kept_until_they_are_read(store: Arc<dyn Store>) {

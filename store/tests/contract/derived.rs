@@ -7,7 +7,7 @@ use rookery_store::{
     Store, copy,
     log::{Append, CasOutcome, MessageCounts, Row},
     marks::count_unread,
-    members::DerivedUpdates,
+    members::{DerivedUpdates, MemberRecord, MemberState},
     memory::MemoryStore,
     owner::{HandOver, take_over},
     pins,
@@ -113,7 +113,13 @@ pub(crate) async fn so_does_a_copy(store: Arc<dyn Store>) {
         async fn room(&mut self, _: protocol::RoomId, _: u64) {}
     }
     crash_after(&*store, talk(60_000), 0).await;
-    let room = DerivedUpdates { room: Some(record(ROOM, "room")), ..DerivedUpdates::default() };
+    let members = vec![MemberRecord {
+        state: MemberState::Joined,
+        joined_seq: 1,
+        changed_seq: 1,
+        ..MemberRecord::non_member(CAROL)
+    }];
+    let room = DerivedUpdates { room: Some(record(ROOM, "room")), members, ..DerivedUpdates::default() };
     store.put_derived(ROOM, &room).await.unwrap();
     store.create_user(&account(CAROL, "carol")).await.unwrap();
     let target = MemoryStore::new();
@@ -158,7 +164,7 @@ pub(crate) async fn an_own_last_message_is_read_before_the_room_is_claimed_again
     )
     .await;
     for (user, read, unread) in [(ALICE, 1, 0), (BOB, 0, 1)] {
-        let (mark, log) = count_unread(&*store, user, &[(ROOM, 0)]).await.unwrap()[0];
+        let (mark, log) = count_unread(&*store, user, &[(ROOM, 0)]).await.unwrap().remove(0);
         assert_eq!((mark, log.unread().messages), (read, unread));
         assert_eq!(store.read_marks(user, &[ROOM]).await.unwrap(), [read], "it can't go back");
     }

@@ -75,6 +75,20 @@ pub(crate) async fn readers_see_no_rows_from_before_a_change(store: Arc<dyn Stor
     check().await;
 }
 
+pub(crate) async fn a_room_entry_gets_another_body_if_it_is_what_it_was(store: Arc<dyn Store>) {
+    let mut random = SeededRandom(43);
+    let owner = claimed(&*store, ROOM, &mut random).await.ownership;
+    let new = vec![Row { kind: Kind::Room, ..message(1, owner.epoch(), 1) }, message(2, owner.epoch(), 2)];
+    committed(owner.append(&*store, batch(new, &mut random)).await);
+    let before = store.committed_rows_after(ROOM, 0, 2, 10).await.unwrap();
+    let body = Body::text("another name").unwrap();
+    assert!(matches!(store.replace_body(ROOM, &before[1], &body).await, Err(StoreError::Invalid(_))));
+    assert_eq!(store.replace_body(ROOM, &before[0], &body).await, Ok(true));
+    assert_eq!(store.replace_body(ROOM, &before[0], &Body::empty()).await, Ok(false), "once");
+    let expected = [Row { body: Some(body), ..before[0].clone() }, before[1].clone()];
+    assert_eq!(*store.committed_rows_after(ROOM, 0, 2, 10).await.unwrap(), expected);
+}
+
 pub(crate) async fn what_may_not_be_erased_is_refused(store: Arc<dyn Store>) {
     let (owner, before) = said(&*store).await;
     let refused =

@@ -7,7 +7,7 @@ use std::sync::{
 };
 
 use async_trait::async_trait;
-use protocol::{Millis, RoomId, Seq, WriterId};
+use protocol::{Body, Millis, RoomId, Seq, WriterId};
 use rookery_store::{
     RoomLog, Store, StoreError,
     log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
@@ -241,6 +241,10 @@ impl RoomLog for Faulty {
 
     async fn erase(&self, room: RoomId, rows: &[Row]) -> Result<bool, StoreError> {
         self.read(self.inner.erase(room, rows)).await
+    }
+
+    async fn replace_body(&self, room: RoomId, row: &Row, body: &Body) -> Result<bool, StoreError> {
+        self.read(self.inner.replace_body(room, row, body)).await
     }
 
     async fn retention_state(&self, room: RoomId) -> Result<RetentionState, StoreError> {

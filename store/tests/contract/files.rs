@@ -47,7 +47,12 @@ pub(crate) fn content(key: FileId) -> FileContent {
         hash: HASH,
         media_type: "image/jpeg".to_owned(),
         dimensions: Some(Dimensions { width: 4_000, height: 3_000 }),
-        picture: Some(PictureInfo { preview: "data".to_owned(), has_small: true, has_large: false }),
+        picture: Some(PictureInfo {
+            preview: "data".to_owned(),
+            has_small: true,
+            has_large: false,
+            is_animated: Some(true),
+        }),
         duration_ms: None,
     }
 }
@@ -101,6 +106,12 @@ pub(crate) async fn space_is_counted_for_users_and_rooms(store: Arc<dyn Store>) 
     store.delete_file(&elsewhere).await.unwrap();
     assert_eq!(space(FileOwner::User(ALICE)).await, (1, 10));
     assert_eq!(space(FileOwner::Room(elsewhere.room)).await, (0, 0));
+    assert!(store.change_file(&FileRecord { size: 0, version: 2, ..file(PLAN, ALICE) }).await.unwrap());
+    let usage = store.file_usage(FileOwner::Room(ROOM)).await.unwrap();
+    assert_eq!(
+        (usage.space, usage.empty, usage.unchanged),
+        (FileSpace { files: 2, bytes: 1_000 }, 1, vec![PHOTO])
+    );
 }
 
 pub(crate) async fn equal_bytes_are_kept_until_the_last_file_is_gone(store: Arc<dyn Store>) {

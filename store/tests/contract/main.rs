@@ -2,8 +2,8 @@
 //!
 //! * [`stores`]: creates the stores;
 //! * [`check`]: checks a log's invariants from its rows;
-//! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`threads`], [`files`], [`copying`],
-//!   [`counts`], [`derived`], [`marks`], [`notifications`]: the tests;
+//! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`strangers`], [`threads`], [`files`], [`copying`],
+//!   [`counts`], [`derived`], [`marks`], [`notifications`], [`preferences`]: the tests;
 //! * [`rivals`]: two owners on a log with [`faults`].
 //!
 //! To add a database, write a function like [`stores::memory`] and add it at the end of this file.
@@ -14,6 +14,7 @@ mod accounts;
 mod check;
 mod copying;
 mod counts;
+mod current;
 mod derived;
 mod emails;
 mod erasure;
@@ -26,10 +27,12 @@ mod members;
 mod notifications;
 mod owner;
 mod people;
+mod preferences;
 mod reader;
 mod retention;
 mod rivals;
 mod stores;
+mod strangers;
 #[path = "../support/mod.rs"]
 mod support;
 mod threads;
@@ -80,6 +83,9 @@ macro_rules! suite {
             counts {
                 messages_are_counted_up_to_any_entry,
                 rows_of_the_first_release_count_as_messages,
+                deleted_messages_behind_the_mark_are_not_unread,
+                deletions_of_the_first_release_are_not_unread,
+                deletions_and_own_messages_count_before_the_tables_have_them,
                 mentions_are_kept_until_they_are_read,
             }
             derived {
@@ -110,6 +116,7 @@ macro_rules! suite {
                 rows_are_erased_together_if_they_are_what_they_were,
                 readers_see_no_rows_from_before_a_change,
                 what_may_not_be_erased_is_refused,
+                a_room_entry_gets_another_body_if_it_is_what_it_was,
                 a_row_that_is_gone_does_not_come_back_by_its_erasure,
                 a_run_erases_all_that_somebody_has_said_and_no_more,
                 a_run_of_an_owner_that_was_replaced_fails,
@@ -135,6 +142,11 @@ macro_rules! suite {
                 room_members_include_entries_above_the_tables,
                 an_owner_brings_the_tables_up_to_the_log,
                 the_writer_is_shown_to_its_own_user_alone,
+            }
+            current {
+                a_message_has_its_newest_edit_however_the_log_was_written,
+                the_last_message_is_found_behind_whatever_follows_it,
+                the_index_of_a_bucket_only_moves_forward,
             }
             members {
                 derived_rows_only_move_forward,
@@ -165,10 +177,23 @@ macro_rules! suite {
             people {
                 a_status_text_is_replaced_and_goes_with_the_account,
                 reports_are_kept_for_each_recipient_until_they_are_closed,
+                reports_are_paged_and_erased_one_by_one,
+                reports_from_ephemeral_rooms_go_after_a_week,
+            }
+            strangers {
+                only_rooms_that_both_have_chosen_make_people_know_each_other,
+                a_group_whose_history_was_opened_is_read_as_closed,
+                two_servers_count_requests_together_until_the_user_is_erased,
+                notifications_from_strangers_slow_down_after_a_burst,
+            }
+            preferences {
+                preferences_change_by_name_and_go_with_the_account,
+                the_limit_of_preferences_holds_for_devices_that_write_at_once,
             }
             threads {
                 replies_in_threads_are_found_and_not_counted_in_the_room,
                 who_stops_following_a_thread_is_not_added_again,
+                mentions_in_other_rooms_hide_none,
             }
             files {
                 a_record_changes_only_for_those_who_know_it,

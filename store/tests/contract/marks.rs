@@ -17,6 +17,8 @@ pub(crate) async fn read_marks_only_move_forward(store: Arc<dyn Store>) {
     let other = RoomId::from_u128(1);
     assert_eq!(store.read_marks(ALICE, &[other, ROOM]).await.unwrap(), [0, 8]);
     assert_eq!(store.read_marks(BOB, &[ROOM]).await.unwrap(), [0]);
+    let many: Vec<_> = (1..=250).map(RoomId::from_u128).chain([ROOM, ROOM]).collect();
+    assert_eq!(store.read_marks(ALICE, &many).await.unwrap()[249..], [0, 8, 8]);
 }
 
 pub(crate) async fn last_seen_only_moves_forward(store: Arc<dyn Store>) {

@@ -34,6 +34,8 @@ pub(crate) async fn the_latest_choice_counts(store: Arc<dyn Store>) {
     let rooms = vec![(ROOM, muted), (OTHER, level(NotificationLevel::Mentions))];
     assert_eq!(settings, NotificationSettings { user: chosen, rooms });
     assert_eq!(settings.of_room(ROOM), muted);
+    store.set_room_notifications(ALICE, OTHER, RoomNotifications::default()).await.unwrap();
+    assert_eq!(store.notification_settings(ALICE).await.unwrap().rooms, [(ROOM, muted)]);
     assert_eq!(store.notification_settings(BOB).await.unwrap(), NotificationSettings::default());
 }
 

@@ -1,6 +1,6 @@
 //! Retention removes whole buckets in order, and keeps what a claim needs.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use protocol::{
     Kind, Seq,
@@ -61,6 +61,9 @@ fn removed(first: Seq, buckets: u64) -> RemovedEntries {
 pub(crate) async fn rows_below_the_oldest_are_not_read(store: Arc<dyn Store>) {
     filled(&*store, BUCKET_ROWS + 300).await;
     assert_eq!(store.retention_state(ROOM).await.unwrap(), RetentionState::default());
+    let scattered: BTreeSet<Seq> = (1..=BUCKET_ROWS + 300).step_by(17).collect();
+    let found = store.rows_at(ROOM, &scattered).await.unwrap();
+    assert!(found.iter().map(|row| &row.seq).eq(&scattered), "all are read at first");
     store.set_oldest_bucket(ROOM, 1).await.unwrap();
     store.set_oldest_bucket(ROOM, 0).await.unwrap();
     assert_eq!(
@@ -76,6 +79,8 @@ pub(crate) async fn rows_below_the_oldest_are_not_read(store: Arc<dyn Store>) {
     assert_eq!(seqs(store.rows_before(ROOM, first + 2, 9).await.unwrap()), [first, first + 1]);
     assert!(store.rows_before(ROOM, first, 9).await.unwrap().is_empty());
     assert_eq!(all_rows(&*store, ROOM).await.len(), 300);
+    let listed = [0, 7, BUCKET_ROWS, first, first + 40, first + 999].into();
+    assert_eq!(seqs(store.rows_at(ROOM, &listed).await.unwrap()), [first, first + 40]);
 }
 
 pub(crate) async fn an_emptied_bucket_keeps_its_header(store: Arc<dyn Store>) {

@@ -2,11 +2,12 @@
 
 use std::{sync::Arc, time::Duration};
 
-use protocol::{Body, Kind, Seq, UserId};
+use protocol::{Body, Kind, RoomId, Seq, UserId};
 use rookery_store::{
     Store,
     log::{BUCKET_ROWS, Row},
-    members::DerivedUpdates,
+    marks::{MAX_MENTIONS, mentions_in_rooms},
+    members::{DerivedUpdates, Mention},
     threads::{FollowedThread, Participants, ThreadEntry},
 };
 use serde_json::json;
@@ -68,9 +69,22 @@ pub(crate) async fn who_stops_following_a_thread_is_not_added_again(store: Arc<d
     }
     store.put_thread_mark(ALICE, ROOM, 20, 21).await.unwrap();
     let thread = |root, following, read| FollowedThread { room: ROOM, root, following, read };
-    assert_eq!(store.threads_of(ALICE).await.unwrap(), [thread(7, Some(true), 9), thread(20, None, 21)]);
+    assert_eq!(
+        store.threads_in(ALICE, ROOM).await.unwrap(),
+        [thread(20, None, 21), thread(7, Some(true), 9)]
+    );
     assert_eq!(store.thread_of(BOB, ROOM, 7).await.unwrap(), thread(7, Some(true), 0));
     assert_eq!(store.thread_of(BOB, ROOM, 8).await.unwrap(), thread(8, None, 0));
     join(20, BOB, &[ALICE]).await;
     assert_eq!(store.thread_of(ALICE, ROOM, 20).await.unwrap(), thread(20, Some(true), 21));
+}
+
+pub(crate) async fn mentions_in_other_rooms_hide_none(store: Arc<dyn Store>) {
+    let (before, strangers) = (RoomId::from_u128(1), RoomId::from_u128(2));
+    for (room, count) in [(before, 1), (strangers, MAX_MENTIONS as Seq), (ROOM, 2)] {
+        let mentions = (1..=count).map(|seq| Mention { user: BOB, seq }).collect();
+        store.put_derived(room, &DerivedUpdates { mentions, ..DerivedUpdates::default() }).await.unwrap();
+    }
+    let found = mentions_in_rooms(&*store, BOB, &[before, ROOM]).await.unwrap();
+    assert_eq!(found, [(before, 1), (ROOM, 1), (ROOM, 2)]);
 }

@@ -201,7 +201,12 @@ fn files() -> [FileRecord; 7] {
         hash: HASH,
         media_type: "image/jpeg".to_owned(),
         dimensions: Some(Dimensions { width: 4_000, height: 3_000 }),
-        picture: Some(PictureInfo { preview: "1QcSHQRn".to_owned(), has_small: true, has_large: false }),
+        picture: Some(PictureInfo {
+            preview: "1QcSHQRn".to_owned(),
+            has_small: true,
+            has_large: false,
+            is_animated: None,
+        }),
         duration_ms: None,
     };
     let sound = FileContent {
@@ -315,10 +320,10 @@ async fn assert_garden(store: &dyn Store) {
     assert_eq!(store.thread_entries(GARDEN, 1, PINS, 10).await.unwrap(), [REPLY]);
     assert_eq!(store.thread_followers(GARDEN, ROOT).await.unwrap(), [FAY]);
     let thread = |following, read| FollowedThread { room: GARDEN, root: ROOT, following, read };
-    assert_eq!(store.threads_of(FAY).await.unwrap(), [thread(Some(true), REPLY.seq)]);
-    assert_eq!(store.threads_of(GUS).await.unwrap(), [thread(Some(false), 0)]);
+    assert_eq!(store.threads_in(FAY, GARDEN).await.unwrap(), [thread(Some(true), REPLY.seq)]);
+    assert_eq!(store.threads_in(GUS, GARDEN).await.unwrap(), [thread(Some(false), 0)]);
     for to in [GARDEN, SERVER_REPORTS] {
-        assert_eq!(store.reports(to, 10).await.unwrap(), [report()]);
+        assert_eq!(store.reports(to, None, 10).await.unwrap().items, [report()]);
     }
 }
 

@@ -32,7 +32,7 @@ async fn expired_tickets_and_links_and_old_reports_are_deleted() {
         assert_eq!(store.mail_link([number; 32], 0).await.unwrap().is_some(), is_kept);
     }
     assert_eq!(
-        store.reports(ROOM, 10).await.unwrap().iter().map(|report| report.at).collect::<Vec<_>>(),
+        store.reports(ROOM, None, 10).await.unwrap().items.iter().map(|report| report.at).collect::<Vec<_>>(),
         [1]
     );
 }

@@ -18,7 +18,12 @@ pub(crate) fn tracer() -> Tracer {
         resource: Vec::new(),
         queue: 1,
     };
-    let following = SamplingConfig { ratio: 0.0, extra_per_second: 10, slow: Duration::from_secs(1) };
+    let following = SamplingConfig {
+        ratio: 0.0,
+        extra_per_second: 10,
+        slow: Duration::from_secs(1),
+        parent_based: false,
+    };
     Tracer::start(&collector, SamplingConfig { ratio: f64::MIN_POSITIVE, ..following }).unwrap()
 }
 

@@ -3,8 +3,8 @@
 
 use std::time::Duration;
 
-use http::{Request, header::CONTENT_TYPE};
-use opentelemetry_http::HttpClient;
+use http::Request;
+use opentelemetry_http::HttpClient as _;
 use opentelemetry_proto::tonic::{
     collector::metrics::v1::{ExportMetricsServiceRequest, metrics_service_client::MetricsServiceClient},
     common::v1::{AnyValue, InstrumentationScope, KeyValue, any_value},
@@ -22,7 +22,7 @@ use tonic::{
 };
 
 use super::{Distribution, Family, Labels, Number, Values};
-use crate::{Collector, CollectorError, Protocol, collector::http_client};
+use crate::{Collector, CollectorError, Protocol, collector::OwnHeaders};
 
 /// The time that cumulative metrics cover, in milliseconds since 1970.
 #[derive(Debug, Clone, Copy)]
@@ -41,7 +41,7 @@ pub struct Exporter {
 
 enum Transport {
     Grpc(MetricsServiceClient<Channel>),
-    Http(Box<dyn HttpClient>),
+    Http(OwnHeaders),
 }
 
 /// Why an export failed. The next export includes the same values.
@@ -63,7 +63,7 @@ impl Exporter {
     pub fn new(collector: Collector) -> Result<Self, CollectorError> {
         collector.headers()?;
         let transport = match collector.protocol {
-            Protocol::Http => Transport::Http(Box::new(http_client(collector.timeout)?)),
+            Protocol::Http => Transport::Http(collector.http_client()?),
             Protocol::Grpc => {
                 let mut endpoint = Endpoint::from_shared(collector.endpoint.clone())?;
                 if collector.endpoint.starts_with("https:") {
@@ -87,20 +87,16 @@ impl Exporter {
     }
 
     async fn send(&mut self, message: ExportMetricsServiceRequest) -> Result<(), String> {
-        let headers = self.collector.headers().map_err(|error| error.to_string())?;
         match &mut self.transport {
             Transport::Grpc(client) => {
+                let headers = self.collector.headers().map_err(|error| error.to_string())?;
                 let metadata = MetadataMap::from_headers(headers);
                 let request = tonic::Request::from_parts(metadata, Extensions::default(), message);
                 client.export(request).await.map(|_| ()).map_err(|status| status.to_string())
             }
             Transport::Http(client) => {
-                let uri = format!("{}/v1/metrics", self.collector.endpoint.trim_end_matches('/'));
-                let request = Request::post(uri).body(message.encode_to_vec().into());
-                let mut request = request.map_err(|error| error.to_string())?;
-                *request.headers_mut() = headers;
-                let kind = http::HeaderValue::from_static("application/x-protobuf");
-                request.headers_mut().insert(CONTENT_TYPE, kind);
+                let request = Request::post(&self.collector.endpoint).body(message.encode_to_vec().into());
+                let request = request.map_err(|error| error.to_string())?;
                 let answer = client.send_bytes(request).await.map_err(|error| error.to_string())?;
                 if answer.status().is_success() { Ok(()) } else { Err(answer.status().to_string()) }
             }

@@ -1,7 +1,7 @@
 //! What happens at Enter: messages and `/commands`.
 
-use client::messages::ShownMessage;
-use protocol::{Body, Kind, Millis, RoomId, Seq, client::PresenceStatus, entry::BodyError, mentions};
+use client::messages::{ShownMessage, is_same_emoji};
+use protocol::{Body, Kind, Millis, RoomId, Seq, client::PresenceStatus, entry::BodyError, markup, mentions};
 use serde_json::{Map, Value, json};
 
 use super::{
@@ -9,6 +9,9 @@ use super::{
     completion::with_emoji,
     state::{Action, ChatState, Output, Request},
 };
+
+/// The name that mentions everybody in a room.
+const EVERYBODY: &str = "room";
 
 /// The commands, and what each does.
 pub(crate) const COMMANDS: &[(&str, &str)] = &[
@@ -31,7 +34,7 @@ impl ChatState {
     /// Sends what was written, or does what it says.
     pub(crate) fn submit(&mut self, now: Millis) {
         let text = self.composer.text().trim_end().to_owned();
-        if text.trim().is_empty() {
+        if markup::is_blank(&text) {
             return;
         }
         if self.action == Action::Message
@@ -50,6 +53,9 @@ impl ChatState {
     }
 
     fn send(&mut self, room: RoomId, kind: Kind, target: Option<Seq>, body: Body, now: Millis) {
+        if self.has_ended {
+            return self.notice("Disconnected for good. This message stays here.", now);
+        }
         if self.is_full() {
             return self.notice("Too many messages wait for the server. This one stays here.", now);
         }
@@ -80,9 +86,13 @@ impl ChatState {
             }
             (Action::React(seq), _) => {
                 let name = text.trim().trim_matches(':');
-                let emoji = emojis::get_by_shortcode(name).map_or(name, emojis::Emoji::as_str);
+                let emoji = emojis::get_by_shortcode(name).or_else(|| emojis::get(name));
+                let emoji = emoji.map_or(name, emojis::Emoji::as_str);
                 let chosen = self.by_seq(seq).is_some_and(|message| {
-                    message.reactions.iter().any(|(one, users)| one == emoji && users.contains(&self.me))
+                    message
+                        .reactions
+                        .iter()
+                        .any(|(one, users)| is_same_emoji(one, emoji) && users.contains(&self.me))
                 });
                 let mut body = Map::from_iter([("emoji".to_owned(), emoji.into())]);
                 if chosen {
@@ -101,16 +111,14 @@ impl ChatState {
     /// A text with those whom it mentions.
     fn body_of(&self, text: &str) -> Map<String, Value> {
         let mut body = Map::from_iter([("text".to_owned(), text.into())]);
-        let names = text
-            .split(char::is_whitespace)
-            .filter_map(|word| word.split_once('@'))
-            .map(|(_, name)| name.trim_end_matches(|char: char| !char.is_alphanumeric()));
-        let names: Vec<String> = names.map(str::to_lowercase).collect();
-        let is_named = |name: &str| names.iter().any(|one| *one == name.to_lowercase());
-        let people = self.known_people().into_iter().filter(|person| is_named(&person.name));
+        let people = self.known_people();
+        let is_known = |name: &str| name == EVERYBODY || people.iter().any(|person| person.name == name);
+        let named = |name: &String| markup::person_in(name, |name| is_known(name).then(|| name.to_owned()));
+        let names: Vec<String> = markup::names(text).iter().filter_map(named).collect();
+        let users = people.iter().filter(|person| names.contains(&person.name));
         let users: Vec<Value> =
-            people.take(mentions::MAX_USERS).map(|one| one.id.to_string().into()).collect();
-        if is_named("room") {
+            users.take(mentions::MAX_USERS).map(|one| one.id.to_string().into()).collect();
+        if names.iter().any(|name| name == EVERYBODY) {
             body.insert("mentions".to_owned(), json!({ "room": true }));
         } else if !users.is_empty() {
             body.insert("mentions".to_owned(), json!({ "users": users }));

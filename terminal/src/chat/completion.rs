@@ -1,5 +1,8 @@
 //! Completes what is written before the cursor: `@people`, `#rooms`, `:emoji` and `/commands`.
 
+use protocol::markup;
+use unicode_width::UnicodeWidthChar;
+
 use super::{commands::COMMANDS, state::ChatState};
 
 /// Most suggestions at a time.
@@ -19,7 +22,7 @@ pub(crate) struct Suggestion {
 
 /// Suggestions for the text before the cursor, the best one first.
 pub(crate) fn suggestions(state: &ChatState, before: &str) -> Vec<Suggestion> {
-    let word = before.rsplit(char::is_whitespace).next().unwrap_or_default();
+    let word = last_word(before);
     let mut chars = word.chars();
     let (sign, rest) = (chars.next(), chars.as_str().to_lowercase());
     let suggestion = |text: String, label: String| Suggestion { replaces: word.len(), text, label };
@@ -60,17 +63,35 @@ pub(crate) fn suggestions(state: &ChatState, before: &str) -> Vec<Suggestion> {
     }
 }
 
-/// The text with emoji in place of their names, such as `:tada:`.
+/// Behind a bracket, and behind Chinese and Japanese letters, a word begins without a space.
+fn last_word(before: &str) -> &str {
+    let word = before.rsplit(char::is_whitespace).next().unwrap_or_default();
+    let begins = |at: &usize| word[..*at].ends_with(|char: char| char == '(' || char.width() == Some(2));
+    word.rfind(['@', ':']).filter(begins).map_or(word, |at| &word[at..])
+}
+
+/// The text with emoji in place of their names, such as `:tada:`. Code and links stay as they are.
 pub(crate) fn with_emoji(text: &str) -> String {
+    // The parser tells no positions: each name is numbered, and the numbers are looked for in what it has found.
+    let mark = |index: usize| format!("\u{e000}{index}\u{e000}");
+    let numbered = replace_names(text, |index, _| Some(mark(index)));
+    let verbatim = [markup::code(&numbered), markup::links(&numbered)].concat().join(" ");
+    replace_names(text, |index, emoji| (!verbatim.contains(&mark(index))).then(|| emoji.to_owned()))
+}
+
+/// `replace` gets the number and the emoji of each name; with `None`, the name stays.
+fn replace_names(text: &str, replace: impl Fn(usize, &str) -> Option<String>) -> String {
     let mut parts = text.split(':').peekable();
     let mut all = parts.next().unwrap_or_default().to_owned();
+    let mut index = 0;
     while let Some(part) = parts.next() {
         // Within a word, colons are part of something else.
         let may_begin = all.chars().next_back().is_none_or(|char| !char.is_alphanumeric());
         let emoji = parts.peek().filter(|_| may_begin).and_then(|_| emojis::get_by_shortcode(part));
         match emoji {
             Some(emoji) => {
-                all.push_str(emoji.as_str());
+                index += 1;
+                all.push_str(&replace(index, emoji.as_str()).unwrap_or_else(|| format!(":{part}:")));
                 all.push_str(parts.next().unwrap_or_default());
             }
             None => {
@@ -95,8 +116,18 @@ mod tests {
             ("10:100:1", "10:100:1"),
             (":tada", ":tada"),
             ("::", "::"),
+            (":tada: `:tada:`\n```\n:tada:\n```", "🎉 `:tada:`\n```\n:tada:\n```"),
+            ("https://a.example/:tada:/b", "https://a.example/:tada:/b"),
         ] {
             assert_eq!(with_emoji(text), expected);
         }
+    }
+
+    #[test]
+    fn a_name_may_follow_a_bracket_or_a_wide_letter() {
+        assert_eq!(
+            ["a @bo", "(@bo", "你好@bo", "完了:ta", "me@bo"].map(last_word),
+            ["@bo", "@bo", "@bo", ":ta", "me@bo"]
+        );
     }
 }

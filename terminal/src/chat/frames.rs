@@ -1,10 +1,12 @@
 //! What the server says.
 
 use protocol::{
-    Entry, Millis, RoomId, ServerFrame,
+    Entry, Kind, Millis, RoomId, ServerFrame,
     entry::RoomChange,
+    markup,
     mentions::Mentions,
     server::{Entries, Head},
+    threads::ThreadReply,
 };
 use serde_json::Value;
 
@@ -81,11 +83,38 @@ impl ChatState {
     }
 
     fn entries(&mut self, new: &Entries, now: Millis) {
-        self.timeline(new.room).apply(&ServerFrame::Entries(new.clone()));
         self.meet(new.entries.iter().map(|entry| entry.from));
         for entry in &new.entries {
+            // Before the timeline withholds what is deleted.
+            self.discount_deleted(new.room, entry);
+            let entries = vec![entry.clone()];
+            self.timeline(new.room).apply(&ServerFrame::Entries(Entries { entries, ..*new }));
             self.typing.retain(|(_, user, _)| *user != entry.from);
             self.entry(new.room, entry, now);
+        }
+    }
+
+    /// A deleted message is not unread any more.
+    fn discount_deleted(&mut self, id: RoomId, deletion: &Entry) {
+        let (Kind::Deletion, Some(target), Some(room)) =
+            (&deletion.kind, deletion.target, self.rooms.get_mut(&id))
+        else {
+            return;
+        };
+        if deletion.seq <= room.head || target <= room.read_seq || room.unread == 0 {
+            return;
+        }
+        let known = self.timelines.get(&id).and_then(|timeline| timeline.get(target));
+        match known.and_then(|entry| Some((entry, entry.body.as_ref()?))) {
+            Some((entry, body)) if entry.from != self.me && is_shown_in_room(entry) => {
+                let mentions = Mentions::of(&entry.kind, body).unwrap_or_default();
+                let is_mentioned = mentions.room || mentions.users.contains(&self.me);
+                room.unread -= 1;
+                room.mentions = room.mentions.saturating_sub(u64::from(is_mentioned));
+            }
+            Some(_) => {}
+            // Only the server knows what it has counted for.
+            None => self.out(Output::Request(Request::Rooms)),
         }
     }
 
@@ -94,9 +123,11 @@ impl ChatState {
         let Some(room) = self.rooms.get_mut(&id) else { return };
         let is_new = entry.seq > room.head;
         room.head = room.head.max(entry.seq);
-        if let Some(RoomChange { name, topic, .. }) = entry.body.as_ref().and_then(|body| {
-            (entry.kind == protocol::Kind::Room).then(|| body.parse::<RoomChange>().ok()).flatten()
-        }) {
+        if let Some(RoomChange { name, topic, .. }) = entry
+            .body
+            .as_ref()
+            .and_then(|body| (entry.kind == Kind::Room).then(|| body.parse::<RoomChange>().ok()).flatten())
+        {
             room.name = name.unwrap_or_else(|| std::mem::take(&mut room.name));
             room.topic = topic.unwrap_or_else(|| std::mem::take(&mut room.topic));
         }
@@ -107,12 +138,14 @@ impl ChatState {
         let Some(body) = &entry.body else { return };
         let mentions = Mentions::of(&entry.kind, body).unwrap_or_default();
         let is_mentioned = mentions.room || mentions.users.contains(&me);
-        room.unread += 1;
-        room.mentions += u64::from(is_mentioned);
+        if is_shown_in_room(entry) {
+            room.unread += 1;
+            room.mentions += u64::from(is_mentioned);
+        }
         // Old messages that a reconnect brings are no news.
         let is_recent = now.wrapping_add(self.server_offset).saturating_sub(entry.at) < 60_000;
         if (is_mentioned || room.is_conversation()) && !has_focus && is_recent {
-            let text = text_of(&body.parse::<Value>().unwrap_or_default());
+            let text = markup::plain(&text_of(&body.parse::<Value>().unwrap_or_default()));
             let (title, name) = (room.title(), self.name_of(entry.from).to_owned());
             self.tell(if title == name {
                 format!("{name}: {text}")
@@ -145,4 +178,9 @@ impl ChatState {
             self.out(Output::Notify(text));
         }
     }
+}
+
+/// Whether it is a message that counts as unread in its room.
+fn is_shown_in_room(entry: &Entry) -> bool {
+    ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref())
 }

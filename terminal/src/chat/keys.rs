@@ -4,7 +4,7 @@ use client::messages::ShownMessage;
 use crossterm::event::{
     Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers, MouseButton, MouseEvent, MouseEventKind,
 };
-use protocol::{Body, ClientFrame, Kind, Millis, client::Typing};
+use protocol::{Body, ClientFrame, Kind, Millis, client::Typing, markup};
 
 use super::{
     Next,
@@ -125,9 +125,9 @@ impl ChatState {
                 self.out(Output::Copy(message.text.clone()));
                 self.notice("The text is in the clipboard, if your terminal allows it.", now);
             }
-            (KeyCode::Char('o'), ..) => match super::layout::links(&message.text).next() {
+            (KeyCode::Char('o'), ..) => match markup::links(&message.text).first() {
                 Some(link) => {
-                    self.out(Output::Copy(link.to_owned()));
+                    self.out(Output::Copy(link.clone()));
                     self.notice(format!("In the clipboard: {link}"), now);
                 }
                 None => self.notice("This message has no link.", now),

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use client::{messages::ShownMessage, record::Outcome};
-use protocol::{Millis, RoomId, Seq, entry::Mask};
+use protocol::{Millis, RoomId, Seq, entry::Mask, markup};
 use ratatui::{
     layout::Rect,
     style::{Color, Modifier, Style, Stylize},
@@ -12,7 +12,10 @@ use ratatui::{
 use unicode_segmentation::UnicodeSegmentation;
 use unicode_width::UnicodeWidthStr;
 
-use super::state::{ChatState, reason};
+use super::{
+    paragraphs::{Paragraph, paragraphs, wrap},
+    state::{ChatState, reason},
+};
 use crate::{
     log::{local_time, text_with_files},
     text::{inline, lines},
@@ -197,7 +200,7 @@ impl ChatState {
         let mut all = Vec::new();
         if let Some(quoted) = quote {
             let text = quoted.map_or_else(String::new, |quoted| {
-                format!("{}: {}", self.name_of(quoted.from), content(quoted))
+                format!("{}: {}", self.name_of(quoted.from), gist(quoted))
             });
             let text = shortened(&inline(&text), QUOTE.min(width.saturating_sub(INDENT + 2)));
             all.push(Line::from(vec![" ".repeat(INDENT).into(), Span::styled(format!("┌ {text}"), dim)]));
@@ -208,17 +211,18 @@ impl ChatState {
         if is_for_me && message.from != self.me {
             name_style = name_style.add_modifier(Modifier::REVERSED);
         }
-        let text_style =
-            if message.masked.is_some() { dim.add_modifier(Modifier::ITALIC) } else { Style::new() };
         let time = message.at.map_or_else(|| "  …  ".to_owned(), |at: Millis| local_time(at, "%H:%M"));
         let first = name.width() + 1;
-        let text = match message.masked {
-            Some(Mask::Deleted) => "deleted".to_owned(),
-            Some(Mask::Erased) => "erased".to_owned(),
-            None => content(message),
-        };
-        let wrapped = wrap(&text, width.saturating_sub(INDENT).max(1), first, text_style);
-        for (index, spans) in wrapped.into_iter().enumerate() {
+        let mut content = content(message);
+        if message.is_edited
+            && let Some(last) = content.last_mut()
+        {
+            last.spans.push(Span::styled(" (edited)", dim));
+        }
+        let columns = width.saturating_sub(INDENT).max(1);
+        let wrapped = content.iter().enumerate();
+        let wrapped = wrapped.flat_map(|(index, one)| wrap(one, columns, if index == 0 { first } else { 0 }));
+        for (index, spans) in wrapped.enumerate() {
             let start = if index == 0 {
                 vec![
                     Span::styled(format!("{time} "), dim),
@@ -229,11 +233,6 @@ impl ChatState {
                 vec![" ".repeat(INDENT).into()]
             };
             all.push(Line::from([start, spans].concat()));
-        }
-        if message.is_edited
-            && let Some(last) = all.last_mut()
-        {
-            last.push_span(Span::styled(" (edited)", dim));
         }
         let mut notes: Vec<Span> = Vec::new();
         for (emoji, users) in &message.reactions {
@@ -264,9 +263,34 @@ impl ChatState {
     }
 }
 
-/// The text of a message, and its files.
-fn content(message: &ShownMessage) -> String {
-    message.body.as_ref().map_or_else(String::new, |body| text_with_files(&message.text, body))
+/// The text of a message and its files, or why there is nothing to show. At least one paragraph.
+fn content(message: &ShownMessage) -> Vec<Paragraph> {
+    let mut all = if markup::is_blank(&message.text) { Vec::new() } else { paragraphs(&message.text) };
+    if let Some(files) =
+        message.body.as_ref().map(|body| text_with_files("", body)).filter(|files| !files.is_empty())
+    {
+        all.extend(lines(&files).into_iter().map(|file| Paragraph::styled(file, Style::new())));
+    }
+    if all.is_empty() {
+        let note = match message.masked {
+            Some(Mask::Deleted) => "deleted",
+            Some(Mask::Erased) => "erased",
+            None => "no visible text",
+        };
+        all.push(Paragraph::styled(
+            note.to_owned(),
+            Style::new().fg(Color::DarkGray).add_modifier(Modifier::ITALIC),
+        ));
+    }
+    all
+}
+
+/// A message without its markup, and its files.
+fn gist(message: &ShownMessage) -> String {
+    message
+        .body
+        .as_ref()
+        .map_or_else(String::new, |body| text_with_files(&markup::plain(&message.text), body))
 }
 
 /// The same person always has the same colour.
@@ -295,84 +319,9 @@ pub(crate) fn shortened(text: &str, columns: usize) -> String {
     short + "…"
 }
 
-/// The links of a text.
-pub(crate) fn links(text: &str) -> impl Iterator<Item = &str> {
-    let words = text.split(|char: char| char.is_whitespace() || "<>()\"".contains(char));
-    let links = words.filter(|word| is_link(word));
-    links.map(|link| link.trim_end_matches(['.', ',', ';', ':', '!', '?', '\'']))
-}
-
-fn is_link(word: &str) -> bool {
-    ["https://", "http://"]
-        .iter()
-        .any(|scheme| word.strip_prefix(scheme).is_some_and(|rest| !rest.is_empty()))
-}
-
-/// Wraps a text into lines of so many columns; `taken` of the first one are in use. Words are kept together where they fit.
-fn wrap(text: &str, width: usize, taken: usize, style: Style) -> Vec<Vec<Span<'static>>> {
-    let link = style.fg(Color::Blue).add_modifier(Modifier::UNDERLINED);
-    let mut wrapped = vec![Vec::new()];
-    let mut column = taken.min(width);
-    for (index, line) in lines(text).iter().enumerate() {
-        if index > 0 {
-            wrapped.push(Vec::new());
-            column = 0;
-        }
-        for word in line.split_inclusive(' ') {
-            let style = if is_link(word.trim_start_matches(['(', '<', '"'])) { link } else { style };
-            if column > 0 && column + word.trim_end().width() > width {
-                wrapped.push(Vec::new());
-                column = 0;
-            }
-            let mut part = String::new();
-            for char in word.graphemes(true) {
-                // A word that is longer than a line, or a space at its end.
-                if column + char.width() > width {
-                    if char == " " {
-                        continue;
-                    }
-                    push(&mut wrapped, std::mem::take(&mut part), style);
-                    wrapped.push(Vec::new());
-                    column = 0;
-                }
-                part.push_str(char);
-                column += char.width();
-            }
-            push(&mut wrapped, part, style);
-        }
-    }
-    wrapped
-}
-
-fn push(wrapped: &mut [Vec<Span<'static>>], text: String, style: Style) {
-    if let Some(line) = wrapped.last_mut().filter(|_| !text.is_empty()) {
-        line.push(Span::styled(text, style));
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    fn wrapped(text: &str, width: usize, taken: usize) -> Vec<String> {
-        let lines = wrap(text, width, taken, Style::new());
-        lines.into_iter().map(|line| line.iter().map(|span| span.content.as_ref()).collect()).collect()
-    }
-
-    #[test]
-    fn words_stay_together_and_long_ones_are_cut() {
-        assert_eq!(wrapped("one two three", 8, 4), ["one ", "two ", "three"]);
-        assert_eq!(wrapped("abcdefghij", 4, 0), ["abcd", "efgh", "ij"]);
-        assert_eq!(wrapped("日本語です", 4, 0), ["日本", "語で", "す"]);
-        assert_eq!(wrapped("a\n\nb", 4, 0), ["a", "", "b"]);
-        assert_eq!(wrapped("", 4, 2), [""]);
-    }
-
-    #[test]
-    fn links_are_found_without_the_punctuation_around_them() {
-        let text = "See https://a.example/x?y=1, or (http://b.example). Not https://";
-        assert_eq!(links(text).collect::<Vec<_>>(), ["https://a.example/x?y=1", "http://b.example"]);
-    }
 
     #[test]
     fn a_long_name_is_cut_to_its_columns() {

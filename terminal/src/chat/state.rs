@@ -149,6 +149,8 @@ pub(crate) struct ChatState {
     /// Entries behind this one were unread when the room was opened.
     pub(crate) unread_after: Option<Seq>,
     pub(crate) is_online: bool,
+    /// The client will not connect again, and takes no messages.
+    pub(crate) has_ended: bool,
     /// Added to `now` for the time by the server's clock.
     pub(crate) server_offset: Millis,
     pub(crate) status: PresenceStatus,
@@ -197,6 +199,7 @@ impl ChatState {
             layout: Layout::default(),
             unread_after: None,
             is_online: false,
+            has_ended: false,
             server_offset: 0,
             status: PresenceStatus::Online,
             is_away: false,

@@ -164,6 +164,69 @@ fn a_message_names_those_whom_it_mentions_and_emoji_get_their_signs() {
 }
 
 #[test]
+fn quotations_code_and_addresses_mention_nobody() {
+    let (nobody, bob) = (Value::Null, json!({ "users": [BOB] }));
+    for (text, mentions) in [
+        ("> @room said @bob", &nobody),
+        ("`@bob` and ```@room```", &nobody),
+        ("mail@bob all@room https://a.example/@bob", &nobody),
+        ("@bob's turn", &bob),
+        ("(**@Bob**).", &bob),
+        ("你好@bob请看", &bob),
+        ("@room.", &json!({ "room": true })),
+    ] {
+        let mut screen = Screen::new();
+        screen.enter(text);
+        assert_eq!(&screen.sent()[0].2["mentions"], mentions, "{text}");
+    }
+}
+
+#[test]
+fn messages_and_their_quotations_are_shown_without_markup() {
+    let mut screen = Screen::new();
+    screen.entries(vec![
+        message(1, BOB, "24. ***December***"),
+        entry(2, BOB, Kind::Reply, Some(1), json!({ "text": "[a.example](https://b.example)" })),
+        message(3, BOB, "\u{3164}"),
+        message(4, BOB, &"長い文".repeat(20)),
+    ]);
+    screen.assert_shows("Bob 24. December");
+    screen.assert_shows("┌ Bob: 24. December");
+    screen.assert_shows("Bob a.example (https://b.example)");
+    screen.assert_shows("Bob no visible text");
+    screen.assert_shows("Bob 長");
+    screen.enter("\u{200b}");
+    assert!(screen.sent().is_empty());
+}
+
+#[test]
+fn a_link_is_copied_with_its_brackets() {
+    let mut screen = Screen::new();
+    screen.entries(vec![message(1, BOB, "(see https://a.example/Rook_(bird))")]);
+    screen.press(KeyCode::Up, KeyModifiers::NONE);
+    screen.write("o");
+    let is_link =
+        |output: &Output| matches!(output, Output::Copy(link) if link == "https://a.example/Rook_(bird)");
+    assert!(screen.outputs.iter().any(is_link));
+}
+
+#[test]
+fn a_reaction_is_taken_back_however_it_is_spelled() {
+    let mut screen = Screen::new();
+    screen.entries(vec![
+        message(1, BOB, "one"),
+        entry(2, ADA, Kind::Reaction, Some(1), json!({ "emoji": "\u{2764}" })),
+    ]);
+    screen.press(KeyCode::Up, KeyModifiers::NONE);
+    screen.write("+");
+    screen.enter("heart");
+    assert_eq!(
+        screen.sent(),
+        [(Kind::Reaction, Some(1), json!({ "emoji": "\u{2764}\u{fe0f}", "remove": true }))]
+    );
+}
+
+#[test]
 fn a_selected_message_is_answered_changed_and_deleted() {
     let mut screen = Screen::new();
     screen.entries(vec![message(1, BOB, "one"), message(2, ADA, "two")]);
@@ -232,6 +295,27 @@ fn older_messages_load_while_scrolling_and_the_screen_stays_where_it_is() {
     assert_eq!(screen.lines()[3..20], before[3..20]);
     screen.press(KeyCode::Esc, KeyModifiers::NONE);
     screen.assert_shows("number 155.");
+}
+
+#[test]
+fn deleted_messages_of_the_open_room_are_not_unread() {
+    let mut screen = Screen::new();
+    screen.state.open(ENGINES);
+    screen.put(Input::Terminal(TerminalEvent::FocusLost));
+    let counts =
+        |screen: &Screen| (screen.state.rooms[&ENGINES].unread, screen.state.rooms[&ENGINES].mentions);
+    let deletion = |seq, target| entry(seq, BOB, Kind::Deletion, Some(target), json!({}));
+    screen.entries(vec![
+        message(1, BOB, "one"),
+        entry(2, BOB, Kind::Message, None, json!({ "text": "@ada", "mentions": { "users": [ADA] } })),
+        entry(3, BOB, Kind::Reply, Some(1), json!({ "text": "aside", "thread": true })),
+        entry(4, BOB, Kind::Reaction, Some(1), json!({ "emoji": "👍" })),
+        deletion(5, 3),
+        deletion(6, 4),
+    ]);
+    assert_eq!(counts(&screen), (2, 1));
+    screen.entries(vec![deletion(7, 2), deletion(8, 2)]);
+    assert_eq!(counts(&screen), (1, 0));
 }
 
 #[test]
@@ -316,4 +400,14 @@ fn the_room_and_the_drafts_are_there_after_a_restart() {
     screen.assert_shows("> to Bob");
     screen.press(KeyCode::Char('p'), KeyModifiers::CONTROL);
     screen.assert_shows("> half a thought");
+}
+
+#[test]
+fn what_is_written_after_the_end_of_the_client_stays_in_the_composer() {
+    let mut screen = Screen::new();
+    screen.put(Input::Client(Event::Ended(client::events::Ending::SignedOut)));
+    screen.enter("still here");
+    assert!(!screen.outputs.iter().any(|output| matches!(output, Output::Send { .. })));
+    screen.assert_shows("This message stays here.");
+    screen.assert_shows("still here");
 }

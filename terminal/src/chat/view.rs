@@ -1,7 +1,7 @@
 //! The whole screen. It uses the colours of the terminal's theme only.
 
 use client::{files::files_of, messages::ShownMessage, record::Outcome};
-use protocol::{Millis, client::PresenceStatus};
+use protocol::{Millis, client::PresenceStatus, markup};
 use ratatui::{
     Frame,
     layout::{Constraint, Layout as Split, Position, Rect},
@@ -13,7 +13,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{
     completion::suggestions,
-    layout::{MessageKey, links, shortened},
+    layout::{MessageKey, shortened},
     roomlist::marked,
     state::{Action, ChatState},
 };
@@ -157,7 +157,7 @@ fn keys_for(state: &ChatState, message: &ShownMessage) -> String {
         ("x discard", has_failed),
         ("r reply", is_stored),
         ("f save", has_files && is_stored),
-        ("o link", links(&message.text).next().is_some()),
+        ("o link", !markup::links(&message.text).is_empty()),
         ("e edit", is_stored && is_mine),
         ("d delete", is_stored),
         ("+ react", is_stored),

@@ -208,6 +208,8 @@ fn cluster_variables(folder: &std::path::Path) -> Result<Vec<(String, String)>> 
 async fn start_database(network: Network, servers: u8, disk: Option<Disk>) -> Result<Database> {
     // Drivers connect to the address that the database names, with the port that they already know: that of a relay.
     let mut yaml = format!("broadcast_rpc_address: {}", network.harness());
+    // Cassandra's defaults, as operators have them. Other tests use fewer threads.
+    yaml.push_str("\nnative_transport_max_threads: 128\nconcurrent_reads: 32\nconcurrent_writes: 32");
     if let Some(disk) = &disk {
         yaml.push_str(&disk.cassandra_folders());
     }

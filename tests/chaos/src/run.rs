@@ -25,7 +25,7 @@ use crate::{
     schedule::{Schedule, ScheduleOptions, Step},
     servers::watch_health,
     usage,
-    workload::{Access, Size, Workload},
+    workload::{Access, LongRoom, Size, Workload},
 };
 
 /// Load without faults at the end, in which everything has to work again.
@@ -120,7 +120,13 @@ pub async fn run(plan: Plan) -> Result<Report> {
     helpers.spawn(watch_health(cluster.health.clone()));
     helpers.spawn(usage::sample(Arc::clone(&cluster)));
     say("preparing the users");
-    let mut workload = recording.workload(&size, &Access::Relayed(cluster.balancer()), &mut random).await?;
+    let access = Access::Relayed(cluster.balancer());
+    let mut planned = schedule.0.iter().flat_map(|step| &step.faults);
+    let long_room = match planned.any(|planned| planned.fault == Fault::ClockAhead) {
+        true => Some(LongRoom::create(&access, &mut Random(seed)).await?),
+        false => None,
+    };
+    let mut workload = recording.workload(&size, &access, &mut random).await?;
     let early = cluster.common.rooms.lock().expect("no holder panics").set(&recording.run.rooms);
     early.into_iter().for_each(|claim| operations.record(claim));
 
@@ -133,6 +139,9 @@ pub async fn run(plan: Plan) -> Result<Report> {
     recording.run.calm_from = operations.now();
     calm().await;
     workload.settle().await?;
+    if let Some(long_room) = long_room {
+        long_room.check().await?;
+    }
     let source = cluster.source().await;
     source
         .write(&recording.run.rooms, &recording.folder.stored())

@@ -9,9 +9,11 @@
 //! * [`members`]: users are removed from rooms and join again;
 //! * [`posts`]: messages through REST;
 //! * [`watchers`]: users who have no room open, and see what is unread;
+//! * [`long_room`]: messages that retention could delete;
 //! * [`settle`]: waits until everything has arrived, and reads all logs through REST.
 
 mod account;
+mod long_room;
 mod members;
 mod messages;
 mod participant;
@@ -29,6 +31,7 @@ use protocol::RoomId;
 use serde::Deserialize;
 use tokio::{sync::watch, task::JoinSet, time::Instant};
 
+pub(crate) use self::long_room::LongRoom;
 use self::{account::Account, participant::Participant, recording::Rooms, watchers::Watcher};
 use crate::{
     history::{ClientInfo, Folder, Recorder, RoomInfo},
@@ -150,12 +153,13 @@ impl Workload {
         let participants = Arc::new(participants);
         let everybody = async {
             for participant in participants.iter() {
-                participant.ready().await;
+                participant.ready().await?;
             }
+            anyhow::Ok(())
         };
         tokio::time::timeout(PREPARATION, everybody)
             .await
-            .context("not all clients could open their rooms")?;
+            .context("not all clients could open their rooms")??;
         let (is_over, over) = watch::channel(false);
         let mut tasks = JoinSet::new();
         tasks.spawn(messages::send(

@@ -32,7 +32,7 @@ struct Sample {
 }
 
 fn at_of(seq: Seq) -> Millis {
-    1_000 + seq
+    3_000 * seq
 }
 
 fn stored(
@@ -284,6 +284,14 @@ fn a_history_that_breaks_a_promise_is_rejected_for_it() {
             *run.alices(|event| matches!(event, ClientEvent::Unread { head: 2, .. })) =
                 ClientEvent::Unread { room: 0, head: 2, unread: 0 };
         }),
+        // A message still counts long after its deletion.
+        (Invariant::Unread, |run| {
+            run.alice.retain(|At(_, event)| {
+                !matches!(event, ClientEvent::Reads { .. } | ClientEvent::ReadMark { .. })
+            });
+            *run.alices(|event| matches!(event, ClientEvent::Unread { head: 6, .. })) =
+                ClientEvent::Unread { room: 0, head: 6, unread: 3 };
+        }),
         (Invariant::Removed, |run| {
             run.bob.retain(|At(_, event)| !matches!(event, ClientEvent::Rejoins { .. }))
         }),
@@ -321,6 +329,19 @@ fn a_violation_is_told_with_the_entries_and_faults_around_it() {
     ] {
         assert!(story.contains(part), "{part} is missing in {story}");
     }
+}
+
+#[test]
+fn during_faults_a_released_server_may_count_a_deleted_message() {
+    let found = broken(|sample| {
+        sample.run.calm_from = 50 * SECOND;
+        sample.alice.retain(|At(_, event)| {
+            !matches!(event, ClientEvent::Reads { .. } | ClientEvent::ReadMark { .. })
+        });
+        *sample.alices(|event| matches!(event, ClientEvent::Unread { head: 6, .. })) =
+            ClientEvent::Unread { room: 0, head: 6, unread: 3 };
+    });
+    assert_eq!(found, BTreeSet::new());
 }
 
 #[test]

@@ -8,6 +8,7 @@
 //!
 //! * [`assert_kept`]: the comparison;
 //! * [`documents`]: OpenAPI and AsyncAPI documents, without their descriptions;
+//! * [`rest`]: what an OpenAPI document promises, whatever its schemas are called;
 //! * [`commands`]: commands and their options;
 //! * `build/`: the public items of the Rust crates and the names of spans, read from the sources.
 //!
@@ -16,6 +17,7 @@
 
 pub mod commands;
 pub mod documents;
+pub mod rest;
 
 use std::{
     collections::BTreeSet,
@@ -41,10 +43,18 @@ pub fn root() -> PathBuf {
 /// # Panics
 /// When a released line is missing, or callers must provide more than before. The message names the lines.
 pub fn assert_kept(name: &str, surface: &Lines) {
+    assert_kept_as(name, surface, Lines::clone);
+}
+
+/// As [`assert_kept`], but compares what `promises` makes of the lines of both sides.
+///
+/// # Panics
+/// As [`assert_kept`].
+pub fn assert_kept_as(name: &str, surface: &Lines, promises: fn(&Lines) -> Lines) {
     let file = root().join("tests/surface/released").join(name).with_extension("txt");
     let text = fs::read_to_string(&file).unwrap_or_default();
     let released: Lines = text.lines().map(str::to_owned).collect();
-    let broken = broken(&released, surface);
+    let broken = broken(&promises(&released), &promises(surface));
     assert!(
         broken.is_empty(),
         "this breaks users of {name} (see {}):\n{}",

@@ -193,7 +193,7 @@ impl RoomState {
         self.enqueue_member(by, &change, now, trace);
     }
 
-    fn enqueue_room(&mut self, by: UserId, change: &RoomChange, now: Millis, trace: TraceContext) {
+    pub(super) fn enqueue_room(&mut self, by: UserId, change: &RoomChange, now: Millis, trace: TraceContext) {
         let Some(record) = &mut self.record else { return };
         let opening = Opening::of(record, change, self.last_log_seq + 1);
         self.openings.extend(opening);

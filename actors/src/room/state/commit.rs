@@ -1,6 +1,11 @@
 //! Makes accepted entries durable, and then visible.
 
-use protocol::{Kind, entry::Durability, mentions::Mentions, threads::ThreadReply};
+use protocol::{
+    Kind, Seq,
+    entry::{Durability, Mask},
+    mentions::Mentions,
+    threads::ThreadReply,
+};
 use store::{
     StoreError,
     bugs::{self, Bug},
@@ -10,6 +15,7 @@ use telemetry::TraceContext;
 
 use super::{RoomState, io::RoomOutput, send::refused};
 use crate::{
+    head_update::Deletions,
     messages::{Delivery, NewEntry},
     room::{pending, pending::PendingEntry},
     session::Refusal,
@@ -52,6 +58,7 @@ impl RoomState {
             entries: Vec::with_capacity(group.len()),
             acks: Vec::new(),
             mentioned: Vec::new(),
+            deletions: Deletions::default(),
             removed: last.change.as_ref().and_then(|change| change.removed),
             room_deleted: last.change.as_ref().is_some_and(|change| change.deleted),
             trace: group
@@ -79,10 +86,11 @@ impl RoomState {
     fn commit_one(&mut self, waiting: PendingEntry, delivery: &mut Delivery, after: &mut Vec<RoomOutput>) {
         let (entry, ack) = (waiting.to_entry(), waiting.ack(self.id));
         if let (Kind::Deletion, Some(target)) = (&waiting.entry.kind, waiting.entry.target) {
-            self.recent_entries.mask(target);
             if self.durability() == Durability::Durable {
+                self.note_deleted(target, &mut delivery.deletions);
                 self.deleted_content.push(target);
             }
+            self.recent_entries.mask(target);
         }
         self.count(&waiting, delivery);
         self.recent_entries.push(entry.clone());
@@ -128,6 +136,20 @@ impl RoomState {
         if let Some(mentions) = Mentions::of(kind, body) {
             self.counts.room_mentions += u64::from(mentions.room);
             delivery.mentioned.extend(mentions.by_name(*user).map(|mentioned| (mentioned, waiting.seq)));
+        }
+    }
+
+    /// Notes what an entry has counted for, before its body is withheld.
+    fn note_deleted(&self, target: Seq, deletions: &mut Deletions) {
+        match self.recent_entries.get(target).map(|entry| (entry, &entry.body)) {
+            Some((entry, Some(body))) => {
+                if ThreadReply::is_room_message(&entry.kind, entry.target, Some(body)) {
+                    let is_room_mention = Mentions::of(&entry.kind, body).is_some_and(|whom| whom.room);
+                    deletions.messages.push((target, is_room_mention));
+                }
+            }
+            Some((entry, None)) if entry.masked == Some(Mask::Deleted) => {}
+            Some((_, None)) | None => deletions.is_incomplete = true,
         }
     }
 

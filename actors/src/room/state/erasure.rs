@@ -1,12 +1,23 @@
 //! Removes what a user has written from the room: from the log, and from everything that room and audience hold in
-//! memory.
+//! memory. A group conversation also loses the names of erased users: see [`store::group_names`].
 
 use std::collections::VecDeque;
 
-use protocol::{ErrorCode, Seq, UserId, entry::Durability};
-use store::erasure::{self, EraseError};
+use protocol::{
+    ErrorCode, Millis, Seq, UserId,
+    entry::{Durability, RoomChange},
+};
+use store::{
+    erasure::{self, EraseError},
+    group_names::GroupNames,
+    groups::is_group,
+};
+use telemetry::TraceContext;
 
-use super::{RoomState, io::RoomOutput};
+use super::{
+    RoomState,
+    io::{ErasedPart, RoomOutput},
+};
 use crate::{messages::Responder, recent, session::Refusal};
 
 /// Erasures, one after the other. Limited by the room's mailbox permits.
@@ -48,15 +59,20 @@ impl RoomState {
     /// The store has finished a part of the log.
     pub(super) fn erasure_part_done(
         &mut self,
-        part: Result<erasure::Erased, EraseError>,
+        part: Result<ErasedPart, EraseError>,
+        now: Millis,
         out: &mut Vec<RoomOutput>,
     ) {
         let Some(run) = &mut self.erasures.run else { return };
         run.is_running = false;
         match part {
             Ok(part) => {
-                run.sum.erased += part.erased;
-                run.sum.already += part.already;
+                run.sum.erased += part.rows.erased;
+                run.sum.already += part.rows.already;
+                let upto = run.upto.unwrap_or(0);
+                if let Some(names) = part.names {
+                    self.take_names(*names, upto, now);
+                }
                 self.continue_erasure(out);
             }
             Err(error) => {
@@ -67,6 +83,25 @@ impl RoomState {
                 self.end_run(Err(refusal), out);
             }
         }
+    }
+
+    /// Follows the log, whose names of the group were changed up to `upto`. The room's record is derived from the log, so it takes
+    /// another entry to change its name.
+    fn take_names(&mut self, names: GroupNames, upto: Seq, now: Millis) {
+        for (seq, body) in names.entries {
+            self.recent_entries.replace_body(seq, body);
+        }
+        let is_outdated = self.record.as_ref().is_some_and(|record| record.name != names.name);
+        // After a newer change, the run is repeated.
+        if is_outdated && !self.has_changed_group(upto) {
+            let change = RoomChange { name: Some(names.name), ..RoomChange::default() };
+            self.enqueue_room(names.erased, &change, now, TraceContext::NONE);
+        }
+    }
+
+    /// Whether this is a group conversation that may have got a name above `upto`.
+    fn has_changed_group(&self, upto: Seq) -> bool {
+        self.room_changed_seq > upto && is_group(self.id)
     }
 
     /// Takes the next step: starts the next erasure, searches newer entries, or ends. Entries that are not durable
@@ -80,15 +115,14 @@ impl RoomState {
         }
         let Some(run) = self.erasures.run.as_ref().filter(|run| !run.is_running) else { return };
         let (user, upto) = (run.user, run.upto);
-        if self.has_pending_content(user) {
+        if self.has_pending_content(user) || self.has_changed_group(self.head) {
             return; // continues when they are durable
         }
         let more = match (self.durability(), upto) {
             (Durability::Ephemeral, _) => None,
             (Durability::Durable, None) => Some(0),
-            (Durability::Durable, Some(upto)) => {
-                Some(upto).filter(|upto| self.may_have_newer_content(user, *upto))
-            }
+            (Durability::Durable, Some(upto)) => Some(upto)
+                .filter(|upto| self.may_have_newer_content(user, *upto) || self.has_changed_group(*upto)),
         };
         self.erase_from_memory(user, out);
         match (more, &mut self.erasures.run) {

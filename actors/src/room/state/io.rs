@@ -7,6 +7,7 @@ use protocol::{
 use store::{
     StoreError,
     erasure::{EraseError, Erased},
+    group_names::GroupNames,
     log::{Row, WriterMark},
     members::{DerivedUpdates, MemberState, RoomRecord},
     retention::RemovedEntries,
@@ -21,6 +22,14 @@ use crate::{
     },
     session::{Refusal, Session},
 };
+
+/// What the store has done in a part of an erasure.
+#[derive(Debug)]
+pub(crate) struct ErasedPart {
+    pub(crate) rows: Erased,
+    /// Only in a group conversation with erased people.
+    pub(crate) names: Option<Box<GroupNames>>,
+}
 
 /// An input: a request, or an answer of the store.
 #[derive(Debug)]
@@ -48,7 +57,7 @@ pub(crate) enum RoomInput {
     /// Remove everything that this user has written.
     Erase { user: UserId, reply: Responder<Erased> },
     /// The store has finished a part of the erasure.
-    Erased(Result<Erased, EraseError>),
+    Erased(Result<ErasedPart, EraseError>),
     /// The group is in the log. Up to `marked_upto` the store's marks of writers are complete.
     Appended { marked_upto: Seq },
     /// A run over deleted content has ended. It has to be repeated for these entries.

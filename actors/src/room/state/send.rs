@@ -149,7 +149,9 @@ impl RoomState {
             Ok(SendCheck::NeedsTarget(target)) => {
                 let (writer, is_deleted) = (send.entry.writer, self.is_deletion_pending(target));
                 out.push(RoomOutput::LoadTarget { writer, target });
-                self.park(send).asked = Some((target, is_deleted));
+                let head = self.head;
+                let parked = self.park(send);
+                (parked.asked, parked.asked_at) = (Some((target, is_deleted)), head);
             }
         }
     }
@@ -189,7 +191,8 @@ impl RoomState {
         }
         match self.target(entry.writer, target) {
             Some(Some(found)) => {
-                self.check_target(&entry.kind, target, found, &member).map(|()| SendCheck::Allowed)
+                self.check_target(&entry.kind, target, found, &member)?;
+                self.check_indirect_reaction(entry, found).map(|()| SendCheck::Allowed)
             }
             Some(None) => Err(Refusal::new(ErrorCode::NotFound, "the target does not exist")),
             None => Ok(SendCheck::NeedsTarget(target)),
@@ -214,6 +217,16 @@ impl RoomState {
             Kind::Edit => permissions::may_edit(member, found.author),
             _ => Ok(()),
         }
+    }
+
+    /// A reaction to an edit or a reaction is deleted with their message. While a deletion is newer than what is known of the
+    /// target, it has to be sent again.
+    fn check_indirect_reaction(&self, entry: &NewEntry, found: TargetEntry) -> Result<(), Refusal> {
+        let known_upto = self.parked.get(&entry.writer).map_or(self.head, |parked| parked.asked_at);
+        if entry.kind == Kind::Reaction && found.is_amendment() && self.last_deletion_seq > known_upto {
+            return Err(Refusal::new(ErrorCode::Overloaded, "a deletion is being stored").retry_after(100));
+        }
+        Ok(())
     }
 
     /// Whether a deletion of this entry was accepted, durable or not.
@@ -241,11 +254,12 @@ impl RoomState {
 
     /// What is known of an entry. `None`: ask the store. `Some(None)`: there is no such entry.
     fn target(&self, writer: WriterId, seq: Seq) -> Option<Option<TargetEntry>> {
-        if let Some(entry) = self.recent_entries.get(seq) {
-            return Some(Some(TargetEntry::new(entry.from, &entry.kind, entry.masked.is_some())));
-        }
-        if self.durability() == Durability::Ephemeral {
-            return Some(None);
+        let held = self.recent_entries.get(seq);
+        let held = held.map(|entry| TargetEntry::new(entry.from, &entry.kind, entry.masked.is_some()));
+        // A reaction may be deleted with a message to which only older entries link it.
+        let is_decided = held.is_some_and(|held| held.is_masked || !held.is_amendment());
+        if is_decided || self.durability() == Durability::Ephemeral {
+            return Some(held);
         }
         let asked = self.parked.get(&writer)?.target.as_ref()?;
         (asked.0 == seq).then_some(asked.1)
@@ -255,6 +269,7 @@ impl RoomState {
         if send.entry.kind == Kind::Deletion {
             let asked = self.parked.values_mut().filter_map(|parked| parked.asked.as_mut());
             asked.for_each(|(target, is_deleted)| *is_deleted |= Some(*target) == send.entry.target);
+            self.last_deletion_seq = self.last_seq + 1;
         }
         self.last_seq += 1;
         if self.durability() == Durability::Durable {
@@ -325,7 +340,8 @@ impl RoomState {
             && let Some(first) = parked.sends.pop_front()
         {
             // `target` finds the looked-up entry here.
-            self.parked.insert(writer, ParkedSends { target: Some(asked), ..ParkedSends::default() });
+            let (target, asked_at) = (Some(asked), parked.asked_at);
+            self.parked.insert(writer, ParkedSends { target, asked_at, ..ParkedSends::default() });
             self.accept(first, now, out);
             self.parked.remove(&writer);
         }
@@ -357,6 +373,11 @@ impl TargetEntry {
             is_message: matches!(kind, Kind::Message | Kind::Reply),
             is_masked,
         }
+    }
+
+    /// Whether it is an edit or a reaction.
+    fn is_amendment(self) -> bool {
+        self.is_user_content && !self.is_message
     }
 }
 
@@ -478,5 +499,21 @@ mod tests {
         room.answer(early, target);
         room.answer(late, target);
         assert_eq!(room.refusals(), ["nothing can be added to a deleted entry"; 2]);
+    }
+
+    #[test]
+    fn a_reaction_to_an_edit_is_not_decided_by_an_answer_from_before_a_deletion() {
+        let mut room = TestRoom::new();
+        room.say(200);
+        let (message, edit) = (20, 21);
+        let found = || Ok(Some(TargetEntry::new(ANN, &Kind::Edit, false)));
+        let early = room.change(Kind::Reaction, edit);
+        let deletion = room.change(Kind::Deletion, message);
+        room.answer(deletion, message);
+        let late = room.change(Kind::Reaction, edit);
+        room.take(RoomInput::TargetLoaded { writer: late, target: edit, found: found() });
+        assert_eq!(room.refusals(), [""; 0], "the store knew of the deletion");
+        room.take(RoomInput::TargetLoaded { writer: early, target: edit, found: found() });
+        assert_eq!(room.refusals(), ["a deletion is being stored"]);
     }
 }

@@ -52,7 +52,13 @@ fn fixtures(file: &'static str) -> BTreeMap<&'static str, &'static str> {
 /// Messages that no release writes yet. The next one moves these lines to the fixtures.
 const UNRELEASED: &str = "\
 request receipt: 211001010000000000000000000000000002cd08
-receipt: 221001010000000000000000000000000002ce08";
+receipt: 221001010000000000000000000000000002ce08
+deletions: 231001010000000000000000000000000002a306a406a506011002020000000000000000000000000003a60601cf080100
+profile changed: 241002020000000000000000000000000003
+preferences changed: 251002020000000000000000000000000003
+request socket report: 26b1091002020000000000000000000000000003
+socket report: 27b109027b7d
+admit from: 281001010000000000000000000000000002f503100505000000000000000000000000000600f70301f803f903010000fd03fe03";
 
 fn messages() -> BTreeMap<&'static str, &'static str> {
     let mut messages = fixtures(include_str!("../../../fixtures/peer-messages.txt"));
@@ -114,27 +120,26 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
     let (room, user, device) = (RawId(ROOM), RawId(ANN), RawId(DEVICE));
     let (session, writer) = (RawId(SESSION), RawId(WRITER));
     let counts = Some(MessageCounts { messages: 804, room_mentions: 805 });
-    let update = HeadUpdate { head: 803, counts, mentioned: vec![(ANN, 806)] };
+    let update = HeadUpdate { head: 803, counts, mentioned: vec![(ANN, 806)], ..HeadUpdate::default() };
     let acks = || {
         let ack = Ack { room: ROOM, writer: WRITER, n: 401, seq: 402, at: 403 };
         vec![WireAck::new(SESSION, 2, &ack), WireAck::new(SESSION, 3, &Ack { n: 404, ..ack })]
     };
-    let admitted = |durability, role, is_full: bool| {
-        PeerMessage::Admit(WireAdmission {
-            room,
-            epoch: 501,
-            session,
-            id: is_full.then_some(502),
-            incarnation: 503,
-            durability,
-            head: 504,
-            after: 505,
-            role,
-            reset: is_full.then_some(506),
-            gap: is_full.then_some((507, 508)),
-            start: 509,
-        })
+    let admission = |durability, role, is_full: bool| WireAdmission {
+        room,
+        epoch: 501,
+        session,
+        id: is_full.then_some(502),
+        incarnation: 503,
+        durability,
+        head: 504,
+        after: 505,
+        role,
+        reset: is_full.then_some(506),
+        gap: is_full.then_some((507, 508)),
+        start: 509,
     };
+    let admitted = |durability, role, is_full| PeerMessage::Admit(admission(durability, role, is_full));
     let refused = |refusal: Refusal| WireSendRefusal {
         room,
         session,
@@ -309,6 +314,25 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("request hand over", PeerMessage::RequestHandOver { room }),
         ("request receipt", PeerMessage::RequestReceipt { room, seq: 1_101 }),
         ("receipt", PeerMessage::Receipt { room, seq: 1_102 }),
+        (
+            "deletions",
+            PeerMessage::Deletions {
+                head: WireHead::new(ROOM, &update),
+                messages: vec![(1_103, true)],
+                is_incomplete: false,
+            },
+        ),
+        ("profile changed", PeerMessage::ProfileChanged { user }),
+        ("preferences changed", PeerMessage::PreferencesChanged { user }),
+        ("request socket report", PeerMessage::RequestSocketReport { call: 1_201, user }),
+        ("socket report", PeerMessage::SocketReport { call: 1_201, report: b"{}" }),
+        (
+            "admit from",
+            PeerMessage::AdmitFrom {
+                admission: admission(Durability::Ephemeral, Role::Admin, false),
+                first: 510,
+            },
+        ),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))

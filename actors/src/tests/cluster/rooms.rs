@@ -13,7 +13,7 @@ use telemetry::TraceContext;
 use super::{Cluster, listener, net::Cut, peer};
 use crate::{
     environment::ActorSettings,
-    messages::RoomCommand,
+    messages::{NewEntry, RoomCommand},
     remote::wire::{PeerMessage, RawId, WireAdmission},
     session::Notice,
     test_support::{ANN, BOB, ROOM, RecordingOutbox, draft, open, session, until},
@@ -39,6 +39,22 @@ async fn all_nodes_get_a_room_in_the_same_order() {
     assert_eq!(ann.texts(), bob.texts());
     assert_eq!((acks(&ann), acks(&bob)), (20, 20));
     assert_eq!(cluster.net.log(ROOM).await.len(), 3 + 40);
+}
+
+#[tokio::test(start_paused = true)]
+async fn an_edit_of_an_earlier_message_reaches_other_nodes_without_a_read_of_the_log() {
+    let cluster = Cluster::of(2, ActorSettings::default()).await;
+    cluster.place(&[peer(1)]);
+    cluster.room(Durability::Durable).await;
+    let (earlier, _) = cluster.at(1).rooms.post(ROOM, draft(BOB, 1, "helo")).await.unwrap();
+    let (session, ann) = session(ANN, 1);
+    cluster.at(2).users.connect(session.clone()).await.unwrap();
+    cluster.at(2).rooms.open(open(&session, Some(earlier))).unwrap();
+    until(|| ann.opened().is_some()).await;
+    let edit = NewEntry { kind: Kind::Edit, target: Some(earlier), ..draft(BOB, 2, "hello") };
+    cluster.at(1).rooms.post(ROOM, edit).await.unwrap();
+    until(|| ann.has(|frame| matches!(frame, ServerFrame::Entries(_)))).await;
+    assert!(!ann.noticed(|notice| matches!(notice, Notice::Behind { .. })));
 }
 
 #[tokio::test(start_paused = true)]

@@ -15,7 +15,8 @@ use crate::{
 
 /// Two nodes that export traces. The room is on the first.
 async fn cluster(collector: &test::Collector) -> (Cluster, Tracer) {
-    let following = SamplingConfig { ratio: 1.0, extra_per_second: 0, slow: Duration::MAX };
+    let following =
+        SamplingConfig { ratio: 1.0, extra_per_second: 0, slow: Duration::MAX, parent_based: false };
     let tracer = |node: u64| {
         let collector = Collector {
             endpoint: collector.grpc(),

@@ -2,7 +2,10 @@
 
 use std::time::Duration;
 
-use protocol::{CloseCode, Millis, ServerFrame, client::PresenceStatus, entry::Durability};
+use protocol::{
+    CloseCode, Kind, Millis, Seq, ServerFrame, UserId, client::PresenceStatus, entry::Durability,
+    server::Changed,
+};
 use store::{
     Accounts, Marks,
     accounts::{SignIn, TokenFamily},
@@ -16,7 +19,7 @@ use super::{Cluster, listener, net::Cut, peer};
 use crate::{
     Clock,
     environment::ActorSettings,
-    messages::RoomCommand,
+    messages::{NewEntry, RoomCommand},
     session::Notice,
     test_support::{ANN, BOB, ROOM, draft, session, until},
     users::SignOutScope,
@@ -251,4 +254,59 @@ async fn members_learn_of_a_message_whose_owner_has_ended_before_it_told_of_it()
     assert!(!bob_sees.has(shown), "nobody has told this node");
     listener(cluster.at(1), ANN, 4).await;
     until(|| bob_sees.has(shown)).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn deleted_messages_stop_counting_on_other_nodes() {
+    let cluster = Cluster::of(2, ActorSettings::default()).await;
+    cluster.place(&[peer(1)]);
+    cluster.room(Durability::Durable).await;
+    let (bob, bob_sees) = session(BOB, 3);
+    cluster.at(2).users.connect(bob).await.unwrap();
+    // After the start, this node reads again what it may have missed.
+    sleep(Duration::from_secs(10)).await;
+    let mut sent = 0;
+    let mut post = async |kind: Kind, target: Option<Seq>| {
+        sent += 1;
+        let entry = NewEntry { kind, target, ..draft(ANN, sent, "hello") };
+        cluster.at(1).rooms.post(ROOM, entry).await.unwrap().0
+    };
+    let first = post(Kind::Message, None).await;
+    for _ in 1..300 {
+        post(Kind::Message, None).await;
+    }
+    // The owner has the newest one in memory, and not the first one.
+    for (target, unread) in [(first + 299, 299), (first + 299, 299), (first, 298), (first, 298)] {
+        let seq = post(Kind::Deletion, Some(target)).await;
+        let shows = |frame: &ServerFrame, wanted: Option<u64>| {
+            let ServerFrame::Heads(heads) = frame else { return false };
+            heads
+                .rooms
+                .iter()
+                .any(|head| head.head == seq && wanted.is_none_or(|wanted| head.unread == wanted))
+        };
+        until(|| bob_sees.has(|frame| shows(frame, None))).await;
+        assert!(bob_sees.has(|frame| shows(frame, Some(unread))), "after the deletion of {target}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn changes_reach_own_sessions_and_watchers_on_other_nodes() {
+    let cluster = Cluster::of(2, ActorSettings::default()).await;
+    cluster.room(Durability::Durable).await;
+    let mut seen = Vec::new();
+    for (user, number) in [(ANN, 1), (BOB, 2), (UserId::from_u128(99), 3)] {
+        let (session, sees) = session(user, number);
+        cluster.at(2).users.connect(session.clone()).await.unwrap();
+        cluster.at(2).users.watch(&session, &[ANN]).await.unwrap();
+        seen.push(sees);
+    }
+    cluster.at(1).users.preferences_changed(ANN);
+    cluster.at(1).users.profile_changed(ANN);
+    let changes = |who: usize| seen[who].changes.lock().unwrap().clone();
+    until(|| !changes(1).is_empty()).await;
+    let profile = Changed { profiles: vec![ANN], preferences: false };
+    assert_eq!(changes(0), [Changed { profiles: Vec::new(), preferences: true }, profile.clone()]);
+    assert_eq!(changes(1), [profile]);
+    assert_eq!(changes(2), [], "a stranger");
 }

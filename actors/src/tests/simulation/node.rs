@@ -9,7 +9,7 @@ use protocol::{
     server::{Closed, Entries},
 };
 use store::{
-    RoomLog, Store,
+    RoomLog, Store, deleted,
     memory::MemoryStore,
     owner::{self, AppendBatch, AppendResult, Ownership},
     reader::{self, ReadAs},
@@ -606,7 +606,7 @@ fn claim(runtime: &Runtime, store: &MemoryStore) -> (RoomState, Box<Ownership>) 
     let store: &dyn Store = store;
     let roster = runtime.block_on(reader::room_members(store, ROOM, ownership.member_seq())).unwrap();
     let deleted =
-        runtime.block_on(reader::deleted_entries(store, ROOM, &recovered.rows, ownership.head())).unwrap();
+        runtime.block_on(deleted::deleted_entries(store, ROOM, &recovered.rows, ownership.head())).unwrap();
     let recovery = Recovery {
         incarnation_offset: 0,
         epoch: ownership.epoch(),

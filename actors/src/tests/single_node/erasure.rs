@@ -117,3 +117,42 @@ async fn erasure_covers_ephemeral_and_deleted_rooms() {
     until(|| node.actors.rooms.active() == 0).await;
     assert_eq!(node.actors.rooms.erase(ROOM, ANN).await.map(|done| done.erased), Ok(2));
 }
+
+#[tokio::test]
+async fn a_reaction_to_an_old_edit_of_a_deleted_message_is_not_shown_from_memory() {
+    // From the memory of an audience that has seen the deletion, and from the room's.
+    for has_audience in [true, false] {
+        let node = TestNode::room(ActorSettings::default(), Durability::Durable).await;
+        if has_audience {
+            node.listener(ANN, 1).await;
+        }
+        let post = async |n, kind, target| {
+            let entry = NewEntry { kind, target: Some(target), ..draft(ANN, n, "secret") };
+            node.actors.rooms.post(ROOM, entry).await.map(|(seq, _)| seq).map_err(|refusal| refusal.code)
+        };
+        let message = node.post(1, "secret").await.unwrap();
+        let edit = post(2, Kind::Edit, message).await.unwrap();
+        for n in 3..=150 {
+            node.post(n, "later").await.unwrap();
+        }
+        let reaction = post(151, Kind::Reaction, edit).await.unwrap();
+        let indirect = post(152, Kind::Reaction, reaction).await.unwrap();
+        let deletion = post(153, Kind::Deletion, message).await.unwrap();
+        assert_eq!(post(154, Kind::Reaction, reaction).await, Err(ErrorCode::Invalid));
+
+        for (number, at) in [(2, reaction - 1), (3, reaction)] {
+            let (session, heard) = session(ANN, number);
+            node.actors.rooms.open(open(&session, Some(at))).unwrap();
+            let reads_the_log = || heard.noticed(|notice| matches!(notice, Notice::Behind { .. }));
+            until(|| reads_the_log() || !heard.shown().is_empty()).await;
+            assert!(heard.shown().is_empty(), "{:?}", heard.shown());
+        }
+        let page = node.actors.rooms.page(ANN, ROOM, None, 3).await.unwrap();
+        let deleted = Some(Mask::Deleted);
+        assert_eq!(masks(&page.entries), [(reaction, deleted), (indirect, deleted), (deletion, None)]);
+        // What follows still comes from memory.
+        let (session, heard) = session(ANN, 4);
+        node.actors.rooms.open(open(&session, Some(indirect))).unwrap();
+        until(|| heard.shown() == [deletion]).await;
+    }
+}

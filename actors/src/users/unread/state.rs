@@ -1,7 +1,8 @@
 //! Which users want to know of which rooms, and how far they have read. All sessions of a user share it.
 //!
-//! [`reading`]: how users come and go, and what the store says of them.
+//! [`reading`]: how users come and go, and what the store says of them. [`deletions`]: which messages don't count any more.
 
+mod deletions;
 mod reading;
 #[cfg(test)]
 mod tests;
@@ -15,17 +16,21 @@ use protocol::{
 use store::{
     log::{LogCounts, MessageCounts},
     members::MemberState,
+    unread::DeletedMessages,
 };
 
-pub(crate) use self::reading::{ConnectAction, ReadingOutcome, UserRooms};
 use self::reading::{Outdated, Pending};
+pub(crate) use self::{
+    deletions::DeletionLookup,
+    reading::{ConnectAction, ReadingOutcome, UserRooms},
+};
 use crate::{
     head_update::{HeadUpdate, MAX_MENTIONED},
     session::Session,
 };
 
 /// A room of a user.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) struct UserRoom {
     pub(crate) room: RoomId,
     /// Everything up to here is read.
@@ -45,12 +50,17 @@ pub(crate) struct Uncounted {
     pub(crate) is_new_mark: bool,
 }
 
+/// The heads that have changed, by session, and whose messages the store has to count first.
+pub(crate) type News = (Vec<(Session, Vec<Head>)>, Vec<Uncounted>);
+
 /// Users who are connected, or away for a moment.
 #[derive(Default)]
 pub(crate) struct UnreadState {
     users: HashMap<UserId, ConnectedUser>,
     rooms: HashMap<RoomId, RoomHead>,
     news: HashSet<RoomId>,
+    /// Rooms whose deleted messages have to be read from the store.
+    deletion_lookups: HashSet<RoomId>,
     /// Unread messages that mention a user by name.
     mentions: HashMap<(UserId, RoomId), BTreeSet<Seq>>,
     /// What has changed in this node's rooms since the other nodes were told.
@@ -94,6 +104,12 @@ struct RoomHead {
     head: Seq,
     /// The messages up to `head`, if they are known.
     counts: Option<MessageCounts>,
+    /// The deleted messages behind the marks of `users`, and maybe earlier ones.
+    deleted: DeletedMessages,
+    /// The newest head that came without all its deletions.
+    incomplete_at: Seq,
+    /// The same when the last lookup began that the store has answered.
+    looked_up_at: Seq,
     users: HashSet<UserId>,
     is_ephemeral: bool,
 }
@@ -112,7 +128,7 @@ impl RoomHead {
         if entries == 0 || self.is_ephemeral {
             return Some(Unread { messages: entries, mentions: 0 });
         }
-        let new = self.counts?.since(seen.read?);
+        let new = self.counts?.since(seen.read?).since(self.deleted.between(seen.mark, self.head));
         let messages = new.messages.min(entries);
         Some(Unread { messages, mentions: (new.room_mentions + by_name as u64).min(messages) })
     }
@@ -146,8 +162,9 @@ impl UnreadState {
     }
 
     fn unread(&self, user: UserId, seen: &WatchedRoom) -> Option<Unread> {
-        let by_name = self.mentions.get(&(user, seen.room)).map_or(0, BTreeSet::len);
-        self.rooms.get(&seen.room)?.unread(seen, by_name)
+        let room = self.rooms.get(&seen.room)?;
+        let by_name = self.mentions.get(&(user, seen.room)).into_iter().flatten();
+        room.unread(seen, by_name.filter(|seq| !room.deleted.contains(**seq)).count())
     }
 
     /// The sessions of a user that know their rooms. The others may know more than this node does.
@@ -184,11 +201,12 @@ impl UnreadState {
 
     /// Notes the newest entry of a room.
     pub(crate) fn head_changed(&mut self, room: RoomId, update: HeadUpdate) {
+        self.note_deletions(room, &update);
         let Some(watched) = self.rooms.get_mut(&room) else {
             self.unwatched[0].entry(room).or_default().merge(update);
             return;
         };
-        let HeadUpdate { head, counts, mentioned } = update;
+        let HeadUpdate { head, counts, mentioned, .. } = update;
         if head == watched.head && watched.counts.is_some() && mentioned.is_empty() {
             return; // a new owner repeats what the last one has told
         }
@@ -221,7 +239,7 @@ impl UnreadState {
     /// Takes the store's answer about a user; returns what the user's sessions are told, if the mark is still the same.
     pub(crate) fn counted(&mut self, who: Uncounted, log: &LogCounts) -> Option<Head> {
         let Uncounted { user, room, mark, .. } = who;
-        if self.rooms.get_mut(&room)?.counted(log) {
+        if self.note_log(room, log) {
             self.news.insert(room);
         }
         let seen = self.users.get_mut(&user)?.see(room)?;
@@ -328,7 +346,8 @@ impl UnreadState {
             seen.mark = seq;
             seen.read = watched.counts.filter(|_| watched.head == seq);
         }
-        let (mark, is_counted) = (seen.mark, watched.unread(seen, 0).is_some());
+        let mark = seen.mark;
+        let is_counted = watched.unread(seen, 0).is_some() && !watched.lacks_deletions_after(mark);
         let mut has_mentions = false;
         if let Entry::Occupied(mut mentions) = self.mentions.entry((user, room)) {
             let rest = mentions.get_mut().split_off(&(mark + 1));
@@ -348,11 +367,17 @@ impl UnreadState {
         Some(ReadMark { room, seq: seen.mark, unread, mentions })
     }
 
-    /// The heads that have changed since the last time, by session, and whose messages the store has to count first.
-    pub(crate) fn take_news(&mut self) -> (Vec<(Session, Vec<Head>)>, Vec<Uncounted>) {
+    /// What has changed since the last time. Rooms that lack deletions follow when the store has answered.
+    pub(crate) fn take_news(&mut self) -> News {
+        let mut rooms = std::mem::take(&mut self.news);
+        rooms.retain(|room| self.rooms.get(room).is_some_and(|watched| !watched.lacks_deletions_after(0)));
+        self.news_of(rooms)
+    }
+
+    fn news_of(&self, rooms: impl IntoIterator<Item = RoomId>) -> News {
         let mut by_session: HashMap<SessionId, (Session, Vec<Head>)> = HashMap::new();
         let mut uncounted = Vec::new();
-        for room in std::mem::take(&mut self.news) {
+        for room in rooms {
             let Some(watched) = self.rooms.get(&room) else { continue };
             for user in &watched.users {
                 let Some(reader) = self.users.get(user) else { continue };

@@ -31,6 +31,10 @@ impl Clock for TestClock {
     fn now(&self) -> Millis {
         START + self.0.elapsed().as_millis() as u64
     }
+
+    fn uptime(&self) -> Duration {
+        self.0.elapsed()
+    }
 }
 
 struct CountingRandom(AtomicU64);

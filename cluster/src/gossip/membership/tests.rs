@@ -60,6 +60,21 @@ impl Node {
 }
 
 #[test]
+fn a_lost_node_is_listed_until_it_is_back_or_forgotten() {
+    let mut node = Node::new();
+    for is_back in [true, false] {
+        node.heartbeats("a.1 b.1 c.1");
+        node.heartbeats("a.1 b.1");
+        assert_eq!(node.membership.view().lost, [name("c.1")]);
+        if !is_back {
+            node.now += GENERATION_MEMORY;
+        }
+        node.heartbeats(if is_back { "a.1 b.1 c.1" } else { "a.1 b.1" });
+        assert_eq!(node.membership.view().lost, []);
+    }
+}
+
+#[test]
 fn a_node_that_never_saw_another_works_alone() {
     let mut node = Node::new();
     assert!(matches!(&node.heartbeats("a.1")[..], [MembershipChange::Joined(me)] if me.name == name("a.1")));

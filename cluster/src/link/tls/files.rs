@@ -18,14 +18,9 @@ pub struct NodeTlsFiles {
 /// Why the TLS configuration can't be loaded or created.
 #[derive(Debug, thiserror::Error)]
 pub enum TlsError {
-    /// A PEM file can't be read or parsed.
-    #[error("{path}: {source}")]
-    Pem {
-        /// Path of the file.
-        path: PathBuf,
-        /// The underlying error.
-        source: rustls::pki_types::pem::Error,
-    },
+    /// A file can't be used, or the certificate and the key don't match.
+    #[error(transparent)]
+    File(#[from] credentials::CredentialError),
     /// A file of the development CA can't be written or read.
     #[error("{path}: {source}")]
     Io {
@@ -42,7 +37,7 @@ pub enum TlsError {
         /// Description of the error.
         reason: String,
     },
-    /// The certificate and the key don't match, or can't be used.
+    /// rustls does not support the certificate or the key.
     #[error(transparent)]
     Rustls(#[from] Error),
     /// A development certificate can't be created.

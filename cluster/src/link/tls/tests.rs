@@ -6,7 +6,7 @@ use super::*;
 fn a_development_certificate_is_valid_only_for_its_node() {
     let folder = tempfile::tempdir().unwrap();
     NodeTls::development(folder.path(), "a").unwrap();
-    let identity = |path: &Path| PeerIdentity::of(Some(&certificates(path).unwrap()));
+    let identity = |path: &Path| PeerIdentity::of(Some(&credentials::read_certificates(path).unwrap()));
     let a = identity(&folder.path().join("a/certificate.pem"));
     assert!(a.is_valid_for("a") && !a.is_valid_for("b"));
     assert!(!PeerIdentity::of(None).is_valid_for("a"));
@@ -36,7 +36,7 @@ fn changed_files_are_reloaded_unless_they_are_invalid() {
     let tls = NodeTls::development(folder.path(), "a").unwrap();
     let first = tls.current();
     assert!(Arc::ptr_eq(&first.server, &tls.current().server));
-    let files = tls.0.files.clone();
+    let files = development::files(folder.path(), "a").unwrap();
     let longer = fs::read_to_string(&files.ca).unwrap() + "\n";
     fs::write(&files.ca, longer).unwrap();
     let second = tls.current();
@@ -48,7 +48,7 @@ fn changed_files_are_reloaded_unless_they_are_invalid() {
 #[test]
 fn the_error_names_a_missing_file() {
     let folder = tempfile::tempdir().unwrap();
-    let files = NodeTls::development(folder.path(), "a").unwrap().0.files.clone();
+    let files = development::files(folder.path(), "a").unwrap();
     fs::remove_file(&files.ca).unwrap();
     let error = NodeTls::from_files(files).err().unwrap();
     assert!(error.to_string().contains("ca.pem"), "{error}");

@@ -33,6 +33,16 @@ pub enum KeyFileError {
     },
 }
 
+impl crate::auth::AuthSettings {
+    /// Checks that a server can start with [`Self::key_files`].
+    ///
+    /// # Errors
+    /// When a file is not a signing key.
+    pub async fn check_key_files(&self) -> Result<(), KeyFileError> {
+        read(&self.key_files).await.map(drop)
+    }
+}
+
 /// The keys of all files in their order, each once.
 pub(super) async fn read(paths: &[PathBuf]) -> Result<Vec<Key>, KeyFileError> {
     let mut keys: Vec<Key> = Vec::with_capacity(paths.len());
@@ -49,6 +59,7 @@ pub(super) async fn read(paths: &[PathBuf]) -> Result<Vec<Key>, KeyFileError> {
 async fn key(path: &Path) -> Result<Key, KeyFileError> {
     let shown = || path.display().to_string();
     let text = tokio::fs::read(path).await.map_err(|source| KeyFileError::Read { path: shown(), source })?;
+    let text = credentials::decode(&text).map_or(text, String::into_bytes);
     // The parsers' errors are dropped: one of them quotes the line that it can't parse.
     let der = PrivatePkcs8KeyDer::from_pem_slice(&text).map_err(|_| KeyFileError::Pem { path: shown() })?;
     let signing = SigningKey::from_pkcs8_der(der.secret_pkcs8_der());

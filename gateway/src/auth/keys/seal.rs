@@ -7,6 +7,9 @@
 //!
 //! The key's id is authenticated, too, so that no key can take the place of another. Keys without this prefix are
 //! unencrypted PKCS #8, which begins with the byte `0` of DER: the two can't be confused.
+//!
+//! Keys are encrypted with the literal bytes of the secret's file, so that released servers can decrypt them. They are
+//! decrypted with every encoding of its text: see [`SharedSecret`].
 
 use std::fmt;
 
@@ -15,6 +18,7 @@ use chacha20poly1305::{
     KeyInit, XChaCha20Poly1305, XNonce,
     aead::{Aead, Payload},
 };
+use credentials::SharedSecret;
 
 use crate::auth::secret::RandomSecret;
 
@@ -32,8 +36,28 @@ const CONTEXT: &str = "rookery 2026-11 signing keys in the store";
 /// All nodes of a cluster need the same secret. It may have other uses too: the encryption key is derived from it.
 #[derive(Clone)]
 pub struct Seal {
-    current: XChaCha20Poly1305,
-    previous: Option<XChaCha20Poly1305>,
+    current: Ciphers,
+    previous: Option<Ciphers>,
+}
+
+/// The keys that are derived from one secret.
+#[derive(Clone)]
+struct Ciphers {
+    literal: XChaCha20Poly1305,
+    other_encodings: Vec<XChaCha20Poly1305>,
+}
+
+impl Ciphers {
+    fn new(secret: &SharedSecret) -> Result<Self, ShortSecret> {
+        let other_encodings =
+            secret.other_encodings().iter().filter_map(|other| cipher(other).ok()).collect();
+        Ok(Self { literal: cipher(secret.literal())?, other_encodings })
+    }
+
+    fn decrypt(&self, key_id: &str, rest: &[u8]) -> Option<Vec<u8>> {
+        let mut all = std::iter::once(&self.literal).chain(&self.other_encodings);
+        all.find_map(|cipher| decrypt(cipher, key_id, rest))
+    }
 }
 
 /// The secret is too short; it has this many bytes.
@@ -47,32 +71,41 @@ impl Seal {
     /// # Errors
     /// When one of them has fewer than 32 bytes.
     pub fn new(current: &[u8], previous: Option<&[u8]>) -> Result<Self, ShortSecret> {
-        Ok(Self { current: cipher(current)?, previous: previous.map(cipher).transpose()? })
+        Self::from_secrets(&SharedSecret::new(current), previous.map(SharedSecret::new).as_ref())
+    }
+
+    /// The same with secrets that were read from files.
+    ///
+    /// # Errors
+    /// When one of them has fewer than 32 bytes.
+    pub fn from_secrets(
+        current: &SharedSecret,
+        previous: Option<&SharedSecret>,
+    ) -> Result<Self, ShortSecret> {
+        Ok(Self { current: Ciphers::new(current)?, previous: previous.map(Ciphers::new).transpose()? })
     }
 
     /// Encrypts a key for the store.
     pub(super) fn encrypt(&self, random: &dyn SecureRandom, key_id: &str, private: &[u8]) -> Vec<u8> {
         let nonce = *RandomSecret::<NONCE>::random(random).bytes();
         let payload = Payload { msg: private, aad: key_id.as_bytes() };
-        let sealed = self.current.encrypt(&XNonce::from(nonce), payload);
+        let sealed = self.current.literal.encrypt(&XNonce::from(nonce), payload);
         let sealed = sealed.expect("a key is shorter than the 256 GiB that the cipher takes");
         [PREFIX, &nonce, &sealed].concat()
     }
 
-    /// Whether a stored key is encrypted with the current secret.
+    /// Whether a stored key is encrypted with the current secret. Another encoding of it counts, because released
+    /// servers may have that one, unless it is given as the previous secret.
     pub(super) fn is_current(&self, key_id: &str, kept: &[u8]) -> bool {
-        let alone = Self { current: self.current.clone(), previous: None };
-        kept.strip_prefix(PREFIX).is_some_and(|rest| alone.decrypt(key_id, rest).is_some())
+        let Some(rest) = kept.strip_prefix(PREFIX) else { return false };
+        let is_literal = |secret: &Ciphers| decrypt(&secret.literal, key_id, rest).is_some();
+        is_literal(&self.current)
+            || !self.previous.as_ref().is_some_and(is_literal) && self.current.decrypt(key_id, rest).is_some()
     }
 
     /// Decrypts a key; `None` if the secret or the key id is another, or the data is damaged.
     fn decrypt(&self, key_id: &str, rest: &[u8]) -> Option<Vec<u8>> {
-        let (nonce, sealed) = rest.split_first_chunk::<NONCE>()?;
-        let nonce = XNonce::from(*nonce);
-        let open = |cipher: &XChaCha20Poly1305| {
-            cipher.decrypt(&nonce, Payload { msg: sealed, aad: key_id.as_bytes() }).ok()
-        };
-        open(&self.current).or_else(|| self.previous.as_ref().and_then(open))
+        std::iter::once(&self.current).chain(&self.previous).find_map(|secret| secret.decrypt(key_id, rest))
     }
 }
 
@@ -88,6 +121,11 @@ pub(super) fn read(seal: Option<&Seal>, key_id: &str, kept: &[u8]) -> Option<Vec
         Some(rest) => seal?.decrypt(key_id, rest),
         None => Some(kept.to_vec()),
     }
+}
+
+fn decrypt(cipher: &XChaCha20Poly1305, key_id: &str, rest: &[u8]) -> Option<Vec<u8>> {
+    let (nonce, sealed) = rest.split_first_chunk::<NONCE>()?;
+    cipher.decrypt(&XNonce::from(*nonce), Payload { msg: sealed, aad: key_id.as_bytes() }).ok()
 }
 
 fn cipher(secret: &[u8]) -> Result<XChaCha20Poly1305, ShortSecret> {
@@ -123,6 +161,23 @@ mod tests {
         assert_eq!(opens(seal(2, Some(1))).unwrap(), b"private");
         assert_eq!(opens(seal(2, Some(3))), None);
         assert_eq!(read(None, "k", &kept), None, "no secret opens nothing");
+    }
+
+    #[test]
+    fn a_secret_of_a_windows_editor_encrypts_as_releases_do_and_is_the_same_as_its_text() {
+        let text = "s".repeat(32);
+        let saved = format!("\u{feff}{text}");
+        let windows = Seal::new(format!("{saved}\r\n").as_bytes(), None).unwrap();
+        let plain = Seal::new(text.as_bytes(), None).unwrap();
+        let kept = windows.encrypt(&FakeRandom::default(), "k", b"private");
+        assert!(decrypt(&cipher(saved.as_bytes()).unwrap(), "k", &kept[PREFIX.len()..]).is_some());
+        assert_eq!(read(Some(&plain), "k", &kept).unwrap(), b"private");
+        assert!(plain.is_current("k", &kept), "releases with the other file still need it as it is");
+        assert!(!Seal::new(text.as_bytes(), Some(saved.as_bytes())).unwrap().is_current("k", &kept));
+
+        let kept = plain.encrypt(&FakeRandom::default(), "k", b"private");
+        assert_eq!(read(Some(&windows), "k", &kept).unwrap(), b"private");
+        assert!(windows.is_current("k", &kept));
     }
 
     #[test]

@@ -89,6 +89,14 @@ impl OpenRooms {
         }
     }
 
+    /// The rooms that are behind, each with the client's position.
+    pub(super) fn all_behind(&self) -> impl Iterator<Item = (RoomId, Seq)> {
+        self.0.iter().filter_map(|open| match &open.stage {
+            Stage::Behind(catch_up) => Some((open.room, catch_up.at())),
+            Stage::Opening(_) | Stage::Live => None,
+        })
+    }
+
     /// Whether a room is behind.
     pub(super) fn is_any_behind(&self) -> bool {
         self.0.iter().any(|open| matches!(open.stage, Stage::Behind(_)))

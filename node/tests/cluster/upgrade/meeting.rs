@@ -214,6 +214,10 @@ pub(super) async fn meet_with_mentions_threads_and_files(here: &Server, there: &
     // Neither has the room open.
     let (mut carols, _) = socket(&carol, Encoding::Json, BTreeMap::new()).await;
     let (mut daves, _) = socket(&dave, Encoding::Json, BTreeMap::new()).await;
+    for socket in [&mut carols, &mut daves] {
+        // A session is told of replies only after its first heads.
+        heads_that(socket, |heads| heads.rooms.iter().any(|head| head.room == room)).await;
+    }
     let body = json!({ "text": CANARY, "mentions": { "users": [dave.session().user.id] } });
     let root = post(&carol, json!({ "kind": "message", "body": body })).await;
     heads_that(&mut daves, |heads| {
@@ -240,6 +244,31 @@ pub(super) async fn meet_with_mentions_threads_and_files(here: &Server, there: &
     let link = link(&on(here, &dave), room, seq, &file).await.unwrap();
     // Not assert_eq: it would print all bytes.
     assert!(open(there, link["url"].as_str().unwrap()).await.body == bytes);
+}
+
+/// On the server of this build, a deleted mention stops counting, whichever version owns the room.
+pub(super) async fn delete_unread_messages(released: &Server, present: &Server, meeting: u32) {
+    let erin = released.user(&format!("erin-{meeting}")).await;
+    let frank = present.user(&format!("frank-{meeting}")).await;
+    let (mut franks, _) = socket(&frank, Encoding::Json, BTreeMap::new()).await;
+    // Each is placed on any server.
+    for _ in 0..3 {
+        let room = erin.create_room("deletions").await.unwrap();
+        frank.join(room).await.unwrap();
+        let entries = format!("/v1/rooms/{room}/entries");
+        let post =
+            async |entry| ask(&erin, HttpMethod::POST, &entries, Some(entry)).await["seq"].as_u64().unwrap();
+        let body = json!({ "text": CANARY, "mentions": { "users": [frank.session().user.id] } });
+        let target = post(json!({ "kind": "message", "body": body })).await;
+        let last = post(json!({ "kind": "deletion", "target": target, "body": {} })).await;
+        heads_that(&mut franks, |heads| {
+            heads
+                .rooms
+                .iter()
+                .any(|head| (head.room, head.head, head.unread, head.mentions) == (room, last, 0, 0))
+        })
+        .await;
+    }
 }
 
 async fn heads_that(socket: &mut Socket, holds: impl Fn(&Heads) -> bool) {

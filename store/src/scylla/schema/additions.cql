@@ -177,3 +177,36 @@ CREATE TABLE IF NOT EXISTS file_check (
     subject blob,
     PRIMARY KEY (slot, at, subject)
 ) WITH {small} AND gc_grace_seconds = 3600;
+
+-- What a user has got from people whom they don't know. Conditional. `counts` is JSON.
+CREATE TABLE IF NOT EXISTS stranger_counts (
+    user blob PRIMARY KEY,
+    counts text
+) WITH {small} AND gc_grace_seconds = 864000;
+
+-- What clients keep for a user on all devices. Conditional. `value` is JSON.
+CREATE TABLE IF NOT EXISTS preference (
+    user blob,
+    name text,
+    value text,
+    version bigint static,
+    PRIMARY KEY (user, name)
+) WITH {overwritten} AND gc_grace_seconds = 864000;
+
+-- Edits, by the message that they change. The bucket is that of the message.
+CREATE TABLE IF NOT EXISTS edit (
+    room blob,
+    bucket bigint,
+    target bigint,
+    seq bigint,
+    PRIMARY KEY ((room, bucket), target, seq)
+) WITH {small} AND gc_grace_seconds = 864000;
+
+-- Up to which entry the edits in a bucket of the log are listed, and its newest message up to there. The timestamp is `upto`.
+CREATE TABLE IF NOT EXISTS bucket_index (
+    room blob,
+    bucket bigint,
+    upto bigint,
+    last_message bigint,
+    PRIMARY KEY (room, bucket)
+) WITH {overwritten} AND gc_grace_seconds = 864000;

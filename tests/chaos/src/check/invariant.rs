@@ -107,7 +107,7 @@ impl Invariant {
             Self::SameLog => "The API shows the same log as the database has.",
             Self::ReadMarks => "Read marks never move back.",
             Self::Unread => {
-                "Whoever is told of new entries is told how many messages behind their read mark there are."
+                "Whoever is told of new entries is told how many messages behind their read mark there are. Without faults, deleted ones count for 5 s at most."
             }
             Self::Removed => "Who was removed from a room receives nothing that happened after that.",
             Self::Deleted => {

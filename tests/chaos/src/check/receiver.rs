@@ -16,7 +16,7 @@ use super::{
     presence::{PresenceCheck, PresenceView},
     room::RoomFacts,
     story::Finding,
-    unread::ReadUpto,
+    unread::{DELETION_LAG, ReadUpto},
 };
 use crate::history::{ClientEvent, ClientInfo, Received, Run, SentMessage, ack};
 
@@ -165,7 +165,8 @@ impl<'r> ReceiverCheck<'r> {
             ClientEvent::Unread { room, head, unread } => {
                 findings.checked(Invariant::Unread, 1);
                 let (facts, read) = (&self.facts[*room], &self.rooms[*room].read);
-                if !read.allows(facts, *head, *unread) {
+                let is_calm = at >= self.run.calm_from + DELETION_LAG * 1_000;
+                if !read.allows(&facts.messages, *head, *unread, is_calm) {
                     let text = format!("{unread} messages are unread up to {head}, with {read:?}");
                     findings.add(Invariant::Unread, self.finding(at, *room, *head, text));
                 }

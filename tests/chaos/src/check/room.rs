@@ -7,10 +7,9 @@ use client::check::Log;
 use protocol::{
     Entry, Incarnation, Kind, RoomId, Seq, UserId,
     entry::{Membership, MembershipChange},
-    threads::ThreadReply,
 };
 
-use super::{Findings, invariant::Invariant, story::Finding};
+use super::{Findings, invariant::Invariant, story::Finding, unread::UnreadMessages};
 use crate::history::{At, Operation, Run, StoredEntry};
 
 /// Entries during which a user was no member: from the removal to the entry of the next join, if there was one.
@@ -27,8 +26,7 @@ pub(super) struct RoomFacts {
     absences: HashMap<UserId, Vec<Absence>>,
     /// The entries with which users have joined last.
     joined: HashMap<UserId, Seq>,
-    /// The messages that count as unread, in order.
-    messages: Vec<Seq>,
+    pub(super) messages: UnreadMessages,
 }
 
 impl RoomFacts {
@@ -45,7 +43,7 @@ impl RoomFacts {
                 epochs: Vec::new(),
                 absences: HashMap::new(),
                 joined: HashMap::new(),
-                messages: Vec::new(),
+                messages: UnreadMessages::default(),
             })
             .collect();
         let mut stored = stored.peekable();
@@ -64,9 +62,7 @@ impl RoomFacts {
                 if let Some((user, Membership::Joined)) = note_membership(absences, &entry) {
                     joined.insert(user, entry.seq);
                 }
-                if ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()) {
-                    messages.push(entry.seq);
-                }
+                messages.add(&entry);
                 entry
             });
             let log = Log::new(Incarnation(1), entries);
@@ -92,12 +88,6 @@ impl RoomFacts {
     /// The entry with which a user has joined last; 0 if none.
     pub(super) fn joined(&self, user: UserId) -> Seq {
         self.joined.get(&user).copied().unwrap_or(0)
-    }
-
-    /// Messages after `after`, up to `head`.
-    pub(super) fn messages_between(&self, after: Seq, head: Seq) -> u64 {
-        let upto = |seq: Seq| self.messages.partition_point(|message| *message <= seq);
-        upto(head).saturating_sub(upto(after)) as u64
     }
 
     /// The absence of a user that an entry falls into: its number from 0.

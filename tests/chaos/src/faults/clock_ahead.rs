@@ -37,24 +37,34 @@ pub(super) async fn run(server: &mut Server, duration: Duration) -> Result<Optio
         ensure!(Instant::now() < deadline, "{} does not start: {error}", server.name);
         sleep(POLL).await;
     }
-    // It may fail for rooms that the server can't reach. What it has removed counts all the same.
-    let (retained, _) = output(server, &["retain"]).await?;
-    let totals = retained.last().context("retain has printed nothing")?.clone();
+    let kept = retain(server, deadline).await?;
     sleep(duration).await;
 
     server.stop().await?;
     fs::write(&clock, "+0")?;
     settings.iter().for_each(|(key, _, after)| server.set(key, after));
     server.start().await?;
-    ensure!(totals["removed"] == 0, "messages were deleted: {totals}");
     ensure!(created_accounts(server).await? >= accounts, "the activity log was deleted");
     let log = fs::read_to_string(server.folder().join("server.log"))?;
-    Ok((accounts > 0 && log.contains("the clock is far ahead")).then(|| {
-        format!(
-            "it was {DAYS_AHEAD} days ahead, and kept the activity log and {} long rooms",
-            totals["rooms"]
-        )
-    }))
+    Ok((accounts > 0 && kept > 0 && log.contains("the clock is far ahead"))
+        .then(|| format!("it was {DAYS_AHEAD} days ahead, and kept the activity log and {kept} long rooms")))
+}
+
+/// Has the server apply its limits of age, until it has done so in a room that is long enough to lose messages. Returns the
+/// number of such rooms. The others don't accept a server with such a clock, so it takes the rooms itself.
+async fn retain(server: &Server, deadline: Instant) -> Result<u64> {
+    loop {
+        // It fails for all rooms until the server is ready. What it has removed counts all the same.
+        let (retained, _) = output(server, &["retain"]).await?;
+        let totals = retained.last().context("retain has printed nothing")?;
+        ensure!(totals["removed"] == 0, "messages were deleted: {totals}");
+        let count = |name: &str| totals[name].as_u64().unwrap_or(0);
+        let kept = count("rooms") - count("failures");
+        if kept > 0 || Instant::now() > deadline {
+            return Ok(kept);
+        }
+        sleep(POLL).await;
+    }
 }
 
 /// The oldest entries of the activity log.

@@ -374,8 +374,8 @@ impl Users {
 
     async fn settled(&self) -> Result<()> {
         for client in &self.clients {
-            let settled = timeout(PATIENCE, client.settled()).await;
-            ensure!(settled.is_ok(), "no answer to all messages: {}", client.waiting());
+            let settled = timeout(PATIENCE, client.wait_settled()).await;
+            ensure!(settled == Ok(Ok(())), "no answer to all messages: {}", client.waiting());
         }
         Ok(())
     }
@@ -387,12 +387,12 @@ impl Users {
     }
 }
 
-/// Turns a database into one of schema 1, which has no buffer for small appends.
+/// Turns a database into one of schema 4, that of release `a36f68c`.
 fn make_older(file: &Path) -> Result<()> {
-    let database = Connection::open(file)?;
-    let buffered: i64 = database.query_row("SELECT count(*) FROM arrival", [], |row| row.get(0))?;
-    ensure!(buffered == 0, "a stopped server has left {buffered} rows in its buffer");
-    Ok(database.execute_batch("DROP TABLE arrival; UPDATE schema_version SET version = 1")?)
+    Ok(Connection::open(file)?.execute_batch(
+        "DROP TABLE stranger_counts; DROP TABLE preference; DROP TABLE edit; DROP TABLE bucket_index;
+         UPDATE schema_version SET version = 4",
+    )?)
 }
 
 fn copy(from: &Path, to: &Path) -> Result<()> {

@@ -189,7 +189,7 @@ impl Survivors<'_> {
                 .count()
         };
         let copies = fs::read_dir(data).ok()?.filter_map(|entry| Some(entry.ok()?.path()));
-        let copies = copies.filter(|path| path.to_string_lossy().contains("rookery.schema-1."));
+        let copies = copies.filter(|path| path.to_string_lossy().contains("rookery.schema-4."));
         let mut count = 0;
         for copy in copies.filter(|path| path.extension().is_some_and(|extension| extension == "db")) {
             match self.open(&copy) {

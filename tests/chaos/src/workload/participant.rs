@@ -112,11 +112,12 @@ impl Participant {
     }
 
     /// Waits until all rooms are open.
-    pub(super) async fn ready(&self) {
-        let Some(client) = self.client() else { return };
+    pub(super) async fn ready(&self) -> Result<()> {
+        let Some(client) = self.client() else { return Ok(()) };
         for room in self.wanted() {
-            client.live(self.rooms.id(room)).await;
+            client.wait_live(self.rooms.id(room)).await?;
         }
+        Ok(())
     }
 
     pub(super) fn unsettled(&self) -> usize {

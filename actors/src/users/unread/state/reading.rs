@@ -178,10 +178,14 @@ impl UnreadState {
     fn found(&mut self, user: UserId, found: UserRoom) -> Vec<(RoomId, HeadUpdate)> {
         let UserRoom { room, mark, log, is_ephemeral } = found;
         let is_new = !self.rooms.contains_key(&room);
-        let watched = self.rooms.entry(room).or_default();
-        watched.is_ephemeral = is_ephemeral;
-        if watched.counted(&log) && !is_new {
+        self.rooms.entry(room).or_default().is_ephemeral = is_ephemeral;
+        if self.note_log(room, &log) && !is_new {
             self.news.insert(room);
+        }
+        let watched = self.rooms.entry(room).or_default();
+        if log.head < watched.incomplete_at {
+            // The answer is older than a lookup, which may have begun behind this user's mark.
+            self.deletion_lookups.insert(room);
         }
         let Some(reader) = self.users.get_mut(&user) else { return Vec::new() };
         if watched.users.insert(user) {
@@ -248,6 +252,11 @@ impl UnreadState {
     /// This node may have missed something of any user.
     pub(crate) fn outdate(&mut self, now: Instant) {
         self.outdated.since = Some(now);
+    }
+
+    /// Whether this node may have missed something, and has not yet read all users again.
+    pub(crate) fn is_outdated(&self) -> bool {
+        self.outdated.since.is_some() || !self.outdated.all.is_empty()
     }
 
     /// This node may have missed something of one user. Nothing has to be done if everybody is read soon.

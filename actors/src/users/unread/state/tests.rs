@@ -3,7 +3,7 @@ use std::time::Duration;
 use tokio::time::Instant;
 
 use super::*;
-use crate::test_support::session;
+use crate::{head_update::Deletions, test_support::session};
 
 const USER: UserId = UserId::from_u128(1);
 const ROOM: RoomId = RoomId::from_u128(7);
@@ -37,13 +37,13 @@ fn counts(messages: u64) -> MessageCounts {
 
 /// Five entries, of which four are messages. Three entries are read.
 fn view() -> UserRooms {
-    let log = LogCounts { head: 5, total: counts(4), read: counts(2), last_author: None };
+    let log = LogCounts { head: 5, total: counts(4), read: counts(2), ..LogCounts::default() };
     let rooms = vec![UserRoom { room: ROOM, mark: 3, log, is_ephemeral: false }];
     UserRooms { rooms, are_all: true, mentions: Vec::new() }
 }
 
 fn update(head: Seq, messages: u64) -> HeadUpdate {
-    HeadUpdate { head, counts: Some(counts(messages)), mentioned: Vec::new() }
+    HeadUpdate { head, counts: Some(counts(messages)), ..HeadUpdate::default() }
 }
 
 #[test]
@@ -72,12 +72,47 @@ fn mentions_count_until_they_are_read() {
     state.rooms_read(USER, request, UserRooms { mentions: vec![(ROOM, 2), (ROOM, 4)], ..view() });
     let everybody = MessageCounts { messages: 6, room_mentions: 1 };
     let mentioned = vec![(USER, 6), (UserId::from_u128(9), 6)];
-    state.head_changed(ROOM, HeadUpdate { head: 8, counts: Some(everybody), mentioned });
+    state.head_changed(ROOM, HeadUpdate { head: 8, counts: Some(everybody), mentioned, ..update(8, 6) });
     assert_eq!(news(&mut state), [Head { room: ROOM, head: 8, unread: 4, mentions: 3 }]);
     let read = state.read(USER, ROOM, 8).unwrap();
     assert!(read.has_mentions);
     assert_eq!(read.frame, Some(ReadMark { room: ROOM, seq: 8, unread: 0, mentions: 0 }));
     assert!(state.mentions.is_empty());
+}
+
+#[test]
+fn a_deletion_subtracts_a_message_and_its_mention_once_and_only_behind_the_mark() {
+    let mut state = UnreadState::new(true);
+    let request = comes(&mut state, 1);
+    state.rooms_read(USER, request, UserRooms { mentions: vec![(ROOM, 4)], ..view() });
+    for (head, message, unread, mentions) in [(6, 2, 2, 1), (7, 4, 1, 0), (8, 4, 1, 0)] {
+        let deletions = Deletions { messages: vec![(message, false)], is_incomplete: false };
+        state.head_changed(ROOM, HeadUpdate { deletions, ..update(head, 4) });
+        assert_eq!(news(&mut state), [Head { room: ROOM, head, unread, mentions }]);
+        assert_eq!(state.take_deletion_lookups(), []);
+    }
+}
+
+#[test]
+fn heads_wait_for_the_store_if_the_owner_has_not_said_what_is_deleted() {
+    let mut state = UnreadState::new(false);
+    is_there(&mut state, 1);
+    assert!(!state.may_have_deletions(ROOM, &update(7, 6)), "two messages");
+    assert!(state.may_have_deletions(ROOM, &update(6, 4)));
+    let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
+    state.head_changed(ROOM, HeadUpdate { deletions, ..update(6, 4) });
+    let failed = state.take_deletion_lookups();
+    assert_eq!(news(&mut state), []);
+    assert_eq!(state.read(USER, ROOM, 3).unwrap().frame, None);
+    state.look_up_again(&failed);
+    let lookups = state.take_deletion_lookups();
+    assert_eq!(lookups.iter().map(|lookup| lookup.mark).collect::<Vec<_>>(), [3]);
+    let deleted = [(5, false)].into_iter().collect();
+    let log = LogCounts { head: 6, total: counts(4), read: counts(2), deleted, ..LogCounts::default() };
+    let (told, _) = state.deletions_read(&lookups, &[log]);
+    assert_eq!(told[0].1, [Head { room: ROOM, head: 6, unread: 1, mentions: 0 }]);
+    state.head_changed(ROOM, update(7, 5));
+    assert_eq!(news(&mut state), [Head { room: ROOM, head: 7, unread: 2, mentions: 0 }]);
 }
 
 #[test]
@@ -88,7 +123,7 @@ fn the_store_counts_behind_a_mark_within_the_log() {
     state.head_changed(ROOM, update(7, 5));
     let (told, uncounted) = state.take_news();
     assert!(told.is_empty());
-    let log = LogCounts { head: 7, total: counts(5), read: counts(3), last_author: None };
+    let log = LogCounts { head: 7, total: counts(5), read: counts(3), ..LogCounts::default() };
     let head = Head { room: ROOM, head: 7, unread: 2, mentions: 0 };
     assert_eq!(state.counted(uncounted[0], &log), Some(head));
     assert_eq!(state.still_uncounted(uncounted.clone()), uncounted);
@@ -203,7 +238,7 @@ fn all_members_learn_what_the_store_says_when_one_of_them_connects() {
     state.take_news();
     let other = UserId::from_u128(2);
     let ConnectAction::Read(request) = state.connect(session(other, 2).0) else { panic!("it is new") };
-    let log = LogCounts { head: 7, total: counts(6), read: counts(2), last_author: None };
+    let log = LogCounts { head: 7, total: counts(6), read: counts(2), ..LogCounts::default() };
     let rooms = vec![UserRoom { room: ROOM, mark: 3, log, is_ephemeral: false }];
     state.rooms_read(other, request, UserRooms { rooms, ..view() });
     let told = state.take_news().0;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use protocol::{RoomId, UserId};
+use protocol::{RoomId, UserId, entry::HistoryAccess};
 
 /// Most people in a group conversation.
 pub const GROUP_MEMBERS: usize = 20;
@@ -26,6 +26,12 @@ pub fn group_room(people: &BTreeSet<UserId>, number: u8) -> RoomId {
 pub fn is_group(room: RoomId) -> bool {
     let id = room.to_bytes();
     id[PEOPLE_BYTES..] == mark(&id)
+}
+
+/// How far back the members of a room read, if `chosen` is its setting. Released servers let members open the history of a group
+/// conversation; that has no effect.
+pub(crate) fn history_of(room: RoomId, chosen: HistoryAccess) -> HistoryAccess {
+    if chosen == HistoryAccess::All && is_group(room) { HistoryAccess::SinceJoined } else { chosen }
 }
 
 fn mark(id: &[u8; 16]) -> [u8; 16 - PEOPLE_BYTES] {

@@ -1,0 +1,42 @@
+//! Tells sessions on all nodes that a profile or preferences have changed, so that their clients read them again.
+
+use protocol::{UserId, server::Changed};
+
+use super::{Users, presence::PresenceMessage};
+use crate::{
+    peers::{self, Priority},
+    remote::wire::{PeerMessage, RawId},
+};
+
+impl Users {
+    /// Tells the user's own sessions, and those that watch the user and may see them.
+    pub fn profile_changed(&self, user: UserId) {
+        self.show_changed_profile(user);
+        self.announce_change(&PeerMessage::ProfileChanged { user: RawId(user) });
+    }
+
+    /// Tells the user's own sessions.
+    pub fn preferences_changed(&self, user: UserId) {
+        self.show_changed_preferences(user);
+        self.announce_change(&PeerMessage::PreferencesChanged { user: RawId(user) });
+    }
+
+    pub(crate) fn show_changed_profile(&self, user: UserId) {
+        self.show_change(user, &Changed { profiles: vec![user], preferences: false });
+        self.presence.cast(PresenceMessage::ProfileChanged(user));
+    }
+
+    pub(crate) fn show_changed_preferences(&self, user: UserId) {
+        self.show_change(user, &Changed { profiles: Vec::new(), preferences: true });
+    }
+
+    fn show_change(&self, user: UserId, changed: &Changed) {
+        for socket in self.remote.sessions.of(user) {
+            socket.session.outbox.push_changed(changed);
+        }
+    }
+
+    fn announce_change(&self, message: &PeerMessage<'_>) {
+        self.remote.broadcast_to(|known| known >= peers::CHANGES, Priority::BestEffort, message);
+    }
+}

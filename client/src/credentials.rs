@@ -1,0 +1,167 @@
+//! The tokens of one sign-in, which all copies of a [`Rest`] and its clients share. Each refresh token is valid once, so only one
+//! of them refreshes at a time, and the others take what it got.
+
+use std::{
+    sync::{Arc, Mutex, MutexGuard},
+    time::Duration,
+};
+
+use anyhow::{Context, Result, ensure};
+use tokio::time::{Instant, sleep};
+
+use crate::{
+    net::Server,
+    rest::{Refusal, Rest, SignedIn},
+    session_file::SessionFile,
+};
+
+/// A refresh without an answer is repeated once after the first time, unless it has taken longer than the second.
+const REPEAT: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(5));
+
+pub(crate) struct Credentials {
+    state: Mutex<CredentialsState>,
+    /// Held during a refresh.
+    refreshing: tokio::sync::Mutex<()>,
+}
+
+struct CredentialsState {
+    session: SignedIn,
+    /// Shares the sign-in with other processes.
+    file: Option<SessionFile>,
+    /// The tokens that the last refresh has replaced. A file that could not be written still has them.
+    replaced: Option<SignedIn>,
+}
+
+impl Credentials {
+    pub(crate) fn new(session: SignedIn) -> Self {
+        let state = Mutex::new(CredentialsState { session, file: None, replaced: None });
+        Self { state, refreshing: tokio::sync::Mutex::new(()) }
+    }
+
+    /// The sign-in with its newest tokens.
+    pub(crate) fn session(&self) -> SignedIn {
+        self.state().session.clone()
+    }
+
+    /// Refreshes together with the other users of this file from now on.
+    pub(crate) fn keep_in(&self, file: SessionFile) {
+        self.state().file = Some(file);
+    }
+
+    /// Whether there is a way to a newer access token.
+    pub(crate) fn can_refresh(&self) -> bool {
+        let state = self.state();
+        state.session.refresh_token.is_some() || state.file.is_some()
+    }
+
+    /// Gets an access token that is newer than `used`, unless there is one already.
+    pub(crate) async fn refresh(self: &Arc<Self>, server: &Server, used: &str) -> Result<()> {
+        ensure!(self.can_refresh(), "no refresh token");
+        let (credentials, server, used) = (Arc::clone(self), server.clone(), used.to_owned());
+        // It goes on if the caller gives up: otherwise the server's answer would be lost, and the sign-in with it. All its waits
+        // have a deadline.
+        tokio::spawn(async move { credentials.refresh_in_turn(server, &used).await }).await?
+    }
+
+    async fn refresh_in_turn(&self, server: Server, used: &str) -> Result<()> {
+        let _turn = self.refreshing.lock().await;
+        let (session, file) = {
+            let state = self.state();
+            (state.session.clone(), state.file.clone())
+        };
+        if session.access_token != used {
+            return Ok(());
+        }
+        let _lock = match &file {
+            Some(file) => Some(file.lock().await?),
+            None => None,
+        };
+        let stored = file.as_ref().map(SessionFile::read).transpose()?.flatten().map(|(_, stored)| stored);
+        if let Some(stored) = stored.as_ref().filter(|stored| self.is_newer(stored)) {
+            self.state().session = stored.clone();
+            return Ok(());
+        }
+        let token = session.refresh_token.context("no refresh token")?;
+        let next = exchange(&Rest::new(server.clone()), &token).await?;
+        {
+            let mut state = self.state();
+            (state.session, state.replaced) = (next.clone(), stored);
+        }
+        file.map_or(Ok(()), |file| file.write(&server, next))
+    }
+
+    /// Whether another process has refreshed this sign-in.
+    fn is_newer(&self, stored: &SignedIn) -> bool {
+        let state = self.state();
+        let is_same = |known: &SignedIn| {
+            known.access_token == stored.access_token && known.refresh_token == stored.refresh_token
+        };
+        stored.device == state.session.device
+            && !is_same(&state.session)
+            && !state.replaced.as_ref().is_some_and(is_same)
+    }
+
+    fn state(&self) -> MutexGuard<'_, CredentialsState> {
+        self.state.lock().expect("no holder panics")
+    }
+}
+
+/// Gets the next tokens. The server repeats a lost answer only for a minute, and the next request may come later than that.
+async fn exchange(rest: &Rest, token: &str) -> Result<SignedIn> {
+    let begun = Instant::now();
+    match rest.exchange_refresh_token(token).await {
+        Err(error) if !error.is::<Refusal>() && begun.elapsed() < REPEAT.1 => {
+            sleep(REPEAT.0).await;
+            rest.exchange_refresh_token(token).await
+        }
+        answer => answer,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering};
+
+    use protocol::{DeviceId, UserId};
+    use serde_json::{Value, json};
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+
+    use super::*;
+    use crate::net::Stream;
+
+    fn tokens(token: &str) -> Value {
+        let user = json!({ "id": UserId::from_u128(1), "name": "ada" });
+        json!({ "user": user, "device": DeviceId::from_u128(2), "access_token": token, "refresh_token": token })
+    }
+
+    /// A sign-in on a server that loses its first answer; and the number of requests.
+    fn signed_in() -> (Rest, Arc<AtomicUsize>) {
+        let requests = Arc::new(AtomicUsize::new(0));
+        let counted = Arc::clone(&requests);
+        let server = Server::through(move || {
+            let is_first = counted.fetch_add(1, Ordering::Relaxed) == 0;
+            let (client, mut server) = tokio::io::duplex(4_096);
+            tokio::spawn(async move {
+                server.read_u8().await.unwrap();
+                if !is_first {
+                    let answer = format!("HTTP/1.1 200 OK\r\n\r\n{}", tokens("new"));
+                    server.write_all(answer.as_bytes()).await.unwrap();
+                }
+            });
+            Box::pin(async { Ok(Box::new(client) as Box<dyn Stream>) })
+        });
+        (Rest::new(server).signed_in(serde_json::from_value(tokens("old")).unwrap()), requests)
+    }
+
+    #[tokio::test]
+    async fn one_refresh_serves_all_copies_also_if_its_caller_gives_up_and_its_answer_is_lost() {
+        let (rest, requests) = signed_in();
+        let copy = rest.clone();
+        assert!(tokio::time::timeout(REPEAT.0 / 4, rest.refreshed("old")).await.is_err());
+        assert_eq!(copy.refreshed("old").await.unwrap().session().access_token, "new");
+        assert_eq!(
+            (rest.current_session().access_token.as_str(), requests.load(Ordering::Relaxed)),
+            ("new", 2)
+        );
+    }
+}

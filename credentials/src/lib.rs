@@ -1,0 +1,54 @@
+//! Reads the certificates, keys and secrets that an operator supplies in files. Errors name the file and the cause, and
+//! never quote its content.
+//!
+//! In reading order:
+//!
+//! * `text`: the encodings that editors save text in;
+//! * `pem`: certificates and private keys; `reloading`: loads them again when their files change;
+//! * `secret`: secrets that all servers share.
+
+mod pem;
+mod reloading;
+mod secret;
+mod text;
+
+use std::{
+    fmt::Display,
+    fs::File,
+    io::Read,
+    path::{Path, PathBuf},
+};
+
+pub use pem::{Identity, read_certificates};
+pub use reloading::Reloading;
+pub use secret::SharedSecret;
+pub use text::{decode, read_text};
+
+/// Several times the size of a system's whole list of certificate authorities.
+const MAX_FILE_BYTES: u64 = 4 * 1024 * 1024;
+
+/// Why a file can't be used.
+#[derive(Debug, thiserror::Error)]
+#[error("{path}: {reason}")]
+pub struct CredentialError {
+    /// The file.
+    pub path: PathBuf,
+    /// The cause.
+    pub reason: String,
+}
+
+impl CredentialError {
+    fn new(path: &Path, reason: impl Display) -> Self {
+        Self { path: path.to_owned(), reason: reason.to_string() }
+    }
+}
+
+fn read(path: &Path) -> Result<Vec<u8>, CredentialError> {
+    let mut bytes = Vec::new();
+    let read = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes));
+    read.map_err(|error| CredentialError::new(path, error))?;
+    if bytes.len() as u64 > MAX_FILE_BYTES {
+        return Err(CredentialError::new(path, "is larger than 4 MiB"));
+    }
+    Ok(bytes)
+}

@@ -1,0 +1,146 @@
+//! Certificates and private keys in PEM format.
+
+use std::path::Path;
+
+use rustls::{
+    Error,
+    pki_types::{
+        CertificateDer, PrivateKeyDer,
+        pem::{self, PemObject},
+    },
+    sign::CertifiedKey,
+};
+
+use crate::{CredentialError, decode};
+
+/// A certificate chain and its private key.
+#[derive(Debug)]
+pub struct Identity {
+    /// The own certificate, followed by intermediate ones.
+    pub chain: Vec<CertificateDer<'static>>,
+    /// The key of the first certificate.
+    pub key: PrivateKeyDer<'static>,
+}
+
+impl Identity {
+    /// Reads both files.
+    ///
+    /// # Errors
+    /// When a file can't be used, or the key does not belong to the certificate.
+    pub fn read(certificate: &Path, key: &Path) -> Result<Self, CredentialError> {
+        let identity = Self { chain: read_certificates(certificate)?, key: read_key(key)? };
+        match identity.certified() {
+            Ok(_) => Ok(identity),
+            Err(Error::InconsistentKeys(_)) => Err(CredentialError::new(
+                key,
+                format!("is not the key of the first certificate in {}", certificate.display()),
+            )),
+            Err(error @ Error::InvalidCertificate(_)) => {
+                Err(CredentialError::new(certificate, format!("holds an invalid certificate ({error})")))
+            }
+            Err(error) => Err(CredentialError::new(key, format!("holds an unsupported key ({error})"))),
+        }
+    }
+
+    /// The same in the form that signs handshakes.
+    ///
+    /// # Errors
+    /// When the key is not supported, or does not belong to the certificate.
+    pub fn certified(&self) -> Result<CertifiedKey, Error> {
+        let provider = rustls::crypto::ring::default_provider();
+        CertifiedKey::from_der(self.chain.clone(), self.key.clone_key(), &provider)
+    }
+}
+
+/// The certificates in a file; at least one.
+///
+/// # Errors
+/// When the file can't be read, is damaged or holds no certificate.
+pub fn read_certificates(path: &Path) -> Result<Vec<CertificateDer<'static>>, CredentialError> {
+    let text = read_pem(path)?;
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(&text).collect();
+    match found {
+        Ok(found) if !found.is_empty() => Ok(found),
+        Ok(_) => Err(missing(path, &text, "certificate")),
+        Err(_) => Err(damaged(path)),
+    }
+}
+
+fn read_key(path: &Path) -> Result<PrivateKeyDer<'static>, CredentialError> {
+    let text = read_pem(path)?;
+    PrivateKeyDer::from_pem_slice(&text).map_err(|error| match error {
+        _ if String::from_utf8_lossy(&text).contains("ENCRYPTED") => {
+            CredentialError::new(path, "holds a key that needs a password: save it without one")
+        }
+        pem::Error::NoItemsFound => missing(path, &text, "private key"),
+        _ => damaged(path),
+    })
+}
+
+/// Comments between the sections may have any encoding.
+fn read_pem(path: &Path) -> Result<Vec<u8>, CredentialError> {
+    let bytes = crate::read(path)?;
+    Ok(decode(&bytes).map_or(bytes, String::into_bytes))
+}
+
+fn missing(path: &Path, text: &[u8], what: &str) -> CredentialError {
+    let cause = if text.trim_ascii().is_empty() { ": the file is empty" } else { " in PEM format" };
+    CredentialError::new(path, format!("holds no {what}{cause}"))
+}
+
+/// Without the parser's error, which may quote a line of a key.
+fn damaged(path: &Path) -> CredentialError {
+    CredentialError::new(path, "is not valid PEM: it is damaged or incomplete")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+
+    use super::*;
+    use crate::text::encodings;
+
+    fn pair() -> (String, String) {
+        let pair = rcgen::generate_simple_self_signed(["localhost".to_owned()]).unwrap();
+        (pair.cert.pem(), pair.signing_key.serialize_pem())
+    }
+
+    fn read(certificate: impl AsRef<[u8]>, key: impl AsRef<[u8]>) -> Result<Identity, CredentialError> {
+        let folder = tempfile::tempdir().unwrap();
+        let paths = ["chain.pem", "key.pem"].map(|name| folder.path().join(name));
+        fs::write(&paths[0], certificate).unwrap();
+        fs::write(&paths[1], key).unwrap();
+        Identity::read(&paths[0], &paths[1])
+    }
+
+    #[test]
+    fn files_of_windows_editors_are_read() {
+        let (certificate, key) = pair();
+        for (certificate, key) in encodings(&certificate).into_iter().zip(encodings(&key)) {
+            assert_eq!(read(certificate, key).unwrap().chain.len(), 1);
+        }
+        let chain = format!("\u{feff}{certificate}\u{feff}{}", pair().0);
+        assert_eq!(read(chain, key).unwrap().chain.len(), 2);
+    }
+
+    #[test]
+    fn errors_name_the_file_and_the_cause() {
+        let ((certificate, key), (_, other)) = (pair(), pair());
+        let (certificate, key) = (certificate.as_str(), key.as_str());
+        let encrypted = key.replace("PRIVATE KEY", "ENCRYPTED PRIVATE KEY");
+        let invalid = key.replace("PRIVATE KEY", "CERTIFICATE");
+        for (certificate, key, expected) in [
+            ("", key, "chain.pem: holds no certificate: the file is empty"),
+            (key, certificate, "chain.pem: holds no certificate in PEM format"),
+            (&certificate[..100], key, "chain.pem: is not valid PEM"),
+            (invalid.as_str(), key, "chain.pem: holds an invalid certificate"),
+            (certificate, "\n", "key.pem: holds no private key: the file is empty"),
+            (certificate, "-----BEGIN PRIVATE KEY-- canary\n", "key.pem: is not valid PEM"),
+            (certificate, encrypted.as_str(), "key.pem: holds a key that needs a password"),
+            (certificate, other.as_str(), "key.pem: is not the key of the first certificate in"),
+        ] {
+            let error = read(certificate, key).unwrap_err().to_string();
+            assert!(error.contains(expected) && !error.contains("canary"), "{error}");
+        }
+    }
+}

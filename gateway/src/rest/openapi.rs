@@ -1,0 +1,104 @@
+//! Turns what the routes say about themselves into an OpenAPI document that validators and code generators accept.
+
+use serde_json::{Map, Value, json};
+use utoipa::openapi::OpenApi;
+
+/// What precedes the name of a schema in a reference.
+const SCHEMAS: &str = "#/components/schemas/";
+/// The schema that utoipa makes of aliases such as `Seq` and `Millis`.
+const NUMBER: &str = "u64";
+/// Prefixes that utoipa gives the names of generic lists, and the suffixes that they get instead.
+const LISTS: [(&str, &str); 2] = [("Items_", "Page"), ("All_", "List")];
+/// Schemas that allow other fields. Some generators allow none unless the schema says so.
+const OPEN: [&str; 2] = ["EntryRequestBody", "EntryBody"];
+
+/// The document as it is served.
+pub(crate) fn finish(api: &OpenApi) -> Value {
+    let mut document = json!(api);
+    let Value::Object(derived) = document["components"]["schemas"].take() else { return document };
+    let number = derived.get(NUMBER).cloned().unwrap_or_default();
+    let named = derived.into_iter().filter(|(name, _)| name != NUMBER);
+    let schemas: Map<String, Value> = named.map(|(name, schema)| finish_schema(name, schema)).collect();
+    document["components"]["schemas"] = Value::Object(schemas.clone());
+    rewrite_references(&mut document, &number);
+    for operation in values(&mut document["paths"]).flat_map(values) {
+        finish_operation(operation, &schemas);
+    }
+    document
+}
+
+fn values(object: &mut Value) -> impl Iterator<Item = &mut Value> {
+    object.as_object_mut().into_iter().flat_map(Map::values_mut)
+}
+
+fn reference(name: &str) -> Value {
+    json!({ "$ref": format!("{SCHEMAS}{name}") })
+}
+
+/// The name of the schema that this one refers to.
+fn target(schema: &Value) -> Option<&str> {
+    schema["$ref"].as_str()?.strip_prefix(SCHEMAS)
+}
+
+/// For a generic list such as `Items_Room`: the name of its items, and its own name in the document, `RoomPage`.
+fn list_names(derived: &str) -> Option<(&str, String)> {
+    LISTS.into_iter().find_map(|(prefix, suffix)| {
+        derived.strip_prefix(prefix).map(|item| (item, format!("{item}{suffix}")))
+    })
+}
+
+fn finish_schema(name: String, mut schema: Value) -> (String, Value) {
+    if let Some((item, list)) = list_names(&name) {
+        // With a copy of the item's schema, a generator would make another type for each list.
+        schema["properties"]["items"]["items"] = reference(item);
+        return (list, schema);
+    }
+    if OPEN.contains(&name.as_str()) {
+        schema["additionalProperties"] = json!(true);
+    }
+    (name, schema)
+}
+
+/// Gives references to lists their new names, and replaces references to [`NUMBER`] by `number`.
+fn rewrite_references(value: &mut Value, number: &Value) {
+    if let Some((_, list)) = target(value).and_then(list_names) {
+        value["$ref"] = json!(format!("{SCHEMAS}{list}"));
+    }
+    let is_optional = value["oneOf"][1]["type"] == "null";
+    let inner = if is_optional { &value["oneOf"][0] } else { &*value };
+    if target(inner) == Some(NUMBER) {
+        let mut replacement = number.clone();
+        if is_optional {
+            replacement["type"] = json!(["integer", "null"]);
+        }
+        if let Some(description) = inner.get("description").or(value.get("description")) {
+            replacement["description"] = description.clone();
+        }
+        *value = replacement;
+    }
+    match value {
+        Value::Object(fields) => fields.values_mut().for_each(|field| rewrite_references(field, number)),
+        Value::Array(items) => items.iter_mut().for_each(|item| rewrite_references(item, number)),
+        Value::Null | Value::Bool(_) | Value::Number(_) | Value::String(_) => {}
+    }
+}
+
+fn finish_operation(operation: &mut Value, schemas: &Map<String, Value>) {
+    // A body that may be left out is not `required`. As a choice between an object and null, it would get a type of its own.
+    if let Some(body) = operation.pointer_mut("/requestBody/content/application~1json/schema")
+        && body["oneOf"][1]["type"] == "null"
+    {
+        *body = body["oneOf"][0].take();
+    }
+    for response in values(&mut operation["responses"]) {
+        if response["description"].as_str().is_none_or(str::is_empty) {
+            let body = target(&response["content"]["application/json"]["schema"]);
+            let description = body.and_then(|name| schemas.get(name)?.get("description")).cloned();
+            response["description"] = description.unwrap_or_else(|| json!("Done."));
+        }
+    }
+    operation["responses"]["default"] = json!({
+        "description": "An error; `code` says which",
+        "content": { "application/problem+json": { "schema": reference("Problem") } },
+    });
+}

@@ -1,0 +1,202 @@
+//! The people and rooms that a search names.
+//!
+//! Profiles and public rooms are open to everybody who is signed in. No answer depends on any other room than the user's own.
+
+use std::collections::{BTreeSet, HashSet};
+
+use actors::rooms::direct_room;
+use protocol::{
+    RoomId, UserId,
+    entry::{Durability, HistoryAccess},
+};
+use search::{
+    index::IndexQuery,
+    query::{Name, Term},
+    words::words,
+};
+use store::{accounts::UserRecord, members::UserRoom};
+
+use crate::rest::{context::RestContext, problem::Problem};
+
+/// Rooms or people per query of the store.
+const PAGE: usize = 1_000;
+/// Rooms of a user that are searched. Further ones, by id, are found with `in:`.
+const MAX_ROOMS: usize = 10_000;
+/// Pages of people or public rooms that are looked through for one name.
+const MAX_PAGES: usize = 10;
+/// Most authors that a search names.
+const MAX_PEOPLE: usize = 1_000;
+
+impl RestContext {
+    /// Adds to a query the authors and rooms that it names, or the user's rooms, and the words that are no part of a name.
+    pub(super) async fn resolve_names(
+        &self,
+        user: UserId,
+        names: &[Name],
+        query: &mut IndexQuery,
+    ) -> Result<(), Problem> {
+        let joined = self.searchable_rooms(user).await?;
+        let (mut rooms, mut not_in) = (BTreeSet::<RoomId>::new(), BTreeSet::<RoomId>::new());
+        for name in names {
+            let taken = if name.is_room {
+                let (taken, named) = self.rooms_named(user, name, &joined).await?;
+                let list = if name.is_excluded { &mut not_in } else { &mut rooms };
+                list.extend(named);
+                taken
+            } else {
+                let (taken, named) = self.people_named(user, name).await?;
+                let list = if name.is_excluded { &mut query.not_from } else { &mut query.from };
+                list.extend(named);
+                taken
+            };
+            query.terms.extend(name.terms_after(taken));
+        }
+        if query.from.len() + query.not_from.len() > MAX_PEOPLE {
+            return Err(too_common());
+        }
+        if rooms.is_empty() {
+            rooms.extend(joined.iter().map(|mine| mine.room.room));
+        }
+        rooms.retain(|room| !not_in.contains(room));
+        // Known without asking. The finder looks up the rest.
+        let limited = joined.iter().filter(|mine| {
+            mine.room.history == HistoryAccess::SinceJoined && rooms.contains(&mine.room.room)
+        });
+        query.first = limited.map(|mine| (mine.room.room, mine.member.joined_seq)).collect();
+        query.rooms = rooms.into_iter().collect();
+        Ok(())
+    }
+
+    async fn searchable_rooms(&self, user: UserId) -> Result<Vec<UserRoom>, Problem> {
+        let (mut rooms, mut cursor) = (Vec::new(), None);
+        loop {
+            let page = self.store.rooms_of(user, cursor.as_deref(), PAGE).await?;
+            rooms.extend(
+                page.items
+                    .into_iter()
+                    .filter(|mine| mine.member.is_joined() && mine.room.durability == Durability::Durable),
+            );
+            cursor = page.next;
+            if cursor.is_none() || rooms.len() >= MAX_ROOMS {
+                return Ok(rooms);
+            }
+        }
+    }
+
+    /// The rooms that `in:` means, and how many further words their name has. The user's own come before public ones.
+    async fn rooms_named(
+        &self,
+        user: UserId,
+        name: &Name,
+        joined: &[UserRoom],
+    ) -> Result<(usize, Vec<RoomId>), Problem> {
+        if let Ok(room) = name.text.parse::<RoomId>() {
+            return Ok((0, vec![room]));
+        }
+        if name.text.starts_with('@') {
+            let (taken, people) = self.people_named(user, name).await?;
+            return Ok((taken, people.into_iter().map(|other| direct_room(user, other)).collect()));
+        }
+        let readings = name.readings();
+        let own: Vec<(RoomId, String)> =
+            joined.iter().map(|mine| (mine.room.room, room_key(&mine.room.name))).collect();
+        if let Some(found) = longest_match(&readings, &own) {
+            return Ok(found);
+        }
+        let public = self.public_rooms_with(name.text.trim_start_matches('#')).await?;
+        longest_match(&readings, &public)
+            .ok_or_else(|| Problem::field("q", format!("in: there is no room {}", name.text)))
+    }
+
+    /// The public rooms whose name may have this text, with their keys.
+    async fn public_rooms_with(&self, text: &str) -> Result<Vec<(RoomId, String)>, Problem> {
+        let mut found = Vec::new();
+        for text in spellings(text) {
+            let mut cursor = None;
+            for _ in 0..MAX_PAGES {
+                let page = self.store.search_rooms(&text, cursor.as_deref(), PAGE).await?;
+                found.extend(page.items.iter().map(|room| (room.room, room_key(&room.name))));
+                cursor = page.next;
+                if cursor.is_none() {
+                    break;
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// The people that a name means, and how many further words it has: `me`, an id, `@` and a user name; else the most words
+    /// that some display name has. A single word is a user name if there is one.
+    async fn people_named(&self, caller: UserId, name: &Name) -> Result<(usize, Vec<UserId>), Problem> {
+        if name.text.eq_ignore_ascii_case("me") {
+            return Ok((0, vec![caller]));
+        }
+        if let Ok(id) = name.text.parse::<UserId>() {
+            return Ok((0, vec![id]));
+        }
+        let account: Option<UserRecord> = self.store.user_by_name(name.text.trim_start_matches('@')).await?;
+        for (taken, reading) in name.readings() {
+            let people = match &account {
+                Some(account) if taken == 0 => vec![account.user],
+                Some(_) if name.text.starts_with('@') => continue,
+                Some(_) | None => self.people_called(&reading).await?,
+            };
+            if !people.is_empty() {
+                return Ok((taken, people));
+            }
+        }
+        Err(Problem::field("q", format!("there is no user {}", name.text)))
+    }
+
+    /// All whose display name has these words side by side, or whose user name is this without its accents.
+    async fn people_called(&self, text: &str) -> Result<Vec<UserId>, Problem> {
+        // Display names are listed from each word on.
+        let text = text.trim_start_matches(|c: char| !c.is_alphanumeric());
+        let Some(term) = Term::of(text, false) else { return Ok(Vec::new()) };
+        let folded = store::fold(text);
+        let mut found = HashSet::new();
+        for text in spellings(text) {
+            let mut cursor = None;
+            for _ in 0..MAX_PAGES {
+                let page = self.store.users_by_prefix(&text, cursor.as_deref(), PAGE).await?;
+                for one in page.items {
+                    if store::fold(&one.name) == folded || !term.find(&words(&one.display_name)).is_empty() {
+                        found.insert(one.user);
+                    }
+                }
+                cursor = page.next;
+                if cursor.is_none() {
+                    break;
+                }
+            }
+            if cursor.is_some() {
+                return Err(too_common());
+            }
+        }
+        Ok(found.into_iter().collect())
+    }
+}
+
+fn too_common() -> Problem {
+    Problem::field("q", "too many people have this name: use a user name, such as from:@ada")
+}
+
+/// A text with straight apostrophes, and with those that phones write.
+fn spellings(text: &str) -> BTreeSet<String> {
+    BTreeSet::from([text.replace('’', "'"), text.replace('\'', "’")])
+}
+
+/// The form in which names of rooms are compared.
+fn room_key(name: &str) -> String {
+    store::fold(name.trim_start_matches('#')).replace('’', "'")
+}
+
+/// The first of the readings that is the key of some rooms, and these.
+fn longest_match(readings: &[(usize, String)], rooms: &[(RoomId, String)]) -> Option<(usize, Vec<RoomId>)> {
+    readings.iter().find_map(|(taken, reading)| {
+        let wanted = room_key(reading);
+        let named = rooms.iter().filter(|(_, key)| !key.is_empty() && *key == wanted);
+        let named: Vec<RoomId> = named.map(|(room, _)| *room).collect();
+        (!named.is_empty()).then_some((*taken, named))
+    })
+}

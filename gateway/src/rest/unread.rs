@@ -1,0 +1,50 @@
+//! Unread messages behind any entry.
+
+use axum::{Json as Answer, extract::State};
+use protocol::{RoomId, Seq, limits};
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::rest::{
+    context::Rest,
+    extract::{Path, Query, SignedIn},
+    problem::Problem,
+};
+
+/// The routes.
+pub(crate) fn routes() -> OpenApiRouter<Rest> {
+    OpenApiRouter::new().routes(routes!(count_unread))
+}
+
+/// Where to begin.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct UnreadQuery {
+    /// The last entry that counts as read. Default: 0.
+    after: Option<Seq>,
+}
+
+/// A number of unread messages.
+#[derive(Serialize, ToSchema)]
+struct UnreadCount {
+    /// Messages and replies that the room shows, that are not deleted, and that you may read. In an ephemeral room, all entries.
+    unread: u64,
+}
+
+/// Count the messages that would be unread if your read mark were at another entry. The mark stays where it is.
+#[utoipa::path(get, path = "/v1/rooms/{room}/unread", tag = "entries", params(("room" = String, Path), UnreadQuery),
+    responses((status = 200, body = UnreadCount)))]
+async fn count_unread(
+    State(rest): State<Rest>,
+    SignedIn(caller): SignedIn,
+    Path(room): Path<RoomId>,
+    Query(UnreadQuery { after }): Query<UnreadQuery>,
+) -> Result<Answer<UnreadCount>, Problem> {
+    let after = after.unwrap_or(0);
+    if after > limits::MAX_COUNTER {
+        return Err(Problem::field("after", "not a sequence number"));
+    }
+    rest.require_member(room, caller.user).await?;
+    Ok(Answer(UnreadCount { unread: rest.rooms.unread_after(caller.user, room, after).await? }))
+}

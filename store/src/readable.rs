@@ -1,0 +1,174 @@
+//! Whether a user may read an entry, and messages as they are now. Whatever shows a message apart from its room reads it
+//! here.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use protocol::{
+    Body, Entry, Kind, RoomId, Seq, UserId,
+    current::CurrentMessage,
+    moderation::{PINS, Pins},
+};
+
+use crate::{
+    Store, StoreError,
+    deleted::{deleted_among, withhold_deleted},
+    log::{Row, newest_bucket},
+    log_index::{self, EditRecord},
+    reader::{ReadAs, ReadError, lowest_readable, to_entry},
+};
+
+/// The entries of a durable room that a user may read, at the moment when it was asked.
+#[derive(Clone, Copy)]
+pub struct Readable<'a> {
+    store: &'a dyn Store,
+    user: UserId,
+    room: RoomId,
+    first: Seq,
+    head: Seq,
+}
+
+impl<'a> Readable<'a> {
+    /// Looks up what a user may read of a room.
+    ///
+    /// # Errors
+    /// When the user may read nothing, or the store fails.
+    pub async fn of(
+        store: &'a dyn Store,
+        user: UserId,
+        read_as: ReadAs,
+        room: RoomId,
+    ) -> Result<Self, ReadError> {
+        let (_, header) = newest_bucket(store, room).await?.ok_or(ReadError::NotFound)?;
+        let first = lowest_readable(store, user, read_as, room, header.member_seq).await?;
+        Ok(Self { store, user, room, first: first.max(1), head: header.last_seq })
+    }
+
+    /// As [`Self::of`], with `None` if the user may read nothing.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn if_any(
+        store: &'a dyn Store,
+        user: UserId,
+        read_as: ReadAs,
+        room: RoomId,
+    ) -> Result<Option<Self>, StoreError> {
+        match Self::of(store, user, read_as, room).await {
+            Ok(readable) => Ok(Some(readable)),
+            Err(ReadError::NotFound | ReadError::NotAMember | ReadError::Banned) => Ok(None),
+            Err(ReadError::Store(error)) => Err(error),
+        }
+    }
+
+    /// The room.
+    pub const fn room(&self) -> RoomId {
+        self.room
+    }
+
+    /// The first entry that the user may read. Retention may have removed it.
+    pub const fn first(&self) -> Seq {
+        self.first
+    }
+
+    /// The newest entry.
+    pub const fn head(&self) -> Seq {
+        self.head
+    }
+
+    /// Whether the user may read this entry.
+    pub const fn contains(&self, seq: Seq) -> bool {
+        self.first <= seq && seq <= self.head
+    }
+
+    /// These messages and replies as they are now, in the same order and each once. Other entries, and what the user may not
+    /// read, are left out.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn messages(&self, seqs: &[Seq]) -> Result<Vec<CurrentMessage>, StoreError> {
+        let Self { store, user, room, head, .. } = *self;
+        let mut rows = self.rows(seqs).await?;
+        rows.retain(|row| row.kind.is_message());
+        let targets: BTreeSet<Seq> =
+            rows.iter().filter(|row| row.body.is_some()).map(|row| row.seq).collect();
+        let mut edits = log_index::edits_of(store, room, &targets, head).await?;
+        let all: Vec<Seq> = rows.iter().map(|row| row.seq).chain(edits.iter().map(|edit| edit.seq)).collect();
+        let deleted = deleted_among(store, room, all, head).await?;
+        edits.retain(|edit| !deleted.contains(&edit.seq) && !deleted.contains(&edit.target));
+        let sent = |row: &Row| (row.seq, withhold_deleted(to_entry(row, Some(user)), &deleted).into());
+        let mut messages: BTreeMap<Seq, CurrentMessage> = rows.iter().map(sent).collect();
+        self.apply_newest(&mut messages, edits).await?;
+        Ok(seqs.iter().filter_map(|seq| messages.remove(seq)).collect())
+    }
+
+    /// The newest message that the room shows and the user may read, as it is now.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn last_message(&self) -> Result<Option<CurrentMessage>, StoreError> {
+        match log_index::last_message(self.store, self.room, self.first, self.head).await? {
+            Some(seq) => Ok(self.messages(&[seq]).await?.pop()),
+            None => Ok(None),
+        }
+    }
+
+    /// The rows of those of these entries that the user may read, in rising order. Deleted ones may still have their bodies.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn rows(&self, seqs: &[Seq]) -> Result<Vec<Row>, StoreError> {
+        let wanted = seqs.iter().copied().filter(|seq| self.contains(*seq)).collect();
+        self.store.rows_at(self.room, &wanted).await
+    }
+
+    /// Applies the newest edit of each message. One that does not count, because it has just been deleted, gives way to the one
+    /// before.
+    async fn apply_newest(
+        &self,
+        messages: &mut BTreeMap<Seq, CurrentMessage>,
+        mut edits: BTreeSet<EditRecord>,
+    ) -> Result<(), StoreError> {
+        while !edits.is_empty() {
+            let newest: BTreeMap<Seq, Seq> = edits.iter().map(|edit| (edit.target, edit.seq)).collect();
+            let seqs: Vec<Seq> = newest.values().copied().collect();
+            for row in self.rows(&seqs).await? {
+                let Some(message) = row.target.and_then(|target| messages.get_mut(&target)) else { continue };
+                if let Some(edited) = message.edited(&to_entry(&row, None)) {
+                    *message = edited;
+                }
+            }
+            let is_open = |target: &Seq| messages.get(target).is_some_and(|one| one.edited_at.is_none());
+            edits.retain(|edit| is_open(&edit.target) && newest.get(&edit.target) != Some(&edit.seq));
+        }
+        Ok(())
+    }
+}
+
+/// The oldest earlier entry of which this one tells more than its number: an edit has the text of its target, and a list of pins
+/// says which messages are pinned. Who may not read that entry gets this one [`restricted`].
+pub fn oldest_revealed(entry: &Entry) -> Option<Seq> {
+    match &entry.kind {
+        Kind::Edit => entry.target.filter(|_| entry.body.is_some()),
+        Kind::Other(_) => {
+            pins_of(entry).and_then(|Pins { pins, changed }| pins.into_iter().chain([changed]).min())
+        }
+        _ => None,
+    }
+}
+
+/// The entry for somebody who may read nothing before `first`.
+pub fn restricted(entry: Entry, first: Seq) -> Entry {
+    if oldest_revealed(&entry).is_none_or(|oldest| oldest >= first) {
+        return entry;
+    }
+    let pins = pins_of(&entry).and_then(|Pins { mut pins, changed }| {
+        pins.retain(|seq| *seq >= first);
+        let pins = Pins { pins, changed: if changed >= first { changed } else { 0 } };
+        Body::new(&serde_json::to_value(pins).ok()?).ok()
+    });
+    Entry { body: Some(pins.unwrap_or_else(Body::empty)), ..entry }
+}
+
+fn pins_of(entry: &Entry) -> Option<Pins> {
+    entry.body.as_ref().filter(|_| entry.kind.as_str() == PINS)?.parse().ok()
+}

@@ -1,0 +1,105 @@
+//! Which lines are logged: a level, or a list such as `info,scylla=warn`.
+
+use tracing::level_filters::LevelFilter;
+use tracing_subscriber::{EnvFilter, filter::ParseError};
+
+/// The first words of the names of crates that log. `tracing` takes any word for a module, and then logs nothing else.
+const CRATES: &[&str] = &[
+    "axum",
+    "chitchat",
+    "h2",
+    "hyper",
+    "lettre",
+    "mio",
+    "object",
+    "opentelemetry",
+    "pprof",
+    "ractor",
+    "rookery",
+    "rustls",
+    "scylla",
+    "tokio",
+    "tonic",
+    "tower",
+    "tracing",
+    "tungstenite",
+];
+
+/// A parsed filter for the log.
+#[derive(Debug)]
+pub struct LogFilter {
+    pub(crate) directives: EnvFilter,
+    /// Words that are neither a level nor a module. If there are any, the level is `info`.
+    pub unknown_words: Vec<String>,
+}
+
+impl LogFilter {
+    /// Parses a filter. `warning` means `warn`, and an empty filter means `info`.
+    ///
+    /// # Errors
+    /// When a part of the form `module=level` is malformed.
+    pub fn parse(text: &str) -> Result<Self, ParseError> {
+        let parts = text.split(',').map(str::trim).filter(|part| !part.is_empty()).map(with_standard_level);
+        let (mut known, unknown_words): (Vec<String>, Vec<String>) =
+            parts.partition(|part| is_level(part) || names_module(part));
+        if known.is_empty() || !unknown_words.is_empty() {
+            known.retain(|part| !is_level(part));
+            known.push("info".to_owned());
+        }
+        // Messages of the actor library are for its own developers, and its spans would appear in every line.
+        let directives = format!("ractor=warn,ractor_cluster=warn,{}", known.join(","));
+        Ok(Self { directives: EnvFilter::builder().parse(directives)?, unknown_words })
+    }
+}
+
+fn with_standard_level(part: &str) -> String {
+    let (module, level) = part.split_at(part.rfind('=').map_or(0, |at| at + 1));
+    if level.eq_ignore_ascii_case("warning") { format!("{module}warn") } else { part.to_owned() }
+}
+
+fn is_level(part: &str) -> bool {
+    part.parse::<LevelFilter>().is_ok()
+}
+
+fn names_module(part: &str) -> bool {
+    let first_word = part.split('_').next().unwrap_or_default();
+    part.contains(['=', '[', ']']) || part.contains("::") || CRATES.contains(&first_word)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Asserts that the text means the same as a filter in the syntax of `tracing`; gives its unknown words.
+    fn means(text: &str, expected: &str) -> Vec<String> {
+        let filter = LogFilter::parse(text).unwrap();
+        let expected = EnvFilter::new(format!("ractor=warn,ractor_cluster=warn,{expected}"));
+        assert_eq!(filter.directives.to_string(), expected.to_string(), "{text}");
+        filter.unknown_words
+    }
+
+    #[test]
+    fn levels_lists_and_modules_are_valid() {
+        for same in
+            ["off", "DEBUG", "3", "info,scylla=warn", "rookery_gateway", "warn,chitchat", "a::b", "a=info"]
+        {
+            assert!(means(same, same).is_empty(), "{same}");
+        }
+        for (text, expected) in [
+            ("warning", "warn"),
+            ("WARNING", "warn"),
+            ("info, scylla=Warning,", "info,scylla=warn"),
+            ("", "info"),
+        ] {
+            assert!(means(text, expected).is_empty(), "{text}");
+        }
+    }
+
+    #[test]
+    fn other_words_are_reported_and_mean_info() {
+        for word in ["verbose", "fatal", "notice", "inof", "log_level", "very loud"] {
+            assert_eq!(means(word, "info"), [word]);
+        }
+        assert_eq!(means("error,quiet,scylla=warn", "info,scylla=warn"), ["quiet"]);
+    }
+}
