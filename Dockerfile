@@ -16,7 +16,7 @@ COPY . .
 COPY --from=web /src/dist client-web/dist
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
     cargo build --release --locked && scripts/strip target/release/rookery /program
-RUN scripts/image-root /program/rookery /image && mkdir -p /volumes/data
+RUN scripts/image-root /program/rookery /image && install -d -m 775 /volumes/data
 
 # The program's symbols, with which `rookery admin profile` names functions.
 FROM scratch AS symbols
@@ -24,7 +24,7 @@ COPY --from=build /program/rookery.debug /
 
 FROM scratch
 COPY --from=build /image /
-# The folder /data: Docker gives its owner to a new volume.
+# The folder /data: Docker gives its owner and permissions to a new volume. Other users of its group may write to it.
 COPY --from=build --chown=10001:10001 /volumes /
 ENV PATH=/usr/bin ROOKERY__STORE__FOLDER=/data
 USER 10001:10001

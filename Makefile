@@ -4,17 +4,20 @@
 # make test-fast    lints and unit tests; needs no browser, Java or Prometheus
 # make check        lints, documentation, dependencies, and compatibility with all releases
 # make test         all tests except the longest
-# make test-long    tests that take minutes: updates from all releases, failing database nodes, the web client with a CQL database
+# make test-long    tests that take minutes: updates from all releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
 # make test-update  of these, updates from the newest release and back
-# make chaos        lets servers and their database fail for about 10 minutes, checks what clients saw, and runs the simulation
+# make chaos        lets servers and their database fail for about 13 minutes, checks what clients saw, and runs the simulation
 # make chaos-smoke  the same in 3 minutes, with the most important faults
 # make chaos-bugs   lets servers with deliberate bugs fail, and expects that the checks find each
 # make image        builds the container image, with docker, podman or buildah
 # make dist         builds what a release offers: archive, Debian package, symbols, list of dependencies, checksums
+# make image-test   builds the image from a release build, and chats through it
+# make package-test installs, updates and removes the packages in a container that boots Debian
 # make deploy-check checks the files in deploy/ against their schemas and against the program
 # make deploy-test  installs an image on the cluster of kubectl and uses it there: IMAGE=NAME:TAG
 # make proxy-test   chats through nginx, HAProxy and Caddy with the configurations in deploy/proxy
-# make firefox-test uses the web client in Firefox
+# make firefox-test runs the browser tests of the web client in Firefox
+# make readme-test  runs the examples of the READMEs on Node.js 18, 20 and 22, and their commands; needs micromamba
 # make bad-input    sends 10 million broken inputs to two servers, and checks that other users notice nothing
 # make fuzz         tries the decoders of outside bytes with random input that follows their code, a minute each
 # make simulation   simulates a cluster with faults from 1,000 seeds, and checks what clients saw
@@ -33,8 +36,8 @@ DATA ?= data
 
 .PHONY: run cluster image dist test-fast test test-programs test-long test-update deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation lint check check-sources
-.PHONY: surface bench bench-peers clean
-.PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web
+.PHONY: image-test package-test readme-test surface bench bench-peers clean
+.PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
 
 run: rust web
 	cargo build --release --locked
@@ -47,15 +50,30 @@ cluster: rust web cassandra
 image:
 	scripts/image
 
+RELEASE := $(or $(CARGO_TARGET_DIR),target)/release/rookery
+AS_ROOT := $(if $(filter 0,$(shell id -u)),,sudo)
+
 dist: rust web
 	cargo build --release --locked
-	scripts/dist $(or $(CARGO_TARGET_DIR),target)/release/rookery
+	scripts/dist $(RELEASE)
+
+image-test: rust web
+	@scripts/need buildah buildah
+	@scripts/need ip iproute2
+	@scripts/need curl curl
+	cargo build --release --locked
+	$(AS_ROOT) unshare --net --mount --pid --fork --kill-child --mount-proc scripts/image-test $(RELEASE)
+
+package-test: dist
+	@scripts/need mmdebstrap mmdebstrap
+	@scripts/need systemd-nspawn systemd-container
+	released=$$(scripts/released) && $(AS_ROOT) scripts/package-test target/dist "$$released"
 
 test-fast: lint
 	cargo test --workspace --locked --lib --bins
 	cd client-web && npm test
 
-test: rust web chromium cassandra opensearch prometheus s3 clamd faketime
+test: rust web chromium cassandra opensearch prometheus s3 clamd faketime openapi-tools
 	cargo test --workspace --locked --no-fail-fast
 	cd client-web && npm test && npm run test:integration && npm run test:browser
 
@@ -64,8 +82,11 @@ test-programs: rust web
 
 test-long: rust web chromium cassandra s3
 	cargo test --workspace --locked --test scylla_cluster --test scylla_data_centres --test cluster -- --ignored --test-threads 1
+	cargo test --workspace --locked --test api many_stories -- --ignored
+	cargo test --workspace --locked --test black_box rust_sdk -- --ignored
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
+	$(MAKE) firefox-test image-test package-test readme-test
 
 test-update: rust web cassandra s3
 	cargo test --workspace --locked --test cluster -- --ignored --test-threads 1 upgrade::from_the_newest_release
@@ -95,6 +116,13 @@ proxy-test: rust
 firefox-test: rust web firefox
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" npm run test:firefox
+
+NODES := 18.20.5 20.20.2 22.22.3
+
+readme-test: dist
+	@scripts/need python3 python3
+	nodes=$$(for version in $(NODES); do scripts/node $$version || exit; done) && cd client-web \
+		&& ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_TEST_NODES="$$(echo $$nodes)" npm run test:integration -- readmes
 
 chaos: rust cassandra faults
 	$(BUILD_CHAOS)
@@ -179,7 +207,7 @@ clean:
 
 # What the targets above need.
 
-tools: rust web chromium firefox prometheus cassandra opensearch s3 clamd faults strace shellcheck
+tools: rust web chromium firefox prometheus cassandra opensearch s3 clamd faults strace shellcheck openapi-tools
 
 rust:
 	@scripts/need cargo "the Rust toolchain: https://rustup.rs"
@@ -216,6 +244,9 @@ s3:
 
 clamd:
 	@scripts/clamd >/dev/null
+
+openapi-tools: node
+	@scripts/openapi-tools >/dev/null
 
 faketime:
 	@scripts/need faketime faketime

@@ -34,11 +34,11 @@ def render(folder):
     return [resource for resource in yaml.safe_load_all(text) if resource]
 
 
-def render_with(base, *components):
-    """The same with components that no overlay uses by default."""
+def render_with(base, *components, **fields):
+    """The same with components that no overlay uses by default, and more fields of a kustomization."""
     with tempfile.TemporaryDirectory(dir=DEPLOY / "k8s") as folder:
         parts = [f"../components/{component}" for component in components]
-        Path(folder, "kustomization.yaml").write_text(json.dumps({"resources": [f"../{base}"], "components": parts}))
+        Path(folder, "kustomization.yaml").write_text(json.dumps({"resources": [f"../{base}"], "components": parts, **fields}))
         return render(folder)
 
 
@@ -46,6 +46,7 @@ RENDERED = {name: render(DEPLOY / "k8s/overlays" / name) for name in OVERLAYS}
 RENDERED_OPTIONS = {
     "operators": render_with("overlays/production", "cert-manager", "prometheus-operator"),
     "gateway": render_with("base", "gateway"),
+    "rollback": [yaml.safe_load((DEPLOY / "k8s/rollback.yaml").read_text())],
     "scylla": render(DEPLOY / "k8s/scylla"),
     "scylla-racks": render(DEPLOY / "k8s/scylla-racks"),
 }
@@ -196,6 +197,20 @@ class Manifests(unittest.TestCase):
             for text in maps + variables:
                 self.assertNotRegex(text, secret, overlay)
 
+    def test_a_changed_configuration_or_image_gets_a_new_job(self):
+        # Kubernetes refuses to change the pods of an existing Job.
+        config = {"name": "rookery", "namespace": "rookery", "behavior": "merge", "literals": ["rookery.toml=# changed"]}
+        changes = [{}, {"configMapGenerator": [config]}, {"images": [{"name": "rookery", "newTag": "next"}]}]
+        for overlay in ("dev", "production", "autoscale"):
+            rendered = sum((render_with(f"overlays/{overlay}", **change) for change in changes), [])
+            jobs = {resource["metadata"]["name"] for resource in rendered if resource["kind"] == "Job"}
+            self.assertEqual(len(jobs), len(changes), overlay)
+
+    def test_the_rollback_finds_the_volume_of_the_single_server(self):
+        [claim] = one("single", "StatefulSet")["spec"]["volumeClaimTemplates"]
+        [volume] = one("rollback", "Job", "rookery-rollback")["spec"]["template"]["spec"]["volumes"]
+        self.assertEqual(volume["persistentVolumeClaim"]["claimName"], claim["metadata"]["name"] + "-rookery-0")
+
     def test_the_autoscaler_alone_decides_how_many_servers_run(self):
         self.assertNotIn("replicas", one("autoscale", "StatefulSet")["spec"])
         target = one("autoscale", "HorizontalPodAutoscaler")["spec"]["scaleTargetRef"]
@@ -295,7 +310,8 @@ class Program(unittest.TestCase):
             self.assertTrue(ours, file)
             for name, service in ours.items():
                 with self.subTest(file=file.name, service=name):
-                    self.assertEqual(check_configuration("", service["environment"]), "")
+                    text = "# check-config: skip-missing-files"
+                    self.assertEqual(check_configuration(text, service["environment"]), "")
 
     def test_it_listens_on_the_ports_that_pods_announce(self):
         for overlay in OVERLAYS:

@@ -5,5 +5,11 @@ resources:
   - migration.yaml
   - disruption-budget.yaml
   - network-policies.yaml
+configMapGenerator:
+  - name: rookery
+    behavior: merge
+    literals: [image=rookery]
+configurations:
+  - job-name.yaml
 patches:
   - path: server.yaml

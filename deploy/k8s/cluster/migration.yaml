@@ -1,9 +1,9 @@
 # Creates the tables, or updates them. Servers of a new version wait for it: they fail to start until the tables are there.
-# A Job can't be changed, so it removes itself, or is removed before the next update.
+# A Job can't be changed, so each configuration and image gets a new one: see job-name.yaml.
 apiVersion: batch/v1
 kind: Job
 metadata:
-  name: rookery-migrate
+  name: rookery
   labels:
     app.kubernetes.io/name: rookery
     app.kubernetes.io/component: migration

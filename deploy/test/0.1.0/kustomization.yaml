@@ -9,6 +9,6 @@ patches:
       - {op: replace, path: /spec/template/spec/containers/0/readinessProbe/httpGet/port, value: http}
       - {op: replace, path: /spec/template/spec/containers/0/livenessProbe/httpGet/port, value: http}
   # It does not know --accept-risks.
-  - target: {kind: Job, name: rookery-migrate}
+  - target: {kind: Job, name: rookery}
     patch: |
       - {op: replace, path: /spec/template/spec/containers/0/args, value: [migrate, --config, /etc/rookery/rookery.toml]}

@@ -21,7 +21,7 @@ patches:
   # Cassandra's own settings lose the last messages when its machine fails. Here that does not matter.
   - target:
       kind: Job
-      name: rookery-migrate
+      name: rookery
     patch: |
       - op: add
         path: /spec/template/spec/containers/0/args/-
