@@ -19,7 +19,7 @@ use node::{Common, Elapsed, Node};
 use protocol::{Millis, UserId, client::PresenceStatus};
 use rookery_cluster::{
     ClusterHandler,
-    gossip::{INTERVAL, NodeState},
+    gossip::{INTERVAL, NodeRole, NodeState},
 };
 use switch::Switch;
 use telemetry::TraceContext;
@@ -114,14 +114,16 @@ fn a_node_that_drains_says_so_over_its_links() {
     let cluster = TestCluster::start(4);
     let (others, draining) = (&cluster.nodes[..NODES - 1], &cluster.nodes[NODES - 1].cluster);
     let me = draining.view().me.clone();
-    let own_key = (0..).find(|key| draining.home(*key).as_ref() == Some(&me)).unwrap();
+    let state = |node: &Node| node.cluster.view().member(&me).map(|member| member.state);
+    let is_own = |key: u128| cluster.nodes.iter().all(|node| node.cluster.home(key).as_ref() == Some(&me));
+    let own_key = (0..).find(|key| is_own(*key)).unwrap();
     cluster.switch.lose_gossip();
     draining.drain();
     until("the others place its keys elsewhere", || {
         others.iter().all(|node| node.cluster.home(own_key).is_some_and(|home| home != me))
     });
-    let state = |node: &Node| node.cluster.view().member(&me).map(|member| member.state);
-    assert!(others.iter().all(|node| state(node) == Some(NodeState::Ready)), "gossip has not told them");
+    let states: Vec<_> = others.iter().map(state).collect();
+    assert_eq!(states, [Some(NodeState::Ready); NODES - 1], "gossip has not told them");
 }
 
 #[test]
@@ -177,7 +179,10 @@ impl TestCluster {
             );
             cluster.watchers.push(watcher);
         }
-        until("all nodes are ready", || cluster.nodes.iter().all(|node| node.cluster.is_ready()));
+        // A node is ready up to two gossip intervals before the others hear of it.
+        until("gossip has told all nodes that all are ready", || {
+            cluster.nodes.iter().all(|node| node.cluster.view().placeable(NodeRole::Rooms).count() == NODES)
+        });
         for node in 0..NODES {
             (0..USERS).for_each(|number| cluster.change(node, number, PresenceStatus::Online));
         }
