@@ -62,7 +62,7 @@ pub use changed_rooms::ChangedRooms;
 pub use environment::{Clock, Environment, Now, SecureRandom};
 pub use flush_scheduler::{FlushScheduler, PausedSocket};
 pub use inbound::Inbound;
-pub use peers::{PeerId, Peers};
+pub use peers::{ClusterHandler, PeerId, Peers};
 pub use recent::recent_entries_bytes;
 pub use rooms::Rooms;
 pub use session::{FrameEncoder, Notice, Outbox, Session};

@@ -1,4 +1,4 @@
-//! The other nodes as the actors need them: where a room or user is placed, and how to send a node a message.
+//! The contract between the actors and the cluster: the actors call [`Peers`], and the cluster calls [`ClusterHandler`].
 
 use std::{fmt, sync::Arc};
 
@@ -98,11 +98,35 @@ pub trait Peers: Send + Sync + 'static {
     fn send(
         &self,
         to: PeerId,
-        worth: Priority,
+        priority: Priority,
         message: Bytes,
         trace: TraceContext,
     ) -> Result<(), LinkUnavailable>;
 
     /// Shows all nodes this status of a user whose home is here.
     fn show(&self, user: UserId, status: PresenceStatus, at: Millis);
+}
+
+/// What the cluster tells a node's actors. Tasks of the cluster call these methods, so they must not block.
+pub trait ClusterHandler: Send + Sync + 'static {
+    /// The link to a peer is up.
+    fn link_up(&self, peer: PeerId);
+    /// The link to a peer is lost, with all messages on it. The peer keeps its leases.
+    fn link_lost(&self, peer: PeerId);
+    /// A peer has left, is dead, or was restarted: its sessions are gone.
+    fn peer_gone(&self, peer: PeerId);
+    /// A peer sent a message that is not about presence. Messages of one peer arrive one at a time, in the order in which it sent
+    /// them.
+    fn received(&self, peer: PeerId, message: &[u8], trace: TraceContext);
+    /// This node was cut off from most others and is connected again: it may have missed messages.
+    fn rejoined(&self);
+    /// Rooms and users may be placed on other nodes now.
+    fn placement_changed(&self);
+    /// This node is cut off from the database, and its rooms are placed on other nodes by now: they can't finish what
+    /// they have begun.
+    fn database_lost(&self) {}
+    /// The status that other users see of this user since `at`, by the clock of the node that reports it.
+    fn status_changed(&self, user: UserId, status: PresenceStatus, at: Millis);
+    /// These users' node has been gone since `at`, and they are online on no other. At most a thousand per call.
+    fn users_dropped(&self, users: Vec<UserId>, at: Millis);
 }

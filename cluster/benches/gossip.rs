@@ -24,14 +24,11 @@ use std::{
     time::{Duration, Instant},
 };
 
-use actors::{Clock, PeerId};
+use actors::{Clock, ClusterHandler, PeerId};
 use addresses::NodeAddresses;
 use node::{Common, Elapsed, Node};
 use protocol::{Millis, UserId, client::PresenceStatus};
-use rookery_cluster::{
-    ClusterHandler,
-    gossip::{INTERVAL, RejectReason},
-};
+use rookery_cluster::gossip::{INTERVAL, RejectReason};
 use telemetry::TraceContext;
 
 /// Users of each node.

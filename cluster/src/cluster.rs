@@ -14,7 +14,7 @@ use std::{
     time::Duration,
 };
 
-use actors::{Clock, SecureRandom};
+use actors::{Clock, ClusterHandler, SecureRandom};
 use tokio::{
     sync::{Notify, mpsc},
     task::JoinHandle,
@@ -24,7 +24,7 @@ use tokio::{
 use self::event_loop::{EventLoop, LINK_EVENTS, LinkEventForwarder, MonotonicClock};
 pub use self::{counters::PresenceCounters, event_loop::LoadSource};
 use crate::{
-    ClusterHandler, ClusterPeers, NodeName,
+    ClusterPeers, NodeName,
     advice::{GatewayEndpoint, gateway_endpoints},
     database_watch::DatabaseWatch,
     early_states::EarlyStates,

@@ -9,15 +9,13 @@
 //! * [`presence`]: the users who are online, replicated to every node;
 //! * [`advice`]: which node a new client should connect to;
 //! * [`link`]: messages between two nodes;
-//! * [`cluster`]: joins and runs all of these; [`peers`]: the interface that actors call; [`handler`]: the events that
-//!   actors receive.
+//! * [`cluster`]: joins and runs all of these; [`peers`]: its side of the contract in [`actors::peers`].
 
 pub mod advice;
 pub mod cluster;
 mod database_watch;
 mod early_states;
 pub mod gossip;
-pub mod handler;
 pub mod link;
 mod mix;
 pub mod node_name;
@@ -30,6 +28,5 @@ mod suspects;
 mod test_support;
 
 pub use cluster::{Cluster, ClusterSettings};
-pub use handler::ClusterHandler;
 pub use node_name::NodeName;
 pub use peers::ClusterPeers;

@@ -1,6 +1,6 @@
 //! What the owners of rooms on other nodes tell this one, whose sessions use them.
 
-use protocol::{Incarnation, RoomId, Seq, server::Ack};
+use protocol::{ErrorCode, Incarnation, RoomId, Seq, SessionId, server::Ack};
 use telemetry::TraceContext;
 use tokio::time::Instant;
 
@@ -21,8 +21,7 @@ impl Inbound {
     }
 
     /// Refuses an open request, unless the reason is a passing one: then it is repeated.
-    pub(super) fn shut(&self, session: protocol::SessionId, notice: Notice) {
-        let Notice::RoomClosed { room, id, code } = notice else { return };
+    pub(super) fn open_refused(&self, room: RoomId, session: SessionId, id: Option<u64>, code: ErrorCode) {
         let remote = self.remote();
         if code.is_transient() && remote.forwarder.retry_open(room, session, Instant::now()) {
             return;

@@ -8,7 +8,7 @@ use std::{
 };
 
 use actors::{
-    Clock, PeerId, Peers,
+    Clock, ClusterHandler, PeerId, Peers,
     peers::{DATABASE_CHECKS, HANDOVER_REQUESTS, Priority},
 };
 use bytes::Bytes;
@@ -20,7 +20,7 @@ use tokio::{
 
 use super::counters::PresenceCounters;
 use crate::{
-    ClusterHandler, ClusterPeers, NodeName,
+    ClusterPeers, NodeName,
     database_watch::DatabaseWatch,
     early_states::EarlyStates,
     gossip::{Gossip, GossipEvent, MembershipChange, MembershipView, NodeLoad, NodeRole, NodeState},

@@ -14,13 +14,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use actors::{Clock, PeerId};
+use actors::{Clock, ClusterHandler, PeerId};
 use node::{Common, Elapsed, Node};
 use protocol::{Millis, UserId, client::PresenceStatus};
-use rookery_cluster::{
-    ClusterHandler,
-    gossip::{INTERVAL, NodeRole, NodeState},
-};
+use rookery_cluster::gossip::{INTERVAL, NodeRole, NodeState};
 use switch::Switch;
 use telemetry::TraceContext;
 

@@ -10,10 +10,10 @@ use std::{
     time::{Duration, Instant},
 };
 
-use actors::{Clock, Peers, SecureRandom};
+use actors::{Clock, ClusterHandler, Peers, SecureRandom};
 use protocol::{Millis, UserId, client::PresenceStatus};
 use rookery_cluster::{
-    Cluster, ClusterHandler, ClusterPeers, ClusterSettings, NodeName,
+    Cluster, ClusterPeers, ClusterSettings, NodeName,
     gossip::{ClusterSecret, ClusterSecrets, NodeLoad, NodeRole},
     link::NodeTls,
 };

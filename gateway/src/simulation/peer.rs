@@ -8,7 +8,7 @@ use std::{
 };
 
 use actors::{
-    Clock, Inbound, PeerId, Peers,
+    Clock, ClusterHandler, Inbound, PeerId, Peers,
     peers::{KNOWN_MESSAGES, LinkUnavailable, Priority},
 };
 use bytes::Bytes;

@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use actors::{Actors, Environment, Rooms, environment::ActorSettings};
+use actors::{Actors, ClusterHandler, Environment, Rooms, environment::ActorSettings};
 use async_trait::async_trait;
 use bytes::Bytes;
 use cluster::NodeName;

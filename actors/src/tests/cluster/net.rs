@@ -19,7 +19,7 @@ use tokio::sync::{mpsc, watch};
 use crate::{
     environment::{ActorSettings, Environment},
     inbound::Inbound,
-    peers::{KNOWN_MESSAGES, LinkUnavailable, PeerId, Peers, Priority},
+    peers::{ClusterHandler, KNOWN_MESSAGES, LinkUnavailable, PeerId, Peers, Priority},
     start::Actors,
     test_support::{PlainFrames, SeededRandom, TestClock},
 };

@@ -12,6 +12,7 @@ use telemetry::TraceContext;
 
 use super::{Cluster, listener, net::Cut, peer};
 use crate::{
+    ClusterHandler,
     environment::ActorSettings,
     messages::{NewEntry, RoomCommand},
     remote::wire::{PeerMessage, RawId, WireAdmission},

@@ -8,6 +8,7 @@ use tokio::time::{Duration, sleep};
 
 use super::{Cluster, net::Cut, peer};
 use crate::{
+    ClusterHandler,
     environment::ActorSettings,
     messages::{NewEntry, OpenRequest, RoomCommand},
     peers::PeerId,

@@ -7,6 +7,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{Cluster, listener, net::Cut, peer};
 use crate::{
+    ClusterHandler,
     environment::ActorSettings,
     session::Notice,
     test_support::{ANN, BOB, ROOM, RecordingOutbox, draft, until},

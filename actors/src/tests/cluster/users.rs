@@ -17,7 +17,7 @@ use tokio::time::sleep;
 
 use super::{Cluster, listener, net::Cut, peer};
 use crate::{
-    Clock,
+    Clock, ClusterHandler,
     environment::ActorSettings,
     messages::{NewEntry, RoomCommand},
     session::Notice,
