@@ -215,8 +215,8 @@ pub(crate) struct RoomActorState {
     /// The claim that waits for the last owner to hand the room over.
     waiting_claim: Option<Claim>,
     audience: Option<AudienceHandle>,
-    /// The right to make the next append, while the state decides what to append.
-    turn: Option<AppendPermit>,
+    /// The permit for the next append, while the state decides what to append.
+    append_permit: Option<AppendPermit>,
     remote_subscribers: RemoteSubscribers,
     commit_times: CommitTimes,
     bucket_indexer: store::log_index::BucketIndexer,
@@ -253,7 +253,7 @@ impl Actor for RoomActor {
             phase: Phase::Unclaimed,
             waiting_claim: None,
             audience: None,
-            turn: None,
+            append_permit: None,
             remote_subscribers: RemoteSubscribers::default(),
             commit_times: CommitTimes::default(),
             bucket_indexer: store::log_index::BucketIndexer::default(),
@@ -284,7 +284,7 @@ impl Actor for RoomActor {
             RoomMessage::Typing { user } => self.typing(actor, user),
             RoomMessage::Recent(recent) => self.take(&myself, actor, RoomInput::Recent(recent)),
             RoomMessage::Claimed(result) => self.claimed(&myself, actor, *result),
-            RoomMessage::AppendPermitted(turn) => self.append_permitted(&myself, actor, turn),
+            RoomMessage::AppendPermitted(permit) => self.append_permitted(&myself, actor, permit),
             RoomMessage::Appended { end, trace } => {
                 let _named = trace.enter();
                 self.appended(&myself, actor, end);
@@ -296,9 +296,11 @@ impl Actor for RoomActor {
                 self.take(&myself, actor, RoomInput::TargetLoaded { writer, target, found });
             }
             RoomMessage::Retain(reply) => self.take(&myself, actor, RoomInput::Retain { reply: Some(reply) }),
-            RoomMessage::RetentionPartDone(part) => self.take(&myself, actor, RoomInput::Retained(part)),
+            RoomMessage::RetentionPartDone(part) => {
+                self.take(&myself, actor, RoomInput::RetentionPartDone(part))
+            }
             RoomMessage::Erase { user, reply } => self.take(&myself, actor, RoomInput::Erase { user, reply }),
-            RoomMessage::ErasurePartDone(part) => self.take(&myself, actor, RoomInput::Erased(part)),
+            RoomMessage::ErasurePartDone(part) => self.take(&myself, actor, RoomInput::ErasurePartDone(part)),
             RoomMessage::DeletedErased { left } => {
                 self.take(&myself, actor, RoomInput::DeletedErased { left })
             }
@@ -440,8 +442,8 @@ impl RoomActor {
             RoomInput::WriterLoaded { .. }
             | RoomInput::TargetLoaded { .. }
             | RoomInput::AppendPermitted
-            | RoomInput::Retained(_)
-            | RoomInput::Erased(_)
+            | RoomInput::RetentionPartDone(_)
+            | RoomInput::ErasurePartDone(_)
             | RoomInput::Appended { .. }
             | RoomInput::DeletedErased { .. }
             | RoomInput::AppendRefused(_) => {}

@@ -243,7 +243,7 @@ impl Hand {
     async fn append_permit(&self) -> Option<AppendPermit> {
         let Self::Store(store, _) = self else { return None };
         match store.try_append_permit() {
-            Some(turn) => Some(turn),
+            Some(permit) => Some(permit),
             None => Some(store.append_permit().await),
         }
     }
@@ -427,7 +427,7 @@ async fn talk(
             queue.came.notified().await;
             continue;
         }
-        let turn = hand.append_permit().await;
+        let permit = hand.append_permit().await;
         let most = usize::try_from(group.min(hand.most())).unwrap();
         let came: Vec<Instant> = {
             let mut waiting = queue.waiting.lock().unwrap();
@@ -435,7 +435,7 @@ async fn talk(
             waiting.drain(..count).collect()
         };
         hand = hand.append(came.len() as u64).await;
-        drop(turn);
+        drop(permit);
         done.writes.fetch_add(1, Relaxed);
         done.messages.fetch_add(came.len() as u64, Relaxed);
         times.extend(came.iter().map(Instant::elapsed));

@@ -40,7 +40,7 @@ pub(crate) use claim::derive_again;
 pub use confirm::confirm;
 pub use handover::{HandOver, take_over};
 
-/// The right to append to a room, until another owner claims it. It exists only in memory: after a restart the room has
+/// What an owner needs to append to a room, until another one claims it. It exists only in memory: after a restart the room has
 /// to be claimed again.
 #[derive(Debug)]
 pub struct Ownership {
@@ -60,7 +60,7 @@ pub struct Ownership {
 /// The state of a room after a successful claim.
 #[derive(Debug)]
 pub struct RecoveredRoom {
-    /// The right to append.
+    /// The ownership of the room.
     pub ownership: Box<Ownership>,
     /// The newest [`crate::log::RECENT_ROWS`] rows, and all rows that the writer marks don't include yet, in rising
     /// order.

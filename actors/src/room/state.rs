@@ -198,9 +198,9 @@ impl RoomState {
                 return self.append_next_group(true, out);
             }
             RoomInput::Retain { reply } => self.start_retention(reply, out),
-            RoomInput::Retained(part) => self.retention_part_done(part, out),
+            RoomInput::RetentionPartDone(part) => self.retention_part_done(part, out),
             RoomInput::Erase { user, reply } => self.erase(user, reply, out),
-            RoomInput::Erased(part) => self.erasure_part_done(part, now, out),
+            RoomInput::ErasurePartDone(part) => self.erasure_part_done(part, now, out),
             RoomInput::Appended { marked_upto } => {
                 let is_new_bucket = retention::begins_a_bucket(&self.in_flight);
                 self.commit(out);

@@ -34,8 +34,8 @@ const ERASE_AGAIN_AFTER: Duration = Duration::from_secs(5);
 impl RoomActor {
     pub(super) fn request_append_permit(&self, myself: &ActorRef<RoomMessage>, actor: &mut RoomActorState) {
         let store = Arc::clone(&self.context.environment.store);
-        if let Some(turn) = store.try_append_permit() {
-            return self.append_permitted(myself, actor, turn);
+        if let Some(permit) = store.try_append_permit() {
+            return self.append_permitted(myself, actor, permit);
         }
         let myself = myself.clone();
         tokio::spawn(async move { myself.cast(RoomMessage::AppendPermitted(store.append_permit().await)) });
@@ -45,12 +45,12 @@ impl RoomActor {
         &self,
         myself: &ActorRef<RoomMessage>,
         actor: &mut RoomActorState,
-        turn: AppendPermit,
+        permit: AppendPermit,
     ) {
-        actor.turn = Some(turn);
+        actor.append_permit = Some(permit);
         self.decide(myself, actor, RoomInput::AppendPermitted);
         // Returned to the store if there was nothing to append.
-        actor.turn = None;
+        actor.append_permit = None;
     }
 
     pub(super) fn append(
@@ -61,15 +61,15 @@ impl RoomActor {
         traces: &[TraceContext],
     ) {
         let Phase::Serving { ownership, .. } = &mut actor.phase else { return };
-        let owned = ownership.take().expect("the state has one append in flight at most");
+        let ownership = ownership.take().expect("the state has one append in flight at most");
         let (environment, myself) = (self.context.environment.clone(), myself.clone());
         let batch = AppendBatch { rows, write_id: environment.random.bits(), derived };
-        let (turn, span) = (actor.turn.take(), self.begin_append_span(traces, batch.rows.len()));
+        let (permit, span) = (actor.append_permit.take(), self.begin_append_span(traces, batch.rows.len()));
         let counters = Arc::clone(&self.context.audiences.counters);
         tokio::spawn(async move {
             let (entries, began) = (batch.rows.len(), Instant::now());
-            let end = owned.append(&*environment.store, batch).await;
-            drop(turn);
+            let end = ownership.append(&*environment.store, batch).await;
+            drop(permit);
             counters.appended(entries, began.elapsed(), &end);
             let trace = span.context();
             spans::end_append_span(span, &end);
@@ -84,7 +84,7 @@ impl RoomActor {
         actor: &mut RoomActorState,
         end: AppendResult,
     ) {
-        let (input, back) = match end {
+        let (input, returned) = match end {
             AppendResult::Committed(ownership) => {
                 (Some(RoomInput::Appended { marked_upto: ownership.marks_upto() }), Some(ownership))
             }
@@ -105,9 +105,9 @@ impl RoomActor {
                 (None, None)
             }
         };
-        let is_owner = back.is_some() && !actor.is_replaced;
+        let is_owner = returned.is_some() && !actor.is_replaced;
         if let Phase::Serving { ownership, state } = &mut actor.phase {
-            *ownership = back;
+            *ownership = returned;
             state.set_owner(is_owner);
         }
         if let Some(input) = input {

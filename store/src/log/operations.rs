@@ -11,7 +11,7 @@ use crate::{StoreError, members::DerivedUpdates, row_ranges};
 /// A task that reads from the store several times in sequence. It returns its result through a channel of its own.
 pub type ReadTask = Pin<Box<dyn Future<Output = ()> + Send>>;
 
-/// Permission for one append, until it is dropped. A store whose conditional writes slow each other down issues few.
+/// A permit for one append, until it is dropped. A store whose conditional writes slow each other down issues few.
 #[derive(Debug, Default)]
 pub struct AppendPermit {
     _permit: Option<tokio::sync::OwnedSemaphorePermit>,
@@ -84,13 +84,13 @@ pub trait RoomLog: Send + Sync {
         owner: u128,
     ) -> Result<CasOutcome, StoreError>;
 
-    /// Permission for an append, if one is available at once. Otherwise, rooms collect further messages while they
+    /// A permit for an append, if one is available at once. Otherwise, rooms collect further messages while they
     /// wait.
     fn try_append_permit(&self) -> Option<AppendPermit> {
         Some(AppendPermit::default())
     }
 
-    /// Waits for permission, first come, first served.
+    /// Waits for a permit, first come, first served.
     async fn append_permit(&self) -> AppendPermit {
         AppendPermit::default()
     }

@@ -21,15 +21,16 @@ use crate::{
     session::Refusal,
     users::unread::EVERYBODY,
 };
+
 /// Appending and committing.
 impl RoomState {
     /// Starts the next append. A group that is logged needs a permit: while the room waits for it, the group grows.
-    pub(super) fn append_next_group(&mut self, has_turn: bool, out: &mut Vec<RoomOutput>) {
+    pub(super) fn append_next_group(&mut self, has_permit: bool, out: &mut Vec<RoomOutput>) {
         while self.is_owner && self.in_flight.is_empty() {
             let Some(first) = self.queue.front() else { return };
             let durability = self.durability();
             let is_logged = durability == Durability::Durable || first.change.is_some();
-            if is_logged && !has_turn {
+            if is_logged && !has_permit {
                 if !std::mem::replace(&mut self.is_permit_requested, true) {
                     out.push(RoomOutput::RequestAppendPermit);
                 }

@@ -53,11 +53,11 @@ pub(crate) enum RoomInput {
     /// Apply the retention policy. Without `reply`, the room itself looks whether something is due.
     Retain { reply: Option<Responder<RetentionOutcome>> },
     /// The store has finished a part of the retention run.
-    Retained(Result<RemovedEntries, StoreError>),
+    RetentionPartDone(Result<RemovedEntries, StoreError>),
     /// Remove everything that this user has written.
     Erase { user: UserId, reply: Responder<Erased> },
     /// The store has finished a part of the erasure.
-    Erased(Result<ErasedPart, EraseError>),
+    ErasurePartDone(Result<ErasedPart, EraseError>),
     /// The group is in the log. Up to `marked_upto` the store's marks of writers are complete.
     Appended { marked_upto: Seq },
     /// A run over deleted content has ended. It has to be repeated for these entries.
@@ -116,8 +116,8 @@ impl RoomInput {
             | Self::TargetLoaded { .. }
             | Self::AppendPermitted
             | Self::Retain { reply: None }
-            | Self::Retained(_)
-            | Self::Erased(_)
+            | Self::RetentionPartDone(_)
+            | Self::ErasurePartDone(_)
             | Self::Appended { .. }
             | Self::DeletedErased { .. }
             | Self::AppendRefused(_) => false,
@@ -128,7 +128,7 @@ impl RoomInput {
 /// An output, which the actor carries out.
 #[derive(Debug)]
 pub(crate) enum RoomOutput {
-    /// Request the right to append; answered by `AppendPermitted`. Until then the group grows.
+    /// Request a permit to append; answered by `AppendPermitted`. Until then the group grows.
     RequestAppendPermit,
     /// Append these rows; answered by `Appended` or `AppendRefused`. `traces` belong to the traced sends among them.
     Append { rows: Vec<Row>, derived: DerivedUpdates, traces: Vec<TraceContext> },
@@ -153,13 +153,13 @@ pub(crate) enum RoomOutput {
     AnswerCommand { to: CommandResponder, result: Result<RoomRecord, Refusal> },
     /// Answer a reader.
     AnswerReader { to: Responder<Page>, page: Result<Page, Refusal> },
-    /// Run one step of retention; answered by `Retained`.
+    /// Run one step of retention; answered by `RetentionPartDone`.
     Retain,
     /// Drop entries below this one from all memory.
     DropBelow { below: Seq },
     /// Answer a retention request.
     AnswerRetention { to: Responder<RetentionOutcome>, result: Result<RetentionOutcome, Refusal> },
-    /// Remove what this user has written from these entries; answered by `Erased`.
+    /// Remove what this user has written from these entries; answered by `ErasurePartDone`.
     Erase { user: UserId, after: Seq, upto: Seq },
     /// Remove the content of these deleted entries from the log, which has their deletions up to `upto`; answered by
     /// `DeletedErased`.
