@@ -44,7 +44,6 @@ use std::{
 
 use protocol::Kind;
 
-pub(crate) use self::connection::End;
 use self::{
     event::{Event, Step},
     random::Random,

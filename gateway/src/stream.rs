@@ -34,15 +34,57 @@ const WRITE_BUFFER: usize = 4 * 1024;
 /// A WebSocket over a [`SocketStream`].
 pub(crate) type WebSocket = WebSocketStream<SocketStream>;
 
+/// A connection without TLS, which session and outbox share.
+pub(crate) trait PlainSocket: SocketWriter {
+    /// Reads nothing at the end of the stream.
+    fn poll_read(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>>;
+
+    /// Ready when a write may take bytes.
+    fn poll_write_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>>;
+
+    /// Closes the writing half.
+    fn shut_down(&self);
+
+    /// Discards unsent bytes, at the latest when the socket is dropped.
+    fn reset_on_drop(&self);
+}
+
+impl PlainSocket for TcpStream {
+    fn poll_read(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
+        loop {
+            ready!(self.poll_read_ready(context))?;
+            match self.try_read(buffer.initialize_unfilled()) {
+                Ok(count) => {
+                    buffer.advance(count);
+                    return Poll::Ready(Ok(()));
+                }
+                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
+                Err(error) => return Poll::Ready(Err(error)),
+            }
+        }
+    }
+
+    fn poll_write_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+        Self::poll_write_ready(self, context)
+    }
+
+    fn shut_down(&self) {
+        // It fails if the client has gone already.
+        let _ = socket2::SockRef::from(self).shutdown(std::net::Shutdown::Write);
+    }
+
+    fn reset_on_drop(&self) {
+        // If it fails, the kernel frees the bytes after a timeout.
+        let _ = socket2::SockRef::from(self).set_linger(Some(Duration::ZERO));
+    }
+}
+
 /// A connection with or without TLS.
 pub(crate) enum Transport {
     /// The outbox writes to it as well.
-    Plain(Arc<TcpStream>),
+    Plain(Arc<dyn PlainSocket>),
     /// Only the session can write through TLS.
     Tls(Box<TlsStream<TcpStream>>),
-    /// A connection of the simulation.
-    #[cfg(test)]
-    Simulated(Arc<crate::simulation::End>),
 }
 
 impl Transport {
@@ -51,39 +93,13 @@ impl Transport {
         match self {
             Self::Plain(socket) => Some(socket.clone()),
             Self::Tls(_) => None,
-            #[cfg(test)]
-            Self::Simulated(end) => Some(end.clone()),
         }
     }
 
-    fn reset_on_drop(&self) {
-        let socket = match self {
-            Self::Plain(socket) => socket,
-            Self::Tls(stream) => stream.get_ref().0,
-            #[cfg(test)]
-            Self::Simulated(end) => return end.reset(),
-        };
-        // If it fails, the kernel frees the bytes after a timeout.
-        let _ = socket2::SockRef::from(socket).set_linger(Some(Duration::ZERO));
-    }
-
     fn poll_read(&mut self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
-        let socket = match self {
-            Self::Plain(socket) => socket,
-            Self::Tls(stream) => return Pin::new(stream.as_mut()).poll_read(context, buffer),
-            #[cfg(test)]
-            Self::Simulated(end) => return end.poll_read_shared(context, buffer),
-        };
-        loop {
-            ready!(socket.poll_read_ready(context))?;
-            match socket.try_read(buffer.initialize_unfilled()) {
-                Ok(count) => {
-                    buffer.advance(count);
-                    return Poll::Ready(Ok(()));
-                }
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                Err(error) => return Poll::Ready(Err(error)),
-            }
+        match self {
+            Self::Plain(socket) => socket.poll_read(context, buffer),
+            Self::Tls(stream) => Pin::new(stream.as_mut()).poll_read(context, buffer),
         }
     }
 }
@@ -114,14 +130,8 @@ impl SocketStream {
     /// lost.
     pub(crate) fn poll_flush_outbox(&mut self, context: &mut Context<'_>) -> (usize, Poll<()>) {
         match &mut self.transport {
-            Transport::Plain(socket) => {
-                flush_plain(|context| socket.poll_write_ready(context), &self.outbox, context)
-            }
+            Transport::Plain(socket) => flush_plain(&**socket, &self.outbox, context),
             Transport::Tls(stream) => flush_tls(stream, &self.outbox, context),
-            #[cfg(test)]
-            Transport::Simulated(end) => {
-                flush_plain(|context| end.poll_write_ready(context), &self.outbox, context)
-            }
         }
     }
 
@@ -142,33 +152,30 @@ impl SocketStream {
     pub(crate) fn poll_shut_down(&mut self, context: &mut Context<'_>) -> Poll<()> {
         match &mut self.transport {
             Transport::Plain(socket) => {
-                // It fails if the client has gone already.
-                let _ = socket2::SockRef::from(socket.as_ref()).shutdown(std::net::Shutdown::Write);
+                socket.shut_down();
                 Poll::Ready(())
             }
             Transport::Tls(stream) => Pin::new(stream.as_mut()).poll_shutdown(context).map(drop),
-            #[cfg(test)]
-            Transport::Simulated(end) => {
-                end.shut_down();
-                Poll::Ready(())
-            }
         }
     }
 
     /// Resets the connection when it is dropped, so that the kernel frees what a client does not read.
     pub(crate) fn reset_on_drop(&self) {
-        self.transport.reset_on_drop();
+        match &self.transport {
+            Transport::Plain(socket) => socket.reset_on_drop(),
+            Transport::Tls(stream) => stream.get_ref().0.reset_on_drop(),
+        }
     }
 }
 
 fn flush_plain(
-    is_ready: impl Fn(&mut Context<'_>) -> Poll<io::Result<()>>,
+    socket: &dyn PlainSocket,
     outbox: &SocketOutbox,
     context: &mut Context<'_>,
 ) -> (usize, Poll<()>) {
     let mut written = 0;
     loop {
-        match is_ready(context) {
+        match socket.poll_write_ready(context) {
             Poll::Pending => return (written, Poll::Pending),
             Poll::Ready(Ok(())) => {}
             Poll::Ready(Err(_)) => {

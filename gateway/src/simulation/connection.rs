@@ -11,7 +11,7 @@ use std::{
 
 use tokio::io::{AsyncRead, AsyncWrite, ReadBuf};
 
-use crate::outbox::SocketWriter;
+use crate::{outbox::SocketWriter, stream::PlainSocket};
 
 /// Bytes on their way in one direction: as much as a small send buffer holds.
 const CAPACITY: usize = 16 * 1024;
@@ -102,12 +102,10 @@ impl End {
     fn is_dead(&self, wires: &Wires) -> bool {
         wires.is_broken || wires.is_lost && self.number == 0
     }
+}
 
-    pub(crate) fn poll_read_shared(
-        &self,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
+impl PlainSocket for End {
+    fn poll_read(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         let mut wires = self.connection.wires();
         if self.is_dead(&wires) {
             return Poll::Ready(Err(io::ErrorKind::ConnectionReset.into()));
@@ -128,7 +126,7 @@ impl End {
         Poll::Ready(Ok(()))
     }
 
-    pub(crate) fn poll_write_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
+    fn poll_write_ready(&self, context: &mut Context<'_>) -> Poll<io::Result<()>> {
         let mut wires = self.connection.wires();
         if self.is_dead(&wires) {
             return Poll::Ready(Err(io::ErrorKind::BrokenPipe.into()));
@@ -141,13 +139,12 @@ impl End {
         Poll::Pending
     }
 
-    /// Says that nothing more will be written.
-    pub(crate) fn shut_down(&self) {
+    fn shut_down(&self) {
         self.connection.change(|wires| wires.pipes[1 - self.number].is_closed = true);
     }
 
-    /// Breaks the connection for both ends.
-    pub(crate) fn reset(&self) {
+    /// Breaks the connection for both ends, at once.
+    fn reset_on_drop(&self) {
         self.connection.cut();
     }
 }
@@ -181,7 +178,7 @@ impl AsyncRead for End {
         context: &mut Context<'_>,
         buffer: &mut ReadBuf<'_>,
     ) -> Poll<io::Result<()>> {
-        self.poll_read_shared(context, buffer)
+        PlainSocket::poll_read(&*self, context, buffer)
     }
 }
 

@@ -246,5 +246,5 @@ async fn upgrade(end: End) -> Option<(Transport, Encoding)> {
         Ok(response)
     };
     let socket = accept_hdr_async(end, answer).await.ok()?;
-    Some((Transport::Simulated(Arc::new(socket.into_inner())), encoding))
+    Some((Transport::Plain(Arc::new(socket.into_inner())), encoding))
 }
