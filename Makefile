@@ -21,6 +21,7 @@
 # make bad-input    sends 10 million broken inputs to two servers, and checks that other users notice nothing
 # make fuzz         tries the decoders of outside bytes with random input that follows their code, a minute each
 # make simulation   simulates a cluster with faults from 1,000 seeds, and checks what clients saw
+# make simulation-bugs  the same, and expects that it finds deliberate bugs
 # make power-loss   cuts the power of a server with SQLite 1,000 times, and looks for what was acknowledged
 # make surface      adds new public names to those that must stay (before a release)
 # make bench        runs the benchmarks and writes their tables into docs/benchmarks.md
@@ -35,7 +36,7 @@ NODE_LEAST := 18
 DATA ?= data
 
 .PHONY: run cluster image dist test-fast test test-programs test-long test-update deploy-check deploy-test proxy-test firefox-test chaos
-.PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation lint check check-sources
+.PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
 .PHONY: image-test package-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
 
@@ -95,7 +96,8 @@ test-update: rust web cassandra s3
 CHAOS ?=
 BUILT := $(or $(CARGO_TARGET_DIR),target)/debug
 # With a test, dependencies have the same features as for `make test`, and are not compiled again.
-BUILD_CHAOS := cargo build --workspace --locked --bin rookery --bin rookery-chaos --bin rookery-test-cassandra --test histories
+CHAOS_PROGRAMS := build --workspace --locked --bin rookery --bin rookery-chaos --bin rookery-test-cassandra --test histories
+BUILD_CHAOS := cargo $(CHAOS_PROGRAMS)
 
 deploy-check: rust
 	$(BUILD_CHAOS)
@@ -134,9 +136,8 @@ chaos-smoke: rust cassandra faults
 	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --minutes 0.5 \
 		--faults kill,pause,isolate,one-way,database-cut $(CHAOS)
 
-# Builds with tests have the deliberate bugs of store/src/bugs.rs, and others don't.
 chaos-bugs: rust cassandra faults
-	$(BUILD_CHAOS)
+	scripts/with-bugs $(CHAOS_PROGRAMS)
 	$(BUILT)/rookery-chaos bugs --program $(BUILT)/rookery $(CHAOS)
 
 # Options of the command, such as POWER_LOSS="--cuts 100 --synchronous normal".
@@ -165,14 +166,19 @@ SIMULATION ?= ROOKERY_SEEDS=1000 ROOKERY_STEPS=10000
 # Only our own crates are optimised for it. With these packages, dependencies have the same features as for `make test`, and are
 # not compiled again.
 SIMULATED := protocol client cluster actors gateway
+SIMULATE := test --locked --lib --package rookery-gateway --package rookery --package rookery-push --package rookery-protocol \
+	$(SIMULATED:%=--config profile.dev.package.rookery-%.opt-level=2) -- --nocapture promises_hold_while
+
 simulation: rust
-	$(SIMULATION) cargo test --locked --lib --package rookery-gateway --package rookery --package rookery-push \
-		--package rookery-protocol $(SIMULATED:%=--config profile.dev.package.rookery-%.opt-level=2) \
-		-- --nocapture promises_hold_while
+	$(SIMULATION) cargo $(SIMULATE)
+
+simulation-bugs: rust
+	$(SIMULATION) scripts/with-bugs $(SIMULATE) --include-ignored deliberate_bugs_are_found a_failing_run_is_shortened
 
 lint: rust web shellcheck
 	cargo fmt --all -- --check
 	shellcheck $(shell grep -l '^#!/bin/sh' .ci/* scripts/* deploy/make-secrets deploy/debian/*)
+	patch --dry-run --silent --strip 1 <tests/chaos/bugs.patch
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	cd client-web && npm run check
 

@@ -171,9 +171,9 @@ fn promises_hold_while_clients_servers_network_and_database_fail() {
     }
 }
 
-/// Without debug assertions there are no such bugs. Those that are missing here are found by `make chaos-bugs`.
-#[cfg(debug_assertions)]
+/// Those that are missing here are found by `make chaos-bugs`.
 #[test]
+#[ignore = "needs a build with the deliberate bugs: make simulation-bugs"]
 fn deliberate_bugs_are_found() {
     const SEEDS: u64 = 8;
     const STEPS: usize = 300;
@@ -194,8 +194,8 @@ fn deliberate_bugs_are_found() {
     }
 }
 
-#[cfg(debug_assertions)]
 #[test]
+#[ignore = "needs a build with the deliberate bugs: make simulation-bugs"]
 fn a_failing_run_is_shortened() {
     let (long, bug) = (steps(1, 300), Some("skipped-entry"));
     let wrong = run(1, &long, bug).wrong;

@@ -45,11 +45,6 @@ use std::process::ExitCode;
 use clap::Parser;
 use telemetry::output;
 
-#[cfg(all(feature = "deliberate-bugs", not(debug_assertions)))]
-compile_error!(
-    "the feature `deliberate-bugs` is for tests: servers for users are built without debug assertions"
-);
-
 fn main() -> ExitCode {
     let code = cli::Cli::parse().run().unwrap_or_else(|error| {
         output::stderr().print(&format!("rookery: {error:#}"));

@@ -21,7 +21,7 @@
 //! * [`notifications`]: what users want to be notified of, and where;
 //! * `search`: how people find rooms and each other, with [`fold()`], which makes texts comparable;
 //! * [`copy`]: copies everything from one store to another;
-//! * [`folder`]: the data folder and its lock; [`metrics`]: response times and errors; [`bugs`]: for tests;
+//! * [`folder`]: the data folder and its lock; [`metrics`]: response times and errors;
 //! * [`memory`], [`sqlite`] and [`scylla`]: the implementations. All pass the suite in `tests/contract`.
 //!
 //! ```text
@@ -33,7 +33,6 @@
 pub mod accounts;
 pub mod audit;
 mod backoff;
-pub mod bugs;
 pub mod copy;
 pub mod deleted;
 pub mod emails;

@@ -17,7 +17,6 @@ use tokio::sync::oneshot;
 
 use crate::{
     Store, StoreError,
-    bugs::{self, Bug},
     deleted::{deleted_entries, withhold_deleted},
     log::{DURABLE_INCARNATION, Row, newest_bucket},
     members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
@@ -231,14 +230,8 @@ pub async fn page(
 ) -> Result<Page, ReadError> {
     let readable = Readable::of(store, user, read_as, room).await?;
     let range = ReadableRange { room, lowest: readable.first(), head: readable.head() };
-    let mut rows = range.rows(store, from, limit.clamp(1, PAGE_ENTRIES)).await?;
-    let mut deleted = deleted_entries(store, room, &rows, range.head).await?;
-    if bugs::is_on(Bug::ShownDeletion) {
-        deleted.clear();
-    }
-    if bugs::is_on(Bug::ShortPage) && rows.len() > 2 {
-        rows.remove(1);
-    }
+    let rows = range.rows(store, from, limit.clamp(1, PAGE_ENTRIES)).await?;
+    let deleted = deleted_entries(store, room, &rows, range.head).await?;
     let shown = |row: &Row| restricted(withhold_deleted(to_entry(row, Some(user)), &deleted), range.lowest);
     Ok(Page {
         id: None,

@@ -17,7 +17,6 @@ use protocol::{
     entry::{Mask, Membership, MembershipChange, RoomChange},
     server::{Ack, Reset, Typing},
 };
-use store::bugs::{self, Bug};
 
 use super::{
     batch::{FrameBuilder, OutgoingBatch, ack_session, push_ack, settle},
@@ -274,7 +273,7 @@ impl AudienceState {
         self.head = batch.last;
         batch.entries.into_iter().for_each(|entry| self.replay.push(entry));
         batch.dead.into_iter().for_each(|session| self.leave(session));
-        if let Some((user, code)) = batch.removed.filter(|_| !bugs::is_on(Bug::KeptMember)) {
+        if let Some((user, code)) = batch.removed {
             self.evict(|session| session.user == user, code);
         }
         if batch.room_deleted {
@@ -392,10 +391,6 @@ impl Member {
     }
 
     fn fall_behind(&mut self, room: RoomId, head: Seq) {
-        if bugs::is_on(Bug::SilentOverflow) {
-            self.at = head;
-            return;
-        }
         self.is_live = false;
         self.session.outbox.notify(Notice::Behind { room, at: self.at, head });
     }

@@ -9,11 +9,7 @@ use std::{collections::HashSet, sync::Arc, time::Duration};
 
 use protocol::{ErrorCode, Seq};
 use ractor::ActorRef;
-use store::{
-    StoreError,
-    bugs::{self, Bug},
-    owner,
-};
+use store::{StoreError, owner};
 use tokio::time::{Instant, timeout};
 
 use super::{
@@ -98,8 +94,7 @@ impl RoomActor {
         upto: Seq,
     ) {
         let waiting = Waiting { what, upto };
-        let is_shared = self.context.environment.store.is_shared() && !bugs::is_on(Bug::StaleAnswer);
-        if waiting.what.is_confirmed() || !is_shared {
+        if waiting.what.is_confirmed() || !self.context.environment.store.is_shared() {
             return self.await_append(myself, actor, waiting);
         }
         actor.confirmations.next.push(waiting);

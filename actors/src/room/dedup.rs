@@ -7,10 +7,7 @@
 use std::collections::{HashMap, VecDeque};
 
 use protocol::{Kind, Millis, Seq, UserId, WriterId};
-use store::{
-    bugs::{self, Bug},
-    log::{Row, WriterMark},
-};
+use store::log::{Row, WriterMark};
 
 use crate::messages::NewEntry;
 
@@ -109,7 +106,7 @@ impl Writers {
         for mark in marks {
             writers.load(mark.writer, Some(*mark));
         }
-        for row in rows.iter().filter(|row| row.n > 0 && !bugs::is_on(Bug::ForgottenRepeats)) {
+        for row in rows.iter().filter(|row| row.n > 0) {
             let writer = writers.writers.entry(row.writer).or_default();
             writer.user = Some(row.from);
             writer.accepted = writer.accepted.max(row.n);
@@ -152,9 +149,6 @@ impl Writers {
         if writer.user.is_some_and(|user| user != entry.user) {
             return SendStatus::OtherUser;
         }
-        if entry.n > writer.accepted && bugs::is_on(Bug::AnyOrder) {
-            return SendStatus::Next;
-        }
         if entry.n > writer.accepted + 1 || entry.n == 0 {
             return SendStatus::OutOfOrder { expected: writer.accepted + 1 };
         }
@@ -167,7 +161,6 @@ impl Writers {
             }
             Some(RecentSend { answer: Some((seq, at)), .. }) => SendStatus::Committed { seq: *seq, at: *at },
             Some(_) => SendStatus::Pending,
-            None if bugs::is_on(Bug::ForgottenRepeats) => SendStatus::Next,
             None => SendStatus::Stored((entry.n == writer.accepted).then_some(writer.newest)),
         }
     }

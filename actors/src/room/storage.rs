@@ -10,7 +10,6 @@ use protocol::{RoomId, Seq, UserId, WriterId};
 use ractor::ActorRef;
 use store::{
     Store, StoreError,
-    bugs::{self, Bug},
     erasure::{self, EraseError},
     group_names,
     groups::is_group,
@@ -93,7 +92,6 @@ impl RoomActor {
                 (Some(RoomInput::AppendRefused(error)), Some(ownership))
             }
             AppendResult::Fenced { committed } => {
-                let committed = committed || bugs::is_on(Bug::IgnoredFence);
                 tracing::info!(room.id = %self.id, committed, "another owner has the room");
                 if let (false, Phase::Serving { state, .. }) = (committed, &mut actor.phase) {
                     state.return_group();

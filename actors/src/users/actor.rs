@@ -11,10 +11,7 @@ use protocol::{
     CloseCode, Millis, RoomId, Seq, ServerFrame, SessionId, UserId, client::PresenceStatus, server::OwnStatus,
 };
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use store::{
-    Store,
-    bugs::{self, Bug},
-};
+use store::Store;
 use tokio::{sync::oneshot, time::Instant};
 
 use self::state::{UserOutput, UserState};
@@ -276,9 +273,6 @@ impl UserActor {
     }
 
     fn show(&self, status: PresenceStatus) {
-        if bugs::is_on(Bug::UnseenUser) {
-            return;
-        }
         let (user, at) = (self.id, self.environment.clock.now());
         match self.remote().peers() {
             Some(peers) => peers.show(user, status, at),

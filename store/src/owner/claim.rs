@@ -6,7 +6,6 @@ use super::{ClaimError, Ownership, RecoveredRoom, derived_from_rows, newest_of_e
 use crate::{
     RoomLog, StoreError,
     backoff::Backoff,
-    bugs::{self, Bug},
     log::{BUCKET_ROWS, BucketHeader, CasOutcome, MessageCounts, RECENT_ROWS, Row, newest_bucket},
     members::DerivedUpdates,
 };
@@ -134,7 +133,7 @@ impl Claimant<'_> {
 
 /// The epoch of the next owner, which keeps out the one before.
 pub(super) fn epoch_after(epoch: u64) -> u64 {
-    epoch + u64::from(!bugs::is_on(Bug::SameEpoch))
+    epoch + 1
 }
 
 const fn initial_header(nonce: u128) -> BucketHeader {

@@ -1,5 +1,5 @@
 //! Proves that a run finds what it should: servers with a deliberate bug have to break the promise that the bug is about. The
-//! bugs are those of `store/src/bugs.rs`; builds for tests have them.
+//! bugs are those of `tests/chaos/bugs.patch`.
 
 use std::{
     fs::File,
@@ -57,7 +57,7 @@ const CASES: [Case; 9] = [
 /// What `rookery-chaos bugs` takes.
 #[derive(Debug, clap::Args)]
 pub struct BugOptions {
-    /// The program `rookery`, built with the feature `deliberate-bugs`.
+    /// The program `rookery`, built by `scripts/with-bugs`.
     #[arg(long)]
     program: PathBuf,
     /// The bugs, separated by commas. Default: all.

@@ -2,7 +2,6 @@
 
 use bytes::Bytes;
 use protocol::{ErrorCode, Seq, ServerFrame, SessionId};
-use store::bugs::{self, Bug};
 
 use super::{AudienceState, Member};
 use crate::{
@@ -43,8 +42,7 @@ impl AudienceState {
         session.outbox.notify(Notice::Opened { room: self.frames.room });
         self.leave(session.id);
         self.index.insert(session.id, self.members.len());
-        let at = start + u64::from(bugs::is_on(Bug::SkippedEntry));
-        self.members.push(Member { session, at, first, is_live: false });
+        self.members.push(Member { session, at: start, first, is_live: false });
         let newest = self.members.len() - 1;
         self.go_live(newest);
     }

@@ -8,7 +8,6 @@ use protocol::{
 };
 use store::{
     StoreError,
-    bugs::{self, Bug},
     members::{MemberState, RoomRecord},
 };
 use telemetry::TraceContext;
@@ -42,9 +41,6 @@ impl RoomState {
                 let traced = self.in_flight.iter().filter(|waiting| waiting.entry.trace.is_sampled());
                 let traces = traced.map(|waiting| waiting.entry.trace).collect();
                 out.push(RoomOutput::Append { rows, derived, traces });
-                if bugs::is_on(Bug::EarlyAck) || bugs::is_on(Bug::EarlyDelivery) {
-                    self.answer_early(out);
-                }
                 return;
             }
             self.commit(out);
@@ -151,18 +147,6 @@ impl RoomState {
             }
             Some((entry, None)) if entry.masked == Some(Mask::Deleted) => {}
             Some((_, None)) | None => deletions.is_incomplete = true,
-        }
-    }
-
-    /// Two of the bugs for tests: tells of a group whose append has only begun.
-    fn answer_early(&mut self, out: &mut Vec<RoomOutput>) {
-        if bugs::is_on(Bug::EarlyDelivery) {
-            let entries = self.in_flight.iter().map(PendingEntry::to_entry).collect();
-            return out.push(RoomOutput::Deliver(Delivery { entries, ..Delivery::only_acks(Vec::new()) }));
-        }
-        for waiting in &mut self.in_flight {
-            let ack = waiting.ack(self.id);
-            out.extend(waiting.replies.drain(..).map(|to| RoomOutput::Ack { to, ack }));
         }
     }
 

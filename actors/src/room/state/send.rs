@@ -10,7 +10,6 @@ use protocol::{
 };
 use store::{
     StoreError,
-    bugs::{self, Bug},
     log::WriterMark,
     members::{MemberRecord, RoomRecord},
 };
@@ -87,7 +86,6 @@ impl RoomState {
                     waiting.add_reply(send.reply);
                 }
             }
-            SendStatus::Committed { .. } if bugs::is_on(Bug::UnansweredRepeat) => {}
             SendStatus::Committed { seq, at } => {
                 let ack = Ack { room: self.id, writer: send.entry.writer, n: send.entry.n, seq, at };
                 out.push(RoomOutput::Ack { to: send.reply, ack });
@@ -130,10 +128,6 @@ impl RoomState {
         }
         match self.check(&send, now) {
             Err(refusal) => {
-                if bugs::is_on(Bug::StoredRefusal) {
-                    let unanswered = ReplyTo::Request(tokio::sync::oneshot::channel().0);
-                    self.enqueue(SendRequest::new(send.entry.clone(), unanswered, None), now);
-                }
                 self.refuse(send, refusal, out);
             }
             Ok(SendCheck::Allowed) => {
