@@ -1,4 +1,4 @@
-# make run          runs a server with its web client on http://127.0.0.1:8080/
+# make run          runs a server with its web client on http://127.0.0.1:8080/; optimised with PROFILE=release
 # make cluster      runs three servers as a cluster on ports 8081 to 8083, with a database
 # make lint         checks formatting, lints and types
 # make test-fast    lints and unit tests; needs no browser, Java or Prometheus
@@ -34,19 +34,24 @@
 SHELL := /bin/sh
 NODE_LEAST := 18
 DATA ?= data
+# The build of `make run` and `make cluster`: quick to compile, or `release`.
+PROFILE := quick
+PROGRAMS := $(or $(CARGO_TARGET_DIR),target)/$(PROFILE)
 
-.PHONY: run cluster image dist test-fast test test-programs test-long test-update deploy-check deploy-test proxy-test firefox-test chaos
+.PHONY: program run cluster image dist test-fast test test-programs test-long test-update deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
 .PHONY: image-test package-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
 
-run: rust web
-	cargo build --release --locked
-	ROOKERY__STORE__FOLDER="$(DATA)" target/release/rookery serve
+program: rust web
+	cargo build --profile $(PROFILE) --locked
+
+run: program
+	ROOKERY__STORE__FOLDER="$(DATA)" $(PROGRAMS)/rookery serve
 
 cluster: rust web cassandra
-	cargo build --release --locked --package rookery --package rookery-test-cassandra
-	target/release/rookery-test-cassandra scripts/cluster target/release/rookery "$(DATA)/cluster"
+	cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra
+	$(PROGRAMS)/rookery-test-cassandra scripts/cluster $(PROGRAMS)/rookery "$(DATA)/cluster"
 
 image:
 	scripts/image
@@ -121,7 +126,7 @@ firefox-test: rust web firefox
 
 NODES := 18.20.5 20.20.2 22.22.3
 
-readme-test: dist
+readme-test: dist program
 	@scripts/need python3 python3
 	nodes=$$(for version in $(NODES); do scripts/node $$version || exit; done) && cd client-web \
 		&& ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_TEST_NODES="$$(echo $$nodes)" npm run test:integration -- readmes
