@@ -39,7 +39,6 @@ pub mod environment;
 mod flush_scheduler;
 #[cfg(fuzzing)]
 pub mod fuzzing;
-mod head_update;
 mod inbound;
 mod local_sessions;
 mod messages;
@@ -47,6 +46,7 @@ pub mod peers;
 mod recent;
 mod remote;
 mod room;
+mod room_counts;
 pub mod rooms;
 pub mod session;
 mod start;

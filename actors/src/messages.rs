@@ -14,7 +14,7 @@ use tokio::sync::oneshot;
 
 use crate::{
     admission::AdmissionPermit,
-    head_update::Deletions,
+    room_counts::Deletions,
     session::{Notice, Refusal, Session},
 };
 

@@ -62,7 +62,9 @@ use crate::{
     remote::{RemoteNodes, receipts::CommitTimes},
     session::{Notice, Refusal},
     users::{
+        authors::AuthorMarks,
         presence::{PresenceHandle, PresenceMessage},
+        threads::ThreadChanges,
         unread::UnreadHandle,
     },
 };
@@ -172,6 +174,8 @@ pub(crate) struct RoomContext {
     pub(crate) claims: Semaphore,
     pub(crate) audiences: Audiences,
     pub(crate) unread: UnreadHandle,
+    pub(crate) author_marks: AuthorMarks,
+    pub(crate) threads: ThreadChanges,
     pub(crate) presence: PresenceHandle,
     pub(crate) rooms: Arc<RoomMap>,
     pub(crate) supervisor: ActorCell,

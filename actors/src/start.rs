@@ -22,7 +22,9 @@ use crate::{
     users::{
         Users,
         actor::map::UserMap,
+        authors::AuthorMarks,
         presence::{PresenceActor, PresenceHandle},
+        threads::ThreadChanges,
         unread::UnreadHandle,
     },
 };
@@ -80,10 +82,8 @@ impl Actors {
         }));
         let users = start_users(environment, &parent, remote, presence, unread).await?;
         let sweeper = tokio::spawn(sweep(rooms.clone()));
-        let marking = tokio::spawn(users.unread.authors.clone().run(users.clone()));
-        let replies = users.unread.replies.clone().run(users.clone());
-        let deleted = users.unread.deleted.clone().run(users.clone());
-        let telling = tokio::spawn(async move { _ = futures_util::future::join(replies, deleted).await });
+        let marking = tokio::spawn(rooms.context.author_marks.clone().run(users.clone()));
+        let telling = tokio::spawn(rooms.context.threads.clone().run(users.clone()));
         let inbound = Inbound { rooms: rooms.clone(), users: users.clone() };
         let ticking = inbound.start();
         Ok(Self { rooms, users, inbound, root, sweeper, marking, telling, ticking })
@@ -97,7 +97,7 @@ impl Actors {
         children.drain_children_and_wait(Some(deadline)).await;
         self.marking.abort();
         self.telling.abort();
-        self.users.unread.authors.clone().finish(&self.users, deadline).await;
+        self.rooms.context.author_marks.finish(&self.users, deadline).await;
         self.root.stop(None);
     }
 }
@@ -150,6 +150,8 @@ async fn start_rooms(
         claims,
         audiences,
         unread,
+        author_marks: AuthorMarks::default(),
+        threads: ThreadChanges::default(),
         presence,
         rooms: map,
         supervisor: supervisor.get_cell(),

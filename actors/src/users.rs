@@ -125,7 +125,7 @@ impl Users {
 
     /// Sends a stored read mark to the user's sessions.
     pub(crate) fn show_read_mark(&self, user: UserId, room: RoomId, seq: Seq) {
-        self.unread.read(user, room, seq);
+        self.unread.mark_read(user, room, seq);
         self.announce_read(user, room, seq);
     }
 

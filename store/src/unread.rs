@@ -1,7 +1,7 @@
 //! Counts the messages behind a read mark that are not deleted.
 //!
-//! Each row has the number of messages up to it, so two rows give the messages between them. A deletion does not lower
-//! these numbers: that would be wrong for those who have read the message. Each reader subtracts the deleted messages
+//! Each row has its totals, the number of messages up to it, so two rows give the messages between them. A deletion does not
+//! lower the totals: that would be wrong for those who have read the message. Each reader subtracts the deleted messages
 //! behind their own mark instead. What a deleted row has counted for is the difference to the row before it, also after its
 //! body is gone.
 

@@ -5,7 +5,6 @@ use telemetry::TraceContext;
 
 use super::Inbound;
 use crate::{
-    head_update::{Deletions, HeadUpdate},
     peers::{self, PeerId},
     remote::wire::PeerMessage,
     room::RoomMessage,
@@ -95,25 +94,12 @@ impl Inbound {
                 users.registered(user.0, session.0, refusal.map(Refusal::from));
             }
             PeerMessage::UserUpdate { user, nodes, status } => users.home_updated(user.0, nodes, status),
-            PeerMessage::Heads { rooms } => {
-                for (room, head) in rooms {
-                    let update = HeadUpdate { head, ..HeadUpdate::default() };
-                    users.unread.remote_head_changed(room.0, update, false);
-                }
-            }
+            PeerMessage::Heads { rooms } => users.unread.heads_received(rooms),
             PeerMessage::CountedHeads { heads } => {
-                let tells_deletions = remote.knows(peer, peers::CHANGES);
-                for head in heads {
-                    users.unread.remote_head_changed(head.room.0, head.into(), tells_deletions);
-                }
+                users.unread.counted_heads_received(heads, remote.knows(peer, peers::CHANGES));
             }
             PeerMessage::Deletions { head, messages, is_incomplete } => {
-                let (room, deletions) = (head.room.0, Deletions { messages, is_incomplete });
-                users.unread.remote_head_changed(
-                    room,
-                    HeadUpdate { deletions, ..HeadUpdate::from(head) },
-                    true,
-                );
+                users.unread.deletions_received(head, messages, is_incomplete);
             }
             PeerMessage::ProfileChanged { user } => users.show_changed_profile(user.0),
             PeerMessage::PreferencesChanged { user } => users.show_changed_preferences(user.0),

@@ -14,13 +14,9 @@ use protocol::{
     server::{Ack, Gap, Opened, Reset},
 };
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
-use store::{log::MessageCounts, members::MemberState};
+use store::members::MemberState;
 
-use crate::{
-    head_update::{Deletions, HeadUpdate},
-    peers::PeerId,
-    session::Refusal,
-};
+use crate::{peers::PeerId, session::Refusal};
 
 /// An id as its 16 bytes. (Its own serialised form is text, for clients.)
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -110,13 +106,13 @@ pub(crate) enum PeerMessage<'a> {
     Registered { user: User, session: Socket, refusal: Option<WireRefusal> },
     /// From a user's home: how many nodes share the user's rate limit, and the user's own status if it has changed.
     UserUpdate { user: User, nodes: u16, status: Option<PresenceStatus> },
-    /// To all nodes: the newest entries of rooms.
+    /// To all nodes that don't know [`crate::peers::COUNTED_HEADS`]: the heads of rooms.
     Heads { rooms: Vec<(Room, Seq)> },
     /// To all nodes: a user's membership in a room has changed.
     Member { room: Room, user: User, state: WireMemberState, head: Seq },
     /// To all nodes: these sessions end.
     SignOut { user: User, device: Option<RawId<DeviceId>>, all_but: bool, code: u16 },
-    /// To all nodes: the newest entries of rooms, for nodes that know [`crate::peers::COUNTED_HEADS`].
+    /// To all nodes that know [`crate::peers::COUNTED_HEADS`]: the heads of rooms with their totals.
     CountedHeads { heads: Vec<WireHead> },
     /// To all nodes that know [`crate::peers::THREADS`]: what is new in a thread, for these users.
     Thread { room: Room, root: Seq, head: Option<Seq>, read: Option<Seq>, users: Vec<User> },
@@ -128,7 +124,7 @@ pub(crate) enum PeerMessage<'a> {
     RequestReceipt { room: Room, seq: Seq },
     /// To an owner that knows [`crate::peers::RECEIPTS`]: this entry has reached the sending node now.
     Receipt { room: Room, seq: Seq },
-    /// To all nodes that know [`crate::peers::CHANGES`]: the [`Deletions`] of a room, with its newest entry.
+    /// To all nodes that know [`crate::peers::CHANGES`]: the deleted messages of a room, with its head.
     Deletions { head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool },
     /// To all nodes that know [`crate::peers::CHANGES`]: a user's profile has changed.
     ProfileChanged { user: User },
@@ -142,34 +138,14 @@ pub(crate) enum PeerMessage<'a> {
     AdmitFrom { admission: WireAdmission, first: Seq },
 }
 
-/// What has changed in a room since the nodes were last told.
+/// A [`crate::room_counts::HeadUpdate`] without its deletions, in a fixed layout. `users/unread/exchange.rs` converts it.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct WireHead {
     pub(crate) room: Room,
-    pub(crate) head: Seq,
-    messages: u64,
-    room_mentions: u64,
-    mentioned: Vec<(User, Seq)>,
-}
-
-impl WireHead {
-    pub(crate) fn new(room: RoomId, update: &HeadUpdate) -> Self {
-        let MessageCounts { messages, room_mentions } = update.counts.unwrap_or_default();
-        let mentioned = update.mentioned.iter().map(|(user, seq)| (RawId(*user), *seq)).collect();
-        Self { room: RawId(room), head: update.head, messages, room_mentions, mentioned }
-    }
-}
-
-impl From<WireHead> for HeadUpdate {
-    fn from(head: WireHead) -> Self {
-        let WireHead { head, messages, room_mentions, mentioned, .. } = head;
-        Self {
-            head,
-            counts: Some(MessageCounts { messages, room_mentions }),
-            mentioned: mentioned.into_iter().map(|(user, seq)| (user.0, seq)).collect(),
-            deletions: Deletions::default(),
-        }
-    }
+    pub(crate) seq: Seq,
+    pub(crate) messages: u64,
+    pub(crate) room_mentions: u64,
+    pub(crate) mentioned: Vec<(User, Seq)>,
 }
 
 /// A request to receive a room.

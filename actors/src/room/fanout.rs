@@ -16,10 +16,10 @@ use super::{
     state::RoomState,
 };
 use crate::{
-    head_update::{Deletions, HeadUpdate, MAX_MENTIONED},
     messages::{AdmittedSession, CommittedMessages, Delivery, ReplyTo, RoomSnapshot},
     peers::{FIRST_READABLE, PeerId, Priority, RECEIPTS},
     remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
+    room_counts::{Deletions, HeadUpdate, MAX_MENTIONED, RoomCounts},
 };
 
 /// Longest time from the last entry of an owner to the next owner, in milliseconds. Sessions have read older entries from the
@@ -60,18 +60,17 @@ impl RoomActor {
 
     /// Announces what follows from the newest entries: the last owner may have ended before it did.
     fn announce_newest(&self, state: &RoomState, derived: &DerivedUpdates) {
-        let unread = &self.context.unread;
         for mark in &derived.author_marks {
-            unread.authors.sent(mark.user, self.id, mark.seq);
+            self.context.author_marks.sent(mark.user, self.id, mark.seq);
         }
         for reply in &derived.participants {
-            unread.replies.replied(self.id, reply.root, reply.seq, reply.author);
+            self.context.threads.replied(self.id, reply.root, reply.seq, reply.author);
         }
         let mentioned = derived.mentions.iter().map(|mention| (mention.user, mention.seq));
         let mentioned = mentioned.take(MAX_MENTIONED).collect();
         let deletions = Deletions { messages: Vec::new(), is_incomplete: !derived.deletions.is_empty() };
-        let update = HeadUpdate { head: state.head(), counts: Some(state.counts()), mentioned, deletions };
-        unread.head_changed(self.id, update);
+        let head = RoomCounts::new(state.head(), state.counts());
+        self.context.unread.head_changed(self.id, HeadUpdate { head, mentioned, deletions });
         self.context.changed_rooms.add(self.id);
     }
 
@@ -154,13 +153,11 @@ impl RoomActor {
 
     /// Has authors told that they have read these entries, and followers of replies in their threads.
     fn tell_users(&self, entries: &[Entry]) {
-        let unread = &self.context.unread;
         for entry in entries {
             if ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()) {
-                unread.authors.sent(entry.from, self.id, entry.seq);
+                self.context.author_marks.sent(entry.from, self.id, entry.seq);
             }
-            unread.replies.sent(self.id, entry);
-            unread.deleted.sent(self.id, entry);
+            self.context.threads.sent(self.id, entry);
         }
     }
 
@@ -182,15 +179,13 @@ impl RoomActor {
         spans::link_order_spans(&mut delivery);
         let mentioned = std::mem::take(&mut delivery.mentioned);
         let deletions = std::mem::take(&mut delivery.deletions);
-        let counts = Some(state.counts());
+        let head = RoomCounts::new(state.head(), state.counts());
         if state.durability() == Durability::Durable {
             self.tell_users(&delivery.entries);
             self.index(&mut actor.bucket_indexer, &delivery.entries);
             self.context.changed_rooms.add(self.id);
         }
-        self.context
-            .unread
-            .head_changed(self.id, HeadUpdate { head: state.head(), counts, mentioned, deletions });
+        self.context.unread.head_changed(self.id, HeadUpdate { head, mentioned, deletions });
         self.pass_on_messages(state, &delivery.entries);
         self.context.audiences.counters.entries.add(delivery.entries.len() as u64);
         let remote_acks = take_remote_acks(&mut delivery.acks);

@@ -4,7 +4,7 @@
 //! mark is valid within one incarnation.
 
 use protocol::{ErrorCode, Incarnation, RoomId, Seq, UserId, entry::Durability, server::Page};
-use store::{marks, members::UserRoom};
+use store::{StoreError, log::MessageCounts, marks, members::UserRoom};
 
 use super::Rooms;
 use crate::{
@@ -23,16 +23,15 @@ impl Rooms {
     /// # Errors
     /// When the store fails, or the owner of an ephemeral room can't be reached.
     pub async fn read_position(&self, user: UserId, mine: &UserRoom) -> Result<ReadPosition, Refusal> {
-        let (store, room) = (&self.context.environment.store, mine.room.room);
+        let room = mine.room.room;
         if mine.room.durability == Durability::Ephemeral {
             let page = self.recent_page(user, room, None, 1).await?;
             return self.position_in_page(user, mine, &page).await;
         }
-        let head = store.heads(&[room]).await.map_err(|error| store_is_away(&error))?;
-        self.position_at(user, mine, head.first().copied().unwrap_or(0), Incarnation(0)).await
+        self.durable_position(user, mine).await.map_err(|error| store_is_away(&error))
     }
 
-    /// The same for a caller who has just read the newest page.
+    /// The same in an ephemeral room, for a caller who has just read the newest page.
     ///
     /// # Errors
     /// When the store fails.
@@ -42,42 +41,28 @@ impl Rooms {
         mine: &UserRoom,
         page: &Page,
     ) -> Result<ReadPosition, Refusal> {
-        self.position_at(user, mine, page.head, page.incarnation).await
+        let mark = self.stored_mark(user, marks_of(mine.room.room)).await;
+        let read = from_stored(page.incarnation, mark.map_err(|error| store_is_away(&error))?).min(page.head);
+        Ok(ReadPosition { head: page.head, read, unread: page.head - read, mentions: 0 })
     }
 
-    async fn position_at(
-        &self,
-        user: UserId,
-        mine: &UserRoom,
-        head: Seq,
-        incarnation: Incarnation,
-    ) -> Result<ReadPosition, Refusal> {
-        let is_ephemeral = mine.room.durability == Durability::Ephemeral;
-        let key = if is_ephemeral { marks_of(mine.room.room) } else { mine.room.room };
-        let marks = self.context.environment.store.read_marks(user, &[key]).await;
-        let mark = marks.map_err(|error| store_is_away(&error))?.first().copied().unwrap_or(0);
-        if is_ephemeral {
-            let read = from_stored(incarnation, mark).min(head);
-            return Ok(ReadPosition { head, read, unread: head - read, mentions: 0 });
-        }
-        let position = self.count_unread(user, mine.room.room, mark.max(mine.unread_after())).await?;
-        Ok(ReadPosition { head, ..position })
+    async fn durable_position(&self, user: UserId, mine: &UserRoom) -> Result<ReadPosition, StoreError> {
+        let (store, room) = (&*self.context.environment.store, mine.room.room);
+        let head = self.stored_head(room).await?;
+        let mark = self.stored_mark(user, room).await?.max(mine.unread_after());
+        let (read, log) = marks::count_unread(store, user, &[(room, mark)]).await?.pop().unwrap_or_default();
+        let MessageCounts { messages: unread, room_mentions } = log.unread();
+        let by_name = if unread > 0 { store.mentions_in(user, room).await? } else { Vec::new() };
+        let by_name = by_name.iter().filter(|seq| **seq > read && !log.deleted.contains(**seq)).count();
+        Ok(ReadPosition { head, read, unread, mentions: (room_mentions + by_name as u64).min(unread) })
     }
 
-    /// The messages behind a read mark, and those of them that mention the user or everybody.
-    async fn count_unread(&self, user: UserId, room: RoomId, mark: Seq) -> Result<ReadPosition, Refusal> {
-        let store = &self.context.environment.store;
-        let counted = marks::count_unread(&**store, user, &[(room, mark)]).await;
-        let (read, log) = counted.map_err(|error| store_is_away(&error))?.pop().unwrap_or_default();
-        let (head, unread) = (log.head, log.unread());
-        if unread.messages == 0 {
-            return Ok(ReadPosition { head, read, unread: 0, mentions: 0 });
-        }
-        let by_name = store.mentions_in(user, room).await.map_err(|error| store_is_away(&error))?;
-        let by_name =
-            by_name.iter().filter(|seq| **seq > read && !log.deleted.contains(**seq)).count() as u64;
-        let mentions = (unread.room_mentions + by_name).min(unread.messages);
-        Ok(ReadPosition { head, read, unread: unread.messages, mentions })
+    async fn stored_head(&self, room: RoomId) -> Result<Seq, StoreError> {
+        Ok(self.context.environment.store.heads(&[room]).await?.first().copied().unwrap_or(0))
+    }
+
+    async fn stored_mark(&self, user: UserId, room: RoomId) -> Result<Seq, StoreError> {
+        Ok(self.context.environment.store.read_marks(user, &[room]).await?.first().copied().unwrap_or(0))
     }
 
     /// The messages that would be unread if the user's mark were at `after`, as far as the user may read them.
@@ -117,8 +102,7 @@ impl Rooms {
             let stored = store.put_read_mark(user, marks_of(room), mark).await;
             from_stored(page.incarnation, stored.map_err(|error| store_is_away(&error))?)
         } else {
-            let head = store.heads(&[room]).await.map_err(|error| store_is_away(&error))?;
-            let mark = seq.min(head.first().copied().unwrap_or(0));
+            let mark = seq.min(self.stored_head(room).await.map_err(|error| store_is_away(&error))?);
             store.put_read_mark(user, room, mark).await.map_err(|error| store_is_away(&error))?
         };
         users.show_read_mark(user, room, seq);

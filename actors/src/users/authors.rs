@@ -52,7 +52,7 @@ impl AuthorMarks {
     }
 
     /// Tells of the last marks before the node stops, without waiting for the store to derive them.
-    pub(crate) async fn finish(self, users: &Users, deadline: Duration) {
+    pub(crate) async fn finish(&self, users: &Users, deadline: Duration) {
         self.0.alter_all(|_, untold| Untold { oldest: untold.newest, is_due: true, ..untold });
         if timeout(deadline, self.tell_all(users)).await.is_err() {
             tracing::debug!("some authors find their last messages unread until they connect again");

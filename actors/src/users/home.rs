@@ -242,7 +242,7 @@ impl Users {
     }
 
     pub(crate) fn read_elsewhere(&self, peer: PeerId, user: UserId, room: RoomId, seq: Seq, from_home: bool) {
-        self.unread.read(user, room, seq);
+        self.unread.mark_read(user, room, seq);
         if !from_home {
             self.map.read(user, room, seq, Some(peer));
         }

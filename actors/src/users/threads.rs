@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use dashmap::{DashMap, DashSet};
-use futures_util::{StreamExt, stream};
+use futures_util::{StreamExt, future::join, stream};
 use protocol::{Entry, Kind, RoomId, Seq, UserId, server::ThreadHead, threads::ThreadReply};
 use store::{StoreError, threads::followers_who_may_read};
 use tokio::time::interval;
@@ -21,40 +21,13 @@ const CONCURRENT: usize = 16;
 /// Attempts for one reply while the store fails or lags: five minutes or more. Then followers find it when they list their threads.
 const MAX_ATTEMPTS: u32 = 600;
 
-/// The newest reply of threads in the rooms of this node, until their followers were told.
+/// What has changed in the threads of this node's rooms, until their followers were told. Cheap to clone.
 #[derive(Clone, Default)]
-pub(crate) struct NewReplies(Arc<DashMap<(RoomId, Seq), NewReply>>);
-
-/// Entries that were deleted in the rooms of this node, until the followers of their threads were told. Emptied with each tick.
-#[derive(Clone, Default)]
-pub(crate) struct DeletedEntries(Arc<DashSet<(RoomId, Seq)>>);
-
-impl DeletedEntries {
-    /// Notes a stored entry, if it is a deletion.
-    pub(crate) fn sent(&self, room: RoomId, entry: &Entry) {
-        if let (Kind::Deletion, Some(target)) = (&entry.kind, entry.target) {
-            self.0.insert((room, target));
-        }
-    }
-
-    /// Tells followers until the task is aborted.
-    pub(crate) async fn run(self, users: Users) {
-        let mut ticks = interval(TELL_EVERY);
-        loop {
-            ticks.tick().await;
-            let mut deleted = Vec::new();
-            self.0.retain(|entry| {
-                deleted.push(*entry);
-                false
-            });
-            let mut threads = BTreeSet::new();
-            for (room, seq) in deleted {
-                if let Err(error) = users.tell_of_deleted_reply(room, seq, &mut threads).await {
-                    tracing::debug!(%error, "followers find that a reply is deleted when they list their threads");
-                }
-            }
-        }
-    }
+pub(crate) struct ThreadChanges {
+    /// The newest reply of each thread, by room and root.
+    replies: Arc<DashMap<(RoomId, Seq), NewReply>>,
+    /// Deleted entries, which may be replies. Emptied with each tick.
+    deleted: Arc<DashSet<(RoomId, Seq)>>,
 }
 
 #[derive(Clone, Copy)]
@@ -64,37 +37,63 @@ struct NewReply {
     attempts: u32,
 }
 
-impl NewReplies {
-    /// Notes a stored entry, if it is a reply in a thread.
+impl ThreadChanges {
+    /// Notes a stored entry, if it is a reply in a thread or a deletion.
     pub(crate) fn sent(&self, room: RoomId, entry: &Entry) {
-        let Some(body) = &entry.body else { return };
-        if let Some(ThreadReply { root, .. }) = ThreadReply::of(&entry.kind, entry.target, body) {
+        if let Some(body) = &entry.body
+            && let Some(ThreadReply { root, .. }) = ThreadReply::of(&entry.kind, entry.target, body)
+        {
             self.replied(room, root, entry.seq, entry.from);
+        }
+        if let (Kind::Deletion, Some(target)) = (&entry.kind, entry.target) {
+            self.deleted.insert((room, target));
         }
     }
 
     /// Notes a stored reply in the thread of `root`.
     pub(crate) fn replied(&self, room: RoomId, root: Seq, seq: Seq, author: UserId) {
-        self.0.insert((room, root), NewReply { seq, author, attempts: 0 });
+        self.replies.insert((room, root), NewReply { seq, author, attempts: 0 });
     }
 
     /// Tells followers until the task is aborted.
     pub(crate) async fn run(self, users: Users) {
+        join(self.tell_of_replies(&users), self.tell_of_deletions(&users)).await;
+    }
+
+    async fn tell_of_replies(&self, users: &Users) {
         let mut ticks = interval(TELL_EVERY);
         loop {
             ticks.tick().await;
-            let threads: Vec<_> = self.0.iter().map(|thread| *thread.key()).collect();
-            let threads = threads.into_iter().filter_map(|thread| self.0.remove(&thread));
+            let threads: Vec<_> = self.replies.iter().map(|thread| *thread.key()).collect();
+            let threads = threads.into_iter().filter_map(|thread| self.replies.remove(&thread));
             let tell = async |(thread, reply): (_, NewReply)| {
                 let is_told = users.tell_followers(thread, reply).await.unwrap_or_else(|error| {
                     tracing::debug!(%error, "can't read the followers of a thread: trying again");
                     false
                 });
                 if !is_told && reply.attempts < MAX_ATTEMPTS {
-                    self.0.entry(thread).or_insert(NewReply { attempts: reply.attempts + 1, ..reply });
+                    self.replies.entry(thread).or_insert(NewReply { attempts: reply.attempts + 1, ..reply });
                 }
             };
             stream::iter(threads).for_each_concurrent(CONCURRENT, tell).await;
+        }
+    }
+
+    async fn tell_of_deletions(&self, users: &Users) {
+        let mut ticks = interval(TELL_EVERY);
+        loop {
+            ticks.tick().await;
+            let mut deleted = Vec::new();
+            self.deleted.retain(|entry| {
+                deleted.push(*entry);
+                false
+            });
+            let mut threads = BTreeSet::new();
+            for (room, seq) in deleted {
+                if let Err(error) = users.tell_of_deleted_reply(room, seq, &mut threads).await {
+                    tracing::debug!(%error, "followers find that a reply is deleted when they list their threads");
+                }
+            }
         }
     }
 }

@@ -14,9 +14,9 @@ use telemetry::TraceContext;
 
 use super::{RoomState, io::RoomOutput, send::refused};
 use crate::{
-    head_update::Deletions,
     messages::{Delivery, NewEntry},
     room::{pending, pending::PendingEntry},
+    room_counts::Deletions,
     session::Refusal,
     users::unread::EVERYBODY,
 };

@@ -22,7 +22,6 @@ use store::{
 use telemetry::TraceContext;
 
 use crate::{
-    head_update::HeadUpdate,
     messages::{NewEntry, NewRoom, RetentionOutcome, RoomCommand},
     peers::{self, PeerId},
     remote::{
@@ -32,6 +31,7 @@ use crate::{
             WireOpen, WireRegistration, WireSend, WireSendRefusal, WireSnapshot,
         },
     },
+    room_counts::{HeadUpdate, RoomCounts},
     session::Refusal,
 };
 
@@ -119,8 +119,8 @@ fn listener(number: u64) -> PeerId {
 fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
     let (room, user, device) = (RawId(ROOM), RawId(ANN), RawId(DEVICE));
     let (session, writer) = (RawId(SESSION), RawId(WRITER));
-    let counts = Some(MessageCounts { messages: 804, room_mentions: 805 });
-    let update = HeadUpdate { head: 803, counts, mentioned: vec![(ANN, 806)], ..HeadUpdate::default() };
+    let head = RoomCounts::new(803, MessageCounts { messages: 804, room_mentions: 805 });
+    let update = HeadUpdate { mentioned: vec![(ANN, 806)], ..HeadUpdate::new(head) };
     let acks = || {
         let ack = Ack { room: ROOM, writer: WRITER, n: 401, seq: 402, at: 403 };
         vec![WireAck::new(SESSION, 2, &ack), WireAck::new(SESSION, 3, &Ack { n: 404, ..ack })]

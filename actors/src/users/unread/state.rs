@@ -1,9 +1,10 @@
-//! Which users want to know of which rooms, and how far they have read. All sessions of a user share it.
+//! The heads of the rooms in which connected users are members, and the read marks of these users. An unread count is the
+//! difference of the two.
 //!
-//! [`reading`]: how users come and go, and what the store says of them. [`deletions`]: which messages don't count any more.
+//! [`loading`]: how users come and go, and get their rooms. [`deletions`]: which messages don't count any more.
 
 mod deletions;
-mod reading;
+mod loading;
 #[cfg(test)]
 mod tests;
 
@@ -11,64 +12,49 @@ use std::collections::{BTreeSet, HashMap, HashSet, hash_map::Entry};
 
 use protocol::{
     ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId,
-    server::{Head, Heads as HeadsFrame, ReadMark},
+    server::{Head, Heads, ReadMark, ThreadHead},
 };
-use store::{
-    log::{LogCounts, MessageCounts},
-    members::MemberState,
-    unread::DeletedMessages,
-};
+use store::{log::LogCounts, members::MemberState, unread::DeletedMessages};
 
-use self::reading::{Outdated, Pending};
-pub(crate) use self::{
-    deletions::DeletionLookup,
-    reading::{ConnectAction, ReadingOutcome, UserRooms},
-};
+use self::loading::{Load, Outdated};
+use super::query::{Answer, MarkLookup, Query};
 use crate::{
-    head_update::{HeadUpdate, MAX_MENTIONED},
-    session::Session,
+    room_counts::{HeadUpdate, MAX_MENTIONED, RoomCounts},
+    session::{FrameClass, Notice, Session},
 };
 
-/// A room of a user.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct UserRoom {
-    pub(crate) room: RoomId,
-    /// Everything up to here is read.
-    pub(crate) mark: Seq,
-    pub(crate) log: LogCounts,
-    /// Whether the room counts its entries anew when it restarts. All of them count as messages.
-    pub(crate) is_ephemeral: bool,
+/// What the actor has to do, in this order.
+#[derive(Debug)]
+pub(super) enum Output {
+    Push(Session, ServerFrame, FrameClass),
+    Notify(Session, Notice),
+    /// Its answer goes to [`UnreadState::answered`].
+    Query(Query),
+    /// The user has read the messages up to here that mention them by name.
+    DeleteMentions {
+        user: UserId,
+        room: RoomId,
+        upto: Seq,
+    },
 }
 
-/// A user whose unread messages in a room have to be read from the store.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct Uncounted {
-    pub(crate) user: UserId,
-    pub(crate) room: RoomId,
-    pub(crate) mark: Seq,
-    /// Whether the mark has moved, so that all sessions are told.
-    pub(crate) is_new_mark: bool,
-}
-
-/// The heads that have changed, by session, and whose messages the store has to count first.
-pub(crate) type News = (Vec<(Session, Vec<Head>)>, Vec<Uncounted>);
-
-/// Users who are connected, or away for a moment.
+/// Users who are connected, or away for a moment, and their rooms.
 #[derive(Default)]
-pub(crate) struct UnreadState {
+pub(super) struct UnreadState {
     users: HashMap<UserId, ConnectedUser>,
-    rooms: HashMap<RoomId, RoomHead>,
+    rooms: HashMap<RoomId, WatchedRoom>,
+    /// Rooms of which sessions have to be told.
     news: HashSet<RoomId>,
-    /// Rooms whose deleted messages have to be read from the store.
+    /// Rooms whose deleted messages have to be looked up.
     deletion_lookups: HashSet<RoomId>,
     /// Unread messages that mention a user by name.
     mentions: HashMap<(UserId, RoomId), BTreeSet<Seq>>,
     /// What has changed in this node's rooms since the other nodes were told.
-    pub(super) for_others: HashMap<RoomId, HeadUpdate>,
-    /// What has changed lately in rooms that nobody here was known to be in.
+    for_others: HashMap<RoomId, HeadUpdate>,
+    /// What has changed lately, and before that, in rooms that nobody here was known to be in.
     unwatched: [HashMap<RoomId, HeadUpdate>; 2],
     outdated: Outdated,
-    /// Counts connections and requests to the store, to tell which came first.
+    /// Counts connections and loads, to tell which came first.
     events: u64,
     /// Whether there are no other nodes, of which something could be missed.
     is_alone: bool,
@@ -76,12 +62,12 @@ pub(crate) struct UnreadState {
 
 #[derive(Default)]
 struct ConnectedUser {
-    sockets: Vec<UnreadSession>,
-    rooms: Vec<WatchedRoom>,
-    /// Whether the rooms were read from the store.
-    is_known: bool,
-    /// The request to the store that is under way.
-    pending: Option<Box<Pending>>,
+    sessions: Vec<UnreadSession>,
+    memberships: Vec<Membership>,
+    /// Whether the user's rooms were loaded.
+    is_loaded: bool,
+    /// The load that is under way.
+    load: Option<Box<Load>>,
 }
 
 struct UnreadSession {
@@ -92,378 +78,379 @@ struct UnreadSession {
     waits_since: Option<u64>,
 }
 
-struct WatchedRoom {
+#[derive(Clone, Copy)]
+struct Membership {
     room: RoomId,
-    mark: Seq,
-    /// The messages up to `mark`; `None` until the store has counted them.
-    read: Option<MessageCounts>,
+    mark: RoomCounts,
 }
 
+/// A room with members on this node.
 #[derive(Default)]
-struct RoomHead {
-    head: Seq,
-    /// The messages up to `head`, if they are known.
-    counts: Option<MessageCounts>,
-    /// The deleted messages behind the marks of `users`, and maybe earlier ones.
+struct WatchedRoom {
+    head: RoomCounts,
+    members: HashSet<UserId>,
+    /// The deleted messages behind the marks of `members`, and maybe earlier ones.
     deleted: DeletedMessages,
     /// The newest head that came without all its deletions.
     incomplete_at: Seq,
-    /// The same when the last lookup began that the store has answered.
+    /// The same when the last lookup began that was answered.
     looked_up_at: Seq,
-    users: HashSet<UserId>,
+    /// Whether the room counts its entries anew when it restarts. All of them count as messages.
     is_ephemeral: bool,
 }
 
-/// Unread messages of a user in a room, and those of them that mention the user.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-struct Unread {
-    messages: u64,
-    mentions: u64,
-}
-
-impl RoomHead {
-    /// `None` if the store has to count them. `by_name` are those that mention the user by name.
-    fn unread(&self, seen: &WatchedRoom, by_name: usize) -> Option<Unread> {
-        let entries = self.head.saturating_sub(seen.mark);
-        if entries == 0 || self.is_ephemeral {
-            return Some(Unread { messages: entries, mentions: 0 });
-        }
-        let new = self.counts?.since(seen.read?).since(self.deleted.between(seen.mark, self.head));
-        let messages = new.messages.min(entries);
-        Some(Unread { messages, mentions: (new.room_mentions + by_name as u64).min(messages) })
-    }
-}
-
+/// What the state knows.
 impl UnreadState {
     /// `is_alone`: whether there are no other nodes.
-    pub(crate) fn new(is_alone: bool) -> Self {
+    pub(super) fn new(is_alone: bool) -> Self {
         Self { is_alone, ..Self::default() }
     }
 
-    /// The rooms of a user. Those whose messages have to be counted follow with the next news.
-    fn heads_of(&mut self, user: UserId) -> Vec<Head> {
-        let rooms = self.users.get(&user).into_iter().flat_map(|reader| &reader.rooms);
-        let (mut heads, mut uncounted) = (Vec::new(), Vec::new());
-        for seen in rooms {
-            match self.head_of(user, seen) {
-                Some(head) => heads.push(head),
-                None => uncounted.push(seen.room),
+    /// Takes the answer to an [`Output::Query`].
+    pub(super) fn answered(&mut self, answer: Answer, out: &mut Vec<Output>) {
+        match answer {
+            Answer::Rooms { user, number, loaded } => self.load_ended(user, number, loaded, out),
+            Answer::Marks(lookups, Some(logs)) => {
+                lookups.into_iter().zip(logs).for_each(|(lookup, log)| self.mark_found(lookup, &log, out));
+            }
+            Answer::Marks(mut lookups, None) => {
+                lookups.retain(|lookup| self.is_current(lookup));
+                look_up_marks(lookups, out);
+            }
+            Answer::Deletions(lookups, Some(logs)) => self.deletions_found(&lookups, &logs, out),
+            Answer::Deletions(lookups, None) => {
+                self.deletion_lookups.extend(lookups.iter().map(|lookup| lookup.room));
             }
         }
-        self.news.extend(uncounted);
-        heads
     }
 
-    /// A room as its user is told of it; `None` if the store has to count its messages first.
-    fn head_of(&self, user: UserId, seen: &WatchedRoom) -> Option<Head> {
-        let room = self.rooms.get(&seen.room)?;
-        let Unread { messages, mentions } = self.unread(user, seen)?;
-        Some(Head { room: seen.room, head: room.head, unread: messages, mentions })
+    /// A room's head with the user's unread count. `None` if the user is no member, or totals are missing.
+    fn unread(&self, user: UserId, room: RoomId) -> Option<Head> {
+        self.count(user, self.membership(user, room)?)
     }
 
-    fn unread(&self, user: UserId, seen: &WatchedRoom) -> Option<Unread> {
-        let room = self.rooms.get(&seen.room)?;
-        let by_name = self.mentions.get(&(user, seen.room)).into_iter().flatten();
-        room.unread(seen, by_name.filter(|seq| !room.deleted.contains(**seq)).count())
-    }
-
-    /// The sessions of a user that know their rooms. The others may know more than this node does.
-    pub(crate) fn sessions_of(&self, user: UserId) -> impl Iterator<Item = &Session> {
-        let sockets = self.users.get(&user).into_iter().flat_map(|reader| &reader.sockets);
-        sockets.filter(|socket| socket.waits_since.is_none()).map(|socket| &socket.session)
-    }
-
-    /// One of the user's rooms, if its messages are counted.
-    pub(crate) fn head_in(&self, user: UserId, room: RoomId) -> Option<Head> {
-        let reader = self.users.get(&user)?;
-        self.head_of(user, reader.rooms.iter().find(|seen| seen.room == room)?)
-    }
-
-    /// Notes that a message mentions a user by name.
-    fn mentioned(&mut self, user: UserId, room: RoomId, seq: Seq) {
-        let Some(reader) = self.users.get_mut(&user) else { return };
-        if let Some(pending) = &mut reader.pending {
-            pending.mentioned(room, seq);
+    fn count(&self, user: UserId, Membership { room, mark }: Membership) -> Option<Head> {
+        let WatchedRoom { head, deleted, is_ephemeral, .. } = self.rooms.get(&room)?;
+        let (entries, messages) = head.since(mark);
+        if entries == 0 || *is_ephemeral {
+            return Some(Head { room, head: head.seq, unread: entries, mentions: 0 });
         }
-        if reader.see(room).is_some_and(|seen| seq > seen.mark) {
-            self.mentions.entry((user, room)).or_default().insert(seq);
-        }
+        let left = messages?.since(deleted.between(mark.seq, head.seq));
+        let by_name = self.mentions.get(&(user, room)).into_iter().flatten();
+        let by_name = by_name.filter(|seq| !deleted.contains(**seq)).count() as u64;
+        let unread = left.messages.min(entries);
+        Some(Head { room, head: head.seq, unread, mentions: (left.room_mentions + by_name).min(unread) })
     }
 
-    fn unwatch(&mut self, room: RoomId, user: UserId) {
-        self.mentions.remove(&(user, room));
-        let Some(watched) = self.rooms.get_mut(&room) else { return };
-        watched.users.remove(&user);
-        if watched.users.is_empty() {
-            self.rooms.remove(&room);
-        }
+    fn memberships(&self, user: UserId) -> impl Iterator<Item = Membership> {
+        self.users.get(&user).into_iter().flat_map(|connected| connected.memberships.iter().copied())
     }
 
-    /// Notes the newest entry of a room.
-    pub(crate) fn head_changed(&mut self, room: RoomId, update: HeadUpdate) {
+    fn membership(&self, user: UserId, room: RoomId) -> Option<Membership> {
+        self.memberships(user).find(|membership| membership.room == room)
+    }
+
+    /// The sessions of a user that were told of their rooms. The others may know more than this node does.
+    fn told_sessions(&self, user: UserId) -> impl Iterator<Item = &UnreadSession> {
+        let sessions = self.users.get(&user).into_iter().flat_map(|connected| &connected.sessions);
+        sessions.filter(|session| session.waits_since.is_none())
+    }
+
+    /// Those of them that don't have this room open.
+    fn sessions_outside(&self, user: UserId, room: RoomId) -> impl Iterator<Item = &UnreadSession> {
+        self.told_sessions(user).filter(move |session| !session.open.contains(&room))
+    }
+}
+
+/// Heads.
+impl UnreadState {
+    /// A room of this node has new entries.
+    pub(super) fn local_head_changed(&mut self, room: RoomId, update: HeadUpdate) {
+        if !self.is_alone {
+            self.for_others.entry(room).or_default().merge(update.clone());
+        }
+        self.head_changed(room, update);
+    }
+
+    /// What the other nodes have to be told.
+    pub(super) fn take_for_others(&mut self) -> impl Iterator<Item = (RoomId, HeadUpdate)> {
+        self.for_others.drain()
+    }
+
+    /// A room of another node has new entries. `tells_deletions`: whether that node tells of deleted messages.
+    pub(super) fn remote_head_changed(
+        &mut self,
+        room: RoomId,
+        mut update: HeadUpdate,
+        tells_deletions: bool,
+    ) {
+        let may_lack_some = !tells_deletions || self.outdated.concerns_everybody();
+        update.deletions.is_incomplete |= may_lack_some && self.may_have_deletions(room, update.head);
+        self.head_changed(room, update);
+    }
+
+    fn head_changed(&mut self, room: RoomId, update: HeadUpdate) {
         self.note_deletions(room, &update);
         let Some(watched) = self.rooms.get_mut(&room) else {
             self.unwatched[0].entry(room).or_default().merge(update);
             return;
         };
-        let HeadUpdate { head, counts, mentioned, .. } = update;
-        if head == watched.head && watched.counts.is_some() && mentioned.is_empty() {
+        let HeadUpdate { head, mentioned, .. } = update;
+        if head.seq == watched.head.seq && watched.head.totals.is_some() && mentioned.is_empty() {
             return; // a new owner repeats what the last one has told
         }
         self.news.insert(room);
-        if watched.is_ephemeral && head < watched.head {
+        if watched.is_ephemeral && head.seq < watched.head.seq {
             // It has restarted, and nobody has read anything of its new incarnation.
-            watched.head = head;
-            for user in &watched.users {
-                if let Some(seen) = self.users.get_mut(user).and_then(|reader| reader.see(room)) {
-                    seen.mark = 0;
+            watched.head.seq = head.seq;
+            for user in &watched.members {
+                if let Some(mark) = self.users.get_mut(user).and_then(|connected| connected.mark_in(room)) {
+                    mark.seq = 0;
                 }
             }
-        } else if head > watched.head || head == watched.head && watched.counts.is_none() {
-            (watched.head, watched.counts) = (head, counts);
+        } else {
+            watched.head.advance(head);
         }
         for (user, seq) in mentioned {
             self.mentioned(user, room, seq);
         }
     }
 
-    /// Those of these users whose messages still have to be counted.
-    pub(crate) fn still_uncounted(&mut self, mut users: Vec<Uncounted>) -> Vec<Uncounted> {
-        users.retain(|who| {
-            let reader = self.users.get_mut(&who.user);
-            reader.and_then(|reader| reader.see(who.room)).is_some_and(|seen| seen.mark == who.mark)
-        });
-        users
+    /// Notes that a message mentions a user by name.
+    fn mentioned(&mut self, user: UserId, room: RoomId, seq: Seq) {
+        let Some(connected) = self.users.get_mut(&user) else { return };
+        if let Some(load) = connected.load.as_mut().filter(|load| load.mentions.len() < MAX_MENTIONED) {
+            load.mentions.push((room, seq));
+        }
+        if connected.mark_in(room).is_some_and(|mark| seq > mark.seq) {
+            self.mentions.entry((user, room)).or_default().insert(seq);
+        }
     }
 
-    /// Takes the store's answer about a user; returns what the user's sessions are told, if the mark is still the same.
-    pub(crate) fn counted(&mut self, who: Uncounted, log: &LogCounts) -> Option<Head> {
-        let Uncounted { user, room, mark, .. } = who;
+    /// Sends what has changed since the last time. Rooms that lack deletions follow when these were looked up.
+    pub(super) fn send_news(&mut self, out: &mut Vec<Output>) {
+        let mut rooms = std::mem::take(&mut self.news);
+        rooms.retain(|room| self.rooms.get(room).is_some_and(|watched| !watched.lacks_deletions_after(0)));
+        self.send_heads(rooms, out);
+    }
+
+    /// Sends one frame to each session that is outside some of these rooms. Counts that lack totals are looked up, and follow.
+    fn send_heads(&self, rooms: impl IntoIterator<Item = RoomId>, out: &mut Vec<Output>) {
+        let mut by_session: HashMap<SessionId, (&Session, Vec<Head>)> = HashMap::new();
+        let mut lookups = Vec::new();
+        for room in rooms {
+            for &user in self.rooms.get(&room).into_iter().flat_map(|watched| &watched.members) {
+                let mut outside = self.sessions_outside(user, room).peekable();
+                let Some(membership) = outside.peek().and_then(|_| self.membership(user, room)) else {
+                    continue;
+                };
+                let Some(head) = self.count(user, membership) else {
+                    lookups.push(MarkLookup { user, room, mark: membership.mark.seq, is_new_mark: false });
+                    continue;
+                };
+                for UnreadSession { session, .. } in outside {
+                    by_session.entry(session.id).or_insert((session, Vec::new())).1.push(head);
+                }
+            }
+        }
+        look_up_marks(lookups, out);
+        for (session, heads) in by_session.into_values() {
+            out.push(Output::Push(session.clone(), heads_frame(heads), FrameClass::Ephemeral));
+        }
+    }
+
+    /// Tells these users what is new in a thread.
+    pub(super) fn thread(&self, users: &[UserId], thread: ThreadHead, out: &mut Vec<Output>) {
+        for &user in users {
+            // Clients of version 0.1.0 expect a room in each frame.
+            let Some(head) = self.unread(user, thread.room) else { continue };
+            let frame = ServerFrame::Heads(Heads { rooms: vec![head], threads: vec![thread] });
+            out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Ephemeral)));
+        }
+    }
+}
+
+/// Read marks.
+impl UnreadState {
+    /// A user has read up to this entry. Their sessions are told now, or when the count was looked up.
+    pub(super) fn mark_read(&mut self, user: UserId, room: RoomId, seq: Seq, out: &mut Vec<Output>) {
+        let Some((mark, had_mentions)) = self.advance_mark(user, room, seq) else { return };
+        let knows_deletions =
+            self.rooms.get(&room).is_some_and(|watched| !watched.lacks_deletions_after(mark));
+        match self.mark_frame(user, room).filter(|_| knows_deletions) {
+            Some(frame) => out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Answer))),
+            None => look_up_marks(vec![MarkLookup { user, room, mark, is_new_mark: true }], out),
+        }
+        if had_mentions {
+            out.push(Output::DeleteMentions { user, room, upto: mark });
+        }
+    }
+
+    /// Returns where the mark is now, and whether it has passed messages that mention the user by name.
+    fn advance_mark(&mut self, user: UserId, room: RoomId, seq: Seq) -> Option<(Seq, bool)> {
+        let connected = self.users.get_mut(&user)?;
+        if let Some(load) = &mut connected.load {
+            load.marks.insert(room, seq);
+        }
+        let (head, mark) = (self.rooms.get(&room)?.head, connected.mark_in(room)?);
+        // Marks that two nodes have passed on may overtake each other.
+        if seq > mark.seq {
+            *mark = head.at(seq);
+        }
+        let mut had_mentions = false;
+        if let Entry::Occupied(mut mentions) = self.mentions.entry((user, room)) {
+            let unread = mentions.get_mut().split_off(&(mark.seq + 1));
+            had_mentions = !mentions.insert(unread).is_empty();
+            if mentions.get().is_empty() {
+                mentions.remove();
+            }
+        }
+        Some((mark.seq, had_mentions))
+    }
+
+    /// `None` if the user is no member, or totals are missing.
+    fn mark_frame(&self, user: UserId, room: RoomId) -> Option<ServerFrame> {
+        let membership = self.membership(user, room)?;
+        let Head { unread, mentions, .. } = self.count(user, membership)?;
+        Some(ServerFrame::ReadMark(ReadMark { room, seq: membership.mark.seq, unread, mentions }))
+    }
+
+    /// Whether the user's mark is still the one that is looked up.
+    fn is_current(&self, lookup: &MarkLookup) -> bool {
+        self.membership(lookup.user, lookup.room).is_some_and(|membership| membership.mark.seq == lookup.mark)
+    }
+
+    fn mark_found(&mut self, lookup: MarkLookup, log: &LogCounts, out: &mut Vec<Output>) {
+        let MarkLookup { user, room, mark: seq, is_new_mark } = lookup;
         if self.note_log(room, log) {
             self.news.insert(room);
         }
-        let seen = self.users.get_mut(&user)?.see(room)?;
-        if seen.mark != mark {
-            return None;
+        let mark = self.users.get_mut(&user).and_then(|connected| connected.mark_in(room));
+        let Some(mark) = mark.filter(|mark| mark.seq == seq) else { return };
+        mark.totals = Some(log.read);
+        if is_new_mark {
+            let Some(frame) = self.mark_frame(user, room) else { return };
+            out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Answer)));
+        } else if let Some(head) = self.unread(user, room) {
+            let frame = heads_frame(vec![head]);
+            out.extend(self.sessions_outside(user, room).map(|to| to.push(&frame, FrameClass::Answer)));
         }
-        seen.read = Some(log.read);
-        let reader = self.users.get(&user)?;
-        self.head_of(user, reader.rooms.iter().find(|seen| seen.room == room)?)
     }
+}
 
+/// Who is in which room.
+impl UnreadState {
     /// Notes that a session has opened or closed a room.
-    pub(crate) fn open(&mut self, user: UserId, session: SessionId, room: RoomId, open: bool) {
-        let Some(reader) = self.users.get_mut(&user) else { return };
+    pub(super) fn open(&mut self, user: UserId, id: SessionId, room: RoomId, open: bool) {
+        let Some(connected) = self.users.get_mut(&user) else { return };
         // The user may have been removed since.
-        let may_open = !reader.is_known || reader.is_in(room);
-        if let Some(socket) = reader.sockets.iter_mut().find(|socket| socket.session.id == session) {
-            socket.open.retain(|other| *other != room);
+        let may_open = !connected.is_loaded || connected.is_in(room);
+        if let Some(session) = connected.sessions.iter_mut().find(|other| other.session.id == id) {
+            session.open.retain(|other| *other != room);
             if open && may_open {
                 // Most sessions have one room open.
-                socket.open.reserve_exact(1);
-                socket.open.push(room);
+                session.open.reserve_exact(1);
+                session.open.push(room);
             }
         }
     }
 
-    /// Notes a change of a user's membership; returns what their sessions are told at once.
-    pub(crate) fn member(
+    /// The entry `head` has changed a user's membership.
+    pub(super) fn member(
         &mut self,
         user: UserId,
         room: RoomId,
         state: MemberState,
         head: Seq,
-    ) -> Vec<(Session, Told)> {
+        out: &mut Vec<Output>,
+    ) {
         if !self.is_alone {
             // Two owners of a room may tell of their changes in any order. The store knows the last one.
             self.outdate_user(user);
         }
-        let Some(reader) = self.users.get_mut(&user) else { return Vec::new() };
-        if let Some(pending) = &mut reader.pending {
-            pending.changed.insert(room);
+        let Some(connected) = self.users.get_mut(&user) else { return };
+        if let Some(load) = &mut connected.load {
+            load.joined_or_left.insert(room);
         }
         let code = match state {
-            MemberState::Joined => {
-                self.joined(user, room, head);
-                return Vec::new();
-            }
+            MemberState::Joined => return self.joined(user, room, head),
             MemberState::Invited => {
-                let rooms = vec![Head { room, head, unread: 0, mentions: 0 }];
-                let frame = Told::Frame(ServerFrame::Heads(HeadsFrame { rooms, threads: Vec::new() }));
-                let sessions = reader.sockets.iter().map(|socket| &socket.session);
-                return sessions.map(|session| (session.clone(), frame.clone())).collect();
+                let frame = heads_frame(vec![Head { room, head, unread: 0, mentions: 0 }]);
+                return out.extend(connected.sessions.iter().map(|to| to.push(&frame, FrameClass::Answer)));
             }
             MemberState::Banned => ErrorCode::Banned,
             MemberState::Left | MemberState::Kicked => ErrorCode::NotAMember,
         };
         // An owner that was cut off may tell late of a removal. Who has read what came after it is back.
-        let is_back = |seen: &mut WatchedRoom| !self.is_alone && seen.mark > head;
-        let is_ephemeral = self.rooms.get(&room).is_some_and(|watched| watched.is_ephemeral);
-        if !is_ephemeral && reader.see(room).is_some_and(is_back) {
-            return Vec::new();
+        let is_back = !self.is_alone && connected.mark_in(room).is_some_and(|mark| mark.seq > head);
+        if !is_back || self.rooms.get(&room).is_some_and(|watched| watched.is_ephemeral) {
+            self.removed(user, room, code, out);
         }
-        self.removed(user, room, code)
+    }
+
+    pub(super) fn room_deleted(&mut self, room: RoomId, out: &mut Vec<Output>) {
+        for load in self.users.values_mut().filter_map(|connected| connected.load.as_mut()) {
+            load.joined_or_left.insert(room);
+        }
+        for user in self.rooms.get(&room).map(|watched| watched.members.clone()).unwrap_or_default() {
+            self.removed(user, room, ErrorCode::NotFound, out);
+        }
     }
 
     fn joined(&mut self, user: UserId, room: RoomId, head: Seq) {
-        let Some(reader) = self.users.get_mut(&user).filter(|reader| !reader.is_in(room)) else { return };
+        let Some(connected) = self.users.get_mut(&user).filter(|it| !it.is_in(room)) else { return };
         let watched = self.rooms.entry(room).or_default();
-        watched.users.insert(user);
-        let read = watched.counts.filter(|_| watched.head == head);
-        reader.rooms.push(WatchedRoom { room, mark: head, read });
+        watched.members.insert(user);
+        connected.memberships.push(Membership { room, mark: watched.head.at(head) });
         self.news.insert(room);
-        self.head_changed(room, HeadUpdate { head, ..HeadUpdate::default() });
+        self.head_changed(room, HeadUpdate::new(RoomCounts::without_totals(head)));
     }
 
-    fn removed(&mut self, user: UserId, room: RoomId, code: ErrorCode) -> Vec<(Session, Told)> {
-        let Some(reader) = self.users.get_mut(&user).filter(|reader| reader.is_in(room)) else {
-            return Vec::new();
-        };
-        let told = reader.close(room, code);
-        self.unwatch(room, user);
-        told
-    }
-
-    /// A room was deleted; returns what its members are told at once.
-    pub(crate) fn room_deleted(&mut self, room: RoomId) -> Vec<(Session, Told)> {
-        let pending = self.users.values_mut().filter_map(|reader| reader.pending.as_mut());
-        pending.for_each(|pending| _ = pending.changed.insert(room));
-        let users =
-            self.rooms.get(&room).map_or_else(Vec::new, |watched| watched.users.iter().copied().collect());
-        users.into_iter().flat_map(|user| self.removed(user, room, ErrorCode::NotFound)).collect()
-    }
-
-    /// Moves a read mark; returns it for the user's sessions, or that the store has to count first.
-    pub(crate) fn read(&mut self, user: UserId, room: RoomId, seq: Seq) -> Option<ReadOutcome> {
-        let reader = self.users.get_mut(&user)?;
-        if let Some(pending) = &mut reader.pending {
-            pending.marks.insert(room, seq);
-        }
-        let watched = self.rooms.get(&room)?;
-        let seen = reader.see(room)?;
-        // Marks that two nodes have passed on may overtake each other.
-        if seq > seen.mark {
-            seen.mark = seq;
-            seen.read = watched.counts.filter(|_| watched.head == seq);
-        }
-        let mark = seen.mark;
-        let is_counted = watched.unread(seen, 0).is_some() && !watched.lacks_deletions_after(mark);
-        let mut has_mentions = false;
-        if let Entry::Occupied(mut mentions) = self.mentions.entry((user, room)) {
-            let rest = mentions.get_mut().split_off(&(mark + 1));
-            has_mentions = !std::mem::replace(mentions.get_mut(), rest).is_empty();
-            if mentions.get().is_empty() {
-                mentions.remove();
+    /// Tells the sessions that don't have the room open. The others learn it from the audience.
+    fn removed(&mut self, user: UserId, room: RoomId, code: ErrorCode, out: &mut Vec<Output>) {
+        let Some(connected) = self.users.get_mut(&user).filter(|it| it.is_in(room)) else { return };
+        connected.memberships.retain(|membership| membership.room != room);
+        for UnreadSession { session, open, .. } in &mut connected.sessions {
+            if !open.contains(&room) {
+                out.push(Output::Notify(session.clone(), Notice::Removed { room, code }));
             }
+            open.retain(|other| *other != room);
         }
-        let frame = is_counted.then(|| self.read_mark(user, room)).flatten();
-        Some(ReadOutcome { mark, frame, has_mentions })
+        self.unwatch(user, room);
     }
 
-    /// A user's read mark as their sessions are told of it.
-    pub(crate) fn read_mark(&self, user: UserId, room: RoomId) -> Option<ReadMark> {
-        let seen = self.users.get(&user)?.rooms.iter().find(|seen| seen.room == room)?;
-        let Head { unread, mentions, .. } = self.head_of(user, seen)?;
-        Some(ReadMark { room, seq: seen.mark, unread, mentions })
-    }
-
-    /// What has changed since the last time. Rooms that lack deletions follow when the store has answered.
-    pub(crate) fn take_news(&mut self) -> News {
-        let mut rooms = std::mem::take(&mut self.news);
-        rooms.retain(|room| self.rooms.get(room).is_some_and(|watched| !watched.lacks_deletions_after(0)));
-        self.news_of(rooms)
-    }
-
-    fn news_of(&self, rooms: impl IntoIterator<Item = RoomId>) -> News {
-        let mut by_session: HashMap<SessionId, (Session, Vec<Head>)> = HashMap::new();
-        let mut uncounted = Vec::new();
-        for room in rooms {
-            let Some(watched) = self.rooms.get(&room) else { continue };
-            for user in &watched.users {
-                let Some(reader) = self.users.get(user) else { continue };
-                let Some(seen) = reader.rooms.iter().find(|seen| seen.room == room) else { continue };
-                let mut told = reader.sockets.iter().filter(|socket| socket.hears_of(room)).peekable();
-                if told.peek().is_none() {
-                    continue;
-                }
-                if self.unread(*user, seen).is_none() {
-                    uncounted.push(Uncounted { user: *user, room, mark: seen.mark, is_new_mark: false });
-                    continue;
-                }
-                let Some(head) = self.head_of(*user, seen) else { continue };
-                for UnreadSession { session, .. } in told {
-                    let heads = by_session.entry(session.id).or_insert_with(|| (session.clone(), Vec::new()));
-                    heads.1.push(head);
-                }
-            }
+    fn unwatch(&mut self, user: UserId, room: RoomId) {
+        self.mentions.remove(&(user, room));
+        let Some(watched) = self.rooms.get_mut(&room) else { return };
+        watched.members.remove(&user);
+        if watched.members.is_empty() {
+            self.rooms.remove(&room);
         }
-        (by_session.into_values().collect(), uncounted)
     }
-
-    /// The sessions of a user that don't have this room open.
-    pub(crate) fn sessions_outside(&self, user: UserId, room: RoomId) -> impl Iterator<Item = &Session> {
-        let sockets = self.users.get(&user).into_iter().flat_map(|reader| &reader.sockets);
-        sockets.filter(move |socket| socket.hears_of(room)).map(|socket| &socket.session)
-    }
-}
-
-impl RoomHead {
-    /// Takes what the store says. Returns whether this node did not know it: then it is news for all members.
-    fn counted(&mut self, log: &LogCounts) -> bool {
-        let is_new = log.head > self.head || log.head == self.head && self.counts.is_none();
-        if is_new {
-            (self.head, self.counts) = (log.head, Some(log.total));
-        }
-        is_new
-    }
-}
-
-/// What a session is told.
-#[derive(Debug, Clone, PartialEq)]
-pub(crate) enum Told {
-    Frame(ServerFrame),
-    /// The user is not in the room any more.
-    Closed(RoomId, ErrorCode),
-}
-
-/// What a new read mark leads to.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) struct ReadOutcome {
-    pub(crate) mark: Seq,
-    /// For the user's sessions; `None` if the store has to count the messages first.
-    pub(crate) frame: Option<ReadMark>,
-    /// Whether some of the read messages mention the user by name.
-    pub(crate) has_mentions: bool,
 }
 
 impl ConnectedUser {
-    /// Removes a room; returns what is told to the sessions that don't have it open. The others learn it from the
-    /// audience.
-    fn close(&mut self, room: RoomId, code: ErrorCode) -> Vec<(Session, Told)> {
-        self.rooms.retain(|seen| seen.room != room);
-        let mut told = Vec::new();
-        for socket in &mut self.sockets {
-            let opened = socket.open.len();
-            socket.open.retain(|other| *other != room);
-            if socket.open.len() == opened {
-                told.push((socket.session.clone(), Told::Closed(room, code)));
-            }
-        }
-        told
-    }
-
     fn is_in(&self, room: RoomId) -> bool {
-        self.rooms.iter().any(|seen| seen.room == room)
+        self.memberships.iter().any(|membership| membership.room == room)
     }
 
-    fn see(&mut self, room: RoomId) -> Option<&mut WatchedRoom> {
-        self.rooms.iter_mut().find(|seen| seen.room == room)
+    fn mark_in(&mut self, room: RoomId) -> Option<&mut RoomCounts> {
+        Some(&mut self.memberships.iter_mut().find(|membership| membership.room == room)?.mark)
     }
 }
 
 impl UnreadSession {
-    /// Whether it is told what happens in a room.
-    fn hears_of(&self, room: RoomId) -> bool {
-        self.waits_since.is_none() && !self.open.contains(&room)
+    fn push(&self, frame: &ServerFrame, class: FrameClass) -> Output {
+        Output::Push(self.session.clone(), frame.clone(), class)
+    }
+}
+
+fn heads_frame(rooms: Vec<Head>) -> ServerFrame {
+    ServerFrame::Heads(Heads { rooms, threads: Vec::new() })
+}
+
+fn look_up_marks(lookups: Vec<MarkLookup>, out: &mut Vec<Output>) {
+    if !lookups.is_empty() {
+        out.push(Output::Query(Query::Marks(lookups)));
     }
 }

@@ -1,0 +1,94 @@
+//! The counts of a room, from which the unread counts of all its members follow, and how its owner reports them.
+
+use protocol::{Seq, UserId};
+use store::log::MessageCounts;
+
+/// Most mentions of one room in a second that are passed on.
+pub(crate) const MAX_MENTIONED: usize = 1_000;
+
+/// Most deleted messages of one room in a second that are passed on. The others are read in the store.
+const MAX_DELETED: usize = 1_000;
+
+/// The counts of a room up to one entry: its head, or the read mark of a member.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub(crate) struct RoomCounts {
+    pub(crate) seq: Seq,
+    /// The messages up to `seq`, deleted ones included. `None` until the store or the room's owner has given them; owners of
+    /// version 0.1.0 never do.
+    pub(crate) totals: Option<MessageCounts>,
+}
+
+impl RoomCounts {
+    pub(crate) const fn new(seq: Seq, totals: MessageCounts) -> Self {
+        Self { seq, totals: Some(totals) }
+    }
+
+    pub(crate) const fn without_totals(seq: Seq) -> Self {
+        Self { seq, totals: None }
+    }
+
+    /// The counts up to `seq`, as far as these tell them.
+    pub(crate) fn at(self, seq: Seq) -> Self {
+        if seq == self.seq { self } else { Self::without_totals(seq) }
+    }
+
+    /// Takes other counts if they are of a later entry, or of the same one while these lack totals. Returns whether it did.
+    pub(crate) fn advance(&mut self, to: Self) -> bool {
+        let advances = to.seq > self.seq || to.seq == self.seq && self.totals.is_none();
+        if advances {
+            *self = to;
+        }
+        advances
+    }
+
+    /// The number of entries behind `earlier`, and the messages among them if both totals are known.
+    pub(crate) fn since(self, earlier: Self) -> (u64, Option<MessageCounts>) {
+        let messages = self.totals.zip(earlier.totals).map(|(now, before)| now.since(before));
+        (self.seq.saturating_sub(earlier.seq), messages)
+    }
+}
+
+/// A room's new head, and what the entries since the last update mean for single members.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct HeadUpdate {
+    pub(crate) head: RoomCounts,
+    /// Users whom new messages mention by name, with the messages.
+    pub(crate) mentioned: Vec<(UserId, Seq)>,
+    pub(crate) deletions: Deletions,
+}
+
+impl HeadUpdate {
+    /// An update without mentions and deletions.
+    pub(crate) fn new(head: RoomCounts) -> Self {
+        Self { head, ..Self::default() }
+    }
+
+    /// Adds a later update.
+    pub(crate) fn merge(&mut self, later: Self) {
+        self.head = later.head;
+        self.mentioned.extend(later.mentioned);
+        self.mentioned.truncate(MAX_MENTIONED); // the store has the others
+        self.deletions.merge(later.deletions);
+    }
+}
+
+/// The messages that new entries of a durable room delete.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+pub(crate) struct Deletions {
+    /// Each with whether it mentioned everybody.
+    pub(crate) messages: Vec<(Seq, bool)>,
+    /// Whether there may be others, which only the store knows.
+    pub(crate) is_incomplete: bool,
+}
+
+impl Deletions {
+    pub(crate) fn is_empty(&self) -> bool {
+        self.messages.is_empty() && !self.is_incomplete
+    }
+
+    fn merge(&mut self, later: Self) {
+        self.messages.extend(later.messages);
+        self.is_incomplete |= later.is_incomplete || self.messages.len() > MAX_DELETED;
+        self.messages.truncate(MAX_DELETED);
+    }
+}

@@ -1,0 +1,82 @@
+//! Heads on their way between nodes. Only this file knows the three messages that carry a [`HeadUpdate`]:
+//!
+//! | message | has | for nodes that know |
+//! |---|---|---|
+//! | `Heads` | the head's sequence number | neither of the others |
+//! | `CountedHeads` | its totals and the mentions, too | [`peers::COUNTED_HEADS`] |
+//! | `Deletions` | the deletions, too; `CountedHeads` follows it | [`peers::CHANGES`] |
+
+use protocol::{RoomId, Seq};
+use store::log::MessageCounts;
+
+use super::{UnreadHandle, UnreadMessage};
+use crate::{
+    peers::{self, Priority},
+    remote::{
+        RemoteNodes,
+        wire::{PeerMessage, RawId, WireHead},
+    },
+    room_counts::{Deletions, HeadUpdate, RoomCounts},
+};
+
+/// Rooms in one message to another node: some 80 KB.
+const MAX_HEADS: usize = 2_000;
+
+/// Sends the heads of changed rooms to all nodes: some 30 bytes for each room, node and second. Subscriptions for
+/// every member of every room would take memory on all nodes.
+pub(super) fn broadcast_heads(remote: &RemoteNodes, updates: impl Iterator<Item = (RoomId, HeadUpdate)>) {
+    let mut all = Vec::new();
+    for (room, update) in updates {
+        let head = WireHead::new(room, &update);
+        if !update.deletions.is_empty() {
+            // Required: no later head repeats them.
+            let Deletions { messages, is_incomplete } = update.deletions;
+            let message = PeerMessage::Deletions { head: head.clone(), messages, is_incomplete };
+            remote.broadcast_to(|known| known >= peers::CHANGES, Priority::Required, &message);
+        }
+        all.push(head);
+    }
+    for heads in all.chunks(MAX_HEADS) {
+        let counted = PeerMessage::CountedHeads { heads: heads.to_vec() };
+        remote.broadcast_to(|known| known >= peers::COUNTED_HEADS, Priority::BestEffort, &counted);
+        let plain = PeerMessage::Heads { rooms: heads.iter().map(|head| (head.room, head.seq)).collect() };
+        remote.broadcast_to(|known| known < peers::COUNTED_HEADS, Priority::BestEffort, &plain);
+    }
+}
+
+impl UnreadHandle {
+    pub(crate) fn heads_received(&self, rooms: Vec<(RawId<RoomId>, Seq)>) {
+        for (RawId(room), seq) in rooms {
+            let update = HeadUpdate::new(RoomCounts::without_totals(seq));
+            self.tell(UnreadMessage::RemoteHead { room, update, tells_deletions: false });
+        }
+    }
+
+    /// `tells_deletions`: whether the sender knows [`peers::CHANGES`].
+    pub(crate) fn counted_heads_received(&self, heads: Vec<WireHead>, tells_deletions: bool) {
+        for head in heads {
+            let (room, update) = head.into_update(Deletions::default());
+            self.tell(UnreadMessage::RemoteHead { room, update, tells_deletions });
+        }
+    }
+
+    pub(crate) fn deletions_received(&self, head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool) {
+        let (room, update) = head.into_update(Deletions { messages, is_incomplete });
+        self.tell(UnreadMessage::RemoteHead { room, update, tells_deletions: true });
+    }
+}
+
+impl WireHead {
+    pub(crate) fn new(room: RoomId, update: &HeadUpdate) -> Self {
+        let MessageCounts { messages, room_mentions } = update.head.totals.unwrap_or_default();
+        let mentioned = update.mentioned.iter().map(|(user, seq)| (RawId(*user), *seq)).collect();
+        Self { room: RawId(room), seq: update.head.seq, messages, room_mentions, mentioned }
+    }
+
+    fn into_update(self, deletions: Deletions) -> (RoomId, HeadUpdate) {
+        let Self { room, seq, messages, room_mentions, mentioned } = self;
+        let head = RoomCounts::new(seq, MessageCounts { messages, room_mentions });
+        let mentioned = mentioned.into_iter().map(|(user, seq)| (user.0, seq)).collect();
+        (room.0, HeadUpdate { head, mentioned, deletions })
+    }
+}

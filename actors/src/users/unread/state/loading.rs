@@ -1,0 +1,273 @@
+//! How users come and go, and how their rooms are loaded.
+//!
+//! In a cluster, a node can miss what happens on others: while a link is down, or while rooms and users move. So it
+//! loads a user's rooms for each new session, whose client may know more, and again for everybody after such an event
+//! ([`UnreadState::outdate`]).
+
+use std::{
+    collections::{HashMap, HashSet},
+    time::Duration,
+};
+
+use protocol::{CloseCode, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, server::Head};
+use tokio::time::Instant;
+
+use super::{Membership, Output, UnreadSession, UnreadState, heads_frame};
+use crate::{
+    room_counts::{HeadUpdate, RoomCounts},
+    session::{FrameClass, Notice, Session},
+    users::unread::query::{LoadedRoom, LoadedRooms, Query},
+};
+
+/// How long after such an event users are loaded again: others follow the first one.
+const SETTLED: Duration = Duration::from_secs(3);
+/// Users who are loaded again at once, each second.
+const RELOADS_AT_ONCE: usize = 200;
+/// How long changes are remembered of rooms that nobody here is known to be in: longer than a load takes.
+const MEMORY: Duration = Duration::from_secs(10);
+
+/// A query for a user's rooms that is under way, and what has changed since it began. That is newer than its answer.
+#[derive(Default)]
+pub(super) struct Load {
+    number: u64,
+    pub(super) joined_or_left: HashSet<RoomId>,
+    pub(super) marks: HashMap<RoomId, Seq>,
+    pub(super) mentions: Vec<(RoomId, Seq)>,
+}
+
+/// Users whose rooms have to be loaded again.
+#[derive(Default)]
+pub(super) struct Outdated {
+    since: Option<Instant>,
+    /// All users, after an event that concerns everybody.
+    all: Vec<UserId>,
+    /// Single ones, who come first.
+    single: HashSet<UserId>,
+    /// When the memory of unwatched rooms was last cleared.
+    forgot_at: Option<Instant>,
+}
+
+impl Outdated {
+    /// Whether this node may have missed something of any user, and has not yet loaded them all again.
+    pub(super) fn concerns_everybody(&self) -> bool {
+        self.since.is_some() || !self.all.is_empty()
+    }
+}
+
+/// What a user's sessions are shown of each room: its head with the unread count, if that is known, and the read mark.
+type Shown = HashMap<RoomId, (Option<Head>, Seq)>;
+
+impl UnreadState {
+    /// Adds a session. It gets the heads of its rooms now, or when they are loaded.
+    pub(crate) fn connect(&mut self, session: Session, out: &mut Vec<Output>) {
+        let user = session.user;
+        self.events += 1;
+        let connected = self.users.entry(user).or_default();
+        let waits_since = (!connected.is_loaded || !self.is_alone).then_some(self.events);
+        connected.sessions.retain(|other| other.session.id != session.id);
+        // Most users have one session.
+        connected.sessions.reserve_exact(1);
+        connected.sessions.push(UnreadSession { session: session.clone(), open: Vec::new(), waits_since });
+        if waits_since.is_some() {
+            self.start_load(user, out);
+        } else if let Some(frame) = self.all_heads(user) {
+            out.push(Output::Push(session, frame, FrameClass::Answer));
+        }
+    }
+
+    /// Removes a session.
+    pub(crate) fn disconnect(&mut self, user: UserId, session: SessionId) {
+        let Some(connected) = self.users.get_mut(&user) else { return };
+        connected.sessions.retain(|other| other.session.id != session);
+        // A single node sees all changes while a user is away for a moment, so it keeps what it knows.
+        if !self.is_alone || !connected.is_loaded {
+            self.left(user);
+        }
+    }
+
+    /// Drops a user who has no sessions.
+    pub(crate) fn left(&mut self, user: UserId) {
+        if self.users.get(&user).is_some_and(|connected| connected.sessions.is_empty()) {
+            let memberships = self.users.remove(&user).into_iter().flat_map(|gone| gone.memberships);
+            memberships.for_each(|membership| self.unwatch(user, membership.room));
+        }
+    }
+
+    /// The first frame for a session, unless it would be empty. Rooms that lack totals follow with the next news.
+    fn all_heads(&mut self, user: UserId) -> Option<ServerFrame> {
+        let (mut heads, mut later) = (Vec::new(), Vec::new());
+        for membership in self.memberships(user) {
+            match self.count(user, membership) {
+                Some(head) => heads.push(head),
+                None => later.push(membership.room),
+            }
+        }
+        self.news.extend(later);
+        (!heads.is_empty()).then(|| heads_frame(heads))
+    }
+
+    /// Asks for the user's rooms, unless a load is under way. Returns whether it did.
+    fn start_load(&mut self, user: UserId, out: &mut Vec<Output>) -> bool {
+        let Some(connected) = self.users.get_mut(&user).filter(|it| it.load.is_none()) else { return false };
+        self.events += 1;
+        connected.load = Some(Box::new(Load { number: self.events, ..Load::default() }));
+        out.push(Output::Query(Query::Rooms { user, number: self.events }));
+        true
+    }
+
+    /// Takes the answer to a load. Sessions that connected too late for it get another one.
+    pub(super) fn load_ended(
+        &mut self,
+        user: UserId,
+        number: u64,
+        loaded: Option<LoadedRooms>,
+        out: &mut Vec<Output>,
+    ) {
+        let Some(connected) = self.users.get_mut(&user) else { return };
+        let Some(load) = connected.load.take_if(|load| load.number == number) else { return };
+        // It answers the sessions that have waited since before this event.
+        let serves_before = if self.is_alone { u64::MAX } else { number };
+        match loaded {
+            Some(loaded) => {
+                self.apply_load(user, *load, loaded, out);
+                self.serve_waiting(user, serves_before, out);
+            }
+            None => self.end_waiting(user, serves_before, out),
+        }
+        let mut sessions = self.users.get(&user).into_iter().flat_map(|connected| &connected.sessions);
+        if sessions.any(|session| session.waits_since.is_some()) {
+            self.start_load(user, out);
+        }
+    }
+
+    fn serve_waiting(&mut self, user: UserId, before: u64, out: &mut Vec<Output>) {
+        let frame = self.all_heads(user);
+        let Some(connected) = self.users.get_mut(&user) else { return };
+        connected.is_loaded = true;
+        for session in &mut connected.sessions {
+            if session.waits_since.take_if(|since| *since < before).is_some() {
+                out.extend(frame.as_ref().map(|frame| session.push(frame, FrameClass::Answer)));
+            }
+        }
+    }
+
+    /// The store has failed. Sessions that know nothing of their rooms are ended: their clients connect again.
+    fn end_waiting(&mut self, user: UserId, before: u64, out: &mut Vec<Output>) {
+        let Some(connected) = self.users.get_mut(&user) else { return };
+        let waits = |session: &mut UnreadSession| session.waits_since.is_some_and(|since| since < before);
+        for ended in connected.sessions.extract_if(.., waits) {
+            out.push(Output::Notify(ended.session, Notice::End(CloseCode::Overloaded)));
+        }
+        if self.told_sessions(user).next().is_some() {
+            self.outdated.single.insert(user);
+        }
+        self.left(user);
+    }
+
+    /// Takes a user's rooms, then what has changed during the load, and corrects what sessions were shown before.
+    fn apply_load(&mut self, user: UserId, load: Load, loaded: LoadedRooms, out: &mut Vec<Output>) {
+        let before = self.shown(user);
+        let is_unchanged = |room: &RoomId| !load.joined_or_left.contains(room);
+        if loaded.are_all {
+            // The user may have left rooms without this node's knowledge.
+            let found: HashSet<RoomId> = loaded.rooms.iter().map(|loaded| loaded.room).collect();
+            let known = self.memberships(user).map(|membership| membership.room);
+            let gone: Vec<_> = known.filter(|room| !found.contains(room) && is_unchanged(room)).collect();
+            gone.into_iter().for_each(|room| self.removed(user, room, ErrorCode::NotAMember, out));
+        }
+        let rooms = loaded.rooms.into_iter().filter(|loaded| is_unchanged(&loaded.room));
+        let missed: Vec<_> = rooms.flat_map(|room| self.add_room(user, room)).collect();
+        for (room, seq) in load.marks {
+            self.advance_mark(user, room, seq);
+        }
+        missed.into_iter().for_each(|(room, update)| self.head_changed(room, update));
+        for (room, seq) in loaded.mentions.into_iter().chain(load.mentions) {
+            self.mentioned(user, room, seq);
+        }
+        self.send_corrections(user, &before, out);
+    }
+
+    /// Adds a room, or what the load knows better. Returns what has happened meanwhile in a room that was not watched.
+    fn add_room(&mut self, user: UserId, loaded: LoadedRoom) -> Vec<(RoomId, HeadUpdate)> {
+        let LoadedRoom { room, mark, log, is_ephemeral } = loaded;
+        let mark = RoomCounts::new(mark, log.read);
+        let is_new = !self.rooms.contains_key(&room);
+        self.rooms.entry(room).or_default().is_ephemeral = is_ephemeral;
+        if self.note_log(room, &log) && !is_new {
+            self.news.insert(room);
+        }
+        let watched = self.rooms.entry(room).or_default();
+        if log.head < watched.incomplete_at {
+            // The answer is older than a lookup, which may have begun behind this user's mark.
+            self.deletion_lookups.insert(room);
+        }
+        let Some(connected) = self.users.get_mut(&user) else { return Vec::new() };
+        if watched.members.insert(user) {
+            connected.memberships.push(Membership { room, mark });
+        } else {
+            self.advance_mark(user, room, mark.seq);
+            if let Some(known) = self.users.get_mut(&user).and_then(|connected| connected.mark_in(room)) {
+                known.advance(mark); // adds the totals
+            }
+        }
+        if !is_new || is_ephemeral {
+            return Vec::new();
+        }
+        let [new, old] = &mut self.unwatched;
+        [old, new].into_iter().filter_map(|updates| updates.remove_entry(&room)).collect()
+    }
+
+    fn shown(&self, user: UserId) -> Shown {
+        self.memberships(user).map(|it| (it.room, (self.count(user, it), it.mark.seq))).collect()
+    }
+
+    fn send_corrections(&self, user: UserId, before: &Shown, out: &mut Vec<Output>) {
+        let (mut frames, mut heads) = (Vec::new(), Vec::new());
+        for (room, (head, mark)) in self.shown(user) {
+            let (old_head, old_mark) = before.get(&room).copied().unwrap_or((None, mark));
+            if mark != old_mark {
+                frames.extend(self.mark_frame(user, room));
+            }
+            heads.extend(head.filter(|head| old_head != Some(*head)));
+        }
+        if !heads.is_empty() {
+            frames.push(heads_frame(heads));
+        }
+        for session in self.told_sessions(user) {
+            out.extend(frames.iter().map(|frame| session.push(frame, FrameClass::Answer)));
+        }
+    }
+
+    /// This node may have missed something of any user.
+    pub(crate) fn outdate(&mut self, now: Instant) {
+        self.outdated.since = Some(now);
+    }
+
+    /// This node may have missed something of one user. Nothing has to be done if everybody is loaded soon.
+    pub(crate) fn outdate_user(&mut self, user: UserId) {
+        if self.outdated.since.is_none() && self.users.contains_key(&user) {
+            self.outdated.single.insert(user);
+        }
+    }
+
+    /// Loads the next outdated users. To be called each second.
+    pub(crate) fn reload_outdated(&mut self, now: Instant, out: &mut Vec<Output>) {
+        let Outdated { since, all, single, forgot_at } = &mut self.outdated;
+        if now - *forgot_at.get_or_insert(now) >= MEMORY {
+            *forgot_at = Some(now);
+            self.unwatched = [HashMap::new(), std::mem::take(&mut self.unwatched[0])];
+        }
+        if all.is_empty() && since.take_if(|since| now - *since >= SETTLED).is_some() {
+            all.extend(self.users.keys());
+        }
+        let mut batch: Vec<UserId> = single.iter().take(RELOADS_AT_ONCE).copied().collect();
+        batch.iter().for_each(|user| _ = single.remove(user));
+        batch.extend(all.split_off(all.len().saturating_sub(RELOADS_AT_ONCE - batch.len())));
+        for user in batch {
+            // A load that is under way may be too old.
+            if !self.start_load(user, out) && self.users.contains_key(&user) {
+                self.outdated.single.insert(user);
+            }
+        }
+    }
+}
