@@ -6,7 +6,7 @@
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
 import { timeOfDay, type Channel, type Platform } from "./platform.js";
-import { loaded, Refusal, readAnswer, type OwnProfile } from "./rest.js";
+import { hasStatus, loaded, Refusal, readAnswer, type OwnProfile } from "./rest.js";
 import type { Id, Millis } from "./wire.js";
 
 /** An access token is refreshed when less than this share of its lifetime is left. */
@@ -149,7 +149,7 @@ export class Auth extends Emitter<AuthEvents> {
       return { mail: false, ...(await this.#call<{ registration: RegistrationPolicy; mail?: boolean }>("GET", "/v1/registration")) };
     } catch (error) {
       // Servers of version 0.1.0 accept everybody and don't know the question.
-      if (error instanceof Refusal && error.status === 404) return { registration: "open", mail: false };
+      if (hasStatus(error, 404)) return { registration: "open", mail: false };
       throw error;
     }
   }
@@ -215,7 +215,7 @@ export class Auth extends Emitter<AuthEvents> {
     try {
       await this.#call("DELETE", "/v1/sessions/current", refresh ? { refresh_token: refresh } : {}, token);
     } catch (error) {
-      if (!(error instanceof Refusal) || error.status !== 401) {
+      if (!hasStatus(error, 401)) {
         this.#leaving = false;
         throw error;
       }
@@ -248,7 +248,7 @@ export class Auth extends Emitter<AuthEvents> {
     try {
       return await this.#call<T>(method, path, body, token, options);
     } catch (error) {
-      if (!(error instanceof Refusal) || error.status !== 401) throw error;
+      if (!hasStatus(error, 401)) throw error;
       return this.#call<T>(method, path, body, (await this.refresh(token)).access_token, options);
     }
   }
@@ -312,7 +312,7 @@ export class Auth extends Emitter<AuthEvents> {
       }
       return this.#adopt(this.#timed(answer), true);
     } catch (error) {
-      if (error instanceof Refusal && (error.status === 401 || error.status === 403) && this.#session === current) this.ended();
+      if (hasStatus(error, 401, 403) && this.#session === current) this.ended();
       throw error;
     }
   }

@@ -4,10 +4,11 @@ import { backoff } from "./backoff.js";
 import { comeBack, DISABLED, SIGNED_OUT, SILENT } from "./close.js";
 import { STALLED_MS, within } from "./deadline.js";
 import { decodeServer } from "./decode.js";
+import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
 import { Pacer, ratesOf } from "./pacer.js";
 import { timeOfDay, type Platform, type Socket } from "./platform.js";
-import { Refusal } from "./rest.js";
+import { hasStatus } from "./rest.js";
 import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type ServerFrame, type Welcome } from "./wire.js";
 
 /** Longest time from connecting to `welcome`. */
@@ -125,8 +126,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     const isStalled = this.#socket !== null && this.platform.clock.now() - this.#dialledAt >= STALLED_MS;
     if (!isStalled) return;
     const socket = this.#socket;
-    this.#socket = null;
-    this.platform.clock.clearTimeout(this.#timer);
+    this.#release();
     socket?.close(SILENT, "");
     void this.#connect();
   }
@@ -140,8 +140,8 @@ export class Connection extends Emitter<ConnectionEvents> {
       token = await this.auth.token();
     } catch (error) {
       if (this.#state !== "connecting" || begun !== this.#begun) return;
-      const signedOut = error instanceof Refusal && (error.status === 401 || error.status === 403);
-      return signedOut ? this.#halt("offline") : this.#retry(backoff(this.#attempt++, this.platform.random));
+      const signedOut = hasStatus(error, 401, 403);
+      return signedOut ? this.#halt("offline") : this.#retry(this.#backoff());
     }
     const url = await this.#where();
     if (this.#state === "connecting" && begun === this.#begun) this.#dial(token, url);
@@ -164,7 +164,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     try {
       socket = this.platform.socket(url, SUBPROTOCOL);
     } catch (error) {
-      if (this.#advised) return this.#retry(backoff(this.#attempt++, this.platform.random));
+      if (this.#advised) return this.#retry(this.#backoff());
       // Not a network failure: there is no WebSocket implementation, or the URL is invalid.
       return this.#halt("stopped", String(error));
     }
@@ -251,7 +251,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     const device = this.#welcome?.device;
     this.#release();
     if (stood && this.platform.clock.now() - this.#readyAt >= STOOD_MS) this.#attempt = 0;
-    const wait = (this.#goodbye?.after_ms ?? 0) + backoff(this.#attempt++, this.platform.random);
+    const wait = (this.#goodbye?.after_ms ?? 0) + this.#backoff();
     if (stood) this.emit("down", undefined);
     const way = this.#goodbye && !this.#goodbye.reconnect && comeBack(code) === "resume" ? "no" : comeBack(code);
     if (way === "no") return this.#halt("stopped", reason || this.#goodbye?.reason);
@@ -268,9 +268,14 @@ export class Connection extends Emitter<ConnectionEvents> {
     try {
       await this.auth.refresh();
     } catch (error) {
-      if (error instanceof Refusal && error.status === 401) return this.#halt("offline");
+      if (hasStatus(error, 401)) return this.#halt("offline");
     }
     if (this.#state === "waiting") this.#retry(wait);
+  }
+
+  /** The wait before the next attempt. */
+  #backoff(): number {
+    return backoff(this.#attempt++, this.platform.random);
   }
 
   #retry(wait: number): void {
@@ -285,7 +290,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     this.#release();
     this.platform.clock.clearTimeout(this.#renewal);
     for (const off of this.#offs.splice(0)) off();
-    this.#become(state, reason === undefined ? {} : { reason });
+    this.#become(state, defined({ reason }));
     if (stood) this.emit("down", undefined);
     socket?.close(1000, "");
   }

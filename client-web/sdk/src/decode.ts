@@ -7,11 +7,13 @@ export class DecodeError extends Error {
 }
 
 type Check = (value: unknown, path: string) => void;
+/** The checks of an object's fields. */
+type Shape = Record<string, Check>;
 
 const fail = (path: string, wanted: string): never => {
   throw new DecodeError(`${path}: expected ${wanted}`);
 };
-const isObject = (value: unknown): value is Record<string, unknown> =>
+export const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
 const text: Check = (value, path) => { if (typeof value !== "string") fail(path, "text"); };
@@ -23,7 +25,7 @@ const count: Check = (value, path) => {
 const id: Check = (value, path) => {
   if (typeof value !== "string" || !/^[0-9a-f]{32}$/.test(value)) fail(path, "32 hexadecimal digits");
 };
-const object: Check = (value, path) => { if (!isObject(value)) fail(path, "an object"); };
+const object = (value: unknown, path: string): Record<string, unknown> => (isObject(value) ? value : fail(path, "an object"));
 const oneOf = (...names: string[]): Check => (value, path) => {
   if (!names.includes(value as string)) fail(path, names.join(" or "));
 };
@@ -32,13 +34,12 @@ const listOf = (check: Check): Check => (value, path) => {
   if (!Array.isArray(value)) return fail(path, "a list");
   value.forEach((item, index) => check(item, `${path}[${index}]`));
 };
-const fields = (shape: Record<string, Check>): Check => (value, path) => {
-  if (!isObject(value)) return fail(path, "an object");
-  for (const [name, check] of Object.entries(shape)) check(value[name], `${path}.${name}`);
+const fields = (shape: Shape): Check => (value, path) => {
+  const given = object(value, path);
+  for (const [name, check] of Object.entries(shape)) check(given[name], `${path}.${name}`);
 };
 const mapOf = (key: Check, check: Check): Check => (value, path) => {
-  if (!isObject(value)) return fail(path, "an object");
-  for (const [name, item] of Object.entries(value)) {
+  for (const [name, item] of Object.entries(object(value, path))) {
     key(name, `${path} key`);
     check(item, `${path}.${name}`);
   }
@@ -58,70 +59,69 @@ const limits = fields({
 const rate = fields({ per_second: count, burst: count });
 const rates = fields({ frames: maybe(rate), sends: maybe(rate), opens: maybe(rate), history: maybe(rate), pings: maybe(rate) });
 const historyFrom: Check = (value, path) => {
-  if (!isObject(value)) return fail(path, "an object");
-  const names = Object.keys(value);
-  if (names.length !== 1 || !["before", "after", "around"].includes(names[0]!)) fail(path, "before, after or around");
-  count(value[names[0]!], `${path}.${names[0]}`);
+  const [[name, seq] = [""], other] = Object.entries(object(value, path));
+  if (other || !["before", "after", "around"].includes(name)) fail(path, "before, after or around");
+  count(seq, `${path}.${name}`);
 };
 
 /** Frames of the client, by type. */
-export const CLIENT_SHAPES: Record<ClientFrame["type"], Check> = {
-  identify: fields({
+export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
+  identify: {
     id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag),
     resume: maybe(mapOf(id, fields({ after: count, open: maybe(flag), incarnation: maybe(count) }))),
-  }),
-  open: fields({ id: count, room: id, after: maybe(count), incarnation: maybe(count) }),
-  close: fields({ id: count, room: id }),
-  send: fields({
+  },
+  open: { id: count, room: id, after: maybe(count), incarnation: maybe(count) },
+  close: { id: count, room: id },
+  send: {
     // Both may be missing: then the server numbers the message. The SDK always gives them.
     room: id, writer: maybe(id), n: maybe(count), kind: text, target: maybe(count), body: object, traceparent: maybe(text),
-  }),
-  history: fields({ id: count, room: id, from: maybe(historyFrom), limit: maybe(count) }),
-  read: fields({ room: id, seq: count }),
-  typing: fields({ room: id }),
-  watch: fields({ users: listOf(id) }),
-  unwatch: fields({ users: listOf(id) }),
-  status: fields({ status }),
-  refresh: fields({ id: count, token: text }),
-  ping: fields({ id: maybe(count) }),
+  },
+  history: { id: count, room: id, from: maybe(historyFrom), limit: maybe(count) },
+  read: { room: id, seq: count },
+  typing: { room: id },
+  watch: { users: listOf(id) },
+  unwatch: { users: listOf(id) },
+  status: { status },
+  refresh: { id: count, token: text },
+  ping: { id: maybe(count) },
 };
 
 /** Frames of the server, by type. */
-export const SERVER_SHAPES: Record<ServerFrame["type"], Check> = {
-  welcome: fields({
+export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
+  welcome: {
     id: maybe(count), version: count, user: id, device: id, session: id, server_time: count, expires_at: count,
     heartbeat_ms: count, limits, rates: maybe(rates),
-  }),
-  opened: fields({
+  },
+  opened: {
     id: maybe(count), room: id, incarnation: count, durability: oneOf("durable", "ephemeral"), head: count,
     after: count, role,
-  }),
-  closed: fields({ id: maybe(count), room: id, code: maybe(text) }),
-  entries: fields({ room: id, incarnation: count, entries: listOf(entry) }),
-  gap: fields({ room: id, after: count, upto: count }),
-  reset: fields({ room: id, head: count, incarnation: count }),
-  heads: fields({
+  },
+  closed: { id: maybe(count), room: id, code: maybe(text) },
+  entries: { room: id, incarnation: count, entries: listOf(entry) },
+  gap: { room: id, after: count, upto: count },
+  reset: { room: id, head: count, incarnation: count },
+  heads: {
     rooms: listOf(fields({ room: id, head: count, unread: count, mentions: maybe(count) })),
     threads: maybe(listOf(fields({ room: id, root: count, head: maybe(count), read: maybe(count) }))),
-  }),
-  ack: fields({ room: id, writer: id, n: count, seq: count, at: count }),
-  refused: fields({
+  },
+  ack: { room: id, writer: id, n: count, seq: count, at: count },
+  refused: {
     room: id, writer: id, n: count, code: text, message: text, definite: flag, expected: maybe(count),
     seq: maybe(count), retry_after_ms: maybe(count),
-  }),
-  page: fields({ id: maybe(count), ...page }),
-  read_mark: fields({ room: id, seq: count, unread: count, mentions: maybe(count) }),
-  typing: fields({ room: id, user: id }),
-  presence: fields({ users: listOf(fields({ user: id, status, last_seen: maybe(count) })) }),
-  status: fields({ status }),
-  changed: fields({ profiles: maybe(listOf(id)), preferences: maybe(flag) }),
-  refreshed: fields({ id: count, expires_at: count }),
-  pong: fields({ id: maybe(count), server_time: count }),
-  goodbye: fields({ code: count, reason: text, reconnect: flag, after_ms: count }),
-  error: fields({ id: maybe(count), code: text, message: text, room: maybe(id), retry_after_ms: maybe(count) }),
+  },
+  page: { id: maybe(count), ...page },
+  read_mark: { room: id, seq: count, unread: count, mentions: maybe(count) },
+  typing: { room: id, user: id },
+  presence: { users: listOf(fields({ user: id, status, last_seen: maybe(count) })) },
+  status: { status },
+  changed: { profiles: maybe(listOf(id)), preferences: maybe(flag) },
+  refreshed: { id: count, expires_at: count },
+  pong: { id: maybe(count), server_time: count },
+  goodbye: { code: count, reason: text, reconnect: flag, after_ms: count },
+  error: { id: maybe(count), code: text, message: text, room: maybe(id), retry_after_ms: maybe(count) },
 };
 
-function decode<T>(raw: string, shapes: Record<string, Check>): T {
+function decode<T>(raw: string, shapes: Record<string, Shape>): T {
   let value: unknown;
   try {
     value = JSON.parse(raw);
@@ -130,7 +130,7 @@ function decode<T>(raw: string, shapes: Record<string, Check>): T {
   }
   const kind = isObject(value) ? value["type"] : undefined;
   if (typeof kind !== "string" || !Object.hasOwn(shapes, kind)) throw new DecodeError(`unknown frame type ${String(kind)}`);
-  shapes[kind]!(value, kind);
+  fields(shapes[kind]!)(value, kind);
   return value as T;
 }
 

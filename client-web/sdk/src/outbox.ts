@@ -9,7 +9,7 @@ import { isMessage } from "./bodies.js";
 import { defined } from "./defined.js";
 import { Buckets, ratesOf } from "./pacer.js";
 import { SendQueue } from "./sendqueue.js";
-import { fromDraft, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
+import { fromDraft, isFailed, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
 import { refusalOf } from "./sendable.js";
 import type { StoredSendQueue } from "./storage/store.js";
 import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type Seq, type Welcome } from "./wire.js";
@@ -135,10 +135,9 @@ export class Outbox {
   }
 
   /** Own entries that were read from the log have writer and number, which is as good as an acknowledgement. */
-  seen(room: Id, entries: Entry[], now: number): OutboxOutput[] {
-    const own = entries.filter((entry) => entry.writer !== undefined);
-    for (const { writer, n, seq } of own) {
-      const item = this.all().find((other) => other.room === room && other.writer === writer && other.n === n);
+  seen(room: Id, entries: readonly Entry[], now: number): OutboxOutput[] {
+    for (const { writer, n, seq } of entries) {
+      const item = writer && this.all().find((other) => other.room === room && other.writer === writer && other.n === n);
       if (item) this.#done(item, seq);
     }
     return this.pump(now);
@@ -191,7 +190,7 @@ export class Outbox {
   /** The user wants to send the message again. */
   retry(local: string, createdAt: Millis): OutboxOutput[] {
     const item = this.get(local);
-    if (item?.state !== "failed" && item?.state !== "unknown") return [];
+    if (!item || !isFailed(item)) return [];
     this.#detach(item);
     const { room, kind, target, body } = item;
     // The server may have removed files that nobody can read yet. Those that it still has are not sent again.
@@ -203,7 +202,7 @@ export class Outbox {
   /** The user discards the message. */
   discard(local: string): OutboxOutput[] {
     const item = this.get(local);
-    if (item?.state !== "failed" && item?.state !== "unknown" && item?.state !== "waiting") return [];
+    if (!item || !(isFailed(item) || item.state === "waiting")) return [];
     this.#detach(item);
     this.#commit({ forget: [local] });
     if (item.uploads) this.#out.push({ type: "drop_files", uploads: item.uploads, isSent: item.state === "unknown" });
@@ -228,7 +227,6 @@ export class Outbox {
       this.#set(item, "queued");
     } else if (frame.code === "conflict") {
       // The number was used for other content, because local storage was lost or copied. This content was not stored.
-      queue.remove(item);
       this.#fail(item, frame.code);
       this.#retire(queue);
     } else if (definite) {
@@ -317,7 +315,7 @@ export class Outbox {
 
   #assign(item: Pending): void {
     item.state = "saving";
-    this.#loose = this.#loose.filter((other) => other !== item);
+    this.#detach(item);
     const writer = this.#writers.find((id) => !this.queue(id, item.room)?.retired);
     if (writer) {
       const queue = this.#queue(writer, item.room);
@@ -383,7 +381,8 @@ export class Outbox {
 
   /** Keeps the message without a number. */
   #loosen(item: Pending): void {
-    this.#loose = [...this.#loose.filter((other) => other !== item), item];
+    this.#detach(item);
+    this.#loose.push(item);
     delete item.writer;
     delete item.n;
   }

@@ -132,6 +132,10 @@ export function copyOf(pending: Pending): Pending {
   return copies.get(pending)!;
 }
 
+/** Whether a message waits for the user, not for the server. */
+export const isFailed = <T extends { state: string }>(message: T): message is T & { state: "failed" | "unknown" } =>
+  message.state === "failed" || message.state === "unknown";
+
 /** Whether the server has all files of a message. */
 export const isUploaded = ({ uploads = [] }: Pick<Pending, "uploads">): boolean => uploads.every((one) => one.file);
 
@@ -149,7 +153,7 @@ export function fromStored(stored: StoredSend): Pending {
 /** A message for storage. `owner`: the writer of the tab that has it, until it has a number. */
 export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSend {
   const { local, room, kind, body, createdAt, target, writer, n, uploads, code } = pending;
-  const state = pending.state === "failed" || pending.state === "unknown" ? pending.state : "queued";
+  const state = isFailed(pending) ? pending.state : "queued";
   return defined({
     local, user, room, kind, body, createdAt, state, target, writer, n, uploads, code, owner: (pending.state === "waiting" && owner) || undefined,
   });

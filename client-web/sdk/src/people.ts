@@ -80,7 +80,7 @@ export class People extends Emitter<PeopleEvents> {
     const fresh = users.filter((user) => !this.#watched.has(user));
     for (const user of users) this.#watched.set(user, (this.#watched.get(user) ?? 0) + 1);
     const room = Math.max(0, this.#most() - (this.#watched.size - fresh.length));
-    if (fresh.length && room) this.connection.send({ type: "watch", users: fresh.slice(0, room) });
+    this.#tell("watch", fresh.slice(0, room));
     this.#catchUp(fresh);
     let watching = true;
     return () => {
@@ -126,8 +126,12 @@ export class People extends Emitter<PeopleEvents> {
 
   #watchAll(): void {
     const users = this.#first();
-    if (users.length) this.connection.send({ type: "watch", users });
+    this.#tell("watch", users);
     this.#catchUp(users);
+  }
+
+  #tell(type: "watch" | "unwatch", users: Id[]): void {
+    if (users.length) this.connection.send({ type, users });
   }
 
   #watchDoubted(): void {
@@ -136,7 +140,7 @@ export class People extends Emitter<PeopleEvents> {
       return this.#doubted.has(user) && status === "offline" && !last_seen;
     });
     this.#doubted.clear();
-    if (users.length) this.connection.send({ type: "watch", users });
+    this.#tell("watch", users);
   }
 
   /** Profiles may have changed while their users were not watched. */
@@ -152,7 +156,7 @@ export class People extends Emitter<PeopleEvents> {
       if (left > 0) this.#watched.set(user, left);
       else if (this.#watched.delete(user)) gone.push(user);
     }
-    if (gone.length) this.connection.send({ type: "unwatch", users: gone });
+    this.#tell("unwatch", gone);
   }
 
   #forgetLive(): void {

@@ -224,6 +224,9 @@ export class Refusal extends Error {
   }
 }
 
+/** Whether an error is a refusal with one of these HTTP statuses. */
+export const hasStatus = (error: unknown, ...statuses: number[]): boolean => error instanceof Refusal && statuses.includes(error.status);
+
 /** Code that is loaded when it is needed. That takes the network, too. */
 export const loaded = <T>(module: Promise<T>): Promise<T> =>
   module.catch(() => Promise.reject(new Refusal("unreachable", "the code cannot be loaded", 0)));
@@ -248,7 +251,7 @@ export type Query = Record<string, string | number | undefined | null>;
 
 function query(values: Query): string {
   const given = Object.entries(values).filter(([, value]) => value !== undefined && value !== null);
-  return given.length ? `?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}` : "";
+  return given.length ? `?${new URLSearchParams(given as string[][])}` : "";
 }
 
 /** A profile from an answer that leaves out the status if there is none. */

@@ -2,6 +2,7 @@
  * Which messages a server can accept. A message that it can't even decode would get no answer that names it, so such a
  * message never gets a number.
  */
+import { isObject } from "./decode.js";
 import type { Pending } from "./pending.js";
 import type { Body, ErrorCode, Limits } from "./wire.js";
 
@@ -27,7 +28,7 @@ export function wellFormed(body: Body): Body {
 function repaired(value: unknown): unknown {
   if (typeof value === "string") return value.replace(LONE_SURROGATE, "\ufffd");
   if (Array.isArray(value)) return value.map(repaired);
-  if (typeof value !== "object" || value === null) return value;
+  if (!isObject(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [repaired(name), repaired(field)]));
 }
 
@@ -38,7 +39,7 @@ export function refusalOf(message: Pick<Pending, "room" | "kind" | "target" | "b
   const isValid =
     /^[0-9a-f]{32}$/.test(room) && kind !== "" && byteLength(kind) <= KIND_BYTES &&
     (target === undefined || (Number.isSafeInteger(target) && target >= 0)) &&
-    typeof body === "object" && body !== null && !Array.isArray(body) && isAllowed(body, BODY_DEPTH);
+    isObject(body) && isAllowed(body, BODY_DEPTH);
   return isValid ? undefined : "invalid";
 }
 

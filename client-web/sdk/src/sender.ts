@@ -123,7 +123,7 @@ export class Sender extends Emitter<SenderEvents> {
     this.#do(this.outbox.refused(frame, this.#now()));
   }
 
-  seen(room: Id, entries: Entry[]): void {
+  seen(room: Id, entries: readonly Entry[]): void {
     if (entries.some((entry) => entry.writer !== undefined)) this.#do(this.outbox.seen(room, entries, this.#now()));
   }
 

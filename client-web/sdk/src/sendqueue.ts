@@ -40,8 +40,6 @@ export class SendQueue {
   free(pending: Pending): void {
     this.hole = Math.min(this.hole ?? pending.n!, pending.n!);
     this.remove(pending);
-    delete pending.writer;
-    delete pending.n;
   }
 
   /** Numbers all items anew from `first`. Only for items that can never be stored under their old numbers. */

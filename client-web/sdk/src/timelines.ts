@@ -6,7 +6,7 @@ import type { Requests } from "./requests.js";
 import { Refusal } from "./rest.js";
 import { snapshots } from "./snapshots.js";
 import { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type TimelineInput, type TimelineOutput } from "./timeline.js";
-import { TRANSIENT_CODES, type Entry, type ErrorCode, type Id, type Resume, type Seq, type ServerFrame } from "./wire.js";
+import { TRANSIENT_CODES, type Entry, type ErrorCode, type Id, type PageOfLog, type Resume, type Seq, type ServerFrame } from "./wire.js";
 
 /** Entries of one page when scrolling back. */
 const OLDER_ENTRIES = 50;
@@ -78,12 +78,9 @@ export class Timelines extends Emitter<TimelinesEvents> {
 
   /** The positions in the open rooms. */
   resume(): Record<Id, Resume> {
-    const known = [...this.#wanted].filter((room) => this.#knows(room));
+    const known = [...this.#wanted].filter((room) => this.get(room).incarnation !== null);
     this.#resumed = new Set(known);
-    return Object.fromEntries(known.map((room) => {
-      const timeline = this.get(room);
-      return [room, { after: lastSeq(timeline), open: true, incarnation: timeline.incarnation! }];
-    }));
+    return Object.fromEntries(known.map((room) => [room, { ...this.#position(room), open: true } as Resume]));
   }
 
   /** Loads a page of older entries. Returns whether there may be more. */
@@ -127,8 +124,7 @@ export class Timelines extends Emitter<TimelinesEvents> {
     const timeline = this.get(room);
     if (!hasOlder(timeline)) return false;
     const page = await this.requests.history(room, { before: timeline.base + 1 }, OLDER_ENTRIES);
-    this.#put(room, { type: "page", page });
-    this.emit("entries", { room, entries: page.entries, live: false });
+    this.#paged(room, page, false);
     // An empty page means that the user may read nothing older, whatever `first` says.
     return page.entries.length > 0 && hasOlder(this.get(room));
   }
@@ -156,10 +152,6 @@ export class Timelines extends Emitter<TimelinesEvents> {
     return timeline.incarnation === null ? {} : { after: lastSeq(timeline), incarnation: timeline.incarnation };
   }
 
-  #knows(room: Id): boolean {
-    return this.get(room).incarnation !== null;
-  }
-
   #refused(room: Id, code: ErrorCode, retryAfterMs?: number): void {
     if (!TRANSIENT_CODES.has(code) && code !== "internal") return this.#lost(room, code);
     this.#later(retryAfterMs, () => { if (this.#wanted.has(room) && !this.get(room).live) void this.#ask(room); });
@@ -169,6 +161,11 @@ export class Timelines extends Emitter<TimelinesEvents> {
     this.#wanted.delete(room);
     this.#put(room, { type: "closed" });
     this.emit("closed", { room, code });
+  }
+
+  #paged(room: Id, page: PageOfLog, fill: boolean): void {
+    this.#put(room, { type: "page", page, fill });
+    this.emit("entries", { room, entries: page.entries, live: false });
   }
 
   #put(room: Id, input: TimelineInput): void {
@@ -182,8 +179,10 @@ export class Timelines extends Emitter<TimelinesEvents> {
     switch (output.type) {
       case "fill": return void this.#fill(room, output.after, output.upto);
       case "reset": return this.emit("reset", { room });
-      case "skipped": return this.emit("skipped", { room, after: output.after, upto: output.upto });
-      case "discontinuity": return this.emit("discontinuity", { room, after: output.after, next: output.next });
+      default: {
+        const { type, ...range } = output;
+        return this.emit(type, { room, ...range });
+      }
     }
   }
 
@@ -191,8 +190,7 @@ export class Timelines extends Emitter<TimelinesEvents> {
     const most = this.connection.welcome?.limits.page_entries ?? OLDER_ENTRIES;
     try {
       const page = await this.requests.history(room, { after }, Math.min(most, upto - after));
-      this.#put(room, { type: "page", page, fill: true });
-      this.emit("entries", { room, entries: page.entries, live: false });
+      this.#paged(room, page, true);
     } catch (error) {
       // Disconnecting has removed the hole: the resume continues behind the last entry before it.
       const again = error instanceof Refusal && error.code !== "unreachable";

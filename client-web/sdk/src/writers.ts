@@ -5,12 +5,6 @@
 import type { Platform, Release } from "./platform.js";
 import type { Id } from "./wire.js";
 
-/** A writer that this tab holds. */
-export interface Held {
-  id: Id;
-  release: Release;
-}
-
 /** See the top of this file. */
 export class WriterPool {
   #held = new Map<Id, Release>();

@@ -3,17 +3,13 @@ import type { Id } from "../wire.js";
 import type { Change, Store, StoredSend, StoredSendQueue } from "./store.js";
 
 const VERSION = 1;
+const TABLES = ["writers", "lanes", "sends"] as const;
+type Table = (typeof TABLES)[number];
 
 const asked = <T>(request: IDBRequest<T>): Promise<T> =>
   new Promise((resolve, reject) => {
     request.onsuccess = () => resolve(request.result);
     request.onerror = () => reject(request.error);
-  });
-
-const finished = (transaction: IDBTransaction): Promise<void> =>
-  new Promise((resolve, reject) => {
-    transaction.oncomplete = () => resolve();
-    transaction.onabort = () => reject(transaction.error);
   });
 
 function create(database: IDBDatabase): void {
@@ -30,30 +26,33 @@ export class IndexedDbStore implements Store {
 
   constructor(private readonly name: string) {}
 
-  #open(): Promise<IDBDatabase> {
-    this.#database ??= new Promise((resolve, reject) => {
-      const request = indexedDB.open(this.name, VERSION);
-      request.onupgradeneeded = () => create(request.result);
-      request.onerror = () => reject(request.error);
-      request.onsuccess = () => {
-        // Lets a tab with a newer version upgrade the database; this one opens it again when needed.
-        request.result.onversionchange = () => this.#forgetConnection(request.result);
-        request.result.onclose = () => (this.#database = null);
-        resolve(request.result);
-      };
+  async #open(): Promise<IDBDatabase> {
+    const request = indexedDB.open(this.name, VERSION);
+    request.onupgradeneeded = () => create(request.result);
+    const database = await asked(request);
+    database.onclose = () => (this.#database = null);
+    // Lets a tab with a newer version upgrade the database; this one opens it again when needed.
+    database.onversionchange = () => {
+      database.close();
+      this.#database = null;
+    };
+    return database;
+  }
+
+  async #all<T>(table: Table, index: string, key: string): Promise<T[]> {
+    const database = await (this.#database ??= this.#open());
+    return asked(database.transaction(table).objectStore(table).index(index).getAll(key) as IDBRequest<T[]>);
+  }
+
+  /** Runs `work` for each table, in one transaction. */
+  async #write(work: (store: IDBObjectStore, table: Table) => void, options?: IDBTransactionOptions): Promise<void> {
+    const database = await (this.#database ??= this.#open());
+    const transaction = database.transaction(TABLES, "readwrite", options);
+    return new Promise((resolve, reject) => {
+      transaction.oncomplete = () => resolve();
+      transaction.onabort = () => reject(transaction.error);
+      for (const table of TABLES) work(transaction.objectStore(table), table);
     });
-    return this.#database;
-  }
-
-  #forgetConnection(database: IDBDatabase): void {
-    database.close();
-    this.#database = null;
-  }
-
-  async #all<T>(table: string, index: string, key: string): Promise<T[]> {
-    const database = await this.#open();
-    const rows = database.transaction(table).objectStore(table).index(index).getAll(key) as IDBRequest<T[]>;
-    return asked(rows);
   }
 
   async writers(user: Id): Promise<Id[]> {
@@ -68,26 +67,17 @@ export class IndexedDbStore implements Store {
     return this.#all("sends", "user", user);
   }
 
-  async commit(change: Change): Promise<void> {
-    const database = await this.#open();
-    const transaction = database.transaction(["writers", "lanes", "sends"], "readwrite", { durability: "strict" });
-    const done = finished(transaction);
-    for (const writer of change.writers ?? []) transaction.objectStore("writers").put(writer);
-    for (const lane of change.lanes ?? []) transaction.objectStore("lanes").put(lane);
-    for (const send of change.sends ?? []) transaction.objectStore("sends").put(send);
-    for (const local of change.forget ?? []) transaction.objectStore("sends").delete(local);
-    await done;
+  commit(change: Change): Promise<void> {
+    return this.#write((store, table) => {
+      for (const row of change[table] ?? []) store.put(row);
+      if (table === "sends") for (const local of change.forget ?? []) store.delete(local);
+    }, { durability: "strict" });
   }
 
-  async clear(user: Id): Promise<void> {
-    const database = await this.#open();
-    const transaction = database.transaction(["writers", "lanes", "sends"], "readwrite");
-    const done = finished(transaction);
-    for (const table of ["writers", "lanes", "sends"]) {
-      const store = transaction.objectStore(table);
+  clear(user: Id): Promise<void> {
+    return this.#write((store) => {
       const keys = store.index("user").getAllKeys(user);
       keys.onsuccess = () => keys.result.forEach((key) => store.delete(key));
-    }
-    await done;
+    });
   }
 }
