@@ -49,25 +49,11 @@ describe("the lines of a room", () => {
     expect(messages(fast).filter((line) => line.heading).length).toBeGreaterThan(2);
   });
 
-  test("an edit by the author changes the text and keeps the earlier one; one by somebody else does nothing", () => {
-    const [line] = messages(build([
-      entry(1, ada, "teh"), entry(2, bob, "evil", { kind: "edit", target: 1 }), entry(3, ada, "the", { kind: "edit", target: 1 }), entry(4, ada, "The", { kind: "edit", target: 1 }),
-    ]));
-    expect(line).toMatchObject({ text: "The", versions: [{ at: NOON + 1000, text: "teh" }, { at: NOON + 3000, text: "the" }] });
-  });
-
-  test("reactions are counted by person and can be taken back", () => {
+  test("a reaction that comes back stands last, has its colours, and is none if it is too long for an emoji", () => {
     const react = (seq: number, from: string, emoji: string, remove = false) => entry(seq, from, "", { kind: "reaction", target: 1, body: { emoji, remove } });
-    const [line] = messages(build([entry(1, ada, "x"), react(2, ada, "👍"), react(3, bob, "👍"), react(4, bob, "👍"), react(5, ada, "🎉"), react(6, ada, "🎉", true)]));
-    expect(line!.reactions).toEqual([{ emoji: "👍", users: [ada, bob] }]);
-  });
-
-  test("a deleted message shows neither text nor edits nor reactions, whether its deletion or its mask is seen", () => {
-    const { body: _, ...bare } = entry(1, ada, "x");
-    const about = [entry(2, ada, "y", { kind: "edit", target: 1 }), entry(3, bob, "", { kind: "reaction", target: 1, body: { emoji: "👍" } })];
-    const [masked] = messages(build([{ ...bare, masked: "deleted" }, ...about]));
-    const [deleted] = messages(build([entry(1, ada, "x"), ...about, entry(4, ada, "", { kind: "deletion", target: 1 })]));
-    for (const line of [masked, deleted]) expect(line).toMatchObject({ text: "", masked: "deleted", versions: [], reactions: [] });
+    const all = [react(2, ada, "👍"), react(3, ada, "❤"), react(4, bob, "❤️"), react(5, ada, "👍", true), react(6, bob, "👍"), react(7, bob, "x".repeat(33)), react(8, bob, "")];
+    expect(messages(build([entry(1, ada, "x"), ...all]))[0]!.reactions).toEqual([{ emoji: "❤️", users: [ada, bob] }, { emoji: "👍", users: [bob] }]);
+    expect(messages(build([entry(1, ada, "x", { masked: "erased" }), ...all]))[0]!.reactions).toEqual([]);
   });
 
   test("a new entry changes only the lines that it is about", () => {

@@ -1,4 +1,5 @@
 /** What the entries of each kind contain. Applications may add fields, and anybody may send anything: so bodies are checked. */
+import { defined } from "./defined.js";
 import type { FileInfo } from "./fileinfo.js";
 import type { Mentions } from "./mentions.js";
 import type { Body, Entry, MembershipChange, RoomChange } from "./wire.js";
@@ -30,6 +31,12 @@ export interface Bodies {
 /** Whether people see an entry as a message of its own, unlike an edit or a reaction. */
 export const isMessage = ({ kind }: Pick<Entry, "kind">): boolean => kind === "message" || kind === "reply";
 
+/** The text of a body; other bodies have none. */
+export function textOf({ body }: Pick<Entry, "body">): string {
+  const text = body?.["text"];
+  return typeof text === "string" ? text : "";
+}
+
 /** The texts that a body of each kind must have. */
 const REQUIRED: Record<keyof Bodies, string[]> = {
   message: ["text"], reply: ["text"], edit: ["text"], deletion: [], reaction: ["emoji"], membership: ["user", "change"], room: [],
@@ -45,11 +52,8 @@ export function bodyOf<K extends keyof Bodies>(entry: Pick<Entry, "kind" | "body
 
 /** The body of a message after an edit: whom it mentions and where it is shown stay as they were. */
 export function editedBody(original: Body | undefined, edit: Body): Body {
-  const fixed = ["mentions", "thread", "also_in_room"];
-  return Object.fromEntries([
-    ...Object.entries(edit).filter(([name]) => !fixed.includes(name)),
-    ...Object.entries(original ?? {}).filter(([name]) => fixed.includes(name)),
-  ]);
+  const { mentions, thread, also_in_room } = original ?? {};
+  return defined({ ...edit, mentions, thread, also_in_room });
 }
 
 /** Reactions with the same key are one. Keyboards differ in whether they add the selector that asks for colour, as in ❤ and ❤️. */

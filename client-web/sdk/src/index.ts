@@ -3,9 +3,9 @@
  *
  * In reading order: `wire` (the frames) and `decode` (checks them) · `timeline` and `outbox` (two state machines without
  * side effects: entries that were received, messages that are to be sent) · `timelines` and `sender` (connect these to the
- * server and to storage) · `messages` (what people see of both) · `files`, `uploads` and `links` (pictures and other files) ·
- * `connection` and `auth` (stay connected, stay signed in) · `rooms` (their list) · `entries` (the loop for bots) ·
- * `rookery` (puts all together) · `node` (the entry in Node).
+ * server and to storage) · `fold` (applies edits, reactions and deletions) · `messages` (what people see of all that) ·
+ * `files`, `uploads` and `links` (pictures and other files) · `connection` and `auth` (stay connected, stay signed in) ·
+ * `rooms` (their list) · `entries` (the loop for bots) · `rookery` (puts all together) · `node` (the entry in Node).
  *
  * Parts that are loaded by `import()` use only what this file exports, and get the rest as arguments: otherwise a bundler adds a
  * file that only passes the exports on.
@@ -16,7 +16,7 @@ export { Rookery, type RookeryOptions, type RookeryEvents, type PendingMessage }
 export { Auth, type AccountOptions, type Session, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
 export { Connection, type ConnectionState } from "./connection.js";
 export { People } from "./people.js";
-export { bodyOf, editedBody, reactionKey, type Bodies, type ReactionBody, type TextBody } from "./bodies.js";
+export { bodyOf, editedBody, isMessage, reactionKey, textOf, type Bodies, type ReactionBody, type TextBody } from "./bodies.js";
 export type { EntriesOptions, EntriesGap } from "./entries.js";
 export { Files } from "./files.js";
 export { filesOf, type FileInfo, type FileLink, type FilePlace, type UploadLimits } from "./fileinfo.js";
@@ -24,6 +24,7 @@ export type { Upload } from "./pending.js";
 export type { FileStore, StoredFile } from "./storage/filestore.js";
 export { isMentioned, mentionsOf, withMentions, type Mentions } from "./mentions.js";
 export { inThread, isOnlyInThread, threadOf } from "./threads.js";
+export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, type FoldedReaction } from "./fold.js";
 export type { Message, Person, Quote, Reaction } from "./messages.js";
 export { Timelines } from "./timelines.js";
 export { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type Hole } from "./timeline.js";

@@ -2,9 +2,11 @@
  * Messages as people see them: with their edits, reactions and deletions, names instead of ids, and the messages that they
  * answer. Made from the log and from what is being sent. Functions without side effects.
  */
-import { bodyOf, isMessage, reactionKey } from "./bodies.js";
-import { filesOf, type FileInfo } from "./fileinfo.js";
+import { bodyOf, isMessage } from "./bodies.js";
+import type { FileInfo } from "./fileinfo.js";
+import { MessageFold, type Said } from "./fold.js";
 import { mentionsOf, type Mentions } from "./mentions.js";
+import { isFailed } from "./pending.js";
 import type { PendingMessage } from "./rookery.js";
 import { isEqual } from "./snapshots.js";
 import { threadOf } from "./threads.js";
@@ -76,93 +78,43 @@ export interface MessageSources {
   person(user: Id): Person;
 }
 
-/** What happened to a message after it was sent. */
-interface Changes {
-  body?: Body;
-  isDeleted: boolean;
-  /** By `reactionKey`. */
-  reactions: Map<string, { emoji: string; users: Set<Id> }>;
-  failed: PendingMessage[];
-}
-
-type Said = Pick<Entry, "kind" | "from" | "at" | "target" | "body" | "masked">;
-
-/** Whether a message waits for the user, not for the server. */
-export const isFailed = ({ state }: PendingMessage): boolean => state === "failed" || state === "unknown";
-
 /** The messages of a room, oldest first, and the entries that are missing for their quotes. */
-export function buildMessages(sources: MessageSources): { messages: Message[]; missing: Seq[] } {
-  const { me, timeline, pending, quoted, keys, person } = sources;
-  const changes = collectChanges(sources);
-  const entries = new Map(timeline.entries.map((entry) => [entry.seq, entry]));
+export function buildMessages({ me, timeline, pending, quoted, keys, person }: MessageSources): { messages: Message[]; missing: Seq[] } {
+  const fold = new MessageFold();
+  for (const entry of timeline.entries.filter(isReadable)) fold.add(entry);
   const missing = new Set<Seq>();
 
+  const asSaid = ({ seq: _, ...item }: PendingMessage): Said => ({ ...item, from: me, at: item.createdAt });
+  const changes = pending.filter((item) => !isMessage(item) && item.target !== undefined);
+  // The user's own changes count at once, unless they have failed.
+  const folded = (said: Said) => {
+    const own = changes.filter(({ target }) => target === said.seq);
+    return { ...fold.of(said, own.filter((item) => !isFailed(item) && isReadable(item)).map(asSaid)), failed: own.filter(isFailed) };
+  };
   const quote = (seq: Seq): Quote => {
-    const entry = entries.get(seq) ?? quoted.get(seq);
+    const entry = timeline.entries[seq - timeline.base - 1] ?? quoted.get(seq);
     if (entry === undefined) missing.add(seq);
     if (!entry) return { seq, from: null, text: "", files: [], masked: null };
-    const { text, files, masked } = content(entry, changes.get(seq));
+    const { text, files, masked } = folded(entry);
     return { seq, from: person(entry.from), text, files, masked };
   };
-  const message = (said: Said, changed: Changes | undefined, more: Pick<Message, "key" | "seq" | "state" | "local">): Message => ({
-    ...more, at: said.at, from: person(said.from), ...content(said, changed), mentions: mentionsOf(said),
-    reactions: reactions(changed, person),
-    replyTo: said.kind === "reply" && said.target !== undefined ? quote(said.target) : null,
-    thread: threadOf(said),
-    failed: changed?.failed ?? [],
-  });
+  const message = (said: Said, key: string, state: Message["state"], local: string | null): Message => {
+    const { versions: _, reactions, ...content } = folded(said);
+    return {
+      key, seq: said.seq ?? null, state, local, at: said.at, from: person(said.from), ...content, mentions: mentionsOf(said),
+      reactions: reactions.map(({ emoji, users }) => ({ emoji, people: [...users].map(person) })),
+      replyTo: said.kind === "reply" && said.target !== undefined ? quote(said.target) : null,
+      thread: threadOf(said),
+    };
+  };
 
-  const stored = timeline.entries.filter(isMessage).map((entry) =>
-    message(entry, changes.get(entry.seq), { key: keys.get(entry.seq) ?? String(entry.seq), seq: entry.seq, state: "stored", local: null }));
-  const sending = pending.filter(isMessage).map((item) =>
-    message({ ...item, from: me, at: item.createdAt }, undefined, { key: item.local, seq: null, state: item.state, local: item.local }));
+  const stored = timeline.entries.filter(isMessage).map((entry) => message(entry, keys.get(entry.seq) ?? String(entry.seq), "stored", null));
+  const sending = pending.filter(isMessage).map((item) => message(asSaid(item), item.local, item.state, item.local));
   return { messages: [...stored, ...sending], missing: [...missing] };
 }
 
-/** What the message says now. */
-function content(said: Said, changed: Changes | undefined): Pick<Message, "text" | "files" | "body" | "edited" | "masked"> {
-  const masked = said.masked ?? (changed?.isDeleted ? "deleted" : null);
-  const body = masked ? {} : (changed?.body ?? said.body ?? {});
-  const text = typeof body["text"] === "string" ? body["text"] : "";
-  return { text, files: filesOf({ body }), body, edited: !masked && changed?.body !== undefined, masked };
-}
-
-function reactions(changed: Changes | undefined, person: MessageSources["person"]): Reaction[] {
-  if (!changed || changed.isDeleted) return [];
-  const all = [...changed.reactions.values()].map(({ emoji, users }) => ({ emoji, people: [...users].map(person) }));
-  return all.filter((reaction) => reaction.people.length > 0);
-}
-
-/** By the message that they are about. The user's own changes count at once, unless they have failed. */
-function collectChanges({ me, timeline, pending }: MessageSources): Map<Seq, Changes> {
-  const all = new Map<Seq, Changes>();
-  const of = (target: Seq): Changes => {
-    const known: Changes = all.get(target) ?? { isDeleted: false, reactions: new Map(), failed: [] };
-    all.set(target, known);
-    return known;
-  };
-  const apply = (change: Said) => {
-    const { target, from } = change;
-    if (target === undefined || change.masked) return;
-    if (change.kind === "deletion") of(target).isDeleted = true;
-    const edit = bodyOf(change, "edit");
-    if (edit) of(target).body = { ...edit };
-    const reaction = bodyOf(change, "reaction");
-    if (!reaction) return;
-    const key = reactionKey(reaction.emoji);
-    const { emoji, users } = of(target).reactions.get(key) ?? { emoji: reaction.emoji, users: new Set<Id>() };
-    if (reaction.remove) users.delete(from);
-    else users.add(from);
-    of(target).reactions.set(key, { emoji, users });
-  };
-  for (const entry of timeline.entries) apply(entry);
-  for (const item of pending) {
-    if (isMessage(item) || item.target === undefined) continue;
-    if (isFailed(item)) of(item.target).failed.push(item);
-    else apply({ ...item, from: me, at: item.createdAt });
-  }
-  return all;
-}
+/** An edit without a text leaves its message as it is. */
+const isReadable = (entry: Pick<Entry, "kind" | "body">): boolean => entry.kind !== "edit" || !!bodyOf(entry, "edit");
 
 /** The new list, with the objects of the old one for messages that have not changed: then a page has to draw only the others. */
 export function keepSame(before: readonly Message[], after: Message[]): readonly Message[] {

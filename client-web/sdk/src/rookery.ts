@@ -7,9 +7,9 @@ import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
 import type { EntriesOptions } from "./entries.js";
 import { Files } from "./files.js";
-import { isFailed, type Message, type Person } from "./messages.js";
+import type { Message, Person } from "./messages.js";
 import { People } from "./people.js";
-import { copyOf, type Draft, type Pending } from "./pending.js";
+import { copyOf, isFailed, type Draft, type Pending } from "./pending.js";
 import { detectPlatform, type Platform } from "./platform.js";
 import { Requests } from "./requests.js";
 import { loaded, Refusal, Rest, type MyRoom, type OwnProfile, type Room } from "./rest.js";
@@ -459,7 +459,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     });
     this.timelines.on("entries", ({ room, entries, live }) => {
       if (live) this.#recognise(room, entries);
-      this.#sender?.seen(room, [...entries]);
+      this.#sender?.seen(room, entries);
     });
     this.people.on("profiles", () => this.#conversations.peopleChanged());
     this.timelines.on("closed", (event) => this.#closed(event.room, event.code));

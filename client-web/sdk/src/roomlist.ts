@@ -1,6 +1,7 @@
 /** The user's rooms with their heads, unread counts and last messages. Functions without side effects. */
-import { editedBody, isMessage } from "./bodies.js";
+import { isMessage } from "./bodies.js";
 import { defined } from "./defined.js";
+import { applyChange } from "./fold.js";
 import { isMentioned } from "./mentions.js";
 import type { MyRoom, Profile, Room } from "./rest.js";
 import { isOnlyInThread } from "./threads.js";
@@ -81,11 +82,14 @@ export interface Unread {
 /** Counts the unread messages of an open room. Null if the timeline does not have all of them. */
 export function unreadIn({ live, base, hole, entries }: Timeline, read: Seq, me: Id): Unread | null {
   if (!live || hole || base > read) return null;
-  const unread = entries.slice(read - base).filter((entry) => isFromOthers(entry, me));
-  return { unread: unread.length, mentions: unread.filter((entry) => isMentioned(me, entry)).length };
+  return countUnread(entries.slice(read - base), read, me);
 }
 
-const isFromOthers = (entry: Entry, me: Id): boolean => isSaid(entry) && !entry.masked && entry.from !== me;
+/** Counts the messages of others behind `read`. */
+function countUnread(entries: readonly Entry[], read: Seq, me: Id): Required<Unread> {
+  const unread = entries.filter((entry) => entry.seq > read && entry.from !== me && !entry.masked && isSaid(entry));
+  return { unread: unread.length, mentions: unread.filter((entry) => isMentioned(me, entry)).length };
+}
 
 /** Whether entries delete something that the user has not read. */
 export const deletesUnread = ({ read_seq }: ListedRoom, entries: readonly Entry[]): boolean =>
@@ -119,24 +123,17 @@ export function applyEntries(rooms: RoomMap, id: Id, entries: readonly Entry[], 
     const head = Math.max(room.head, entries.at(-1)?.seq ?? 0);
     if (!live) return told;
     // Earlier ones are part of the server's count.
-    const news = entries.filter((entry) => entry.seq > Math.max(room.head, room.read_seq) && isFromOthers(entry, me));
-    const mentions = news.filter((entry) => isMentioned(me, entry)).length;
-    return { ...told, head, unread: room.unread + news.length, mentions: room.mentions + mentions };
+    const { unread, mentions } = countUnread(entries, Math.max(room.head, room.read_seq), me);
+    return { ...told, head, unread: room.unread + unread, mentions: room.mentions + mentions };
   });
 }
 
 function applyEntry(room: ListedRoom, entry: Entry, me: Id, live: boolean): Partial<ListedRoom> {
-  if (entry.kind === "deletion" && room.last && entry.target === room.last.seq) {
-    const { body: _, ...rest } = room.last;
-    return { last: { ...rest, masked: "deleted" } };
-  }
   if (isSaid(entry)) return { last: newer(room.last, entry) };
-  const isEdited = entry.kind === "edit" && entry.body && room.last?.seq === entry.target && !room.last?.masked;
-  if (isEdited) return { last: { ...room.last!, body: editedBody(room.last!.body, entry.body!) } };
   // Older entries contain earlier names and topics.
   if (live && entry.kind === "room") return named(entry.body as RoomChange | undefined);
   if (live && entry.kind === "membership") return roleOf(entry.body as MembershipChange | undefined, me);
-  return {};
+  return { last: room.last && applyChange(room.last, entry) };
 }
 
 function named(change: RoomChange | undefined): Partial<ListedRoom> {

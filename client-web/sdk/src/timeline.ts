@@ -2,6 +2,7 @@
  * The part of a room's log that the client has: consecutive entries, and what to do when some are missing. A state machine
  * without side effects: `(timeline, input) -> [timeline, outputs]`; `timelines.ts` performs the outputs.
  */
+import { maskDeleted } from "./fold.js";
 import type { Durability, Entries, Entry, Gap, Id, Opened, PageOfLog, Reset, Role, Seq } from "./wire.js";
 
 /** Larger holes are not filled: the timeline begins anew behind them, and older entries are loaded on demand. */
@@ -210,15 +211,8 @@ function giveUp(timeline: Timeline, hole: Hole): Step {
   ];
 }
 
-/** Removes the bodies of entries that a deletion in `news` has deleted, with their edits and reactions, as the server does in later answers. */
+/** The timeline without the bodies that `news` deletes. */
 function masked(timeline: Timeline, news: readonly Entry[]): Timeline {
-  const targets = new Set(news.filter((entry) => entry.kind === "deletion").map((entry) => entry.target));
-  if (targets.size === 0) return timeline;
-  const hide = (entry: Entry): Entry => {
-    const amends = (entry.kind === "edit" || entry.kind === "reaction") && targets.has(entry.target);
-    if (!(targets.has(entry.seq) || amends) || entry.masked) return entry;
-    const { body: _, ...rest } = entry;
-    return { ...rest, masked: "deleted" };
-  };
-  return { ...timeline, entries: timeline.entries.map(hide), ahead: timeline.ahead.map(hide) };
+  const entries = maskDeleted(timeline.entries, news);
+  return entries === timeline.entries ? timeline : { ...timeline, entries, ahead: maskDeleted(timeline.ahead, news) };
 }

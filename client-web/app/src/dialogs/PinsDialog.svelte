@@ -1,10 +1,9 @@
 <script lang="ts">
-  import { filesOf, mentionsOf, type Entry, type FileInfo, type ListedRoom } from "@rookery/sdk";
+  import { filesOf, mentionsOf, textOf, type Entry, type FileInfo, type ListedRoom } from "@rookery/sdk";
   import { onMount } from "svelte";
   import Files from "../files/Files.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
-  import { textOf } from "../lib/lines.js";
   import { FixedOrder } from "../lib/order.js";
   import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";

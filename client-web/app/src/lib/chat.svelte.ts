@@ -1,6 +1,6 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  reactionKey, Rookery, type ConnectionState, type Id, type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type PresenceStatus,
+  isMessage, reactionKey, Rookery, type ConnectionState, type Id, type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type PresenceStatus,
   type Profile, type Refusal, type Seq, type StatusText, type Timeline,
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
@@ -124,7 +124,7 @@ class Chat {
       for (const entry of entries) {
         const { read_seq = Infinity } = rookery.room(room) ?? {};
         // Whoever writes has read what is above.
-        if ((entry.kind === "message" || entry.kind === "reply") && entry.from === this.me?.id && entry.seq > read_seq) this.markRead(room, entry.seq);
+        if (isMessage(entry) && entry.from === this.me?.id && entry.seq > read_seq) this.markRead(room, entry.seq);
       }
     });
     // A tab that shows only the copy has no session whose end it could hear of.

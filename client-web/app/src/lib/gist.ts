@@ -1,8 +1,7 @@
 /** A message in one line, for lists, quotations and notifications. */
-import { filesOf, type Entry, type FileInfo } from "@rookery/sdk";
+import { filesOf, textOf, type Entry, type FileInfo } from "@rookery/sdk";
 import { kindOf } from "./files.js";
 import { t } from "./language.svelte.js";
-import { textOf } from "./lines.js";
 import { plain } from "./markup.js";
 
 /** What stands for files without a text: "Picture", "3 pictures", or the name of a file. */

@@ -1,5 +1,8 @@
 /** The lines of the message list. They are kept up to date entry by entry, so that a message costs the same in a long list. */
-import { filesOf, isOnlyInThread, mentionsOf, reactionKey, threadOf, type Entry, type FileInfo, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq } from "@rookery/sdk";
+import {
+  filesOf, isChange, isMessage, isOnlyInThread, mentionsOf, MessageFold, textOf, threadOf, type Entry, type FileInfo, type FoldedReaction, type Hole,
+  type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
+} from "@rookery/sdk";
 import { midnight } from "./calendar.js";
 import type { Shown } from "./past.js";
 
@@ -17,6 +20,8 @@ export interface Reaction {
 export interface MessageLine {
   type: "message";
   key: string;
+  /** Without its changes. */
+  entry: Entry;
   seq: Seq;
   at: number;
   from: Id;
@@ -93,14 +98,6 @@ export interface LineOptions {
   thread?: boolean;
 }
 
-/** The text of a body; other bodies have none. */
-export function textOf(entry: Pick<Entry, "body">): string {
-  const text = entry.body?.["text"];
-  return typeof text === "string" ? text : "";
-}
-
-const isSaid = ({ kind }: Pick<Entry, "kind">): boolean => kind === "message" || kind === "reply";
-
 /** Messages by one author under one heading. */
 interface Group {
   from: Id;
@@ -116,6 +113,7 @@ export class Lines {
   #entries: readonly Entry[] = [];
   #hole: Hole | null = null;
   #hasOlder = false;
+  #fold = new MessageFold();
   /** Positions of the messages in `list`. */
   #places = new Map<Seq, number>();
   /** Replies that are in threads, by their first messages. */
@@ -138,10 +136,10 @@ export class Lines {
       && shown.entries.length >= known && shown.entries[known - 1]!.seq === this.#entries[known - 1]!.seq;
     this.#options = options;
     if (!grows) this.#begin(!shown.hasOlder);
-    for (let at = grows ? known : 0; at < shown.entries.length; at++) this.#add(shown.entries[at]!);
+    this.#append(shown.entries.slice(grows ? known : 0));
     if (shown.hole) {
       this.#push({ type: "hole", key: "hole", hole: shown.hole });
-      for (const entry of shown.ahead) this.#add(entry);
+      this.#append(shown.ahead);
     }
     [this.#base, this.#entries, this.#hole, this.#hasOlder] = [shown.base, shown.entries, shown.hole, shown.hasOlder];
     return this.#changed;
@@ -157,11 +155,14 @@ export class Lines {
     return place === undefined ? undefined : (this.list[place] as MessageLine);
   }
 
+  messages(): MessageLine[] {
+    return this.list.filter((line) => line.type === "message");
+  }
+
   /** The lines of messages that are on their way. They are not part of `list`. */
   pending(pending: readonly PendingMessage[]): PendingLine[] {
     let group = this.#group && { ...this.#group };
-    const isShown = ({ kind, state }: PendingMessage) =>
-      kind === "message" || kind === "reply" || state === "failed" || state === "unknown";
+    const isShown = (item: PendingMessage) => isMessage(item) || item.state === "failed" || item.state === "unknown";
     return pending.filter(isShown).map((item) => {
       const next = join(group, { from: this.#options.me, at: item.createdAt });
       const heading = next !== group;
@@ -175,7 +176,7 @@ export class Lines {
     this.list.push({ type: "top", key: "top", beginning });
     this.#places.clear();
     this.#threads.clear();
-    this.#editedAt.clear();
+    this.#fold = new MessageFold();
     this.#group = null;
     this.#day = { from: 0, upto: 0 };
     this.#marked = false;
@@ -189,14 +190,27 @@ export class Lines {
     this.list.push(line);
   }
 
+  /** Changes come first, so that each message is folded once, however many it has. */
+  #append(entries: readonly Entry[]): void {
+    for (const entry of entries) this.#fold.add(entry);
+    const changed = new Set(entries.filter(isChange).map(({ target }) => target));
+    for (const seq of changed) this.#amend(seq, (line) => ({ ...line, ...this.#content(line.entry) }));
+    for (const entry of entries) this.#add(entry);
+  }
+
+  #content(entry: Entry): Pick<MessageLine, "text" | "files" | "masked" | "isEdited" | "versions" | "reactions"> {
+    const { text, files, masked, edited, versions, reactions } = this.#fold.of(entry);
+    return {
+      text, files, masked, isEdited: edited, reactions: masked ? [] : shownReactions(reactions),
+      versions: versions.map((version) => ({ at: version.at, text: textOf(version), files: filesOf(version) })),
+    };
+  }
+
   #add(entry: Entry): void {
-    if (isSaid(entry)) return this.#isElsewhere(entry) ? undefined : this.#say(entry);
-    if (entry.kind === "edit" && !entry.masked) return this.#edit(entry);
-    if (entry.kind === "reaction" && !entry.masked) return this.#react(entry);
+    if (isMessage(entry)) return this.#isElsewhere(entry) ? undefined : this.#say(entry);
     if (entry.kind === "deletion") {
       this.#count(this.#threads.get(entry.target!), -1);
       this.#threads.delete(entry.target!);
-      return this.#amend(entry.target, (line) => ({ ...line, text: "", files: [], masked: line.masked ?? "deleted", versions: [], reactions: [] }));
     }
     const what = happening(entry);
     const { direct, group } = this.#options;
@@ -232,11 +246,9 @@ export class Lines {
     const group = join(this.#group, entry);
     const heading = group !== this.#group;
     this.#group = group;
-    if (entry.edited_at !== undefined) this.#editedAt.set(entry.seq, entry.edited_at);
     this.#push({
-      type: "message", key: `e${entry.seq}`, seq: entry.seq, at: entry.at, from: entry.from, text: textOf(entry), files: filesOf(entry), mentions: mentionsOf(entry), masked: entry.masked ?? null,
-      isEdited: entry.edited_at !== undefined, versions: [], heading, reactions: [], replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null,
-      root: threadOf(entry), thread: null,
+      type: "message", key: `e${entry.seq}`, entry, seq: entry.seq, at: entry.at, from: entry.from, ...this.#content(entry), mentions: mentionsOf(entry),
+      heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry), thread: null,
     });
   }
 
@@ -262,35 +274,14 @@ export class Lines {
     this.list[place] = make(this.list[place] as MessageLine);
     this.#changed = Math.min(this.#changed, place);
   }
-
-  #edit(entry: Entry): void {
-    this.#amend(entry.target, (line) => {
-      if (line.from !== entry.from || line.masked) return line;
-      // It came with this edit, or a later one.
-      if (entry.at <= (this.#editedAt.get(line.seq) ?? -1) && !line.versions.length) return line;
-      const before = { at: line.versions.length ? this.#editedAt.get(line.seq)! : line.at, text: line.text, files: line.files };
-      this.#editedAt.set(line.seq, entry.at);
-      return { ...line, text: textOf(entry), files: filesOf(entry), isEdited: true, versions: [...line.versions, before] };
-    });
-  }
-  #editedAt = new Map<Seq, number>();
-
-  #react(entry: Entry): void {
-    const emoji = entry.body?.["emoji"];
-    if (typeof emoji !== "string" || !emoji || emoji.length > REACTION_UNITS) return;
-    const remove = entry.body?.["remove"] === true;
-    this.#amend(entry.target, (line) => (line.masked ? line : { ...line, reactions: reacted(line.reactions, emoji, entry.from, remove) }));
-  }
 }
 
-function reacted(reactions: readonly Reaction[], emoji: string, user: Id, remove: boolean): Reaction[] {
-  const known = reactions.find((reaction) => reactionKey(reaction.emoji) === reactionKey(emoji));
-  const others = known?.users.filter((one) => one !== user) ?? [];
-  const users = remove ? others : known?.users.includes(user) ? known.users : [...others, user];
-  // The longer form has the colours.
-  const shown = known && known.emoji.length > emoji.length ? known.emoji : emoji;
-  const next = known ? reactions.map((one) => (one === known ? { emoji: shown, users } : one)) : [...reactions, { emoji, users }];
-  return next.filter((reaction) => reaction.users.length > 0);
+/** New ones come last, so that the others stay in their places. Of the forms of an emoji, the longest has the colours. */
+function shownReactions(reactions: FoldedReaction[]): Reaction[] {
+  return reactions
+    .sort((a, b) => a.since - b.since)
+    .map(({ forms, users }) => ({ emoji: [...forms].reduce((a, b) => (a.length > b.length ? a : b)), users: [...users] }))
+    .filter(({ emoji }) => emoji && emoji.length <= REACTION_UNITS);
 }
 
 const sameOptions = (a: LineOptions, b: LineOptions): boolean =>

@@ -1,7 +1,7 @@
 /** Loads what the message list of a room shows, besides the SDK's live timeline. */
-import { filesOf, type Entry, type FileInfo, type Id, type PageOfLog, type Rookery, type Seq, type Timeline } from "@rookery/sdk";
-import { textOf, type MessageLine } from "./lines.js";
-import { fromPage, grow, hide, show, type Past, type Shown } from "./past.js";
+import { filesOf, maskDeleted, textOf, type Entry, type FileInfo, type Id, type PageOfLog, type Rookery, type Seq, type Timeline } from "@rookery/sdk";
+import type { MessageLine } from "./lines.js";
+import { fromPage, grow, show, type Past, type Shown } from "./past.js";
 import { PresentMessages } from "./present.svelte.js";
 
 /** Entries of a page: some five screens. */
@@ -71,8 +71,9 @@ export class RoomLog {
 
   /** Forgets the text of deleted messages. */
   heard(entries: readonly Entry[]): void {
-    const deleted = new Set(entries.filter((entry) => entry.kind === "deletion").map((entry) => entry.target));
-    if (deleted.size && this.#past) this.#past = hide(this.#past, deleted);
+    const past = this.#past;
+    const kept = maskDeleted(past?.entries ?? [], entries);
+    if (past && kept !== past.entries) this.#past = { ...past, entries: kept };
     this.present.heard(entries);
   }
 

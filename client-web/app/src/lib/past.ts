@@ -77,14 +77,3 @@ export function grow(past: Past | null, page: PageOfLog): Past | null {
   if (!touches) return fromPage(page, 0);
   return { ...past, first: page.first, head: page.head, base: past.base - older.length, entries: [...older, ...past.entries, ...newer] };
 }
-
-/** Removes the bodies of deleted entries and of what was about them, as the server does in later answers. */
-export function hide(past: Past, deleted: ReadonlySet<Seq | undefined>): Past {
-  const hidden = (entry: Entry): Entry => {
-    const about = (entry.kind === "edit" || entry.kind === "reaction") && deleted.has(entry.target);
-    if (entry.masked || !(about || deleted.has(entry.seq))) return entry;
-    const { body: _, ...rest } = entry;
-    return { ...rest, masked: "deleted" };
-  };
-  return { ...past, entries: past.entries.map(hidden) };
-}

@@ -1,5 +1,5 @@
 /** The pinned messages of the rooms that were opened. */
-import { editedBody, type Entry, type Id, type Rest, type Seq } from "@rookery/sdk";
+import { applyChange, type Entry, type Id, type Rest, type Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 
 /** A list that differs from the announced one is loaded again so often: it leaves out deleted messages. */
@@ -43,15 +43,11 @@ export class Pins {
   /** Follows the entries of a room: changes of the list, and of its messages. */
   heard(room: Id, entries: readonly Entry[]): void {
     if (!this.#rooms.has(room)) return;
-    for (const { kind, target, body } of entries) {
-      const pins = this.of(room)!;
-      if (kind === "pins") {
-        void this.#follow(room, (body?.["pins"] ?? []) as Seq[]).catch(() => {});
-        continue;
+    for (const entry of entries) {
+      if (entry.kind === "pins") void this.#follow(room, (entry.body?.["pins"] ?? []) as Seq[]).catch(() => {});
+      else if (entry.target !== undefined && this.has(room, entry.target)) {
+        this.#rooms.set(room, this.of(room)!.map((pin) => applyChange(pin, entry)).filter((pin) => !pin.masked));
       }
-      if (target === undefined || !this.has(room, target)) continue;
-      if (kind === "deletion") this.#rooms.set(room, pins.filter((entry) => entry.seq !== target));
-      if (kind === "edit" && body) this.#rooms.set(room, pins.map((entry) => (entry.seq === target ? { ...entry, body: editedBody(entry.body, body) } : entry)));
     }
   }
 }

@@ -1,5 +1,5 @@
 /** Messages of one room as they are now, for where the entries behind them are not loaded. They are requested when they are needed. */
-import { editedBody, Refusal, type Entry, type Id, type Rest, type Seq } from "@rookery/sdk";
+import { applyChange, Refusal, type Entry, type Id, type Rest, type Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 
 /** Most messages of one request. */
@@ -33,11 +33,9 @@ export class PresentMessages {
 
   /** Follows the edits and deletions among new entries of the room. */
   heard(entries: readonly Entry[]): void {
-    for (const { kind, target, body, at } of entries) {
-      const known = target === undefined ? undefined : this.#known.get(target);
-      if (!known || known.masked) continue;
-      if (kind === "deletion") this.#known.set(known.seq, { ...known, body: {}, masked: "deleted" });
-      if (kind === "edit" && body && at >= (known.edited_at ?? 0)) this.#known.set(known.seq, { ...known, body: editedBody(known.body, body), edited_at: at });
+    for (const entry of entries) {
+      const known = entry.target === undefined ? undefined : this.#known.get(entry.target);
+      if (known) this.#known.set(known.seq, applyChange(known, entry));
     }
   }
 

@@ -8,7 +8,7 @@
   let { line, room, onclose }: { line: MessageLine; room: string; onclose: () => void } = $props();
 
   function remove() {
-    chat.rookery.send(room, {}, { kind: "deletion", target: line.seq });
+    chat.rookery.delete(room, line.seq);
     onclose();
   }
 </script>

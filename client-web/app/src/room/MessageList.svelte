@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { isOnlyInThread, threadOf, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
+  import { isMessage, isOnlyInThread, threadOf, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { heightOf } from "../lib/files.js";
@@ -206,7 +206,7 @@
   }
 
   // Sending goes to the end.
-  const said = $derived(pending.findLast(({ kind }) => kind === "message" || kind === "reply")?.local);
+  const said = $derived(pending.findLast(isMessage)?.local);
   let known = untrack(() => said);
   $effect(() => {
     if (said && said !== known) untrack(() => void goTo("end", "end"));
