@@ -1,29 +1,17 @@
 <script lang="ts">
   import { untrack } from "svelte";
+  import { Attempt } from "./lib/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
   import { t } from "./lib/language.svelte.js";
-  import { reason } from "./lib/reasons.js";
+  import Failure from "./parts/Failure.svelte";
 
   /** `typed`: what the user has entered as their name so far. */
   let { typed, onclose }: { typed: string; onclose: () => void } = $props();
   let name = $state(untrack(() => typed));
-  let busy = $state(false);
   let sent = $state(false);
-  let refusal = $state.raw<unknown>(null);
+  const attempt = new Attempt(() => (sent = true));
 
-  async function submit(event: SubmitEvent) {
-    event.preventDefault();
-    busy = true;
-    refusal = null;
-    try {
-      await chat.rookery.auth.requestPasswordReset(name.trim());
-      sent = true;
-    } catch (error) {
-      refusal = error;
-    } finally {
-      busy = false;
-    }
-  }
+  const submit = attempt.submit(() => chat.rookery.auth.requestPasswordReset(name.trim()));
 </script>
 
 <form class="form" onsubmit={submit}>
@@ -34,8 +22,8 @@
       <input class="input" id="forgotten" bind:value={name} required maxlength="254" autocomplete="username" autocapitalize="none" spellcheck="false" aria-describedby="forgotten-help" />
       <small id="forgotten-help">{t.resetHelp}</small>
     </div>
-    {#if refusal}<p class="note danger" role="alert">{reason(refusal)}</p>{/if}
-    <button class="button primary" disabled={busy}>{busy ? t.moment : t.sendLink}</button>
+    <Failure error={attempt.failure} />
+    <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : t.sendLink}</button>
   {/if}
   <button class="link" type="button" onclick={onclose}>{t.backToSignIn}</button>
 </form>

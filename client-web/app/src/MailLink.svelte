@@ -1,10 +1,12 @@
 <script lang="ts">
   import { Refusal } from "@rookery/sdk";
   import { untrack } from "svelte";
+  import { Attempt } from "./lib/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
   import { t } from "./lib/language.svelte.js";
-  import { reason } from "./lib/reasons.js";
+  import { fieldsOf, reason } from "./lib/reasons.js";
   import { router, type MailLinkRoute } from "./lib/route.svelte.js";
+  import Failure from "./parts/Failure.svelte";
 
   /** The page behind a link in a mail. A button uses the link: programs that check mails open links, too. */
   let { route }: { route: MailLinkRoute } = $props();
@@ -15,10 +17,9 @@
     "end-digest": { title: t.endDigest, done: t.digestEnded },
   }[route.page]);
   let password = $state("");
-  let busy = $state(false);
   let done = $state(false);
-  let refusal = $state.raw<unknown>(null);
-  const fields = $derived(refusal instanceof Refusal ? refusal.fields : []);
+  const attempt = new Attempt(() => (done = true));
+  const fields = $derived(fieldsOf(attempt.failure));
 
   // The link leaves the address bar: it is secret, and a reload after signing out must not open it again.
   untrack(() => history.replaceState(null, "", "#/"));
@@ -29,22 +30,11 @@
     return error.code === "taken" ? t.emailTaken : reason(error);
   }
 
-  async function submit(event: SubmitEvent) {
-    event.preventDefault();
-    busy = true;
-    refusal = null;
+  const submit = attempt.submit(() => {
     const { auth } = chat.rookery;
-    try {
-      if (isReset) await auth.resetPassword(route.secret, password);
-      else if (route.page === "end-digest") await auth.endDigest(route.secret);
-      else await auth.confirmEmail(route.secret);
-      done = true;
-    } catch (error) {
-      refusal = error;
-    } finally {
-      busy = false;
-    }
-  }
+    if (isReset) return auth.resetPassword(route.secret, password);
+    return route.page === "end-digest" ? auth.endDigest(route.secret) : auth.confirmEmail(route.secret);
+  });
 </script>
 
 <main>
@@ -63,8 +53,8 @@
             <small id="new-password-help" class:error={fields.length}>{fields[0]?.message ?? t.passwordHelp}</small>
           </div>
         {/if}
-        {#if refusal && !fields.length}<p class="note danger" role="alert">{why(refusal)}</p>{/if}
-        <button class="button primary" disabled={busy}>{busy ? t.moment : isReset ? t.save : t.confirm}</button>
+        <Failure error={!fields.length && attempt.failure} {why} />
+        <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : isReset ? t.save : t.confirm}</button>
       </form>
     {/if}
   </div>

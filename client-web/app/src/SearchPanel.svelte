@@ -6,7 +6,7 @@
   import { askable, openFilter } from "./lib/filters.js";
   import { shortMoment, t } from "./lib/language.svelte.js";
   import { layer } from "./lib/layers.js";
-  import { reason } from "./lib/reasons.js";
+  import { fieldsOf, reason } from "./lib/reasons.js";
   import { roomHref, router } from "./lib/route.svelte.js";
   import { MessageSearch, searchPanel, type FoundOrder } from "./lib/search.svelte.js";
   import Avatar from "./parts/Avatar.svelte";
@@ -100,7 +100,7 @@
     return listed ? chat.title(listed) : t.aRoom;
   };
   /** The server's words about a query that can't be understood. */
-  const problem = (error: unknown): string => (error instanceof Refusal && error.fields[0]?.message) || reason(error);
+  const problem = (error: unknown): string => fieldsOf(error)[0]?.message || reason(error);
 </script>
 
 {#snippet parts(all: TextPart[])}{#each all as part}{#if part.hit}<mark>{part.text}</mark>{:else}{part.text}{/if}{/each}{/snippet}

@@ -15,7 +15,6 @@
   import { isMac } from "./lib/platform.js";
   import { presence } from "./lib/presence.js";
   import { previews } from "./lib/previews.svelte.js";
-  import { reason } from "./lib/reasons.js";
   import { router } from "./lib/route.svelte.js";
   import { searchPanel } from "./lib/search.svelte.js";
   import { settings } from "./lib/settings.svelte.js";
@@ -61,7 +60,7 @@
     { name: t.savedMessages, icon: "bookmark", run: () => (dialog = "saved") },
     { name: t.settings, icon: "settings", run: () => (dialog = "profile") },
     ...Object.entries(t.themes).map(([theme, name]): Command => ({ name: `${t.theme}: ${name}`, icon: "theme", run: () => settings.change({ theme }) })),
-    { name: t.signOut, icon: "leave", run: () => chat.signOut().catch((error: unknown) => chat.tell(reason(error))) },
+    { name: t.signOut, icon: "leave", run: () => chat.rookery.signOut().catch(chat.tellError) },
   ]);
 
   function onkeydown(event: KeyboardEvent) {

@@ -1,11 +1,13 @@
 <script lang="ts">
-  import { Refusal, type AccountOptions } from "@rookery/sdk";
+  import type { AccountOptions } from "@rookery/sdk";
+  import { Attempt } from "./lib/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
   import { isForServer, router } from "./lib/route.svelte.js";
   import { t } from "./lib/language.svelte.js";
-  import { reason } from "./lib/reasons.js";
+  import { fieldsOf } from "./lib/reasons.js";
   import { loadShell } from "./lib/shell.js";
   import ForgotPassword from "./ForgotPassword.svelte";
+  import Failure from "./parts/Failure.svelte";
   import StorageNote from "./parts/StorageNote.svelte";
 
   // Whoever has signed in in this browser before wants to do it again; a stranger has no account yet.
@@ -14,9 +16,8 @@
   let password = $state("");
   let email = $state("");
   let shown = $state(false);
-  let busy = $state(false);
-  let refusal = $state.raw<unknown>(null);
-  const fields = $derived(refusal instanceof Refusal ? refusal.fields : []);
+  const attempt = new Attempt();
+  const fields = $derived(fieldsOf(attempt.failure));
   const about = (field: string) => fields.find((one) => one.field === field)?.message;
   const route = $derived(router.current);
   const invited = $derived(route.page === "invite");
@@ -35,23 +36,12 @@
     if (policy) requestAnimationFrame(() => setTimeout(() => loadShell().catch(() => {})));
   });
 
-  async function submit(event: SubmitEvent) {
-    event.preventDefault();
-    busy = true;
-    refusal = null;
-    try {
-      await (mode === "in" ? chat.signIn(name.trim(), password) : chat.register(name.trim(), password, email.trim()));
-    } catch (error) {
-      refusal = error;
-    } finally {
-      busy = false;
-    }
-  }
+  const submit = attempt.submit(() => (mode === "in" ? chat.signIn(name.trim(), password) : chat.register(name.trim(), password, email.trim())));
 
   function change(to: "in" | "new") {
     chosen = to;
     isForgotten = false;
-    refusal = null;
+    attempt.failure = null;
   }
 </script>
 
@@ -100,8 +90,8 @@
           {#if about("email")}<small class="error">{about("email")}</small>{/if}
         </div>
       {/if}
-      {#if refusal && !fields.length}<p class="note danger" role="alert">{reason(refusal)}</p>{/if}
-      <button class="button primary" disabled={busy}>{busy ? t.moment : mode === "in" ? t.signIn : t.createAccount}</button>
+      <Failure error={!fields.length && attempt.failure} />
+      <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : mode === "in" ? t.signIn : t.createAccount}</button>
       {#if options?.mail && mode === "in"}<button class="link" type="button" onclick={() => (isForgotten = true)}>{t.forgotPassword}</button>{/if}
     </form>
     {/if}

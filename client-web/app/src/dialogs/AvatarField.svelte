@@ -1,5 +1,6 @@
 <script lang="ts">
   import { attachments } from "../lib/attachments.svelte.js";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { pictureReason } from "../lib/reasons.js";
 
@@ -8,17 +9,12 @@
 
   let input = $state() as HTMLInputElement;
   let chosen = $state.raw<File | null>(null);
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt();
 
   function onchange() {
     chosen = input.files?.[0] ?? null;
     input.value = "";
-    failure = null;
-  }
-
-  async function remove() {
-    failure = null;
-    await onsave(null).catch((error: unknown) => (failure = error));
+    attempt.failure = null;
   }
 </script>
 
@@ -27,9 +23,9 @@
     <input type="file" accept="image/*" hidden bind:this={input} {onchange} />
     <div class="line">
       <button class="button small" type="button" onclick={() => input.click()}>{isSet ? t.changePicture : t.choosePicture}</button>
-      {#if isSet}<button class="button small danger" type="button" onclick={remove}>{t.removePicture}</button>{/if}
+      {#if isSet}<button class="button small danger" type="button" onclick={() => attempt.run(() => onsave(null))}>{t.removePicture}</button>{/if}
     </div>
-    {#if failure}<p class="error tiny" role="alert">{pictureReason(failure)}</p>{/if}
+    {#if attempt.failure}<p class="error tiny" role="alert">{pictureReason(attempt.failure)}</p>{/if}
   </div>
   {#if chosen}{#await import("./CropDialog.svelte") then { default: CropDialog }}<CropDialog file={chosen} {onsave} onclose={() => (chosen = null)} />{/await}{/if}
 {/if}

@@ -3,10 +3,10 @@
   import { chat } from "../lib/chat.svelte.js";
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import AvatarImage from "../parts/AvatarImage.svelte";
   import Dialog from "../parts/Dialog.svelte";
+  import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
 
   let { onclose, oncreate }: { onclose: () => void; oncreate: () => void } = $props();
@@ -54,7 +54,7 @@
   <!-- svelte-ignore a11y_autofocus -->
   <input class="input" type="search" aria-label={t.searchRooms} placeholder={t.searchByNameOrTopic} bind:value={text} autofocus autocomplete="off" spellcheck="false"
     onkeydown={(event) => highlighted.onkeydown(event, open)} />
-  {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+  <Failure error={failure} />
   <ul aria-live="polite">
     {#each found as room (room.id)}
       {@const member = !!chat.room(room.id)?.role}

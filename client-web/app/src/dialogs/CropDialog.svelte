@@ -1,9 +1,11 @@
 <script lang="ts">
   import type { Attachment } from "svelte/attachments";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { pictureReason } from "../lib/reasons.js";
   import { covering, moved, partIn, WHOLE, zoomed, type View } from "../lib/zoom.js";
   import Dialog from "../parts/Dialog.svelte";
+  import Failure from "../parts/Failure.svelte";
 
   /** Cuts a picture to a square, for a person or room. */
   let { file, onsave, onclose }: { file: File; onsave: (picture: Blob) => Promise<void>; onclose: () => void } = $props();
@@ -17,8 +19,7 @@
   let source = $state.raw<HTMLImageElement | null>(null);
   let view = $state.raw<View>(WHOLE);
   let isBroken = $state(false);
-  let busy = $state(false);
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt(() => onclose());
   const picture = $derived({ width: source?.naturalWidth || 1, height: source?.naturalHeight || 1 });
   const shown = $derived(covering(picture, FRAME));
 
@@ -67,16 +68,7 @@
     // Photos have no transparent parts; other pictures may.
     const cut = await new Promise<Blob | null>((resolve) => canvas.toBlob(resolve, file.type === "image/jpeg" ? "image/jpeg" : "image/png", 0.92));
     if (!cut) return void (isBroken = true);
-    busy = true;
-    failure = null;
-    try {
-      await onsave(cut);
-      onclose();
-    } catch (error) {
-      failure = error;
-    } finally {
-      busy = false;
-    }
+    await attempt.run(() => onsave(cut));
   }
 </script>
 
@@ -93,10 +85,10 @@
     <p class="soft tiny">{t.cutHelp}</p>
     <label class="line"><span>{t.zoom}</span><input class="grow" type="range" min="1" max={MOST} step="0.05" value={view.scale} oninput={(event) => zoom(Number(event.currentTarget.value) / view.scale)} /></label>
   {/if}
-  {#if failure}<p class="note danger" role="alert">{pictureReason(failure)}</p>{/if}
+  <Failure error={attempt.failure} why={pictureReason} />
   <div class="line end">
     <button class="button" type="button" onclick={onclose}>{t.cancel}</button>
-    <button class="button primary" type="button" disabled={!source || busy} onclick={save}>{t.save}</button>
+    <button class="button primary" type="button" disabled={!source || attempt.busy} onclick={save}>{t.save}</button>
   </div>
 </Dialog>
 

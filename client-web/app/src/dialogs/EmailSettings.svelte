@@ -1,17 +1,18 @@
 <script lang="ts">
   import { Refusal, type DigestChoice, type EmailState } from "@rookery/sdk";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { reason } from "../lib/reasons.js";
+  import Failure from "../parts/Failure.svelte";
 
   const { rest, auth } = chat.rookery;
   /** Unset where the server sends no mail. */
   let current = $state.raw<EmailState>();
   let email = $state("");
   let password = $state("");
-  let told = $state("");
-  let failure = $state.raw<unknown>(null);
-  const why = $derived(failure instanceof Refusal ? (failure.fields[0]?.message ?? failure.message) : reason(failure));
+  const attempt = new Attempt();
+  const why = (error: unknown) => (error instanceof Refusal ? (error.fields[0]?.message ?? error.message) : reason(error));
 
   $effect(() => void load().catch(() => {}));
 
@@ -20,33 +21,16 @@
   }
 
   async function change(to: string, proof?: string) {
-    failure = null;
-    told = "";
-    try {
-      current = await rest.changeEmail(to, proof);
-      told = to ? t.linkSentTo(to) : t.saved;
-      email = password = "";
-    } catch (error) {
-      failure = error;
-    }
+    current = await rest.changeEmail(to, proof);
+    attempt.told = to ? t.linkSentTo(to) : t.saved;
+    email = password = "";
   }
 
-  async function changeDigest(digest: DigestChoice) {
-    failure = null;
-    told = "";
-    try {
-      await rest.changeDigest(digest);
-      current = { ...current!, digest };
-      told = t.saved;
-    } catch (error) {
-      failure = error;
-    }
-  }
-
-  function submit(event: SubmitEvent) {
-    event.preventDefault();
-    void change(email.trim(), password);
-  }
+  const changeDigest = (digest: DigestChoice) => attempt.run(async () => {
+    await rest.changeDigest(digest);
+    current = { ...current!, digest };
+    attempt.told = t.saved;
+  });
 </script>
 
 {#if current}
@@ -55,7 +39,7 @@
     <h3 id="email-settings">{t.email}</h3>
     <div class="line">
       <p class="grow">{own ?? t.noEmail} {#if own}<span class="soft tiny">{confirmed ? t.isConfirmed : t.isNotConfirmed}</span>{/if}</p>
-      {#if own && !confirmed}<button class="button small" type="button" onclick={() => change(own)}>{t.sendLink}</button>{/if}
+      {#if own && !confirmed}<button class="button small" type="button" onclick={() => attempt.run(() => change(own))}>{t.sendLink}</button>{/if}
     </div>
     <p class="soft tiny">{t.emailUse}</p>
     {#if current.digest && confirmed}
@@ -66,11 +50,11 @@
         </select>
       </div>
     {/if}
-    <p role="status" class="tiny">{told}</p>
-    {#if failure}<p class="note danger" role="alert">{why}</p>{/if}
+    <p role="status" class="tiny">{attempt.told}</p>
+    <Failure error={attempt.failure} {why} />
     <details>
       <summary>{t.changeEmail}</summary>
-      <form class="form" onsubmit={submit}>
+      <form class="form" onsubmit={attempt.submit(() => change(email.trim(), password))}>
         <div class="field"><label for="new-email">{t.newEmail}</label><input class="input" id="new-email" type="email" autocomplete="email" maxlength="254" bind:value={email} /></div>
         <div class="field"><label for="email-password">{t.currentPassword}</label><input class="input" id="email-password" type="password" autocomplete="current-password" required bind:value={password} /></div>
         <div class="line end"><button class="button">{email.trim() || !own ? t.sendLink : t.removeEmail}</button></div>

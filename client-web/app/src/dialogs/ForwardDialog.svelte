@@ -6,7 +6,6 @@
   import { t } from "../lib/language.svelte.js";
   import type { MessageLine } from "../lib/lines.js";
   import { FixedOrder } from "../lib/order.js";
-  import { reason } from "../lib/reasons.js";
   import Dialog from "../parts/Dialog.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
 
@@ -29,7 +28,7 @@
       chat.rookery.send(room.id, { text, ...(files.length && { files }) });
       chat.tell(t.forwarded(chat.title(room)));
     } catch (error) {
-      chat.tell(reason(error));
+      chat.tellError(error);
     }
     onclose();
   }

@@ -1,13 +1,13 @@
 <script lang="ts">
   import type { ListedRoom, Profile } from "@rookery/sdk";
   import { untrack } from "svelte";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { chosenName, MOST_OTHERS } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
-  import { router } from "../lib/route.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import Dialog from "../parts/Dialog.svelte";
+  import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
   import PeopleSearch from "../parts/PeopleSearch.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
@@ -22,33 +22,15 @@
   let adding = $state(false);
   let added = $state.raw<Profile | null>(null);
   let leaving = $state(false);
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt(() => onclose());
 
-  async function attempt(work: () => Promise<void>) {
-    failure = null;
-    try {
-      await work();
-      onclose();
-    } catch (error) {
-      failure = error;
-    }
-  }
-
-  function rename(event: SubmitEvent) {
-    event.preventDefault();
-    void attempt(async () => chat.rookery.learnRoom({ ...room, ...(await rest.changeRoom(room.id, { name: name.trim() })), role: room.role }));
-  }
-
-  const addHere = ({ id }: Profile) => attempt(async () => {
+  const rename = attempt.submit(async () => chat.rookery.learnRoom({ ...room, ...(await rest.changeRoom(room.id, { name: name.trim() })), role: room.role }));
+  const addHere = ({ id }: Profile) => attempt.run(async () => {
     await rest.invite(room.id, id);
     chat.rookery.learnRoom(await rest.room(room.id));
   });
-  const beginAnew = ({ id }: Profile) => attempt(() => chat.writeToGroup([...people.map((one) => one.id), id]));
-  const leave = () => attempt(async () => {
-    await rest.leave(room.id);
-    chat.rookery.forgetRoom(room.id);
-    router.go("#/");
-  });
+  const beginAnew = ({ id }: Profile) => attempt.run(() => chat.writeToGroup([...people.map((one) => one.id), id]));
+  const leave = () => attempt.run(() => chat.leave(room.id));
 </script>
 
 <Dialog title={t.about(chat.title(room))} {onclose}>
@@ -79,7 +61,7 @@
     <button class="button low" disabled={!name.trim()}>{t.save}</button>
   </form>
   <RoomNotifications {room} />
-  {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+  <Failure error={attempt.failure} />
   {#if leaving}
     <div class="note danger form">
       <p>{t.askLeaveGroup}</p>

@@ -1,9 +1,10 @@
 <script lang="ts">
   import type { Invite, ListedRoom, NewInvite, Profile } from "@rookery/sdk";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { moment, t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
   import Dialog from "../parts/Dialog.svelte";
+  import Failure from "../parts/Failure.svelte";
   import PeopleSearch from "../parts/PeopleSearch.svelte";
   import ConfirmDialog from "./ConfirmDialog.svelte";
 
@@ -12,7 +13,7 @@
   let invites = $state.raw<Invite[]>([]);
   let revoking = $state.raw<Invite | null>(null);
   let once = $state(false);
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt();
   let told = $state("");
   const { rest } = chat.rookery;
   // Made from the address of this page: the server may know itself by another name.
@@ -20,31 +21,22 @@
 
   $effect(() => void list());
 
-  async function attempt(work: () => Promise<void>) {
-    failure = null;
-    try {
-      await work();
-    } catch (error) {
-      failure = error;
-    }
-  }
-
-  const list = () => attempt(async () => void (invites = (await rest.invites(room.id)).items));
-  const invite = (profile: Profile) => attempt(async () => {
+  const list = () => attempt.run(async () => (invites = (await rest.invites(room.id)).items));
+  const invite = (profile: Profile) => attempt.run(async () => {
     await rest.invite(room.id, profile.id);
     told = t.wasInvited(profile.display_name);
   });
-  const make = () => attempt(async () => {
+  const make = () => attempt.run(async () => {
     made = await rest.createInvite(room.id, once ? { max_uses: 1 } : {});
     await list();
   });
-  const revoke = (one: Invite) => attempt(async () => {
+  const revoke = (one: Invite) => attempt.run(async () => {
     revoking = null;
     await rest.revokeInvite(room.id, one.id);
     if (made?.id === one.id) made = null;
     await list();
   });
-  const copy = () => attempt(async () => {
+  const copy = () => attempt.run(async () => {
     await navigator.clipboard.writeText(url);
     told = t.linkCopied;
   });
@@ -75,13 +67,12 @@
     {/if}
   </section>
   <p role="status" class="tiny">{told}</p>
-  {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+  <Failure error={attempt.failure} />
 </Dialog>
 {#if revoking}<ConfirmDialog title={t.askRevoke} text={t.askRevokeWhy} act={t.revoke} onclose={() => (revoking = null)} onconfirm={() => revoke(revoking!)} />{/if}
 
 <style>
   section { display: grid; gap: 0.6rem; }
-  input[type="checkbox"] { accent-color: var(--accent); }
   p:empty { display: none; }
   li { padding: 0.15rem 0; }
 </style>

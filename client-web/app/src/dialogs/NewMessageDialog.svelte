@@ -1,17 +1,17 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { MOST_OTHERS } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
   import Dialog from "../parts/Dialog.svelte";
+  import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
   import PeopleSearch from "../parts/PeopleSearch.svelte";
 
   let { onclose }: { onclose: () => void } = $props();
   let chosen = $state.raw<Profile[]>([]);
-  let busy = $state(false);
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt(() => onclose());
   let search: PeopleSearch;
 
   function add(profile: Profile) {
@@ -20,16 +20,8 @@
   }
 
   async function open() {
-    if (busy || !chosen.length) return;
-    busy = true;
-    try {
-      await (chosen.length === 1 ? chat.writeTo(chosen[0]!) : chat.writeToGroup(chosen.map(({ id }) => id)));
-      onclose();
-    } catch (error) {
-      failure = error;
-    } finally {
-      busy = false;
-    }
+    if (attempt.busy || !chosen.length) return;
+    await attempt.run(() => (chosen.length === 1 ? chat.writeTo(chosen[0]!) : chat.writeToGroup(chosen.map(({ id }) => id))));
   }
 </script>
 
@@ -42,10 +34,10 @@
     </ul>
   {/if}
   <PeopleSearch bind:this={search} act={t.choose} without={chosen.map(({ id }) => id)} onchoose={add} ondone={open} full={chosen.length >= MOST_OTHERS} />
-  {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+  <Failure error={attempt.failure} />
   <div class="line end">
     <span class="grow soft tiny">{t.oneOrSeveral(MOST_OTHERS)}</span>
-    <button class="button primary" type="button" disabled={busy || !chosen.length} onclick={open}>{t.writeMessage}</button>
+    <button class="button primary" type="button" disabled={attempt.busy || !chosen.length} onclick={open}>{t.writeMessage}</button>
   </div>
 </Dialog>
 

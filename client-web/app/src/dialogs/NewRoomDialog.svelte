@@ -1,34 +1,25 @@
 <script lang="ts">
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
   import Dialog from "../parts/Dialog.svelte";
+  import Failure from "../parts/Failure.svelte";
 
   let { onclose }: { onclose: () => void } = $props();
   let name = $state("");
   let topic = $state("");
   let visibility = $state<"public" | "private">("public");
   let wholeHistory = $state(true);
-  let busy = $state(false);
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt(() => onclose());
 
-  async function submit(event: SubmitEvent) {
-    event.preventDefault();
-    busy = true;
-    try {
-      const room = await chat.rookery.rest.createRoom({
-        name: name.trim(), visibility, history: wholeHistory ? "all" : "since_joined", ...(topic.trim() && { topic: topic.trim() }),
-      });
-      chat.rookery.learnRoom({ head: 1, unread: 0, read_seq: 1, ...room, role: "owner" });
-      router.go(roomHref(room.id));
-      onclose();
-    } catch (error) {
-      failure = error;
-    } finally {
-      busy = false;
-    }
-  }
+  const submit = attempt.submit(async () => {
+    const room = await chat.rookery.rest.createRoom({
+      name: name.trim(), visibility, history: wholeHistory ? "all" : "since_joined", ...(topic.trim() && { topic: topic.trim() }),
+    });
+    chat.rookery.learnRoom({ head: 1, unread: 0, read_seq: 1, ...room, role: "owner" });
+    router.go(roomHref(room.id));
+  });
 </script>
 
 <Dialog title={t.createRoom} {onclose}>
@@ -48,10 +39,10 @@
       <label><input type="radio" bind:group={visibility} value="private" /><span><strong>{t.private}</strong><br /><span class="soft tiny">{t.privateHelp}</span></span></label>
     </fieldset>
     <label class="check"><input type="checkbox" bind:checked={wholeHistory} /><span>{t.newMembersRead}</span></label>
-    {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+    <Failure error={attempt.failure} />
     <div class="line end">
       <button class="button" type="button" onclick={onclose}>{t.cancel}</button>
-      <button class="button primary" disabled={busy || !name.trim()}>{t.create}</button>
+      <button class="button primary" disabled={attempt.busy || !name.trim()}>{t.create}</button>
     </div>
   </form>
 </Dialog>
@@ -61,6 +52,6 @@
   legend { margin-bottom: 0.3rem; padding: 0; font-size: 0.87rem; font-weight: 550; }
   fieldset label { display: flex; gap: 0.7rem; align-items: flex-start; padding: 0.6rem 0.8rem; border: 1px solid var(--line); border-radius: var(--radius); cursor: pointer; }
   fieldset label:has(:checked) { border-color: var(--accent); background: var(--accent-wash); }
-  input[type="radio"], input[type="checkbox"] { margin-top: 0.3rem; accent-color: var(--accent); }
+  input[type="radio"], input[type="checkbox"] { margin-top: 0.3rem; }
   .check { display: flex; gap: 0.6rem; cursor: pointer; }
 </style>

@@ -5,9 +5,8 @@
   import { fold } from "../lib/fold.js";
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { layer } from "../lib/layers.js";
+  import { closeOnBackdrop, modal } from "../lib/layers.js";
   import { FixedOrder } from "../lib/order.js";
-  import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import { searchPanel } from "../lib/search.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
@@ -114,7 +113,7 @@
     try {
       await choice.run();
     } catch (error) {
-      chat.tell(reason(error));
+      chat.tellError(error);
     }
   }
 
@@ -126,21 +125,11 @@
     else return;
     event.preventDefault();
   }
-
-  function show(dialog: HTMLDialogElement) {
-    const before = document.activeElement;
-    dialog.showModal();
-    const closed = layer(onclose);
-    return () => {
-      closed();
-      if (before instanceof HTMLElement && before.isConnected) before.focus({ preventScroll: true });
-    };
-  }
 </script>
 
 <!-- The keyboard closes it with Escape; the click on the backdrop is for the mouse alone. -->
 <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions -->
-<dialog aria-label={t.findAnything} {@attach show} {onclose} onclick={(event) => { if (event.target === event.currentTarget) event.currentTarget.close(); }}>
+<dialog aria-label={t.findAnything} {@attach (dialog) => modal(dialog, onclose)} {onclose} onclick={closeOnBackdrop}>
   <div class="search">
     <Icon name="search" />
     <!-- svelte-ignore a11y_autofocus -->

@@ -5,7 +5,6 @@
   import { chat } from "../lib/chat.svelte.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { FixedOrder } from "../lib/order.js";
-  import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import { viewer } from "../lib/viewer.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
@@ -25,7 +24,7 @@
   }
 
   const view = (pin: Entry, file: FileInfo) => viewer.open(room.id, [{ ...pin, text: textOf(pin), files: filesOf(pin) }], pin.seq, file.id);
-  const unpin = ({ seq }: Entry) => chat.pins.toggle(room.id, seq).catch((error: unknown) => chat.tell(reason(error)));
+  const unpin = ({ seq }: Entry) => chat.pins.toggle(room.id, seq).catch(chat.tellError);
 </script>
 
 <Dialog title={t.pinnedMessages} {onclose} wide>

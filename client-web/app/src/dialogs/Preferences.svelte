@@ -2,7 +2,6 @@
   import type { Profile } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { LANGUAGES, t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
   import { DENSITIES, settings, THEMES } from "../lib/settings.svelte.js";
 
   /** The user's settings, and the people who are blocked. */
@@ -13,12 +12,8 @@
   $effect(() => void rest.blocks().then(({ items }) => (blocked = items), () => {}));
 
   async function unblock(profile: Profile) {
-    try {
-      await rest.unblock(profile.id);
-      blocked = blocked.filter((one) => one.id !== profile.id);
-    } catch (error) {
-      chat.tell(reason(error));
-    }
+    await rest.unblock(profile.id);
+    blocked = blocked.filter((one) => one.id !== profile.id);
   }
 </script>
 
@@ -48,7 +43,7 @@
   {#if blocked.length}
     <h3>{t.blockedPeople}</h3>
     <ul>
-      {#each blocked as profile (profile.id)}<li class="line"><span class="grow cut" dir="auto">{profile.display_name} <span class="soft">@{profile.name}</span></span><button class="button small" type="button" onclick={() => unblock(profile)}>{t.unblock}</button></li>{/each}
+      {#each blocked as profile (profile.id)}<li class="line"><span class="grow cut" dir="auto">{profile.display_name} <span class="soft">@{profile.name}</span></span><button class="button small" type="button" onclick={() => unblock(profile).catch(chat.tellError)}>{t.unblock}</button></li>{/each}
     </ul>
   {/if}
 </section>

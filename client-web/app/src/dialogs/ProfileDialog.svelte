@@ -1,12 +1,13 @@
 <script lang="ts">
   import type { Device, PresenceStatus } from "@rookery/sdk";
   import { untrack } from "svelte";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { moment, t } from "../lib/language.svelte.js";
   import { presence } from "../lib/presence.js";
-  import { reason } from "../lib/reasons.js";
   import Avatar from "../parts/Avatar.svelte";
   import Dialog from "../parts/Dialog.svelte";
+  import Failure from "../parts/Failure.svelte";
   import AvatarField from "./AvatarField.svelte";
   import ConfirmDialog from "./ConfirmDialog.svelte";
   import EmailSettings from "./EmailSettings.svelte";
@@ -15,51 +16,37 @@
   import StatusForm from "./StatusForm.svelte";
 
   let { onclose }: { onclose: () => void } = $props();
-  const { rest } = chat.rookery;
+  const { rest, auth } = chat.rookery;
   let name = $state(untrack(() => chat.me?.display_name ?? ""));
   let colour = $state(untrack(() => chat.me?.colour ?? "#336699"));
   let devices = $state.raw<Device[]>([]);
   let oldPassword = $state("");
   let newPassword = $state("");
   let isAsking = $state(false);
-  let told = $state("");
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt();
 
-  $effect(() => void attempt("", list));
-
-  async function attempt(success: string, work: () => Promise<unknown>) {
-    failure = null;
-    told = "";
-    try {
-      await work();
-      told = success;
-    } catch (error) {
-      failure = error;
-    }
-  }
+  $effect(() => void attempt.run(list));
 
   async function list() {
     devices = (await rest.devices()).items;
   }
 
-  function save(event: SubmitEvent) {
-    event.preventDefault();
-    void attempt(t.saved, async () => chat.changeMe(await rest.changeMe({ display_name: name.trim(), colour })));
-  }
+  const save = attempt.submit(async () => {
+    auth.profileChanged(await rest.changeMe({ display_name: name.trim(), colour }));
+    attempt.told = t.saved;
+  });
 
-  function changePassword(event: SubmitEvent) {
-    event.preventDefault();
-    void attempt(t.passwordChanged, async () => {
-      await rest.changePassword(oldPassword, newPassword);
-      oldPassword = newPassword = "";
-      await list();
-    });
-  }
+  const changePassword = attempt.submit(async () => {
+    await rest.changePassword(oldPassword, newPassword);
+    oldPassword = newPassword = "";
+    await list();
+    attempt.told = t.passwordChanged;
+  });
 
   /** This application names its devices in English. */
   const labelOf = ({ label }: Device): string => label.replace(/^(\w+) on ([\w ]+)$/, (_, browser: string, system: string) => t.browserOn(browser, system)) || t.aDevice;
 
-  const signOutDevice = (device: Device) => attempt("", async () => {
+  const signOutDevice = (device: Device) => attempt.run(async () => {
     await rest.signOutDevice(device.device);
     await list();
   });
@@ -90,8 +77,8 @@
       <button class="button primary low" disabled={!name.trim()}>{t.save}</button>
     </div>
   </form>
-  <p role="status" class="tiny">{told}</p>
-  {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+  <p role="status" class="tiny">{attempt.told}</p>
+  <Failure error={attempt.failure} />
   <Preferences />
   <NotificationPreferences />
   <section class="form part" aria-labelledby="devices">
@@ -105,7 +92,7 @@
       {/each}
     </ul>
     <div class="line">
-      <button class="button" type="button" onclick={() => attempt("", () => chat.signOut())}>{t.signOut}</button>
+      <button class="button" type="button" onclick={() => attempt.run(() => chat.rookery.signOut())}>{t.signOut}</button>
       {#if devices.length > 1}<button class="button danger" type="button" onclick={() => (isAsking = true)}>{t.signOutEverywhere}</button>{/if}
     </div>
   </section>
@@ -122,7 +109,7 @@
 </Dialog>
 {#if isAsking}
   <ConfirmDialog title={t.askSignOutEverywhere} text={t.askSignOutEverywhereWhy} act={t.signOut} onclose={() => (isAsking = false)}
-    onconfirm={() => { isAsking = false; void attempt("", () => rest.signOutEverywhere()); }} />
+    onconfirm={() => { isAsking = false; void attempt.run(() => rest.signOutEverywhere()); }} />
 {/if}
 
 <style>

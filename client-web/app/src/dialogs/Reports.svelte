@@ -4,7 +4,6 @@
   import { chat } from "../lib/chat.svelte.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { plain } from "../lib/markup.js";
-  import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import ConfirmDialog from "./ConfirmDialog.svelte";
 
@@ -31,14 +30,7 @@
     router.go(roomHref(room.id, seq));
   }
 
-  async function close(seq: number) {
-    try {
-      await rest.closeReports(room.id, seq);
-      reports = reports.filter((report) => report.seq !== seq);
-    } catch (error) {
-      chat.tell(reason(error));
-    }
-  }
+  const close = (seq: number) => rest.closeReports(room.id, seq).then(() => (reports = reports.filter((report) => report.seq !== seq)), chat.tellError);
 
   function remove(seq: number) {
     deleting = null;
@@ -65,7 +57,7 @@
         </li>
       {/each}
     </ul>
-    {#if next}<button class="button small" type="button" onclick={() => load().catch((error: unknown) => chat.tell(reason(error)))}>{t.showMore}</button>{/if}
+    {#if next}<button class="button small" type="button" onclick={() => load().catch(chat.tellError)}>{t.showMore}</button>{/if}
   </section>
 {/if}
 {#if deleting !== null}<ConfirmDialog title={t.deleteThis} text={t.deleteForAll} act={t.delete} onclose={() => (deleting = null)} onconfirm={() => remove(deleting!)} />{/if}

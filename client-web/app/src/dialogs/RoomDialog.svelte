@@ -1,11 +1,11 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { untrack } from "svelte";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { router } from "../lib/route.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
   import Dialog from "../parts/Dialog.svelte";
+  import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import AvatarField from "./AvatarField.svelte";
@@ -21,40 +21,21 @@
   let visibility = $state(untrack(() => room.visibility));
   let slow = $state(untrack(() => room.slow_mode_s));
   let asking = $state<"leave" | "delete" | null>(null);
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt(() => onclose());
 
-  async function attempt(work: () => Promise<void>) {
-    try {
-      await work();
-      onclose();
-    } catch (error) {
-      failure = error;
-    }
-  }
-
-  function save(event: SubmitEvent) {
-    event.preventDefault();
-    void attempt(async () => {
-      const changed = await rest.changeRoom(room.id, {
-        ...(name.trim() !== room.name && { name: name.trim() }), ...(topic.trim() !== (room.topic ?? "") && { topic: topic.trim() }),
-        ...(visibility !== room.visibility && { visibility: visibility as "public" | "private" }), ...(slow !== room.slow_mode_s && { slow_mode_s: slow }),
-      });
-      chat.rookery.learnRoom({ ...room, ...changed, role: room.role });
+  const save = attempt.submit(async () => {
+    const changed = await rest.changeRoom(room.id, {
+      ...(name.trim() !== room.name && { name: name.trim() }), ...(topic.trim() !== (room.topic ?? "") && { topic: topic.trim() }),
+      ...(visibility !== room.visibility && { visibility: visibility as "public" | "private" }), ...(slow !== room.slow_mode_s && { slow_mode_s: slow }),
     });
-  }
-
-  const leave = () => attempt(async () => gone(() => rest.leave(room.id)));
-  const remove = () => attempt(async () => gone(() => rest.deleteRoom(room.id)));
-  const block = () => attempt(async () => {
+    chat.rookery.learnRoom({ ...room, ...changed, role: room.role });
+  });
+  const leave = () => attempt.run(() => chat.leave(room.id));
+  const remove = () => attempt.run(() => chat.deleteRoom(room.id));
+  const block = () => attempt.run(async () => {
     await rest.block(room.peer!.id);
     chat.tell(t.isBlocked(room.peer!.display_name));
   });
-
-  async function gone(work: () => Promise<void>) {
-    await work();
-    chat.rookery.forgetRoom(room.id);
-    router.go("#/");
-  }
 </script>
 
 <Dialog title={t.about(chat.title(room))} {onclose}>
@@ -83,7 +64,7 @@
   {/if}
   {#if admin}<Reports {room} onleave={onclose} />{/if}
   <RoomNotifications {room} />
-  {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+  <Failure error={attempt.failure} />
   {#if asking}
     <div class="note danger form">
       <p>{asking === "delete" ? t.askDeleteRoom : direct ? t.askLeaveDirect : t.askLeave}</p>

@@ -1,9 +1,10 @@
 <script lang="ts">
   import { untrack } from "svelte";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { midnight } from "../lib/calendar.js";
   import { chat } from "../lib/chat.svelte.js";
   import { moment, t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
+  import Failure from "../parts/Failure.svelte";
 
   /** What the user wants others to know, and until when. */
   const HOUR_MS = 3_600_000;
@@ -12,7 +13,7 @@
   let text = $state(untrack(() => present?.text ?? ""));
   let end = $state<"kept" | "none" | "hour" | "today" | "time">(untrack(() => (present?.until ? "kept" : "none")));
   let time = $state("");
-  let failure = $state.raw<unknown>(null);
+  const attempt = new Attempt();
 
   function until(): number | undefined {
     switch (end) {
@@ -25,18 +26,13 @@
   }
 
   async function set(said: string) {
-    failure = null;
-    try {
-      await chat.rookery.setStatusText(said, said ? until() : undefined);
-      text = said;
-      end = present?.until ? "kept" : "none";
-    } catch (error) {
-      failure = error;
-    }
+    await chat.rookery.setStatusText(said, said ? until() : undefined);
+    text = said;
+    end = present?.until ? "kept" : "none";
   }
 </script>
 
-<form class="form" onsubmit={(event) => { event.preventDefault(); void set(text.trim()); }}>
+<form class="form" onsubmit={attempt.submit(() => set(text.trim()))}>
   <div class="pair">
     <div class="field grow"><label for="{id}-text">{t.doing}</label><input class="input" id="{id}-text" bind:value={text} maxlength="100" placeholder={t.doingExample} autocomplete="off" dir="auto" /></div>
     <div class="field">
@@ -48,9 +44,9 @@
     </div>
     {#if end === "time"}<div class="field"><label for="{id}-time">{t.statusEnd}</label><input class="input" id="{id}-time" type="datetime-local" required bind:value={time} /></div>{/if}
   </div>
-  {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+  <Failure error={attempt.failure} />
   <div class="line end">
-    {#if present}<button class="button" type="button" onclick={() => set("")}>{t.removeStatus}</button>{/if}
+    {#if present}<button class="button" type="button" onclick={() => attempt.run(() => set(""))}>{t.removeStatus}</button>{/if}
     <button class="button" disabled={!text.trim()}>{t.setStatus}</button>
   </div>
 </form>

@@ -5,7 +5,6 @@
   import { gistOf } from "../lib/gist.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { FixedOrder } from "../lib/order.js";
-  import { reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
 
@@ -18,7 +17,7 @@
     return room ? [{ ...thread, title: chat.title(room) }] : [];
   }));
 
-  onMount(() => void chat.threads.load().catch((error: unknown) => chat.tell(reason(error))).then(() => (isLoaded = true)));
+  onMount(() => void chat.threads.load().catch(chat.tellError).then(() => (isLoaded = true)));
 
   function open({ room, root }: FollowedThread) {
     onclose();

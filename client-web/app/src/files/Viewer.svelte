@@ -8,7 +8,7 @@
   import { gist } from "../lib/gist.js";
   import { shortcutKey } from "../lib/keys.js";
   import { moment, t } from "../lib/language.svelte.js";
-  import { layer } from "../lib/layers.js";
+  import { modal } from "../lib/layers.js";
   import { playing } from "../lib/playing.js";
   import { previews } from "../lib/previews.svelte.js";
   import { keptThumbnail } from "../lib/thumbnails.js";
@@ -97,14 +97,9 @@
   });
 
   function show(dialog: HTMLDialogElement) {
-    const before = document.activeElement;
-    dialog.showModal();
+    const closed = modal(dialog, () => viewer.close(), true);
     dialog.focus();
-    const closed = layer(() => viewer.close(), true);
-    return () => {
-      closed();
-      if (before instanceof HTMLElement && before.isConnected) before.focus({ preventScroll: true });
-    };
+    return closed;
   }
 
   const laid: Attachment<HTMLElement> = (element) => {

@@ -91,7 +91,7 @@ class Chat {
       this.link = { ...link, ...(retryAt !== undefined && { retryAt: steadyNow() + retryAt - Date.now() }) };
       if (link.state === "ready") for (const log of this.#logs.values()) log.present.refresh();
     });
-    preferences.begin(rookery, (error) => this.tell(reason(error)));
+    preferences.begin(rookery, this.tellError);
     rookery.on("rooms", (rooms) => {
       if (!this.started) return;
       const show = () => (this.rooms = rooms);
@@ -124,7 +124,7 @@ class Chat {
       for (const entry of entries) {
         const { read_seq = Infinity } = rookery.room(room) ?? {};
         // Whoever writes has read what is above.
-        if (isMessage(entry) && entry.from === this.me?.id && entry.seq > read_seq) this.markRead(room, entry.seq);
+        if (isMessage(entry) && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
       }
     });
     // A tab that shows only the copy has no session whose end it could hear of.
@@ -171,10 +171,6 @@ class Chat {
     await this.#start();
   }
 
-  async signOut(): Promise<void> {
-    await this.rookery.signOut();
-  }
-
   /** Opens the conversation with a user. */
   async writeTo(profile: Profile): Promise<void> {
     const room = await this.rookery.rest.direct(profile.id);
@@ -193,6 +189,22 @@ class Chat {
   async join(room: Id): Promise<void> {
     this.rookery.learnRoom(await this.rookery.rest.join(room));
     router.go(roomHref(room));
+  }
+
+  /** Leaves a room, or declines the invitation to it. */
+  async leave(room: Id): Promise<void> {
+    await this.rookery.rest.leave(room);
+    this.#gone(room);
+  }
+
+  async deleteRoom(room: Id): Promise<void> {
+    await this.rookery.rest.deleteRoom(room);
+    this.#gone(room);
+  }
+
+  #gone(room: Id): void {
+    this.rookery.forgetRoom(room);
+    router.go("#/");
   }
 
   showProfile(user: Id, anchor: HTMLElement): void {
@@ -245,14 +257,6 @@ class Chat {
     this.rookery.learnRoom({ ...room, ...(avatar && { avatar }) });
   }
 
-  changeMe(profile: OwnProfile): void {
-    this.rookery.auth.profileChanged(profile);
-  }
-
-  markRead(room: Id, seq: Seq): void {
-    this.rookery.markRead(room, seq);
-  }
-
   log(room: Id): RoomLog {
     const log = this.#logs.get(room) ?? new RoomLog(this.rookery, room);
     this.#logs.set(room, log);
@@ -300,6 +304,9 @@ class Chat {
     this.notice = notice;
     this.#noticeTimer = setTimeout(() => (this.notice = ""), NOTICE_MS);
   }
+
+  /** Shows a notice of an error. */
+  readonly tellError = (error: unknown): void => this.tell(reason(error));
 
   async #start(): Promise<void> {
     this.startError = null;

@@ -2,7 +2,6 @@
 import type { FileInfo, FilePlace } from "@rookery/sdk";
 import { chat } from "./chat.svelte.js";
 import { t } from "./language.svelte.js";
-import { reason } from "./reasons.js";
 
 export async function download(place: Omit<FilePlace, "file">, { id, name }: FileInfo): Promise<void> {
   try {
@@ -15,6 +14,6 @@ export async function download(place: Omit<FilePlace, "file">, { id, name }: Fil
     if (new URL(found.url).origin !== location.origin) link.target = "_blank";
     link.click();
   } catch (error) {
-    chat.tell(reason(error));
+    chat.tellError(error);
   }
 }

@@ -34,3 +34,19 @@ export function layer(onback: () => void, always = false): () => void {
     setTimeout(() => { if (topmost() === id) router.back(); });
   };
 }
+
+/** Opens a dialog as a layer. Returns what has to be called when it has closed, which gives the keyboard back. */
+export function modal(dialog: HTMLDialogElement, onback: () => void, always = false): () => void {
+  const before = document.activeElement;
+  dialog.showModal();
+  const closed = layer(onback, always);
+  return () => {
+    closed();
+    if (before instanceof HTMLElement && before.isConnected) before.focus({ preventScroll: true });
+  };
+}
+
+/** The `onclick` of a dialog. Its own box is only hit beside its content: on the backdrop. */
+export function closeOnBackdrop({ target, currentTarget }: MouseEvent & { currentTarget: HTMLDialogElement }): void {
+  if (target === currentTarget) currentTarget.close();
+}

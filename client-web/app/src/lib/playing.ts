@@ -3,7 +3,6 @@ import type { FileInfo, FilePlace } from "@rookery/sdk";
 import type { Attachment } from "svelte/attachments";
 import { chat } from "./chat.svelte.js";
 import { t } from "./language.svelte.js";
-import { reason } from "./reasons.js";
 
 /** Another address is asked for at most this often, so that a file that can't be played is not asked for again and again. */
 const AGAIN_MS = 20_000;
@@ -31,7 +30,7 @@ export function playing(place: Omit<FilePlace, "file">, { id }: FileInfo, onfail
         // A browser may want another press.
         await player.play().catch(() => {});
       } catch (error) {
-        chat.tell(reason(error));
+        chat.tellError(error);
         onfail();
       }
     };

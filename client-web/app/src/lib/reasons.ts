@@ -8,6 +8,9 @@ export function reason(error: unknown): string {
   return t.reasons[error.code] ?? error.message;
 }
 
+/** What the server has said about single fields of a request. */
+export const fieldsOf = (error: unknown): Refusal["fields"] => (error instanceof Refusal ? error.fields : []);
+
 /** Why a picture of a person or room was not changed. */
 export const pictureReason = (error: unknown): string => (error instanceof Refusal && error.code === "unavailable" ? t.noFilesNow : reason(error));
 

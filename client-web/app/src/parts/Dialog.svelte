@@ -1,33 +1,23 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
   import { t } from "../lib/language.svelte.js";
-  import { layer } from "../lib/layers.js";
+  import { closeOnBackdrop, modal } from "../lib/layers.js";
   import Icon from "./Icon.svelte";
 
   let { title, onclose, children, wide = false }: { title: string; onclose: () => void; children: Snippet; wide?: boolean } = $props();
   const id = $props.id();
 
   function show(dialog: HTMLDialogElement) {
-    const before = document.activeElement;
-    dialog.showModal();
+    const closed = modal(dialog, onclose);
     // Without a field to begin with, the first stop would be the button that closes it.
     if (document.activeElement?.closest("header")) dialog.querySelector<HTMLElement>(".inside")!.focus();
-    const closed = layer(onclose);
-    return () => {
-      closed();
-      if (before instanceof HTMLElement && before.isConnected) before.focus({ preventScroll: true });
-    };
-  }
-
-  function onclick(event: MouseEvent & { currentTarget: HTMLDialogElement }) {
-    // The dialog's own box is only hit beside its content: on the backdrop.
-    if (event.target === event.currentTarget) event.currentTarget.close();
+    return closed;
   }
 </script>
 
 <!-- The keyboard closes a dialog with Escape; the click on the backdrop is for the mouse alone. -->
 <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions -->
-<dialog aria-labelledby={id} class:wide {@attach show} {onclose} {onclick}>
+<dialog aria-labelledby={id} class:wide {@attach show} {onclose} onclick={closeOnBackdrop}>
   <div class="inside" tabindex="-1">
     <header>
       <h2 {id}>{title}</h2>

@@ -9,7 +9,6 @@
   import BookmarkCheck from "lucide/dist/esm/icons/bookmark-check.mjs";
   import Camera from "lucide/dist/esm/icons/camera.mjs";
   import Check from "lucide/dist/esm/icons/check.mjs";
-  import ChevronDown from "lucide/dist/esm/icons/chevron-down.mjs";
   import ChevronLeft from "lucide/dist/esm/icons/chevron-left.mjs";
   import ChevronRight from "lucide/dist/esm/icons/chevron-right.mjs";
   import CircleAlert from "lucide/dist/esm/icons/circle-exclamation-point.mjs";
@@ -23,7 +22,6 @@
   import File from "lucide/dist/esm/icons/file.mjs";
   import Flag from "lucide/dist/esm/icons/flag.mjs";
   import Forward from "lucide/dist/esm/icons/forward.mjs";
-  import Globe from "lucide/dist/esm/icons/globe.mjs";
   import Hash from "lucide/dist/esm/icons/hash.mjs";
   import History from "lucide/dist/esm/icons/rotate-ccw-clock.mjs";
   import Image from "lucide/dist/esm/icons/image.mjs";
@@ -44,7 +42,6 @@
   import Settings from "lucide/dist/esm/icons/settings.mjs";
   import SmilePlus from "lucide/dist/esm/icons/face-slightly-smiling-plus.mjs";
   import Smile from "lucide/dist/esm/icons/face-slightly-smiling.mjs";
-  import SquarePen from "lucide/dist/esm/icons/square-pen.mjs";
   import Star from "lucide/dist/esm/icons/star.mjs";
   import SunMoon from "lucide/dist/esm/icons/sun-moon.mjs";
   import Trash from "lucide/dist/esm/icons/trash.mjs";
@@ -57,9 +54,9 @@
 
   const ICONS = {
     attach: Paperclip, back: ArrowLeft, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
-    down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, fold: ChevronDown, flag: Flag, forward: Forward, globe: Globe, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
+    down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
     link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
-    right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, write: SquarePen, zoomIn: ZoomIn, zoomOut: ZoomOut,
+    right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, zoomIn: ZoomIn, zoomOut: ZoomOut,
   };
   export type IconName = keyof typeof ICONS;
 </script>

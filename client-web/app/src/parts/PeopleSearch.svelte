@@ -3,8 +3,8 @@
   import { chat } from "../lib/chat.svelte.js";
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
   import Avatar from "./Avatar.svelte";
+  import Failure from "./Failure.svelte";
 
   /** `without`: people who are not listed. `full`: nobody else can be chosen. `ondone`: Enter in the empty field. */
   let { act, onchoose, ondone, without = [], full = false }: {
@@ -70,7 +70,7 @@
   <!-- svelte-ignore a11y_autofocus -->
   <input class="input" {id} type="search" bind:this={field} disabled={full} bind:value={prefix} {onkeydown} placeholder={t.searchByName} autocomplete="off" autocapitalize="none" spellcheck="false" autofocus />
 </div>
-{#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
+<Failure error={failure} />
 <ul aria-live="polite">
   {#each shown as profile (profile.id)}
     <li>

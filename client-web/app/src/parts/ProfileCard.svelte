@@ -3,7 +3,6 @@
   import { chat } from "../lib/chat.svelte.js";
   import { iconOf } from "../lib/conversations.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
   import { roomHref } from "../lib/route.svelte.js";
   import Avatar from "./Avatar.svelte";
   import Icon from "./Icon.svelte";
@@ -27,7 +26,7 @@
 
   async function write(profile: Profile) {
     onclose();
-    await chat.writeTo(profile).catch((error: unknown) => chat.tell(reason(error)));
+    await chat.writeTo(profile).catch(chat.tellError);
   }
 </script>
 

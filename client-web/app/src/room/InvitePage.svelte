@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { Id, InvitePreview } from "@rookery/sdk";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/direction.js";
   import { isForServer, roomHref, router } from "../lib/route.svelte.js";
@@ -9,34 +10,24 @@
 
   let { room, secret }: { room: Id; secret: string } = $props();
   let preview = $state.raw<InvitePreview | null>(null);
-  let failure = $state.raw<unknown>(null);
-  let busy = $state(false);
+  const attempt = new Attempt();
 
   // Whoever created an account with this link is a member already. Back does not lead here again.
   const leadsTo = $derived(isForServer(room) ? "#/" : chat.room(room)?.role ? roomHref(room) : null);
 
   $effect(() => {
     if (leadsTo) return router.replace(leadsTo);
-    chat.rookery.rest.previewInvite(room, secret).then((told) => (preview = told), (error) => (failure = error));
+    chat.rookery.rest.previewInvite(room, secret).then((told) => (preview = told), (error) => (attempt.failure = error));
   });
 
-  async function join() {
-    busy = true;
-    try {
-      chat.rookery.learnRoom(await chat.rookery.rest.join(room, secret));
-    } catch (error) {
-      failure = error;
-    } finally {
-      busy = false;
-    }
-  }
+  const join = () => attempt.run(async () => chat.rookery.learnRoom(await chat.rookery.rest.join(room, secret)));
 </script>
 
 <main>
   <div class="card">
-    {#if failure}
+    {#if attempt.failure}
       <h1>{t.invalidInvitation}</h1>
-      <p class="soft" role="alert">{reason(failure)}</p>
+      <p class="soft" role="alert">{reason(attempt.failure)}</p>
       <a class="button" href="#/">{t.backToYourRooms}</a>
     {:else if preview}
       <span class="sign"><Icon name="link" size={28} /></span>
@@ -46,7 +37,7 @@
       {#if preview.room.member_count}<p class="soft tiny">{t.members(preview.room.member_count)}</p>{/if}
       <div class="line">
         <a class="button" href="#/">{t.notNow}</a>
-        <button class="button primary" type="button" disabled={busy} onclick={join}>{t.joinRoom}</button>
+        <button class="button primary" type="button" disabled={attempt.busy} onclick={join}>{t.joinRoom}</button>
       </div>
       <p class="soft tiny">{t.validUntil(moment(preview.expires_at))}</p>
     {:else}<p class="soft" role="status">{t.loadingInvitation}</p>{/if}

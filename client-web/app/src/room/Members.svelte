@@ -108,7 +108,7 @@
       await working;
       await load({ is: false });
     } catch (error) {
-      chat.tell(reason(error));
+      chat.tellError(error);
     }
   }
   const isMuted = (member: Member): boolean => (member.muted_until ?? 0) > Date.now();

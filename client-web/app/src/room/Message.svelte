@@ -5,14 +5,12 @@
   /** What one can do with a message. `anchor`: the button that was pressed. */
   export interface MessageActions {
     react(line: MessageLine, emoji: string): void;
-    pick(line: MessageLine, anchor: HTMLElement): void;
-    /** Shows who has reacted. */
-    reactions(line: MessageLine, anchor: HTMLElement): void;
+    /** Shows its menu, the emoji to react with, or who has reacted. */
+    open(what: "menu" | "picker" | "reactions", line: MessageLine, anchor: HTMLElement): void;
     /** Missing in a thread, where everything answers its first message. */
     reply?(line: MessageLine): void;
     thread?(line: MessageLine): void;
     edit(line: MessageLine): void;
-    menu(line: MessageLine, anchor: HTMLElement): void;
     /** Shows a picture or video over the whole window. */
     view(line: MessageLine, file: FileInfo): void;
   }
@@ -45,7 +43,7 @@
   const isForMe = $derived(line.from !== me && !line.masked && (line.mentions.room || line.mentions.users.includes(me)));
   /** Only the active message has places where the Tab key stops. */
   const stop = $derived(active ? 0 : -1);
-  const showsWho = longPress((anchor) => actions.reactions(line, anchor));
+  const showsWho = longPress((anchor) => actions.open("reactions", line, anchor));
 </script>
 
 <article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label="{name}, {clockTime(line.at)}">
@@ -84,11 +82,11 @@
       {#each likes.quick.slice(0, 3) as emoji (emoji)}
         <button class="icon-button small quick" type="button" aria-label={t.reactWith(emoji)} onclick={() => actions.react(line, emoji)}>{emoji}</button>
       {/each}
-      <button class="icon-button small" type="button" aria-label={t.react} title={t.react} onclick={(event) => actions.pick(line, event.currentTarget)}><Icon name="react" /></button>
+      <button class="icon-button small" type="button" aria-label={t.react} title={t.react} onclick={(event) => actions.open("picker", line, event.currentTarget)}><Icon name="react" /></button>
       {#if actions.reply}<button class="icon-button small" type="button" aria-label={t.reply} title={t.reply} onclick={() => actions.reply?.(line)}><Icon name="reply" /></button>{/if}
       {#if threads}<button class="icon-button small" type="button" aria-label={t.thread} title={t.replyInThread} onclick={() => actions.thread?.(line)}><Icon name="thread" /></button>{/if}
       {#if line.from === me}<button class="icon-button small" type="button" aria-label={t.edit} title={t.edit} onclick={() => actions.edit(line)}><Icon name="edit" size={16} /></button>{/if}
-      <button class="icon-button small" type="button" aria-label={t.more} title={t.more} aria-haspopup="menu" onclick={(event) => actions.menu(line, event.currentTarget)}><Icon name="more" /></button>
+      <button class="icon-button small" type="button" aria-label={t.more} title={t.more} aria-haspopup="menu" onclick={(event) => actions.open("menu", line, event.currentTarget)}><Icon name="more" /></button>
     </div>
   {/if}
 </article>

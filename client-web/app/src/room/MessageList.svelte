@@ -7,6 +7,7 @@
   import { dayName, t } from "../lib/language.svelte.js";
   import { intentOf, Lines, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/lines.js";
   import type { Quotation } from "../lib/log.svelte.js";
+  import { focusTapped, seqAt } from "../lib/pointing.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import { Scroller, type Place } from "../lib/scroller.svelte.js";
   import { viewer } from "../lib/viewer.svelte.js";
@@ -47,6 +48,7 @@
   const me = $derived(chat.me?.id ?? "");
   let box: HTMLElement;
   let rows: HTMLElement;
+  let menus: MessageOptions;
   let [before, after] = [null as unknown as HTMLElement, null as unknown as HTMLElement];
 
   /** The pointer or the keyboard is at this message. */
@@ -256,7 +258,7 @@
   function see(last: number) {
     if (!focused || !timeline.live) return;
     const seq = seenUpto(last);
-    if (seq > room.read_seq) chat.markRead(room.id, seq);
+    if (seq > room.read_seq) chat.rookery.markRead(room.id, seq);
   }
 
   /** Entries without a line of their own, such as reactions, are read with the message before them. */
@@ -296,23 +298,13 @@
   }
 
   const actions: MessageActions = {
-    react(line, emoji) {
-      chat.react(room.id, line, emoji);
-      opened = null;
-    },
-    pick: (line, anchor) => toggle("picker", line, anchor),
-    menu: (line, anchor) => toggle("menu", line, anchor),
+    react: (line, emoji) => menus.react(line, emoji),
+    open: (what, line, anchor) => menus.open(what, line, anchor),
     thread: (line) => onthread(line.root ?? line.seq),
-    reactions: (line, anchor) => (opened = { what: "reactions", line, anchor }),
     reply: (line) => onbegin({ type: "reply", line }),
     edit: (line) => onbegin({ type: "edit", line }),
-    view: (line, file) => viewer.open(room.id, messageLines(), line.seq, file.id),
+    view: (line, file) => viewer.open(room.id, lines.messages(), line.seq, file.id),
   };
-  const messageLines = () => lines.list.filter((line): line is MessageLine => line.type === "message");
-
-  function toggle(what: "menu" | "picker", line: MessageLine, anchor: HTMLElement) {
-    opened = opened?.what === what ? null : { what, line, anchor };
-  }
 
   function markUnread(line: MessageLine) {
     opened = null;
@@ -322,35 +314,24 @@
 
   /** Begins to edit the last message of the user. Returns whether there is one. */
   export function editLast(): boolean {
-    const last = lines.list.findLast((line): line is MessageLine => line.type === "message" && line.from === me && !line.masked);
+    const last = lines.messages().findLast((line) => line.from === me && !line.masked);
     if (last) onbegin({ type: "edit", line: asNow(last) });
     return !!last;
   }
 
-  const seqOf = (target: EventTarget | null): Seq | null => {
-    const article = target instanceof Element ? target.closest<HTMLElement>("[data-seq]") : null;
-    return article ? Number(article.dataset["seq"]) : null;
-  };
-
   function onpointermove(event: PointerEvent) {
     clearTimeout(pointing);
-    if (event.pointerType !== "touch") pointed = seqOf(event.target);
+    if (event.pointerType !== "touch") pointed = seqAt(event.target);
   }
   /** A message has come to a pointer that rests. While the list moves, that changes with every line. */
   function onpointerover(event: PointerEvent) {
     clearTimeout(pointing);
-    if (event.pointerType !== "touch") pointing = setTimeout(() => (pointed = seqOf(event.target)), POINT_MS);
+    if (event.pointerType !== "touch") pointing = setTimeout(() => (pointed = seqAt(event.target)), POINT_MS);
   }
   let pointing: ReturnType<typeof setTimeout> | undefined;
   function onpointerleave() {
     clearTimeout(pointing);
     pointed = null;
-  }
-
-  /** On a touch screen, a message has its buttons after a tap. */
-  function onclick(event: MouseEvent) {
-    const target = event.target as Element;
-    if (event instanceof PointerEvent && event.pointerType === "touch" && !target.closest("a, button")) target.closest<HTMLElement>("article")?.focus({ preventScroll: true });
   }
 
   /** The list is one stop of the Tab key. Inside, the arrows go from message to message. */
@@ -369,7 +350,7 @@
 
   /** Moves the keyboard to the message before or after the current one; without one, to the lowest on the screen. */
   function step(by: number) {
-    const all = messageLines();
+    const all = lines.messages();
     const at = all.findIndex((line) => line.seq === current);
     const next = at < 0 ? lowest() : all[at + by];
     if (!next) return;
@@ -393,7 +374,7 @@
   function onfocusin(event: FocusEvent) {
     holder = event.target as Element;
     inside = true;
-    const seq = seqOf(holder);
+    const seq = seqAt(holder);
     if (seq !== null) current = seq;
   }
   function onfocusout(event: FocusEvent) {
@@ -414,7 +395,7 @@
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions, a11y_click_events_have_key_events, a11y_mouse_events_have_key_events -->
   <div class="box" role="log" aria-label={t.messages} aria-live="off" tabindex="0" bind:this={box}
-    {onkeydown} {onclick} {onpointermove} {onpointerover} {onpointerleave} {onfocusin} {onfocusout}>
+    {onkeydown} onclick={focusTapped} {onpointermove} {onpointerover} {onpointerleave} {onfocusin} {onfocusout}>
     <div bind:this={before}></div>
     <div class="rows" bind:this={rows}>
       {#each scroller.rendered as line (line.key)}
@@ -438,7 +419,7 @@
   <div class="unseen" aria-live="polite">{spoken}</div>
 </div>
 
-<MessageOptions bind:opened {room} onreact={actions.react} onunread={markUnread} />
+<MessageOptions bind:this={menus} bind:opened {room} onunread={markUnread} />
 
 <style>
   .frame { position: relative; flex: 1; min-height: 0; }

@@ -4,7 +4,6 @@
   import { isConversation } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
   import type { MessageLine } from "../lib/lines.js";
-  import { reason } from "../lib/reasons.js";
   import { roomHref } from "../lib/route.svelte.js";
   import { settings } from "../lib/settings.svelte.js";
   import Icon from "../parts/Icon.svelte";
@@ -27,7 +26,7 @@
   }
 
   function pin() {
-    chat.pins.toggle(room.id, line.seq).catch((error: unknown) => chat.tell(reason(error)));
+    chat.pins.toggle(room.id, line.seq).catch(chat.tellError);
     onclose();
   }
 

@@ -14,6 +14,7 @@
   import ForwardDialog from "../dialogs/ForwardDialog.svelte";
   import ReportDialog from "../dialogs/ReportDialog.svelte";
   import VersionsDialog from "../dialogs/VersionsDialog.svelte";
+  import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import DeleteDialog from "./DeleteDialog.svelte";
@@ -21,15 +22,23 @@
   import Reactions from "./Reactions.svelte";
 
   /** The menus and dialogs of one message. `onunread` is missing where messages can't be marked as unread. */
-  let { opened = $bindable(), room, onreact, onunread }: {
-    opened: Opened | null; room: ListedRoom; onreact: (line: MessageLine, emoji: string) => void; onunread?: (line: MessageLine) => void;
-  } = $props();
+  let { opened = $bindable(), room, onunread }: { opened: Opened | null; room: ListedRoom; onunread?: (line: MessageLine) => void } = $props();
   const onclose = () => (opened = null);
+
+  /** The button of the menu or the picker closes it, too. */
+  export function open(what: Opened["what"], line: MessageLine, anchor: HTMLElement) {
+    opened = opened?.what === what && what !== "reactions" ? null : { what, line, anchor };
+  }
+
+  export function react(line: MessageLine, emoji: string) {
+    chat.react(room.id, line, emoji);
+    onclose();
+  }
 </script>
 
 {#if opened}
   {@const { what, line, anchor } = opened}
-  {#if what === "picker"}<EmojiPicker {anchor} label={t.react} {onclose} onpick={(emoji) => onreact(line, emoji)} />
+  {#if what === "picker"}<EmojiPicker {anchor} label={t.react} {onclose} onpick={(emoji) => react(line, emoji)} />
   {:else if what === "menu"}<MessageMenu {line} {room} {anchor} {onclose} onunread={onunread && (() => onunread(line))} onopen={(what) => (opened = { what, line, anchor })} />
   {:else if what === "delete"}<DeleteDialog {line} room={room.id} {onclose} />
   {:else if what === "forward"}<ForwardDialog {line} from={room.id} {onclose} />

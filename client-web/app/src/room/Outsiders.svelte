@@ -4,7 +4,6 @@
   import { isolated } from "../lib/direction.js";
   import { t } from "../lib/language.svelte.js";
   import type { RoomPeople } from "../lib/people.js";
-  import { reason } from "../lib/reasons.js";
   import { roomHref } from "../lib/route.svelte.js";
   import Icon from "../parts/Icon.svelte";
 
@@ -24,13 +23,9 @@
   const dismiss = (profile: Profile) => (outsiders = outsiders.filter((one) => one !== profile));
 
   async function invite(profile: Profile) {
-    try {
-      await chat.rookery.rest.invite(room.id, profile.id);
-      chat.tell(t.wasInvited(isolated(profile.display_name)));
-      dismiss(profile);
-    } catch (error) {
-      chat.tell(reason(error));
-    }
+    await chat.rookery.rest.invite(room.id, profile.id);
+    chat.tell(t.wasInvited(isolated(profile.display_name)));
+    dismiss(profile);
   }
 </script>
 
@@ -38,7 +33,7 @@
   {#each outsiders as profile (profile.id)}
     <div class="note line">
       <p class="grow">{t.notInRoom(isolated(profile.display_name))}{#if !mayInvite && room.visibility === "private"}{` ${t.askAdministrator}`}{/if}</p>
-      {#if mayInvite}<button class="button small" type="button" aria-label={t.inviteNamed(profile.display_name)} onclick={() => invite(profile)}>{t.invite}</button>
+      {#if mayInvite}<button class="button small" type="button" aria-label={t.inviteNamed(profile.display_name)} onclick={() => invite(profile).catch(chat.tellError)}>{t.invite}</button>
       {:else if room.visibility === "public"}<button class="button small" type="button" onclick={() => chat.copy(`${location.origin}${location.pathname}${roomHref(room.id)}`, t.linkCopied)}>{t.copyRoomLink}</button>{/if}
       <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={() => dismiss(profile)}><Icon name="close" size={16} /></button>
     </div>

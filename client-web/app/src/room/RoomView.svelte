@@ -10,7 +10,7 @@
   import { isolated } from "../lib/direction.js";
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
+  import { fieldsOf, reason } from "../lib/reasons.js";
   import { router } from "../lib/route.svelte.js";
   import { searchIn, searchPanel } from "../lib/search.svelte.js";
   import { settings } from "../lib/settings.svelte.js";
@@ -47,7 +47,7 @@
   const pins = $derived(chat.pins.of(id)?.length ?? 0);
   const banned = $derived(failure instanceof Refusal && failure.code === "banned");
   /** The administrator's words. */
-  const banReason = $derived(failure instanceof Refusal ? failure.fields.find(({ field }) => field === "reason")?.message : undefined);
+  const banReason = $derived(fieldsOf(failure).find(({ field }) => field === "reason")?.message);
 
   /** The reason of a ban is stored right after it. */
   const REASON_AFTER_MS = 1_000;
@@ -79,26 +79,10 @@
     }
   }
 
-  /** Declines an invitation. */
-  async function decline() {
-    try {
-      await chat.rookery.rest.leave(id);
-      chat.rookery.forgetRoom(id);
-      router.go("#/");
-    } catch (error) {
-      chat.tell(reason(error));
-    }
-  }
-
   async function join() {
     busy = true;
-    try {
-      chat.rookery.learnRoom(await chat.rookery.rest.join(id));
-    } catch (error) {
-      chat.tell(reason(error));
-    } finally {
-      busy = false;
-    }
+    await chat.rookery.rest.join(id).then((room) => chat.rookery.learnRoom(room), chat.tellError);
+    busy = false;
   }
 
   const typingWords = (users: Id[]): string => (users.length ? t.typing(users.slice(0, 2).map((user) => isolated(chat.name(user))), users.length > 2) : "");
@@ -172,7 +156,7 @@
       {#if visited.state === "invited"}<p>{visited.invited_by ? t.invitedBy(isolated(visited.invited_by.display_name)) : t.invitedHere}</p>{/if}
       {#if visited.member_count}<p class="soft tiny">{t.members(visited.member_count)}</p>{/if}
       <div class="line">
-        {#if visited.state === "invited"}<button class="button" type="button" onclick={decline}>{t.decline}</button>
+        {#if visited.state === "invited"}<button class="button" type="button" onclick={() => chat.leave(id).catch(chat.tellError)}>{t.decline}</button>
         {:else}<a class="button" href="#/">{t.back}</a>{/if}
         <button class="button primary" type="button" disabled={busy} onclick={join}>{t.join}</button>
       </div>

@@ -1,16 +1,18 @@
 <script lang="ts">
   import { threadOf, type Entry, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
+  import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
   import { layer } from "../lib/layers.js";
-  import { intentOf, Lines, type Line, type MessageLine } from "../lib/lines.js";
-  import { reason } from "../lib/reasons.js";
+  import { intentOf, Lines, type Line } from "../lib/lines.js";
+  import { focusTapped, messageAt, seqAt } from "../lib/pointing.js";
   import { mergeThread } from "../lib/thread.js";
   import { viewer } from "../lib/viewer.svelte.js";
   import { watchUsers } from "../lib/watch.svelte.js";
   import DropNote from "../parts/DropNote.svelte";
+  import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
   import Composer from "./Composer.svelte";
   import Message, { type MessageActions } from "./Message.svelte";
@@ -33,13 +35,14 @@
   let complete = $state(false);
   let following = $state(false);
   let read = $state(0);
-  let failure = $state.raw<unknown>(null);
+  const loading = new Attempt();
   let opened = $state.raw<Opened | null>(null);
   let pointed = $state<Seq | null>(null);
   let focused = $state(document.hasFocus());
   let dropping = $state(false);
   let box: HTMLElement;
   let composer: Composer;
+  let menus: MessageOptions;
 
   const me = $derived(chat.me?.id ?? "");
   const log = untrack(() => chat.log(room.id));
@@ -64,27 +67,22 @@
   // After a lost connection, the room may not have all that was missed.
   const isOpen = $derived(timeline.live);
   $effect(() => {
-    if (isOpen) untrack(() => void load(AT_ONCE));
+    if (isOpen) untrack(() => void load());
   });
 
   /** Loads the replies behind those that are loaded. */
-  async function load(most: number) {
-    failure = null;
-    try {
-      let after = loaded.at(-1)?.seq;
-      for (let count = 0; count < most; ) {
-        const page = await rest.thread(room.id, root, after);
-        [following, read] = [page.following, Math.max(read, page.read_seq)];
-        loaded = [...(loaded.length ? loaded : [page.root]), ...page.entries];
-        count += page.entries.length;
-        complete = !page.next;
-        if (!page.next) break;
-        after = page.next;
-      }
-    } catch (error) {
-      failure = error;
+  const load = () => loading.run(async () => {
+    let after = loaded.at(-1)?.seq;
+    for (let count = 0; count < AT_ONCE; ) {
+      const page = await rest.thread(room.id, root, after);
+      [following, read] = [page.following, Math.max(read, page.read_seq)];
+      loaded = [...(loaded.length ? loaded : [page.root]), ...page.entries];
+      count += page.entries.length;
+      complete = !page.next;
+      if (!page.next) break;
+      after = page.next;
     }
-  }
+  });
 
   // The end stays in sight, if it is.
   let atEnd = true;
@@ -104,43 +102,25 @@
     if (chat.threads.find(room.id, root)) following = true;
   });
 
-  async function follow() {
+  function follow() {
     const wanted = !following;
-    try {
-      await chat.threads.follow(room.id, root, wanted);
-      following = wanted;
-    } catch (error) {
-      chat.tell(reason(error));
-    }
+    chat.threads.follow(room.id, root, wanted).then(() => (following = wanted), chat.tellError);
   }
 
-  const toggle = (what: Opened["what"], line: MessageLine, anchor: HTMLElement) => (opened = opened?.what === what ? null : { what, line, anchor });
   const actions: MessageActions = {
-    react(line, emoji) {
-      chat.react(room.id, line, emoji);
-      opened = null;
-    },
-    pick: (line, anchor) => toggle("picker", line, anchor),
-    menu: (line, anchor) => toggle("menu", line, anchor),
-    reactions: (line, anchor) => (opened = { what: "reactions", line, anchor }),
+    react: (line, emoji) => menus.react(line, emoji),
+    open: (what, line, anchor) => menus.open(what, line, anchor),
     edit: (line) => composer.begin({ type: "edit", line }),
-    view: (line, file) => viewer.open(room.id, lines.list.filter((one): one is MessageLine => one.type === "message"), line.seq, file.id),
+    view: (line, file) => viewer.open(room.id, lines.messages(), line.seq, file.id),
   };
 
   function editLast(): boolean {
-    const line = lines.list.findLast((one): one is MessageLine => one.type === "message" && one.from === me && !one.masked && one.seq !== root);
+    const line = lines.messages().findLast((one) => one.from === me && !one.masked && one.seq !== root);
     if (line) composer.begin({ type: "edit", line });
     return !!line;
   }
 
-  /** On a touch screen, a message has its buttons after a tap. */
-  function onclick(event: MouseEvent) {
-    const target = event.target as Element;
-    if (event instanceof PointerEvent && event.pointerType === "touch" && !target.closest("a, button")) messageAt(target)?.focus({ preventScroll: true });
-  }
-
-  const messageAt = (target: EventTarget | null): HTMLElement | null => (target instanceof Element ? target.closest<HTMLElement>("[data-seq]") : null);
-  const point = ({ target }: Event) => (pointed = Number(messageAt(target)?.dataset["seq"]) || null);
+  const point = ({ target }: Event) => (pointed = seqAt(target));
   const hover = (event: PointerEvent) => void (event.pointerType !== "touch" && point(event));
 
   /** The arrows go from message to message, and Enter to the buttons of one. */
@@ -169,7 +149,7 @@
   </header>
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions, a11y_click_events_have_key_events, a11y_mouse_events_have_key_events -->
-  <div class="box" role="log" aria-label={t.messages} tabindex="0" bind:this={box} {onkeydown} {onclick} onpointerover={hover} onfocusin={point} onpointerleave={(event) => { if (event.pointerType !== "touch") pointed = null; }}
+  <div class="box" role="log" aria-label={t.messages} tabindex="0" bind:this={box} {onkeydown} onclick={focusTapped} onpointerover={hover} onfocusin={point} onpointerleave={(event) => { if (event.pointerType !== "touch") pointed = null; }}
     onscroll={() => (atEnd = box.scrollTop + box.clientHeight >= box.scrollHeight - NEAR_END)}>
     {#each shown as line (line.key)}
       {#if line.type === "message"}
@@ -177,12 +157,12 @@
         {#if line.seq === root && entries.length > 1}<p class="count soft tiny">{t.replies(entries.filter(({ kind, masked }) => kind === "reply" && !masked).length)}</p>{/if}
       {:else if line.type === "pending"}<Pending {line} intent={intentOf(line, (seq) => lines.message(seq))} onrewrite={(unsent) => composer.begin(unsent.type === "edit" ? unsent : { ...unsent, type: "new" })} />{/if}
     {/each}
-    {#if failure}<p class="note danger" role="alert">{reason(failure)}</p>{/if}
-    {#if !complete && loaded.length}<button class="button small" type="button" onclick={() => load(AT_ONCE)}>{t.moreReplies}</button>{/if}
+    <Failure error={loading.failure} />
+    {#if !complete && loaded.length}<button class="button small" type="button" onclick={load}>{t.moreReplies}</button>{/if}
   </div>
   <Composer bind:this={composer} {room} thread={root} oneditlast={editLast} />
 </aside>
-<MessageOptions bind:opened {room} onreact={actions.react} />
+<MessageOptions bind:this={menus} bind:opened {room} />
 
 <style>
   aside { --gutter: 44px; position: relative; display: flex; flex-direction: column; min-width: 0; min-height: 0; padding-bottom: max(var(--s3), env(safe-area-inset-bottom)); border-inline-start: 1px solid var(--line); background: var(--page); }

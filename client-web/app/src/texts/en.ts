@@ -75,7 +75,6 @@ export const en = {
   invitations: "Invitations",
   unnamedRoom: "Unnamed room",
   profileAndSettings: ", profile and settings",
-  findRoom: "Find a room",
   newMessage: "New message",
   createRoom: "Create a room",
   browseRooms: "Browse rooms",
@@ -90,8 +89,6 @@ export const en = {
   settings: "Settings",
   noRooms: "No rooms yet.",
   findOne: "Find one",
-  youAreInvited: "You are invited",
-  noMessages: "No messages yet",
   isTyping: "typing…",
   messageDeleted: "message deleted",
   messageErased: "message erased",
@@ -173,7 +170,6 @@ export const en = {
   originalMissing: "Original message",
   deleteThis: "Delete this message?",
   deleteForAll: "It disappears for everybody in this room.",
-  events: (count: number) => s(count, "event"),
   happened: (what: Happening, from: string, name: Names) => sentence(what, from, name),
   joinedTogether: (names: string[], others: number) => `${people(names, others)} joined`,
   leftTogether: (names: string[], others: number) => `${people(names, others)} left`,
@@ -191,7 +187,6 @@ export const en = {
   discard: "Discard",
   waiting: "Waiting for the connection",
   tooFast: "Too many messages: sending in a moment",
-  sending: "Sending",
 
   // Writing
   messageTo: (room: string) => `Message to ${room}`,
@@ -244,7 +239,6 @@ export const en = {
   zoomOut: "Zoom out",
 
   // Pictures of people and rooms
-  picture: "Picture",
   choosePicture: "Choose a picture",
   changePicture: "Change picture",
   removePicture: "Remove picture",
