@@ -6,7 +6,8 @@
 //! * [`sharing`]: equal bytes are kept once, and a file can be forwarded without moving bytes;
 //! * [`removal`]: removes what nothing shows any more;
 //! * [`addresses`]: addresses that work without signing in;
-//! * [`transfers`]: limits uploads and downloads.
+//! * [`transfers`]: limits uploads and downloads;
+//! * [`FileServiceError`]: what callers are told.
 //!
 //! ```text
 //!   PATCH … ─▶ storage ─ last byte ─▶ process ─▶ ready ─▶ message ─▶ addresses ─▶ GET
@@ -16,6 +17,7 @@
 
 pub(crate) mod addresses;
 mod avatars;
+mod error;
 mod removal;
 mod sharing;
 mod space;
@@ -25,14 +27,15 @@ mod uploads;
 use std::sync::{Arc, OnceLock};
 
 use actors::{Clock, Rooms, SecureRandom};
-use files::{ContentKey, FileError, FileStorage, UploadId};
-use protocol::{ErrorCode, FileId};
+use files::{ContentKey, FileStorage, UploadId};
+use protocol::FileId;
 use store::{Store, StoreError, files::FileRecord};
 use telemetry::metrics::{Counter, Gauge, Histogram};
 use tokio_util::task::TaskTracker;
 
+pub use self::error::FileServiceError;
 use self::{addresses::Addresses, transfers::TransferLimiter};
-use crate::rest::{problem::Problem, rates::KeyedRateLimiter};
+use crate::limits::KeyedRateLimiter;
 
 /// Limits for files, from the configuration.
 #[derive(Debug, Clone)]
@@ -159,17 +162,6 @@ impl Default for FileCounters {
     }
 }
 
-/// Why work on a file has failed. It can be tried again.
-#[derive(Debug, thiserror::Error)]
-pub enum FileWorkError {
-    /// The database.
-    #[error(transparent)]
-    Store(#[from] StoreError),
-    /// The storage or the scanner.
-    #[error(transparent)]
-    Storage(#[from] FileError),
-}
-
 impl FileService {
     /// The service. Run [`Self::remove_unused`] beside it.
     pub fn new(parts: FileParts) -> Arc<Self> {
@@ -223,41 +215,4 @@ pub(crate) fn upload_of(file: FileId) -> UploadId {
 /// The name of its bytes in the storage.
 pub(crate) fn key_of(file: FileId) -> ContentKey {
     ContentKey::from_bytes(file.to_bytes())
-}
-
-impl From<FileError> for Problem {
-    fn from(error: FileError) -> Self {
-        match error {
-            FileError::Unavailable(_) => {
-                tracing::warn!(%error, "the storage for files is unavailable");
-                Self::new(ErrorCode::Unavailable, "files are not available at the moment").retry_after(2_000)
-            }
-            FileError::Full(_) => {
-                tracing::error!(%error, "there is no space for files");
-                Self::new(ErrorCode::Unavailable, "there is no space for files at the moment")
-                    .retry_after(60_000)
-            }
-            FileError::Incomplete { received } => {
-                Self::new(ErrorCode::Conflict, format!("{received} bytes have arrived: continue there"))
-            }
-            FileError::TooLong { .. } => Self::new(ErrorCode::TooLarge, error.to_string()),
-            FileError::NotFound => Self::new(ErrorCode::NotFound, "no such file"),
-            FileError::NotAPicture(_) | FileError::Infected(_) | FileError::TooLargeToScan => {
-                Self::new(ErrorCode::Invalid, error.to_string())
-            }
-            error => {
-                tracing::error!(%error, "a request for a file failed");
-                Self::new(ErrorCode::Internal, "internal server error")
-            }
-        }
-    }
-}
-
-impl From<FileWorkError> for Problem {
-    fn from(error: FileWorkError) -> Self {
-        match error {
-            FileWorkError::Store(error) => error.into(),
-            FileWorkError::Storage(error) => error.into(),
-        }
-    }
 }

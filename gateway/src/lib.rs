@@ -5,6 +5,7 @@
 //!
 //! * [`gateway`]: starts and stops everything;
 //! * [`listener`]: accepts connections, speaks TLS ([`tls`]) and HTTP, and tells upgrades from other requests;
+//!   [`request`]: what it tells the router;
 //! * [`session`]: one WebSocket, from `identify` to its close;
 //! * [`outbox`]: the write half of a socket, which the actors write to directly; [`stream`]: the read half;
 //! * [`send_window`]: the sends that no room has answered yet;
@@ -15,7 +16,7 @@
 //! * [`settings`], [`limits`], [`counters`], [`uptime`], [`heartbeat`] (timers), [`send_tracer`] (tracing): what all
 //!   sockets share.
 //!
-//! Files import each other in one direction only.
+//! Modules import each other in one direction only, which `node/tests/boundaries/modules.rs` checks.
 //!
 //! ```text
 //!   accept ─ TLS ─ HTTP ─┬─ router (REST, web client)
@@ -38,6 +39,7 @@ pub mod limits;
 pub mod listener;
 pub mod mail;
 pub mod outbox;
+mod request;
 pub mod rest;
 mod send_tracer;
 mod send_window;
@@ -54,9 +56,6 @@ pub use auth::Identifier;
 pub use counters::Counters;
 pub use frames::Frames;
 pub use gateway::{Gateway, GatewayParts, GatewayStartError};
+pub use request::ClientAddress;
 pub use session::Meter;
-pub use settings::{SocketSettings, TlsFiles};
-
-/// The client's address: an extension of each request, set by the listener, which knows the trusted proxies.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct ClientAddress(pub std::net::IpAddr);
+pub use settings::{ProxyHeader, SocketSettings, TlsFiles};

@@ -1,4 +1,6 @@
-//! Rate limits of a session, and limits on connections by address.
+//! Rate limits of a session and by key, and limits on connections by address.
+
+mod keyed;
 
 use std::{
     collections::{HashMap, hash_map},
@@ -9,6 +11,9 @@ use std::{
 };
 
 pub use protocol::limits::Rate;
+
+pub(crate) use self::keyed::KeyedRateLimiter;
+pub use self::keyed::RateLimited;
 
 /// Most refused frames whose retries are spread; the ones after that are told the same time as the last of them. More
 /// than a client has waiting that keeps to the window of sends.

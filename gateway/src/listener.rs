@@ -33,23 +33,21 @@ use tokio_rustls::server::TlsStream;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 use tower::ServiceExt;
 
-pub use self::address::ProxyHeader;
+pub(crate) use self::turn_away::MAX_TURNED_AWAY;
 use self::{
     keep_alive::{RequestTimer, WatchedStream},
     turn_away::FullReason,
     upgrade::{Upgrade, UpgradeRefusal},
 };
-pub(crate) use self::{method_override::METHOD_OVERRIDE, turn_away::MAX_TURNED_AWAY};
 use crate::{
-    ClientAddress, Counters, SocketSettings,
+    Counters, SocketSettings,
     limits::{AddressLimiter, AddressPermit},
+    request::{ClientAddress, ConnectionAbort, SOCKET_PATH},
     session::{self, GatewayContext, UpgradedSocket},
     stream::Transport,
     tls::Certificates,
 };
 
-/// Where WebSockets are opened. The router answers all other paths.
-pub const SOCKET_PATH: &str = "/v1/socket";
 /// Where people's files are downloaded: all that is served under a host name of their own.
 const FILES_PATH: &str = "/v1/files/";
 
@@ -82,10 +80,6 @@ pub(crate) struct Listener {
     /// Ends connections at once, even in the middle of a request.
     pub(crate) abort: CancellationToken,
 }
-
-/// Ends the connection that a request has come through: an extension of each request. For responses that a client does not read.
-#[derive(Debug, Clone)]
-pub(crate) struct ConnectionAbort(pub(crate) CancellationToken);
 
 /// An accepted connection, counted until it is dropped: also after an upgrade.
 struct Connection {

@@ -4,8 +4,8 @@
 //!
 //! * [`routes`]: all routes and their permissions;
 //! * [`guard`] and [`mod@rates`]: middleware around every request;
-//! * [`context`]: what handlers share; [`extract`] and [`validate`]: their input; [`views`] and [`problem`]: their
-//!   output;
+//! * [`context`]: what handlers share; [`extract`] and [`validate`]: their input; [`views`],
+//!   [`file_descriptor`] and [`problem`]: their output;
 //! * [`accounts`] (with [`registration`]), [`sessions`] (with [`cookies`] and [`origin`]), [`users`];
 //! * [`emails`] and [`password_reset`], with [`mail_links`]; [`digests`]; [`preferences`];
 //! * [`rooms`] (with [`access`]), [`members`], [`entries`], [`messages`], [`unread`], [`invites`] (with [`strangers`]), [`notifications`];
@@ -20,7 +20,7 @@
 //!                                                                       store · rooms · users ◀─┘
 //! ```
 
-use std::{sync::Arc, time::Duration};
+use std::sync::Arc;
 
 use axum::{
     Router,
@@ -38,7 +38,7 @@ use self::{
     context::{Rest, RestContext},
     documents::Api,
     problem::Problem,
-    rates::{KeyedRateLimiter, RateLimiters},
+    rates::RateLimiters,
 };
 use crate::web::{self, Sources};
 
@@ -57,6 +57,7 @@ mod downloads;
 mod emails;
 mod entries;
 mod extract;
+mod file_descriptor;
 mod file_links;
 mod followed_threads;
 mod groups;
@@ -73,7 +74,7 @@ mod password_reset;
 mod pins;
 mod preferences;
 pub(crate) mod problem;
-pub mod rates;
+mod rates;
 pub mod registration;
 mod reports;
 mod rooms;
@@ -94,9 +95,7 @@ mod views;
 pub use advice::{Advice, ConnectAdvice, Sockets};
 pub use context::{MessageSearch, RestParts};
 pub use health::Health;
-pub use origin::split_url;
-pub use registration::Registration;
-pub use settings::RestSettings;
+pub use settings::{Registration, RestSettings, split_url};
 
 /// The REST API and the web client, for the listener.
 pub fn router(parts: RestParts) -> Router {
@@ -136,7 +135,7 @@ pub fn router(parts: RestParts) -> Router {
     let openapi = openapi::finish(&api).to_string().into();
     let cors = cors(&parts);
     let rest: Rest = Arc::new(RestContext {
-        rates: rate_limiters(&parts),
+        rates: RateLimiters::new(&parts.settings, &parts.clock),
         stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
         parts,
         server_invites: tokio::sync::Mutex::default(),
@@ -161,28 +160,6 @@ pub fn router(parts: RestParts) -> Router {
         .layer(axum::middleware::map_response(add_security_headers))
         .layer(from_fn_with_state(Arc::clone(&rest), guard::release_connection))
         .with_state(rest)
-}
-
-fn rate_limiters(parts: &RestParts) -> RateLimiters {
-    let limiter = |rate| KeyedRateLimiter::new(rate, Arc::clone(&parts.clock));
-    let mails = |every, burst| KeyedRateLimiter::one_every(every, burst, Arc::clone(&parts.clock));
-    let daily = |most: u32| {
-        KeyedRateLimiter::one_every(Duration::from_secs(24 * 60 * 60) / most, most, Arc::clone(&parts.clock))
-    };
-    RateLimiters {
-        addresses: limiter(parts.settings.per_address),
-        anonymous: limiter(parts.settings.per_stranger),
-        users: limiter(parts.settings.per_user),
-        anonymous_audit: limiter(audit::ANONYMOUS_RATE),
-        mails_by_network: mails(Duration::from_secs(60), 10),
-        mails_by_user: mails(Duration::from_secs(600), 5),
-        mails_to_address: mails(Duration::from_secs(600), 3),
-        resets_of_user: mails(Duration::from_secs(600), 3),
-        new_rooms: daily(5_000),
-        invitations: daily(5_000),
-        invite_links: daily(2_000),
-        new_threads: daily(5_000),
-    }
 }
 
 /// Lets pages of other origins read responses, if the operator has named any.

@@ -4,10 +4,7 @@ use std::{net::SocketAddr, path::PathBuf, time::Duration};
 
 use protocol::limits::Rates;
 
-use crate::{
-    limits::{Network, Rate},
-    listener::ProxyHeader,
-};
+use crate::limits::{Network, Rate};
 
 /// Settings of the gateway's sockets.
 #[derive(Debug, Clone)]
@@ -133,6 +130,15 @@ impl Default for SocketSettings {
             return_spread: Duration::from_secs(10),
         }
     }
+}
+
+/// The header in which trusted proxies say whom they serve. Only one counts: clients can send the other, and proxies pass it on.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ProxyHeader {
+    /// `X-Forwarded-For`: addresses, separated by commas.
+    XForwardedFor,
+    /// `Forwarded` (RFC 7239): parameters such as `for=192.0.2.1`.
+    Forwarded,
 }
 
 /// The files of certificate and key. They are loaded again when they change.

@@ -5,11 +5,10 @@ use std::{path::Path, time::Duration};
 use anyhow::{Context, Result, anyhow};
 use credentials::SharedSecret;
 use gateway::{
-    SocketSettings, TlsFiles,
+    ProxyHeader, SocketSettings, TlsFiles,
     auth::{AuthSettings, Seal},
     limits::Rate,
-    listener::ProxyHeader,
-    rest::{Registration, RestSettings, rates::RateLimit, split_url},
+    rest::{Registration, RestSettings, split_url},
 };
 use hyper::Uri;
 use store::{
@@ -220,15 +219,18 @@ pub(crate) fn rest(config: &Config) -> RestSettings {
         registration: registration(config.auth.registration),
         administrators: config.admin.accounts.clone(),
         digest_interval: u64::from(config.mail.digest_hours) * 60 * 60_000,
-        per_address: RateLimit::new(
-            limits.requests_per_address_per_second,
-            limits.requests_per_address_burst,
-        ),
-        per_stranger: RateLimit::new(
-            limits.sign_ins_per_address_per_second,
-            limits.sign_ins_per_address_burst,
-        ),
-        per_user: RateLimit::new(limits.requests_per_user_per_second, limits.requests_per_user_burst),
+        per_address: Rate {
+            per_second: limits.requests_per_address_per_second,
+            burst: limits.requests_per_address_burst,
+        },
+        per_stranger: Rate {
+            per_second: limits.sign_ins_per_address_per_second,
+            burst: limits.sign_ins_per_address_burst,
+        },
+        per_user: Rate {
+            per_second: limits.requests_per_user_per_second,
+            burst: limits.requests_per_user_burst,
+        },
         ..RestSettings::default()
     }
 }

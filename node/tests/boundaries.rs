@@ -2,6 +2,9 @@
 
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
+#[path = "boundaries/modules.rs"]
+mod modules;
+
 use std::{collections::BTreeMap, path::Path, process::Command};
 
 use serde_json::Value;

@@ -4,8 +4,7 @@ use bytes::Bytes;
 use protocol::{FileId, RoomId, UserId};
 use store::files::{FileContent, FilePurpose, FileRecord, FileState};
 
-use super::{FileService, key_of, uploads::CLAIM};
-use crate::rest::problem::Problem;
+use super::{FileService, FileServiceError, key_of, uploads::CLAIM};
 
 impl FileService {
     /// Keeps a picture of a user, or of a room if there is one. It is removed after a day unless it was set by then.
@@ -14,7 +13,7 @@ impl FileService {
         user: UserId,
         room: Option<RoomId>,
         bytes: Bytes,
-    ) -> Result<FileId, Problem> {
+    ) -> Result<FileId, FileServiceError> {
         let now = self.clock.now();
         let avatar = FileRecord {
             file: FileId::from_u128(self.random.bits()),

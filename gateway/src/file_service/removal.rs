@@ -17,7 +17,10 @@ use store::{
 };
 use tokio_util::sync::CancellationToken;
 
-use super::{FileService, FileWorkError, key_of, upload_of, uploads::is_claimed};
+use super::{
+    FileService, FileServiceError, key_of, upload_of,
+    uploads::{CLAIM, is_claimed},
+};
 
 /// Between two looks for files to check.
 const INTERVAL: Duration = Duration::from_secs(10);
@@ -29,6 +32,8 @@ const MAX_AHEAD: Millis = 3 * UNUSED;
 const BATCH: usize = 1_000;
 /// Files of a room or user that are read at once.
 const PAGE: usize = 500;
+/// Attempts to remove an upload while a server that processes it changes its record.
+const CANCEL_ATTEMPTS: u32 = 4;
 
 impl FileService {
     /// Removes files until `stop`.
@@ -60,7 +65,7 @@ impl FileService {
     ///
     /// # Errors
     /// When the store or the storage fails. What was not done stays due.
-    pub async fn remove_due(&self) -> Result<(), FileWorkError> {
+    pub async fn remove_due(&self) -> Result<(), FileServiceError> {
         let due = self.store.due_file_checks(self.clock.now(), BATCH).await?;
         for check in due.into_iter().filter(|check| self.rooms.is_home(check.subject)) {
             self.check(check).await?;
@@ -72,7 +77,7 @@ impl FileService {
     ///
     /// # Errors
     /// When the store fails.
-    pub async fn reschedule_future_checks(&self) -> Result<(), FileWorkError> {
+    pub async fn reschedule_future_checks(&self) -> Result<(), FileServiceError> {
         let now = self.clock.now();
         loop {
             let checks = self.store.file_checks_after(now + MAX_AHEAD, BATCH).await?;
@@ -89,7 +94,7 @@ impl FileService {
         }
     }
 
-    async fn reschedule(&self, check: FileCheck, at: Millis) -> Result<(), FileWorkError> {
+    async fn reschedule(&self, check: FileCheck, at: Millis) -> Result<(), FileServiceError> {
         if at != check.at {
             self.store.put_file_checks(&[check.subject], at).await?;
             self.store.delete_file_check(check).await?;
@@ -103,7 +108,7 @@ impl FileService {
         self.clock.trusted_now().is_some_and(|now| check.at <= now && !young.contains(&now))
     }
 
-    async fn check(&self, check: FileCheck) -> Result<(), FileWorkError> {
+    async fn check(&self, check: FileCheck) -> Result<(), FileServiceError> {
         let FileCheck { subject, .. } = check;
         let next = match self.file(FileId::from_u128(subject)).await? {
             Some(file) if is_for_age(&check, &file) => {
@@ -118,14 +123,14 @@ impl FileService {
             None => self.check_owner(subject).await?,
         };
         if next == Next::Later {
-            let at = self.clock.now() + super::uploads::CLAIM;
+            let at = self.clock.now() + CLAIM;
             self.store.put_file_checks(&[subject], at).await?;
         }
         Ok(self.store.delete_file_check(check).await?)
     }
 
     /// Checks all files of a room that was deleted, or of a user who was erased.
-    async fn check_owner(&self, subject: u128) -> Result<Next, FileWorkError> {
+    async fn check_owner(&self, subject: u128) -> Result<Next, FileServiceError> {
         let (room, user) = (RoomId::from_u128(subject), UserId::from_u128(subject));
         let owner = if self.store.room(room).await?.is_some_and(|room| room.deleted) {
             FileOwner::Room(room)
@@ -151,7 +156,7 @@ impl FileService {
         }
     }
 
-    async fn remove_unless_used(&self, file: FileRecord) -> Result<Next, FileWorkError> {
+    async fn remove_unless_used(&self, file: FileRecord) -> Result<Next, FileServiceError> {
         let now = self.clock.now();
         if is_claimed(&file, now) {
             return Ok(Next::Later);
@@ -167,8 +172,25 @@ impl FileService {
         self.remove(file).await
     }
 
+    /// Removes an upload or file for its user, unless a message shows it.
+    pub(crate) async fn cancel(&self, upload: FileRecord) -> Result<(), FileServiceError> {
+        let file = upload.file;
+        let mut found = Some(upload);
+        for _ in 0..CANCEL_ATTEMPTS {
+            let Some(upload) = found else { return Ok(()) };
+            if matches!(upload.state, FileState::Ready(_)) && is_shown(&*self.store, &upload).await? {
+                return Err(FileServiceError::InUse);
+            }
+            if self.remove(upload).await? == Next::Done {
+                return Ok(());
+            }
+            found = self.file(file).await?;
+        }
+        Err(FileServiceError::Processing)
+    }
+
     /// Removes a file with its bytes. Can be repeated after a failure at any step.
-    pub(crate) async fn remove(&self, file: FileRecord) -> Result<Next, FileWorkError> {
+    async fn remove(&self, file: FileRecord) -> Result<Next, FileServiceError> {
         let content = match &file.state {
             FileState::Ready(content) | FileState::Removed(Some(content)) => Some(content.clone()),
             FileState::Receiving | FileState::Refused { .. } | FileState::Removed(None) => None,
@@ -201,7 +223,7 @@ fn next_day(check: &FileCheck, after: Millis) -> Millis {
 
 /// What follows a check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Next {
+enum Next {
     /// Nothing.
     Done,
     /// Another check: somebody else works on the file.

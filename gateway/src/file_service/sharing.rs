@@ -6,12 +6,11 @@
 use protocol::{FileId, RoomId, UserId};
 use store::files::{FileContent, FileRecord, FileState};
 
-use super::{FileService, FileWorkError, key_of};
-use crate::rest::problem::Problem;
+use super::{FileService, FileServiceError, key_of};
 
 impl FileService {
     /// Gives a file the bytes of an equal one, if there is one, and deletes its own.
-    pub(super) async fn share(&self, file: &FileRecord) -> Result<(), FileWorkError> {
+    pub(super) async fn share(&self, file: &FileRecord) -> Result<(), FileServiceError> {
         let FileState::Ready(content) = &file.state else { return Ok(()) };
         let Some(key) = self.use_content(content, file.file, file.file).await? else { return Ok(()) };
         if key == content.key {
@@ -33,7 +32,7 @@ impl FileService {
         content: &FileContent,
         file: FileId,
         source: FileId,
-    ) -> Result<Option<FileId>, FileWorkError> {
+    ) -> Result<Option<FileId>, FileServiceError> {
         let mut shared = self.store.share_content(content.hash, file, content.key).await?;
         shared.others.push(source);
         let has_bytes = |other: FileRecord| match other.state {
@@ -53,7 +52,7 @@ impl FileService {
         content: &FileContent,
         file: FileId,
         key: FileId,
-    ) -> Result<(), FileWorkError> {
+    ) -> Result<(), FileServiceError> {
         for unused in self.store.release_content(content.hash, file, key).await? {
             self.storage.delete(key_of(unused)).await?;
         }
@@ -66,7 +65,7 @@ impl FileService {
         source: &FileRecord,
         room: RoomId,
         user: UserId,
-    ) -> Result<Option<FileRecord>, Problem> {
+    ) -> Result<Option<FileRecord>, FileServiceError> {
         let FileState::Ready(content) = &source.state else { return Ok(None) };
         let now = self.clock.now();
         let forwarded = FileRecord {

@@ -6,11 +6,10 @@
 use std::time::Duration;
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::{ErrorCode, RoomId, UserId};
+use protocol::{RoomId, UserId};
 use store::files::{FileOwner, FilePurpose, FileRecord, FileState, UNUSED};
 
-use super::{FileService, FileWorkError, upload_of};
-use crate::rest::problem::Problem;
+use super::{FileService, FileServiceError, upload_of};
 
 /// New files of a user: one after each of these, and [`FILES_AT_ONCE`] after a pause. It bounds the files that are never sent.
 pub(super) const FILE_INTERVAL: Duration = Duration::from_secs(5);
@@ -52,7 +51,7 @@ impl Counted {
 
 impl FileService {
     /// How much a user may still upload to a room.
-    pub(crate) async fn limits(&self, user: UserId, room: RoomId) -> Result<UploadLimits, FileWorkError> {
+    pub(crate) async fn limits(&self, user: UserId, room: RoomId) -> Result<UploadLimits, FileServiceError> {
         let mut left = Vec::new();
         if let Some(limit) = self.settings.user_bytes {
             left.push(limit.saturating_sub(self.store.file_space(FileOwner::User(user)).await?.bytes));
@@ -67,10 +66,10 @@ impl FileService {
 
     /// Stores the record of a new file, unless it exceeds a limit. It counts while the limits are checked, so several at once
     /// can't exceed one together.
-    pub(super) async fn create(&self, new: &FileRecord) -> Result<(), Problem> {
+    pub(super) async fn create(&self, new: &FileRecord) -> Result<(), FileServiceError> {
         if new.purpose == FilePurpose::Message && new.size > self.settings.file_bytes {
             let most = limit_name(self.settings.file_bytes);
-            return Err(Problem::new(ErrorCode::TooLarge, format!("a file may have {most} at most")));
+            return Err(FileServiceError::TooLarge(format!("a file may have {most} at most")));
         }
         self.new_files.take(&new.user)?;
         self.store.create_file(new, new.created_at + UNUSED).await?;
@@ -85,12 +84,12 @@ impl FileService {
         checked
     }
 
-    async fn require_space(&self, new: &FileRecord) -> Result<(), Problem> {
-        let too_many = |message: String| Err(Problem::new(ErrorCode::TooMany, message));
+    async fn require_space(&self, new: &FileRecord) -> Result<(), FileServiceError> {
+        let too_many = |message: String| Err(FileServiceError::TooMany(message));
         let usage = self.store.file_usage(FileOwner::User(new.user)).await?;
         if let Some(limit) = self.settings.user_bytes {
             if usage.space.bytes > limit {
-                return Err(Problem::new(ErrorCode::TooLarge, no_space("your files", limit)));
+                return Err(FileServiceError::TooLarge(no_space("your files", limit)));
             }
             let most = limit.div_ceil(BYTES_PER_FILE);
             if usage.space.files > most {
@@ -109,7 +108,7 @@ impl FileService {
     }
 
     /// Fails if others have filled the room since an upload began.
-    pub(super) async fn require_room_for(&self, upload: &FileRecord) -> Result<(), Problem> {
+    pub(super) async fn require_room_for(&self, upload: &FileRecord) -> Result<(), FileServiceError> {
         let counted = |other: &FileRecord| {
             if other.file == upload.file { Counted::Announced } else { Counted::Arrived }
         };
@@ -120,9 +119,9 @@ impl FileService {
         &self,
         room: RoomId,
         counted: impl Fn(&FileRecord) -> Counted,
-    ) -> Result<(), Problem> {
+    ) -> Result<(), FileServiceError> {
         match self.overflow(room, counted).await? {
-            Some(message) => Err(Problem::new(ErrorCode::TooLarge, message)),
+            Some(message) => Err(FileServiceError::TooLarge(message)),
             None => Ok(()),
         }
     }
@@ -131,7 +130,7 @@ impl FileService {
     pub(super) async fn refusal_for_space(
         &self,
         upload: &FileRecord,
-    ) -> Result<Option<FileState>, FileWorkError> {
+    ) -> Result<Option<FileState>, FileServiceError> {
         let message = self.overflow(upload.room, |_| Counted::Nothing).await?;
         Ok(message.map(|message| FileState::Refused { code: "no_space".to_owned(), message }))
     }
@@ -141,7 +140,7 @@ impl FileService {
         &self,
         room: RoomId,
         counted: impl Fn(&FileRecord) -> Counted,
-    ) -> Result<Option<String>, FileWorkError> {
+    ) -> Result<Option<String>, FileServiceError> {
         let Some(limit) = self.settings.room_bytes else { return Ok(None) };
         let fits = self.store.file_space(FileOwner::Room(room)).await?.bytes <= limit
             || self.room_bytes(room, counted).await? <= limit;
@@ -152,7 +151,7 @@ impl FileService {
         &self,
         room: RoomId,
         counted: impl Fn(&FileRecord) -> Counted,
-    ) -> Result<u64, FileWorkError> {
+    ) -> Result<u64, FileServiceError> {
         let usage = self.store.file_usage(FileOwner::Room(room)).await?;
         let mut unfinished: Vec<(Counted, FileRecord)> = Vec::new();
         for file in self.store.files(&usage.unchanged).await?.into_iter().flatten() {
@@ -165,7 +164,7 @@ impl FileService {
         Ok(usage.space.bytes.saturating_sub(missing.into_iter().sum()))
     }
 
-    async fn uncounted_bytes(&self, counted: Counted, upload: FileRecord) -> Result<u64, FileWorkError> {
+    async fn uncounted_bytes(&self, counted: Counted, upload: FileRecord) -> Result<u64, FileServiceError> {
         Ok(match counted {
             Counted::Announced => 0,
             Counted::Arrived => {

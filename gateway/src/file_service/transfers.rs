@@ -6,13 +6,13 @@ use std::{
     time::Duration,
 };
 
-use protocol::{ErrorCode, UserId};
+use protocol::UserId;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::timeout,
 };
 
-use crate::rest::problem::Problem;
+use super::error::FileServiceError;
 
 /// Uploads at once. Each takes some 100 KiB with a folder, and up to two parts of 8 MiB with S3.
 pub(super) const UPLOADS: usize = 200;
@@ -51,7 +51,7 @@ impl TransferLimiter {
     }
 
     /// Waits for a turn. `user` is a part of the user's id; those who have the same one share a limit.
-    pub(crate) async fn admit(&self, user: u32) -> Result<TransferPermit, Problem> {
+    pub(crate) async fn admit(&self, user: u32) -> Result<TransferPermit, FileServiceError> {
         let own = self.turns_of(user);
         let turn = async {
             // The user's first, so that nobody keeps others waiting with requests that wait themselves.
@@ -60,10 +60,7 @@ impl TransferLimiter {
         };
         match timeout(PATIENCE, turn).await {
             Ok((Ok(of_user), Ok(of_all))) => Ok(TransferPermit { _of_user: of_user, _of_all: of_all }),
-            Ok(_) | Err(_) => {
-                let problem = Problem::new(ErrorCode::Overloaded, "too many files are being transferred");
-                Err(problem.retry_after(5_000))
-            }
+            Ok(_) | Err(_) => Err(FileServiceError::Overloaded),
         }
     }
 
@@ -88,9 +85,9 @@ mod tests {
         let transfers = TransferLimiter::new(3, 2);
         let first = transfers.admit(1).await.unwrap();
         let _second = transfers.admit(1).await.unwrap();
-        assert_eq!(transfers.admit(1).await.unwrap_err().code(), ErrorCode::Overloaded, "two of this user");
+        assert!(matches!(transfers.admit(1).await, Err(FileServiceError::Overloaded)), "two of this user");
         let _other = transfers.admit(2).await.unwrap();
-        assert_eq!(transfers.admit(3).await.unwrap_err().code(), ErrorCode::Overloaded, "three of all");
+        assert!(matches!(transfers.admit(3).await, Err(FileServiceError::Overloaded)), "three of all");
         let (waiting, ()) = tokio::join!(transfers.admit(1), async { drop(first) });
         assert!(waiting.is_ok());
     }

@@ -9,12 +9,11 @@ use axum::body::Body;
 use data_encoding::BASE64;
 use files::{FileError, FinishedFile};
 use futures_util::StreamExt;
-use protocol::{ErrorCode, FileId, Millis, RoomId, UserId};
-use store::files::{Dimensions, FileContent, FilePurpose, FileRecord, FileState, PictureInfo, is_shown};
+use protocol::{FileId, Millis, RoomId, UserId};
+use store::files::{Dimensions, FileContent, FilePurpose, FileRecord, FileState, PictureInfo};
 use tokio::time::{Instant, MissedTickBehavior, interval, sleep};
 
-use super::{FileService, FileWorkError, key_of, removal::Next, transfers, upload_of};
-use crate::rest::problem::Problem;
+use super::{FileService, FileServiceError, key_of, transfers, upload_of};
 
 /// How long a claim lasts, in milliseconds.
 pub(super) const CLAIM: Millis = 60_000;
@@ -35,7 +34,7 @@ impl FileService {
         user: UserId,
         name: String,
         length: u64,
-    ) -> Result<FileRecord, Problem> {
+    ) -> Result<FileRecord, FileServiceError> {
         let now = self.clock.now();
         let upload = FileRecord {
             file: FileId::from_u128(self.random.bits()),
@@ -54,7 +53,12 @@ impl FileService {
     }
 
     /// Takes bytes of an upload until they end or break off. Returns the new offset.
-    pub(crate) async fn receive(&self, upload: &FileRecord, offset: u64, body: Body) -> Result<u64, Problem> {
+    pub(crate) async fn receive(
+        &self,
+        upload: &FileRecord,
+        offset: u64,
+        body: Body,
+    ) -> Result<u64, FileServiceError> {
         let permit = self.uploading.admit(transfers::part_of(upload.user)).await?;
         self.require_room_for(upload).await?;
         let bytes = body.into_data_stream().inspect(move |_| {
@@ -66,25 +70,8 @@ impl FileService {
         Ok(received)
     }
 
-    /// Removes an upload or file for its user, unless a message shows it.
-    pub(crate) async fn cancel(&self, upload: FileRecord) -> Result<(), Problem> {
-        let file = upload.file;
-        let mut found = Some(upload);
-        for _ in 0..ATTEMPTS {
-            let Some(upload) = found else { return Ok(()) };
-            if matches!(upload.state, FileState::Ready(_)) && is_shown(&*self.store, &upload).await? {
-                return Err(Problem::new(ErrorCode::Conflict, "a message shows this file: delete that"));
-            }
-            if self.remove(upload).await? == Next::Done {
-                return Ok(());
-            }
-            found = self.file(file).await?;
-        }
-        Err(Problem::new(ErrorCode::Unavailable, "the upload is being processed").retry_after(1_000))
-    }
-
     /// How many bytes of an upload have arrived.
-    pub(crate) async fn offset(&self, upload: &FileRecord) -> Result<u64, FileWorkError> {
+    pub(crate) async fn offset(&self, upload: &FileRecord) -> Result<u64, FileServiceError> {
         match upload.state {
             FileState::Receiving => Ok(self.storage.received(upload_of(upload.file)).await?),
             // The bytes of a refused file are gone, and nobody has to send them again.
@@ -97,7 +84,7 @@ impl FileService {
         self: &Arc<Self>,
         file: FileId,
         patience: Duration,
-    ) -> Result<Option<FileRecord>, FileWorkError> {
+    ) -> Result<Option<FileRecord>, FileServiceError> {
         let deadline = Instant::now() + patience;
         let mut pause = LOOKS.0;
         loop {
@@ -128,7 +115,7 @@ impl FileService {
         });
     }
 
-    async fn claim_and_finish(&self, upload: FileRecord) -> Result<(), FileWorkError> {
+    async fn claim_and_finish(&self, upload: FileRecord) -> Result<(), FileServiceError> {
         let busy_until = self.clock.now() + CLAIM;
         let Some(mut upload) = self.changed(FileRecord { busy_until, ..upload }).await? else {
             return Ok(());
@@ -158,7 +145,7 @@ impl FileService {
     }
 
     /// Stores what has become of a claimed upload.
-    async fn end(&self, upload: FileRecord) -> Result<(), FileWorkError> {
+    async fn end(&self, upload: FileRecord) -> Result<(), FileServiceError> {
         let is_ready = matches!(upload.state, FileState::Ready(_));
         if is_ready { &self.counters.accepted } else { &self.counters.refused }.add(1);
         let file = upload.file;
@@ -174,7 +161,7 @@ impl FileService {
 
     /// After a lost claim: removes the bytes of an upload that was cancelled or refused meanwhile. Otherwise they stay, because another
     /// server works on them or has made a file of them.
-    async fn clean_up_after(&self, file: FileId) -> Result<(), FileWorkError> {
+    async fn clean_up_after(&self, file: FileId) -> Result<(), FileServiceError> {
         let state = self.file(file).await?.map(|record| record.state);
         if matches!(state, None | Some(FileState::Refused { .. } | FileState::Removed(None))) {
             self.storage.delete(key_of(file)).await?;
@@ -218,7 +205,7 @@ impl FileService {
     }
 
     /// Stores a changed record. Returns it with its new version; `None` if somebody else has changed it.
-    pub(super) async fn changed(&self, file: FileRecord) -> Result<Option<FileRecord>, FileWorkError> {
+    pub(super) async fn changed(&self, file: FileRecord) -> Result<Option<FileRecord>, FileServiceError> {
         let is_changed = self.store.change_file(&file).await?;
         Ok(is_changed.then(|| FileRecord { version: file.version + 1, ..file }))
     }

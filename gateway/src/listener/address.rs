@@ -4,16 +4,7 @@ use std::net::{IpAddr, SocketAddr};
 
 use http::HeaderMap;
 
-use crate::limits::Network;
-
-/// The header in which trusted proxies say whom they serve. Only one counts: clients can send the other, and proxies pass it on.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum ProxyHeader {
-    /// `X-Forwarded-For`: addresses, separated by commas.
-    XForwardedFor,
-    /// `Forwarded` (RFC 7239): parameters such as `for=192.0.2.1`.
-    Forwarded,
-}
+use crate::{ProxyHeader, limits::Network};
 
 /// The client's address: the peer's, unless that is a trusted proxy. Then it is the right-most address in the header that is not
 /// a trusted proxy. Anything left of it may be forged.

@@ -1,9 +1,8 @@
 //! `X-HTTP-Method-Override`, which the tus protocol has for clients that can't send `PATCH` or `DELETE`.
 
-use http::{HeaderName, Method, Request};
+use http::{Method, Request};
 
-/// The header with the method that a `POST` stands for.
-pub(crate) const METHOD_OVERRIDE: HeaderName = HeaderName::from_static("x-http-method-override");
+use crate::request::METHOD_OVERRIDE;
 
 /// Gives a `POST` for an upload the method that its header names, and says whether it did. Other paths ignore the header: rules
 /// of proxies rely on the method.

@@ -3,7 +3,7 @@
 use actors::users::SignOutScope;
 use axum::{Json as Answer, extract::State, response::Response};
 use http::{HeaderMap, StatusCode};
-use protocol::{CloseCode, ErrorCode, UserId, input, limits};
+use protocol::{CloseCode, UserId, input, limits};
 use serde::Deserialize;
 use store::{
     accounts::{ProfileChange, UserRecord},
@@ -21,6 +21,7 @@ use crate::rest::{
     problem::Problem,
     registration::{create_account, needed_invite},
     sessions::{SignInResponse, sign_in_response, wants_cookie},
+    users::account_deleted,
     validate::Validator,
     views::{OwnProfile, StatusView},
 };
@@ -126,7 +127,7 @@ async fn new_user(rest: &Rest, request: &NewAccount) -> Result<UserRecord, Probl
 #[utoipa::path(get, path = "/v1/me", tag = "accounts", operation_id = "get_own_profile",
     responses((status = 200, body = OwnProfile)))]
 async fn me(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<Answer<OwnProfile>, Problem> {
-    Ok(Answer(rest.own_profile(own_record(&rest, caller.user).await?).await?))
+    Ok(Answer(rest.own_profile(rest.own_record(caller.user).await?).await?))
 }
 
 /// Update your own profile.
@@ -180,7 +181,7 @@ async fn change_password(
     let mut rules = Validator::default();
     rules.password("new_password", &request.new_password);
     rules.finish()?;
-    let user = own_record(&rest, caller.user).await?;
+    let user = rest.own_record(caller.user).await?;
     rest.auth.check_password(&user, &request.old_password, caller.device).await?;
     let hash = rest.auth.hash_password(&request.new_password).await?;
     if !rest.store.set_password(caller.user, &hash).await? {
@@ -190,12 +191,4 @@ async fn change_password(
     rest.users.sign_out(caller.user, SignOutScope::AllExcept(Some(caller.device)), CloseCode::SignedOut);
     rest.audit(AuditEntry::by(caller.user, "account.password_changed").on(caller.user).from(address)).await;
     Ok(StatusCode::NO_CONTENT)
-}
-
-pub(crate) async fn own_record(rest: &Rest, user: UserId) -> Result<UserRecord, Problem> {
-    rest.store.user(user).await?.ok_or_else(account_deleted)
-}
-
-fn account_deleted() -> Problem {
-    Problem::new(ErrorCode::Unauthenticated, "this account no longer exists")
 }

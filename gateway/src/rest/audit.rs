@@ -5,11 +5,7 @@ use std::net::IpAddr;
 use protocol::UserId;
 use store::audit::AuditRecord;
 
-use crate::rest::{context::RestContext, rates::RateLimit};
-
-/// Limits how much clients that are not signed in can write to the activity log of one node. Anything beyond that is
-/// only logged as a warning.
-pub(crate) const ANONYMOUS_RATE: RateLimit = RateLimit::new(1, 600);
+use crate::rest::context::RestContext;
 
 /// An entry of the activity log.
 pub(crate) struct AuditEntry {

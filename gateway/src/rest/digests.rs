@@ -11,7 +11,6 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::{
     auth::secret::EndSecret,
     rest::{
-        accounts::own_record,
         context::{Rest, RestContext},
         extract::{Json, Path, SignedIn},
         problem::Problem,
@@ -52,7 +51,7 @@ async fn choose(
     if !rest.sends_digests() {
         return Err(Problem::new(ErrorCode::NotFound, "no such route"));
     }
-    let user = own_record(&rest, caller.user).await?;
+    let user = rest.own_record(caller.user).await?;
     if request.digest != DigestChoice::Off && confirmed_email(&*rest.store, &user).await?.is_none() {
         return Err(Problem::new(ErrorCode::Forbidden, "confirm your e-mail address first"));
     }

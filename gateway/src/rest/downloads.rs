@@ -21,7 +21,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
     file_service::{FileService, addresses::Size, key_of, transfers::TransferPermit},
-    listener::ConnectionAbort,
+    request::ConnectionAbort,
     rest::{context::Rest, extract::Path, problem::Problem, schema},
     web,
 };

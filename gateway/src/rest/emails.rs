@@ -16,7 +16,6 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::{
     mail,
     rest::{
-        accounts::own_record,
         audit::AuditEntry,
         context::Rest,
         extract::{Address, AnonymousClient, Json, SignedIn},
@@ -89,7 +88,7 @@ async fn change_email(
     let mut rules = Validator::default();
     let email = if is_removal { String::new() } else { rules.email(&request.email, rest.mailer.as_ref()) };
     rules.finish()?;
-    let user = own_record(&rest, caller.user).await?;
+    let user = rest.own_record(caller.user).await?;
     let is_known = user.email.as_ref() == Some(&email);
     if !is_known {
         let Some(password) = &request.password else {
@@ -168,7 +167,7 @@ fn tell_old_address(rest: &Rest, user: &UserRecord, old: Option<String>) -> Resu
 }
 
 async fn state_of(rest: &Rest, user: UserId) -> Result<Answer<EmailState>, Problem> {
-    let user = own_record(rest, user).await?;
+    let user = rest.own_record(user).await?;
     let confirmed = confirmed_email(&*rest.store, &user).await?.is_some();
     let digest = match rest.sends_digests() {
         true => Some(rest.store.digest(user.user).await?.map_or(DigestChoice::Off, |digest| digest.choice)),

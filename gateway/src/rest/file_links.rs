@@ -18,8 +18,8 @@ use crate::{
     rest::{
         context::{Rest, RestContext},
         extract::{Json, Path, SignedIn},
+        file_descriptor::FileDescriptor,
         problem::Problem,
-        uploads::FileDescriptor,
     },
 };
 

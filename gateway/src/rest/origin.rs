@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use crate::rest::{
     extract::{is_json_declared, not_json},
     problem::Problem,
-    settings::RestSettings,
+    settings::{RestSettings, split_url},
 };
 
 /// Requires that a request with the cookie comes from a page of an allowed origin and declares JSON: together they keep
@@ -49,12 +49,6 @@ fn host(headers: &HeaderMap) -> &str {
     headers.get(header::HOST).and_then(|host| host.to_str().ok()).unwrap_or_default()
 }
 
-/// The origin and the path of a URL without a slash at its end, such as `https://chat.example` and `/team`. Most have no path.
-pub fn split_url(url: &str) -> (&str, &str) {
-    let authority = url.find("://").map_or(0, |at| at + 3);
-    url.split_at(url[authority..].find('/').map_or(url.len(), |at| authority + at))
-}
-
 #[cfg(test)]
 mod tests {
     use http::HeaderValue;
@@ -76,12 +70,6 @@ mod tests {
             allowed_origins: vec!["https://app.example".into()],
             ..RestSettings::default()
         }
-    }
-
-    #[test]
-    fn a_url_is_its_origin_and_its_path() {
-        assert_eq!(split_url("https://chat.example"), ("https://chat.example", ""));
-        assert_eq!(split_url("http://[::1]:8080/a/b"), ("http://[::1]:8080", "/a/b"));
     }
 
     #[test]

@@ -7,13 +7,14 @@ use axum::{
     Json,
     response::{IntoResponse, Response},
 };
+use files::FileError;
 use http::{HeaderValue, StatusCode, header};
 use protocol::{ErrorCode, Seq};
 use serde::Serialize;
 use store::StoreError;
 use utoipa::ToSchema;
 
-use crate::auth::refusals::store_failed;
+use crate::{auth::refusals::store_failed, file_service::FileServiceError, limits::RateLimited};
 
 /// An error response.
 #[derive(Debug, Clone)]
@@ -122,6 +123,56 @@ impl From<StoreError> for Problem {
     }
 }
 
+impl From<RateLimited> for Problem {
+    fn from(limited: RateLimited) -> Self {
+        Self::new(ErrorCode::RateLimited, limited.to_string()).retry_after(limited.retry_after_ms)
+    }
+}
+
+impl From<FileServiceError> for Problem {
+    fn from(error: FileServiceError) -> Self {
+        let detail = error.to_string();
+        match error {
+            FileServiceError::TooLarge(_) => Self::new(ErrorCode::TooLarge, detail),
+            FileServiceError::TooMany(_) => Self::new(ErrorCode::TooMany, detail),
+            FileServiceError::Overloaded => Self::new(ErrorCode::Overloaded, detail).retry_after(5_000),
+            FileServiceError::InUse => Self::new(ErrorCode::Conflict, detail),
+            FileServiceError::Processing => Self::new(ErrorCode::Unavailable, detail).retry_after(1_000),
+            FileServiceError::RateLimited(limited) => limited.into(),
+            FileServiceError::Store(error) => error.into(),
+            FileServiceError::Storage(error) => error.into(),
+        }
+    }
+}
+
+impl From<FileError> for Problem {
+    fn from(error: FileError) -> Self {
+        match error {
+            FileError::Unavailable(_) => {
+                tracing::warn!(%error, "the storage for files is unavailable");
+                Self::new(ErrorCode::Unavailable, "files are not available at the moment").retry_after(2_000)
+            }
+            FileError::Full(_) => {
+                tracing::error!(%error, "there is no space for files");
+                Self::new(ErrorCode::Unavailable, "there is no space for files at the moment")
+                    .retry_after(60_000)
+            }
+            FileError::Incomplete { received } => {
+                Self::new(ErrorCode::Conflict, format!("{received} bytes have arrived: continue there"))
+            }
+            FileError::TooLong { .. } => Self::new(ErrorCode::TooLarge, error.to_string()),
+            FileError::NotFound => Self::new(ErrorCode::NotFound, "no such file"),
+            FileError::NotAPicture(_) | FileError::Infected(_) | FileError::TooLargeToScan => {
+                Self::new(ErrorCode::Invalid, error.to_string())
+            }
+            error => {
+                tracing::error!(%error, "a request for a file failed");
+                Self::new(ErrorCode::Internal, "internal server error")
+            }
+        }
+    }
+}
+
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
         let status = StatusCode::from_u16(self.0.status).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
@@ -175,6 +226,22 @@ mod tests {
     fn every_code_has_a_title_of_its_own() {
         let titles: std::collections::HashSet<_> = ErrorCode::ALL.iter().map(|code| title(*code)).collect();
         assert_eq!(titles.len(), ErrorCode::ALL.len());
+    }
+
+    #[test]
+    fn a_refusal_of_the_file_service_has_its_code_and_says_when_to_try_again() {
+        for (error, code, wait) in [
+            (FileServiceError::TooLarge("no space".into()), ErrorCode::TooLarge, None),
+            (FileServiceError::TooMany("too many".into()), ErrorCode::TooMany, None),
+            (RateLimited { retry_after_ms: 7 }.into(), ErrorCode::RateLimited, Some(7)),
+            (FileServiceError::Overloaded, ErrorCode::Overloaded, Some(5_000)),
+            (FileServiceError::InUse, ErrorCode::Conflict, None),
+            (FileServiceError::Processing, ErrorCode::Unavailable, Some(1_000)),
+        ] {
+            let text = error.to_string();
+            let Problem(details) = error.into();
+            assert_eq!((details.code, details.retry_after_ms, &*details.detail), (code, wait, &*text));
+        }
     }
 
     #[test]

@@ -1,91 +1,17 @@
-//! Rate limits of the REST API, by token buckets.
+//! Rate limits of the REST API.
 
-use std::{
-    hash::{BuildHasher, Hash, RandomState},
-    num::NonZeroU32,
-    sync::Arc,
-    time::Duration,
-};
+use std::{sync::Arc, time::Duration};
 
 use actors::Clock;
-use governor::{Quota, RateLimiter, clock, middleware::NoOpMiddleware, state::keyed::HashMapStateStore};
-use protocol::ErrorCode;
 
-use crate::rest::problem::Problem;
+use crate::{
+    limits::{KeyedRateLimiter, Rate},
+    rest::settings::RestSettings,
+};
 
-/// Buckets of one limiter, at most. Keys are hashed to one of them with a random key, so clients can neither use up the
-/// memory nor choose whom they collide with. Two keys with the same bucket share it.
-const BUCKETS: u64 = 1 << 16;
-
-/// How many requests are allowed.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct RateLimit {
-    /// How many a second on average.
-    pub sustained: NonZeroU32,
-    /// How many at once.
-    pub burst: NonZeroU32,
-}
-
-impl RateLimit {
-    /// The rate; 0 counts as 1.
-    pub const fn new(sustained: u32, burst: u32) -> Self {
-        Self { sustained: at_least_one(sustained), burst: at_least_one(burst) }
-    }
-}
-
-const fn at_least_one(number: u32) -> NonZeroU32 {
-    match NonZeroU32::new(number) {
-        Some(number) => number,
-        None => NonZeroU32::MIN,
-    }
-}
-
-/// Lets governor use the server's monotonic clock.
-#[derive(Clone)]
-struct MonotonicClock(Arc<dyn Clock>);
-
-impl clock::Clock for MonotonicClock {
-    type Instant = Duration;
-
-    fn now(&self) -> Duration {
-        self.0.uptime()
-    }
-}
-
-/// A token bucket for each key.
-pub(crate) struct KeyedRateLimiter {
-    buckets: RateLimiter<u64, HashMapStateStore<u64>, MonotonicClock, NoOpMiddleware<Duration>>,
-    clock: MonotonicClock,
-    hasher: RandomState,
-}
-
-impl KeyedRateLimiter {
-    pub(crate) fn new(rate: RateLimit, clock: Arc<dyn Clock>) -> Self {
-        Self::with_quota(Quota::per_second(rate.sustained).allow_burst(rate.burst), clock)
-    }
-
-    /// One token after each `interval`, and `burst` at once. An interval of 0 counts as a second.
-    pub(crate) fn one_every(interval: Duration, burst: u32, clock: Arc<dyn Clock>) -> Self {
-        let quota = Quota::with_period(interval).unwrap_or(Quota::per_second(NonZeroU32::MIN));
-        Self::with_quota(quota.allow_burst(at_least_one(burst)), clock)
-    }
-
-    fn with_quota(quota: Quota, clock: Arc<dyn Clock>) -> Self {
-        let clock = MonotonicClock(clock);
-        let buckets = RateLimiter::new(quota, HashMapStateStore::default(), clock.clone());
-        Self { buckets, clock, hasher: RandomState::new() }
-    }
-
-    /// Takes one token. The error says when to try again.
-    pub(crate) fn take(&self, key: &impl Hash) -> Result<(), Problem> {
-        let bucket = self.hasher.hash_one(key) % BUCKETS;
-        self.buckets.check_key(&bucket).map_err(|not_until| {
-            let wait = not_until.wait_time_from(clock::Clock::now(&self.clock));
-            let millis = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
-            Problem::new(ErrorCode::RateLimited, "too many requests").retry_after(millis.max(1))
-        })
-    }
-}
+/// Limits how much clients that are not signed in can write to the activity log of one node. Anything beyond that is
+/// only logged as a warning.
+const ANONYMOUS_AUDIT: Rate = Rate { per_second: 1, burst: 600 };
 
 pub(crate) struct RateLimiters {
     /// All requests, by address.
@@ -113,4 +39,26 @@ pub(crate) struct RateLimiters {
     pub(crate) invite_links: KeyedRateLimiter,
     /// Threads that a user follows or reads for the first time without taking part, by user.
     pub(crate) new_threads: KeyedRateLimiter,
+}
+
+impl RateLimiters {
+    pub(crate) fn new(settings: &RestSettings, clock: &Arc<dyn Clock>) -> Self {
+        let limiter = |rate| KeyedRateLimiter::new(rate, Arc::clone(clock));
+        let one_every = |every, burst| KeyedRateLimiter::one_every(every, burst, Arc::clone(clock));
+        let daily = |most: u32| one_every(Duration::from_secs(24 * 60 * 60) / most, most);
+        Self {
+            addresses: limiter(settings.per_address),
+            anonymous: limiter(settings.per_stranger),
+            users: limiter(settings.per_user),
+            anonymous_audit: limiter(ANONYMOUS_AUDIT),
+            mails_by_network: one_every(Duration::from_secs(60), 10),
+            mails_by_user: one_every(Duration::from_secs(600), 5),
+            mails_to_address: one_every(Duration::from_secs(600), 3),
+            resets_of_user: one_every(Duration::from_secs(600), 3),
+            new_rooms: daily(5_000),
+            invitations: daily(5_000),
+            invite_links: daily(2_000),
+            new_threads: daily(5_000),
+        }
+    }
 }

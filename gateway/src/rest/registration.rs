@@ -22,22 +22,9 @@ use crate::{
         context::Rest,
         invites::{InviteLink, invalid_invite, link, valid_invite},
         problem::{FieldProblem, Problem},
+        settings::Registration,
     },
 };
-
-/// Who may create an account.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-#[schema(as = RegistrationMode)]
-pub enum Registration {
-    /// Everybody.
-    #[default]
-    Open,
-    /// Everybody with an invitation link.
-    Invited,
-    /// Nobody. Administrators create accounts.
-    Closed,
-}
 
 /// How to get an account.
 #[derive(Serialize, ToSchema)]

@@ -3,7 +3,7 @@
 
 use utoipa::ToSchema;
 
-use crate::rest::uploads::FileDescriptor;
+use crate::rest::file_descriptor::FileDescriptor;
 
 /// Who can find and join a room. `public`: every user. `private`: invited users. `direct`: its two members alone.
 #[derive(ToSchema)]

@@ -2,9 +2,9 @@
 
 use std::time::Duration;
 
-use protocol::{Millis, UserId};
-
-use crate::rest::{origin::split_url, rates::RateLimit, registration::Registration};
+use protocol::{Millis, UserId, limits::Rate};
+use serde::Serialize;
+use utoipa::ToSchema;
 
 /// Settings of the REST API.
 #[derive(Debug, Clone)]
@@ -32,11 +32,11 @@ pub struct RestSettings {
     /// Timeout of a request. Default 30 s.
     pub request_timeout: Duration,
     /// All requests from one address. Default 100 a second, 400 at once.
-    pub per_address: RateLimit,
+    pub per_address: Rate,
     /// New accounts and sign-ins from one address. Default 2 a second, 60 at once.
-    pub per_stranger: RateLimit,
+    pub per_stranger: Rate,
     /// All requests of one user. Default 20 a second, 100 at once.
-    pub per_user: RateLimit,
+    pub per_user: Rate,
 }
 
 impl RestSettings {
@@ -58,9 +58,40 @@ impl Default for RestSettings {
             push_key: None,
             digest_interval: 0,
             request_timeout: Duration::from_secs(30),
-            per_address: RateLimit::new(100, 400),
-            per_stranger: RateLimit::new(2, 60),
-            per_user: RateLimit::new(20, 100),
+            per_address: Rate { per_second: 100, burst: 400 },
+            per_stranger: Rate { per_second: 2, burst: 60 },
+            per_user: Rate { per_second: 20, burst: 100 },
         }
+    }
+}
+
+/// Who may create an account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+#[schema(as = RegistrationMode)]
+pub enum Registration {
+    /// Everybody.
+    #[default]
+    Open,
+    /// Everybody with an invitation link.
+    Invited,
+    /// Nobody. Administrators create accounts.
+    Closed,
+}
+
+/// The origin and the path of a URL without a slash at its end, such as `https://chat.example` and `/team`. Most have no path.
+pub fn split_url(url: &str) -> (&str, &str) {
+    let authority = url.find("://").map_or(0, |at| at + 3);
+    url.split_at(url[authority..].find('/').map_or(url.len(), |at| authority + at))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_url_is_its_origin_and_its_path() {
+        assert_eq!(split_url("https://chat.example"), ("https://chat.example", ""));
+        assert_eq!(split_url("http://[::1]:8080/a/b"), ("http://[::1]:8080", "/a/b"));
     }
 }

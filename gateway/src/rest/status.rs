@@ -9,7 +9,7 @@ use http::StatusCode;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
-    listener::SOCKET_PATH,
+    request::SOCKET_PATH,
     rest::{advice::Advice, context::Rest},
 };
 

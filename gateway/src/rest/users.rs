@@ -159,6 +159,11 @@ impl RestContext {
         found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))
     }
 
+    /// The account of a signed-in user.
+    pub(crate) async fn own_record(&self, user: UserId) -> Result<UserRecord, Problem> {
+        self.store.user(user).await?.ok_or_else(account_deleted)
+    }
+
     /// Whether `user` has blocked `other`.
     pub(crate) async fn blocks(&self, user: UserId, other: UserId) -> Result<bool, Problem> {
         Ok(self.store.blocked_by(user).await?.contains(&other))
@@ -177,4 +182,9 @@ impl RestContext {
         }
         Ok(())
     }
+}
+
+/// The refusal for a signed-in user whose account is gone.
+pub(crate) fn account_deleted() -> Problem {
+    Problem::new(ErrorCode::Unauthenticated, "this account no longer exists")
 }

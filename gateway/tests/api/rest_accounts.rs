@@ -135,8 +135,8 @@ async fn an_address_that_tries_many_names_waits_too() {
 #[tokio::test]
 async fn anonymous_clients_are_limited_by_address_and_users_by_user() {
     let (auth, mut rest) = lenient();
-    rest.per_stranger = rookery_gateway::rest::rates::RateLimit::new(1, 3);
-    rest.per_user = rookery_gateway::rest::rates::RateLimit::new(1, 2);
+    rest.per_stranger = rookery_gateway::limits::Rate { per_second: 1, burst: 3 };
+    rest.per_user = rookery_gateway::limits::Rate { per_second: 1, burst: 2 };
     let server = server_with(auth, rest).await;
     let ann = server.sign_up("ann").await;
     server.sign_in("ann").await;

@@ -77,7 +77,7 @@ async fn only_named_origins_may_read_answers_and_only_if_some_are_named() {
 #[tokio::test]
 async fn an_address_that_asks_too_often_waits() {
     let (auth, mut rest) = lenient();
-    rest.per_address = rookery_gateway::rest::rates::RateLimit::new(1, 2);
+    rest.per_address = rookery_gateway::limits::Rate { per_second: 1, burst: 2 };
     let server = server_with(auth, rest).await;
     for _ in 0..2 {
         server.get("/v1/me").send().await.expect(401);

@@ -18,8 +18,9 @@ use rookery_gateway::{
     ClientAddress, Frames,
     auth::{Auth, AuthSettings, passwords::PasswordSettings},
     file_service::{FileAccess, FileParts, FileService, FileSettings},
+    limits::Rate,
     mail::{Mail, Mailer},
-    rest::{Advice, Health, MessageSearch, RestParts, RestSettings, rates::RateLimit, router},
+    rest::{Advice, Health, MessageSearch, RestParts, RestSettings, router},
 };
 use search::{EmbeddedIndex, Finder, Indexer, IndexerHandle, MessageIndex};
 use serde_json::{Value, json};
@@ -110,7 +111,7 @@ pub struct SignedInUser {
 pub fn lenient() -> (AuthSettings, RestSettings) {
     let passwords = PasswordSettings { memory_kib: 8, passes: 1, ..PasswordSettings::default() };
     let auth = AuthSettings { passwords, ..AuthSettings::default() };
-    let many = RateLimit::new(100_000, 100_000);
+    let many = Rate { per_second: 100_000, burst: 100_000 };
     let rest = RestSettings {
         public_url: ORIGIN.into(),
         secure_cookies: true,

@@ -1,13 +1,29 @@
-//! Modules of one parent import each other in one direction only, so that the crate can be read from one end to the other.
+//! Modules of one parent import each other in one direction only, so that a crate can be read from one end to the other.
 //! A module and its parts count as one towards others; tests may import what they like.
-
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 use std::{
     collections::{BTreeMap, BTreeSet},
     fs,
     path::Path,
 };
+
+/// The folders of the crates that are checked. The others still have import cycles.
+const CRATES: &[&str] = &[
+    "actors",
+    "cluster",
+    "credentials",
+    "gateway",
+    "profiler",
+    "protocol",
+    "push",
+    "telemetry",
+    "tests/cassandra",
+    "tests/collector",
+    "tests/opensearch",
+    "tests/randomness",
+    "tests/s3",
+    "tests/surface",
+];
 
 /// Module paths, from the crate's root, and their sources.
 type Sources = BTreeMap<Vec<String>, String>;
@@ -138,13 +154,21 @@ fn circles(sources: &Sources) -> Vec<String> {
     imports.iter().map(|(from, to)| format!("{} uses {}", from.join("::"), to.join("::"))).collect()
 }
 
+fn sources_of(folder: &str) -> Sources {
+    let mut sources = Sources::new();
+    read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("..").join(folder).join("src"), &[], &mut sources);
+    without_tests(sources)
+}
+
 #[test]
 fn modules_import_each_other_in_one_direction() {
-    let mut sources = Sources::new();
-    read(&Path::new(env!("CARGO_MANIFEST_DIR")).join("src"), &[], &mut sources);
-    let sources = without_tests(sources);
-    assert!(imports(&sources).len() > 40, "{:?}", imports(&sources));
-    assert_eq!(circles(&sources), [] as [String; 0]);
+    for large in ["actors", "gateway"] {
+        let imports = imports(&sources_of(large));
+        assert!(imports.len() > 40, "{large}: {imports:?}");
+    }
+    for folder in CRATES {
+        assert_eq!(circles(&sources_of(folder)), [] as [String; 0], "in {folder}");
+    }
 }
 
 #[test]
