@@ -131,10 +131,10 @@ impl Auth {
     ///
     /// # Errors
     /// When the store is unavailable.
-    pub async fn ticket(&self, of: Identity) -> Result<(String, Millis), Refusal> {
+    pub async fn ticket(&self, user: UserId, device: DeviceId) -> Result<(String, Millis), Refusal> {
         let secret = TicketSecret::random(&*self.random);
         let expires_at = self.clock.now() + self.settings.ticket_ms;
-        let ticket = Ticket { user: of.user, device: of.device, expires_at };
+        let ticket = Ticket { user, device, expires_at };
         self.store.put_ticket(secret.hash(), ticket).await.map_err(store_failed)?;
         Ok((secret.text(), expires_at))
     }

@@ -4,7 +4,7 @@ mod keyed;
 
 use std::{
     collections::{HashMap, hash_map},
-    net::{IpAddr, Ipv6Addr},
+    net::IpAddr,
     str::FromStr,
     sync::{Arc, Mutex, PoisonError},
     time::Duration,
@@ -116,14 +116,15 @@ impl FromStr for Network {
 #[derive(Debug)]
 pub(crate) struct AddressLimiter {
     most: u32,
-    held: Mutex<HashMap<IpAddr, u32>>,
+    /// By [`network_of`].
+    held: Mutex<HashMap<u128, u32>>,
 }
 
 /// Counts against the limit of an address until it is dropped.
 #[derive(Debug)]
 pub(crate) struct AddressPermit {
     addresses: Arc<AddressLimiter>,
-    address: IpAddr,
+    network: u128,
 }
 
 impl AddressLimiter {
@@ -133,14 +134,14 @@ impl AddressLimiter {
 
     /// `None` if the address has reached its limit.
     pub(crate) fn admit(self: &Arc<Self>, address: IpAddr) -> Option<AddressPermit> {
-        let address = network_of(address);
+        let network = network_of(address);
         let mut held = self.held.lock().unwrap_or_else(PoisonError::into_inner);
-        let count = held.entry(address).or_default();
+        let count = held.entry(network).or_default();
         if *count >= self.most {
             return None;
         }
         *count += 1;
-        Some(AddressPermit { addresses: self.clone(), address })
+        Some(AddressPermit { addresses: self.clone(), network })
     }
 
     /// Whether the address has more than half of what it may have.
@@ -153,7 +154,7 @@ impl AddressLimiter {
 impl Drop for AddressPermit {
     fn drop(&mut self) {
         let mut held = self.addresses.held.lock().unwrap_or_else(PoisonError::into_inner);
-        if let hash_map::Entry::Occupied(mut count) = held.entry(self.address) {
+        if let hash_map::Entry::Occupied(mut count) = held.entry(self.network) {
             *count.get_mut() -= 1;
             if *count.get() == 0 {
                 count.remove();
@@ -162,11 +163,11 @@ impl Drop for AddressPermit {
     }
 }
 
-/// The address that counts: for IPv6 the /64 network, which is the least that a user gets.
-fn network_of(address: IpAddr) -> IpAddr {
+/// The key of limits by address: an IPv4 address, or the /64 network that an IPv6 host has to itself.
+pub(crate) fn network_of(address: IpAddr) -> u128 {
     match address.to_canonical() {
-        IpAddr::V4(address) => IpAddr::V4(address),
-        IpAddr::V6(address) => IpAddr::V6(Ipv6Addr::from_bits(address.to_bits() >> 64 << 64)),
+        IpAddr::V4(address) => u128::from(address.to_bits()),
+        IpAddr::V6(address) => address.to_bits() & !u128::from(u64::MAX),
     }
 }
 

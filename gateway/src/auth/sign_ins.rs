@@ -7,15 +7,18 @@ use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::accounts::{SignIn, TokenFamily, UserRecord};
 
-use crate::auth::{
-    Auth,
-    events::{AuthMethod, AuthOutcome},
-    family::{self, Decision},
-    guesses::Guesser,
-    known_device, lineage,
-    passwords::PasswordMatch,
-    refusals::store_failed,
-    secret::{RandomSecret, RefreshToken},
+use crate::{
+    auth::{
+        Auth,
+        events::{AuthMethod, AuthOutcome},
+        family::{self, Decision},
+        guesses::Guesser,
+        known_device, lineage,
+        passwords::PasswordMatch,
+        refusals::store_failed,
+        secret::{RandomSecret, RefreshToken},
+    },
+    limits::network_of,
 };
 
 /// Another node may rotate the token at the same moment. Whoever loses finds it rotated at the next try.
@@ -103,7 +106,7 @@ impl Auth {
         let login = login.to_ascii_lowercase();
         let signed_in = async {
             let known = self.known_device(&login, device_proof).await?;
-            let who = known.map_or(Guesser::Stranger(network(address)), Guesser::Known);
+            let who = known.map_or(Guesser::Stranger(network_of(address)), Guesser::Known);
             self.try_sign_in(&login, password, label, who).await
         };
         self.events.counted(AuthMethod::Password, signed_in.await, |refusal| refusal.code.into())
@@ -298,7 +301,7 @@ impl Auth {
             return Ok(decision);
         }
         // Made-up tokens cost as much work as wrong passwords, so they are limited in the same way.
-        let network = network(address);
+        let network = network_of(address);
         self.guesses.begin_token(network, self.clock.uptime()).map_err(too_many_failures)?;
         let (secret, family, keys) = (token.secret, sign_in.tokens, self.keys.all());
         let issued = self.passwords.work(move |_| lineage::is_ancestor(secret, &family, &keys)).await;
@@ -375,14 +378,6 @@ impl Auth {
 
 fn too_many_failures(wait: Millis) -> Refusal {
     Refusal::new(ErrorCode::RateLimited, "too many failed sign-ins").retry_after(wait)
-}
-
-/// The key of rate limits by address: an IPv4 address, or the /64 network that an IPv6 host has to itself.
-pub(crate) fn network(address: IpAddr) -> u128 {
-    match address.to_canonical() {
-        IpAddr::V4(address) => u128::from(address.to_bits()),
-        IpAddr::V6(address) => address.to_bits() & !u128::from(u64::MAX),
-    }
 }
 
 fn wrong() -> Refusal {

@@ -23,24 +23,15 @@ impl RoomAccess {
 
     /// Members; in a public room everybody who is not banned.
     pub(crate) fn may_read(self) -> Result<Self, Problem> {
-        match self.member.state {
-            MemberState::Joined => Ok(self),
-            MemberState::Banned => Err(Problem::new(ErrorCode::Banned, "you are banned from this room")),
-            MemberState::Invited | MemberState::Left | MemberState::Kicked => {
-                if self.room.visibility == Visibility::Public { Ok(self) } else { Err(not_a_member()) }
-            }
+        if self.room.visibility != Visibility::Public || self.member.state == MemberState::Banned {
+            require_joined(self.member.state)?;
         }
+        Ok(self)
     }
 
     /// Members who are neither muted nor blocked. The room itself checks that again for each message.
     pub(crate) fn may_send(self, now: Millis) -> Result<Self, Problem> {
-        match self.member.state {
-            MemberState::Joined => {}
-            MemberState::Banned => {
-                return Err(Problem::new(ErrorCode::Banned, "you are banned from this room"));
-            }
-            MemberState::Invited | MemberState::Left | MemberState::Kicked => return Err(not_a_member()),
-        }
+        require_joined(self.member.state)?;
         if self.member.blocked {
             return Err(Problem::new(ErrorCode::Blocked, "the other user has blocked you"));
         }
@@ -52,19 +43,22 @@ impl RoomAccess {
 
     /// Administrators and owners.
     pub(crate) fn may_administer(self) -> Result<Self, Problem> {
-        match self.member.state {
-            MemberState::Joined if self.member.role >= Role::Admin => Ok(self),
-            MemberState::Joined => {
-                Err(Problem::new(ErrorCode::Forbidden, "only administrators of this room may do this"))
-            }
-            MemberState::Banned => Err(Problem::new(ErrorCode::Banned, "you are banned from this room")),
-            MemberState::Invited | MemberState::Left | MemberState::Kicked => Err(not_a_member()),
+        require_joined(self.member.state)?;
+        if self.member.role < Role::Admin {
+            return Err(Problem::new(ErrorCode::Forbidden, "only administrators of this room may do this"));
         }
+        Ok(self)
     }
 }
 
-fn not_a_member() -> Problem {
-    Problem::new(ErrorCode::NotAMember, "you are not a member of this room")
+fn require_joined(state: MemberState) -> Result<(), Problem> {
+    match state {
+        MemberState::Joined => Ok(()),
+        MemberState::Banned => Err(Problem::new(ErrorCode::Banned, "you are banned from this room")),
+        MemberState::Invited | MemberState::Left | MemberState::Kicked => {
+            Err(Problem::new(ErrorCode::NotAMember, "you are not a member of this room"))
+        }
+    }
 }
 
 impl MembershipState {
@@ -89,5 +83,10 @@ impl RestContext {
             found.filter(|room| !room.deleted && (room.visibility == Visibility::Public || member.is_some()));
         let room = found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such room"))?;
         Ok(RoomAccess { room, member: member.unwrap_or(MemberRecord::non_member(user)) })
+    }
+
+    /// Refuses everybody who is not a member, in the same way for rooms that don't exist.
+    pub(crate) async fn require_member(&self, room: RoomId, user: UserId) -> Result<(), Problem> {
+        require_joined(self.store.member(room, user).await?.map_or(MemberState::Left, |member| member.state))
     }
 }

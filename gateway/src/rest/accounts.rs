@@ -16,7 +16,7 @@ use crate::rest::{
     audit::AuditEntry,
     context::Rest,
     emails,
-    extract::{Address, AnonymousClient, Json, SignedIn, unless_empty},
+    extract::{AnonymousClient, Json, SignedIn, unless_empty},
     invites::InviteLink,
     problem::Problem,
     registration::{create_account, needed_invite},
@@ -94,7 +94,7 @@ async fn create(
     let invite = needed_invite(&rest, request.invite.take()).await?;
     let user = new_user(&rest, &request).await?;
     create_account(&rest, &user, invite).await?;
-    rest.audit(AuditEntry::by(user.user, "account.created").on(user.user).from(address)).await;
+    rest.audit(AuditEntry::new(Some(user.user), address, "account.created", user.user)).await;
     emails::welcome(&rest, &user);
     let tokens = rest.auth.create_sign_in(user, &label).await?;
     Ok(sign_in_response(&rest, StatusCode::CREATED, tokens, web))
@@ -126,7 +126,7 @@ async fn new_user(rest: &Rest, request: &NewAccount) -> Result<UserRecord, Probl
 /// Get your own profile.
 #[utoipa::path(get, path = "/v1/me", tag = "accounts", operation_id = "get_own_profile",
     responses((status = 200, body = OwnProfile)))]
-async fn me(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<Answer<OwnProfile>, Problem> {
+async fn me(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<OwnProfile>, Problem> {
     Ok(Answer(rest.own_profile(rest.own_record(caller.user).await?).await?))
 }
 
@@ -135,7 +135,7 @@ async fn me(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<Answ
     request_body = ProfileUpdate, responses((status = 200, body = OwnProfile)))]
 async fn change(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Json(request): Json<ProfileUpdate>,
 ) -> Result<Answer<OwnProfile>, Problem> {
     let mut rules = Validator::default();
@@ -154,7 +154,7 @@ async fn change(
 #[utoipa::path(put, path = "/v1/me/status", tag = "accounts", request_body = StatusView, responses((status = 204)))]
 async fn set_status(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Json(request): Json<StatusView>,
 ) -> Result<StatusCode, Problem> {
     let mut rules = Validator::default();
@@ -174,13 +174,10 @@ async fn set_status(
     responses((status = 204)))]
 async fn change_password(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Json(request): Json<NewPassword>,
 ) -> Result<StatusCode, Problem> {
-    let mut rules = Validator::default();
-    rules.password("new_password", &request.new_password);
-    rules.finish()?;
+    Validator::check(|rules| rules.password("new_password", &request.new_password))?;
     let user = rest.own_record(caller.user).await?;
     rest.auth.check_password(&user, &request.old_password, caller.device).await?;
     let hash = rest.auth.hash_password(&request.new_password).await?;
@@ -189,6 +186,6 @@ async fn change_password(
     }
     rest.store.end_sign_ins(caller.user, Some(caller.device)).await?;
     rest.users.sign_out(caller.user, SignOutScope::AllExcept(Some(caller.device)), CloseCode::SignedOut);
-    rest.audit(AuditEntry::by(caller.user, "account.password_changed").on(caller.user).from(address)).await;
+    rest.audit(caller.action("account.password_changed", caller.user)).await;
     Ok(StatusCode::NO_CONTENT)
 }

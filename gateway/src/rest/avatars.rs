@@ -24,9 +24,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::{
     file_service::key_of,
     rest::{
-        audit::AuditEntry,
         context::{Rest, RestContext},
-        extract::{Address, Path, Query, SignedIn},
+        extract::{Path, Query, SignedIn},
         problem::Problem,
         schema,
     },
@@ -69,11 +68,7 @@ struct AvatarSize {
 #[utoipa::path(put, path = "/v1/me/avatar", tag = "files", operation_id = "set_own_avatar",
     request_body(content = inline(schema::Binary), content_type = "application/octet-stream"),
     responses((status = 200, body = Avatar)))]
-async fn set_own(
-    State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    body: Body,
-) -> Result<Answer<Avatar>, Problem> {
+async fn set_own(State(rest): State<Rest>, caller: SignedIn, body: Body) -> Result<Answer<Avatar>, Problem> {
     let files = rest.file_service()?.clone();
     let bytes = picture(body).await?;
     let changing = rest.clone();
@@ -90,7 +85,7 @@ async fn set_own(
 /// Remove your picture.
 #[utoipa::path(delete, path = "/v1/me/avatar", tag = "files", operation_id = "remove_own_avatar",
     responses((status = 204)))]
-async fn remove_own(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<StatusCode, Problem> {
+async fn remove_own(State(rest): State<Rest>, caller: SignedIn) -> Result<StatusCode, Problem> {
     let before = rest.store.set_avatar(caller.user, None).await?;
     rest.users.profile_changed(caller.user);
     rest.drop_picture(before).await?;
@@ -104,8 +99,7 @@ async fn remove_own(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Res
     responses((status = 200, body = Avatar)))]
 async fn set_of_room(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     body: Body,
 ) -> Result<Answer<Avatar>, Problem> {
@@ -120,7 +114,7 @@ async fn set_of_room(
         let changed = changing.rooms.command(room, caller.user, RoomCommand::SetAvatar(Some(avatar))).await;
         changing.drop_picture(if changed.is_ok() { before } else { Some(avatar) }).await?;
         changed?;
-        changing.audit(AuditEntry::by(caller.user, "room.changed").on(room).from(address)).await;
+        changing.audit(caller.action("room.changed", room)).await;
         Ok(Answer(Avatar { avatar }))
     };
     rest.finish(change).await
@@ -131,8 +125,7 @@ async fn set_of_room(
     params(("room" = String, Path)), responses((status = 204)))]
 async fn remove_of_room(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<StatusCode, Problem> {
     let access = rest.access(room, caller.user).await?.may_administer()?;
@@ -141,7 +134,7 @@ async fn remove_of_room(
     }
     rest.require_new_servers()?;
     rest.rooms.command(room, caller.user, RoomCommand::SetAvatar(None)).await?;
-    rest.audit(AuditEntry::by(caller.user, "room.changed").on(room).from(address)).await;
+    rest.audit(caller.action("room.changed", room)).await;
     rest.drop_picture(access.room.avatar).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -182,10 +175,7 @@ impl RestContext {
         &self,
         change: impl Future<Output = Result<T, Problem>> + Send + 'static,
     ) -> Result<T, Problem> {
-        self.tasks.spawn(change.in_current_span()).await.unwrap_or_else(|panic| {
-            tracing::error!(%panic, "a request handler panicked");
-            Err(Problem::new(ErrorCode::Internal, "internal server error"))
-        })
+        self.tasks.spawn(change.in_current_span()).await?
     }
 }
 

@@ -45,7 +45,7 @@ impl RestContext {
     request_body = NewDigest, responses((status = 204)))]
 async fn choose(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Json(request): Json<NewDigest>,
 ) -> Result<StatusCode, Problem> {
     if !rest.sends_digests() {

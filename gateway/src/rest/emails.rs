@@ -18,7 +18,7 @@ use crate::{
     rest::{
         audit::AuditEntry,
         context::Rest,
-        extract::{Address, AnonymousClient, Json, SignedIn},
+        extract::{AnonymousClient, Json, SignedIn},
         mail_links::valid_link,
         problem::Problem,
         schema,
@@ -66,7 +66,7 @@ struct EmailConfirmationRequest {
 /// Servers that send no mail answer `not_found`.
 #[utoipa::path(get, path = "/v1/me/email", tag = "accounts", operation_id = "get_email",
     responses((status = 200, body = EmailState)))]
-async fn email(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<Answer<EmailState>, Problem> {
+async fn email(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<EmailState>, Problem> {
     rest.mailer()?;
     state_of(&rest, caller.user).await
 }
@@ -79,8 +79,7 @@ async fn email(State(rest): State<Rest>, SignedIn(caller): SignedIn) -> Result<A
     responses((status = 200, body = EmailState)))]
 async fn change_email(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Json(request): Json<NewEmail>,
 ) -> Result<Answer<EmailState>, Problem> {
     rest.mailer()?;
@@ -100,7 +99,7 @@ async fn change_email(
         let old = confirmed_email(&*rest.store, &user).await?;
         rest.store.remove_email(caller.user).await?;
         tell_old_address(&rest, &user, old)?;
-        rest.audit(AuditEntry::by(caller.user, "account.email_removed").on(caller.user).from(address)).await;
+        rest.audit(caller.action("account.email_removed", caller.user)).await;
     } else if !is_known || confirmed_email(&*rest.store, &user).await?.is_none() {
         rest.rates.mails_by_user.take(&caller.user)?;
         rest.rates.mails_to_address.take(&email.to_lowercase())?;
@@ -133,7 +132,7 @@ async fn confirm(
     }
     link.take(&rest).await?;
     tell_old_address(&rest, user, old)?;
-    rest.audit(AuditEntry::by(user.user, "account.email_confirmed").on(user.user).from(address)).await;
+    rest.audit(AuditEntry::new(Some(user.user), address, "account.email_confirmed", user.user)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

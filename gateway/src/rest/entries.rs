@@ -80,7 +80,7 @@ struct ReadMarkRequest {
     params(("room" = String, Path), EntriesQuery), responses((status = 200, body = schema::Page)))]
 async fn page(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Query(query): Query<EntriesQuery>,
 ) -> Result<Answer<Page>, Problem> {
@@ -100,7 +100,7 @@ async fn page(
     params(("room" = String, Path)), request_body = EntryRequest, responses((status = 201, body = PostedEntry)))]
 async fn post(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Json(request): Json<EntryRequest>,
 ) -> Result<(StatusCode, Answer<PostedEntry>), Problem> {
@@ -150,7 +150,7 @@ fn is_blank(body: &Body) -> bool {
     params(("room" = String, Path)), request_body = ReadMarkRequest, responses((status = 204)))]
 async fn read(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Json(ReadMarkRequest { seq }): Json<ReadMarkRequest>,
 ) -> Result<StatusCode, Problem> {

@@ -7,7 +7,7 @@ use axum::{
     extract::{FromRequest, FromRequestParts, Request, rejection::BytesRejection},
 };
 use http::{HeaderMap, StatusCode, Uri, header, request::Parts};
-use protocol::{ErrorCode, input};
+use protocol::{DeviceId, ErrorCode, UserId, input};
 use serde::{
     Deserializer,
     de::{DeserializeOwned, Error as _},
@@ -16,7 +16,8 @@ use serde_json::{Map, Value};
 
 use crate::{
     ClientAddress,
-    auth::{Identity, sign_ins::network},
+    auth::Identity,
+    limits::network_of,
     rest::{context::Rest, problem::Problem},
 };
 
@@ -29,10 +30,7 @@ impl<T: DeserializeOwned> FromRequest<Rest> for Json<T> {
     async fn from_request(request: Request, rest: &Rest) -> Result<Self, Problem> {
         let is_json = is_json_declared(request.headers());
         let bytes = Bytes::from_request(request, rest).await.map_err(unreadable)?;
-        if !is_json {
-            return Err(not_json());
-        }
-        parse(&bytes).map(Self)
+        parse(is_json, &bytes).map(Self)
     }
 }
 
@@ -48,10 +46,7 @@ impl<T: DeserializeOwned + Default> FromRequest<Rest> for MaybeJson<T> {
         if bytes.is_empty() || (is_json && bytes.trim_ascii() == b"null") {
             return Ok(Self(T::default()));
         }
-        if !is_json {
-            return Err(not_json());
-        }
-        parse(&bytes).map(Self)
+        parse(is_json, &bytes).map(Self)
     }
 }
 
@@ -67,7 +62,10 @@ pub(crate) fn not_json() -> Problem {
         .with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE)
 }
 
-fn parse<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Problem> {
+fn parse<T: DeserializeOwned>(is_json: bool, bytes: &[u8]) -> Result<T, Problem> {
+    if !is_json {
+        return Err(not_json());
+    }
     input::from_json(bytes).map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))
 }
 
@@ -123,14 +121,21 @@ impl<T: DeserializeOwned> FromRequestParts<Rest> for Query<T> {
 }
 
 /// The signed-in caller. [`crate::rest::guard`] provides it for every route that needs one.
-pub(crate) struct SignedIn(pub(crate) Identity);
+#[derive(Clone, Copy)]
+pub(crate) struct SignedIn {
+    pub(crate) user: UserId,
+    pub(crate) device: DeviceId,
+    /// The client's IP address.
+    pub(crate) address: IpAddr,
+}
 
 impl FromRequestParts<Rest> for SignedIn {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, _: &Rest) -> Result<Self, Problem> {
-        let identity = parts.extensions.get::<Identity>().copied();
-        identity.map(Self).ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "sign in first"))
+        let missing = || Problem::new(ErrorCode::Unauthenticated, "sign in first");
+        let &Identity { user, device, .. } = parts.extensions.get().ok_or_else(missing)?;
+        Ok(Self { user, device, address: address(&parts.extensions) })
     }
 }
 
@@ -153,7 +158,7 @@ impl FromRequestParts<Rest> for AnonymousClient {
 
     async fn from_request_parts(parts: &mut Parts, rest: &Rest) -> Result<Self, Problem> {
         let address = address(&parts.extensions);
-        rest.rates.anonymous.take(&network(address))?;
+        rest.rates.anonymous.take(&network_of(address))?;
         Ok(Self(address))
     }
 }

@@ -100,7 +100,7 @@ struct ForwardFileRequest {
     params(("room" = String, Path)), request_body = FileLinkRequest, responses((status = 200, body = FileLinkList)))]
 async fn links(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Json(FileLinkRequest { files: wanted }): Json<FileLinkRequest>,
 ) -> Result<Answer<FileLinkList>, Problem> {
@@ -173,7 +173,7 @@ fn smallest(content: &FileContent, wanted: Size) -> Size {
     request_body = ForwardFileRequest, responses((status = 201, body = FileDescriptor)))]
 async fn forward(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Json(ForwardFileRequest { room: source, seq, file }): Json<ForwardFileRequest>,
 ) -> Result<(StatusCode, Answer<FileDescriptor>), Problem> {

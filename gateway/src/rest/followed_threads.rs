@@ -114,7 +114,7 @@ struct RoomThreads<'a> {
     params(ThreadsQuery), responses((status = 200, body = Items<FollowedThreadView>)))]
 async fn mine(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Query(query): Query<ThreadsQuery>,
 ) -> Result<Answer<Items<FollowedThreadView>>, Problem> {
     let invalid = || Problem::field("cursor", "belongs to another list");

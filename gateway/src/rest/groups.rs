@@ -21,7 +21,7 @@ use crate::rest::{
     context::{Rest, RestContext},
     extract::{Json, SignedIn},
     problem::Problem,
-    rooms::{blocked, show_room},
+    rooms::show_room,
     strangers::Admission,
     views::{MyRoom, Profile},
 };
@@ -57,7 +57,7 @@ struct GroupRequest {
     request_body = GroupRequest, responses((status = 200, body = MyRoom)))]
 async fn open(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Json(request): Json<GroupRequest>,
 ) -> Result<Answer<MyRoom>, Problem> {
     let mut people = request.users;
@@ -133,9 +133,7 @@ impl RestContext {
         }
         let others: Vec<UserId> = ids.into_iter().filter(|user| *user != by).collect();
         for user in &others {
-            if self.blocks(*user, by).await? {
-                return Err(blocked());
-            }
+            self.require_not_blocked(*user, by).await?;
         }
         self.rates.new_rooms.take(&by)?;
         // Before the room exists, so that a refusal leaves none behind.

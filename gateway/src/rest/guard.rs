@@ -14,7 +14,8 @@ use tokio_util::task::TaskTracker;
 use tracing::Instrument;
 
 use crate::{
-    auth::{Credential, refusals::refusal_text, sign_ins::network},
+    auth::{Credential, refusals::refusal_text},
+    limits::network_of,
     rest::{
         context::Rest,
         extract::{address, bearer},
@@ -70,7 +71,7 @@ pub(crate) async fn throttle(
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
-    rest.rates.addresses.take(&network(address(request.extensions())))?;
+    rest.rates.addresses.take(&network_of(address(request.extensions())))?;
     Ok(next.run(request).await)
 }
 
@@ -104,10 +105,7 @@ async fn change_within(
 ) -> Response {
     match timeout(deadline, tasks.spawn(work.in_current_span())).await {
         Ok(Ok(response)) => response,
-        Ok(Err(panic)) => {
-            tracing::error!(%panic, "a request handler panicked");
-            Problem::new(ErrorCode::Internal, "internal server error").into_response()
-        }
+        Ok(Err(panic)) => Problem::from(panic).into_response(),
         Err(_) => Problem::new(ErrorCode::Unknown, "the request takes too long; it may still take effect")
             .into_response(),
     }

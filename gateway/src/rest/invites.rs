@@ -20,9 +20,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::{
     auth::secret::InviteSecret,
     rest::{
-        audit::AuditEntry,
         context::{Rest, RestContext},
-        extract::{Address, Json, MaybeJson, Path, SignedIn},
+        extract::{Json, MaybeJson, Path, SignedIn},
         problem::Problem,
         validate::Validator,
         views::{All, InviteView, Profile},
@@ -103,7 +102,7 @@ struct RoomPreview {
     params(("room" = String, Path)), responses((status = 200, body = All<InviteView>)))]
 async fn list(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<Answer<All<InviteView>>, Problem> {
     rest.access(room, caller.user).await?.may_administer()?;
@@ -127,8 +126,7 @@ async fn list(
     request_body = Option<InviteOptions>, responses((status = 201, body = CreatedInvite)))]
 async fn create(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     MaybeJson(request): MaybeJson<InviteOptions>,
 ) -> Result<(StatusCode, Answer<CreatedInvite>), Problem> {
@@ -161,8 +159,7 @@ async fn create(
         revoked: false,
     };
     rest.store.create_invite(&invite).await?;
-    let entry = AuditEntry::by(caller.user, "invite.created").on(invite.invite).from(address);
-    rest.audit(entry.with_detail(room.to_string())).await;
+    rest.audit(caller.action("invite.created", invite.invite).with_detail(room)).await;
     let secret = secret.text();
     let url = link(&rest.settings.public_url, room, &secret);
     Ok((StatusCode::CREATED, Answer(CreatedInvite { invite: InviteView::from(&invite), secret, url })))
@@ -178,16 +175,14 @@ pub(crate) fn link(public_url: &str, room: RoomId, secret: &str) -> String {
     params(("room" = String, Path), ("invite" = String, Path)), responses((status = 204)))]
 async fn revoke(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path((room, invite)): Path<(RoomId, InviteId)>,
 ) -> Result<StatusCode, Problem> {
     rest.access(room, caller.user).await?.may_administer()?;
     if !rest.store.revoke_invite(room, invite).await? {
         return Err(Problem::new(ErrorCode::NotFound, "no such invitation"));
     }
-    let entry = AuditEntry::by(caller.user, "invite.revoked").on(invite).from(address);
-    rest.audit(entry.with_detail(room.to_string())).await;
+    rest.audit(caller.action("invite.revoked", invite).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

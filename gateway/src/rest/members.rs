@@ -16,13 +16,12 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
-    audit::AuditEntry,
     bans::BanRequest,
     context::Rest,
-    extract::{Address, Json, MaybeJson, Path, Query, SignedIn},
+    extract::{Json, MaybeJson, Path, Query, SignedIn},
     invites::invite_for,
     problem::Problem,
-    rooms::{blocked, show_room},
+    rooms::show_room,
     schema,
     validate::Validator,
     views::{Items, MemberView, MembershipState, MyRoom, Profile, page_size},
@@ -92,7 +91,7 @@ enum ListedState {
     params(("room" = String, Path)), request_body = Option<JoinRequest>, responses((status = 200, body = MyRoom)))]
 async fn join(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     MaybeJson(request): MaybeJson<JoinRequest>,
 ) -> Result<Answer<MyRoom>, Problem> {
@@ -114,7 +113,7 @@ async fn join(
     params(("room" = String, Path)), responses((status = 204)))]
 async fn leave(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<StatusCode, Problem> {
     rest.rooms.command(room, caller.user, RoomCommand::Leave).await?;
@@ -127,7 +126,7 @@ async fn leave(
     params(("room" = String, Path), MembersQuery), responses((status = 200, body = Items<MemberView>)))]
 async fn list(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Query(query): Query<MembersQuery>,
 ) -> Result<Answer<Items<MemberView>>, Problem> {
@@ -172,15 +171,13 @@ fn safe_in_json(at: Millis) -> Millis {
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn invite(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
 ) -> Result<StatusCode, Problem> {
     // Permission first: otherwise anybody could find out who has blocked them.
     rest.access(room, caller.user).await?.may_administer()?;
     rest.existing_user(user).await?;
-    if rest.blocks(user, caller.user).await? {
-        return Err(blocked());
-    }
+    rest.require_not_blocked(user, caller.user).await?;
     if is_group(room) {
         rest.invite_to_group(caller.user, room, user).await?;
     } else {
@@ -196,16 +193,12 @@ async fn invite(
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn kick(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
 ) -> Result<StatusCode, Problem> {
     rest.rooms.command(room, caller.user, RoomCommand::Kick(user)).await?;
     rest.end_invites_of(room, user).await;
-    rest.audit(
-        AuditEntry::by(caller.user, "member.kicked").on(user).from(address).with_detail(room.to_string()),
-    )
-    .await;
+    rest.audit(caller.action("member.kicked", user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -215,14 +208,11 @@ async fn kick(
     responses((status = 204)))]
 async fn ban(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
     MaybeJson(request): MaybeJson<BanRequest>,
 ) -> Result<StatusCode, Problem> {
-    let mut rules = Validator::default();
-    let reason = rules.reason(request.reason.as_deref().unwrap_or_default());
-    rules.finish()?;
+    let reason = Validator::check(|rules| rules.reason(request.reason.as_deref().unwrap_or_default()))?;
     rest.existing_user(user).await?;
     let banned_from = rest.rooms.command(room, caller.user, RoomCommand::Ban(user)).await?;
     // An ephemeral room stores no messages, and so no reasons.
@@ -232,10 +222,7 @@ async fn ban(
         rest.post_for_administrator(caller.user, room, writer, BAN_REASON, &body).await?;
     }
     rest.end_invites_of(room, user).await;
-    rest.audit(
-        AuditEntry::by(caller.user, "member.banned").on(user).from(address).with_detail(room.to_string()),
-    )
-    .await;
+    rest.audit(caller.action("member.banned", user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -244,15 +231,11 @@ async fn ban(
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn unban(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
 ) -> Result<StatusCode, Problem> {
     rest.rooms.command(room, caller.user, RoomCommand::Unban(user)).await?;
-    rest.audit(
-        AuditEntry::by(caller.user, "member.unbanned").on(user).from(address).with_detail(room.to_string()),
-    )
-    .await;
+    rest.audit(caller.action("member.unbanned", user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -262,8 +245,7 @@ async fn unban(
     responses((status = 204)))]
 async fn mute(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
     MaybeJson(request): MaybeJson<MuteRequest>,
 ) -> Result<StatusCode, Problem> {
@@ -271,10 +253,7 @@ async fn mute(
         return Err(Problem::field("until", "must be in the future"));
     }
     rest.rooms.command(room, caller.user, RoomCommand::Mute { user, until: request.until }).await?;
-    rest.audit(
-        AuditEntry::by(caller.user, "member.muted").on(user).from(address).with_detail(room.to_string()),
-    )
-    .await;
+    rest.audit(caller.action("member.muted", user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -283,15 +262,11 @@ async fn mute(
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn unmute(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
 ) -> Result<StatusCode, Problem> {
     rest.rooms.command(room, caller.user, RoomCommand::Unmute(user)).await?;
-    rest.audit(
-        AuditEntry::by(caller.user, "member.unmuted").on(user).from(address).with_detail(room.to_string()),
-    )
-    .await;
+    rest.audit(caller.action("member.unmuted", user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -300,8 +275,7 @@ async fn unmute(
     params(("room" = String, Path), ("user" = String, Path)), request_body = RoleRequest, responses((status = 204)))]
 async fn set_role(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path((room, user)): Path<(RoomId, UserId)>,
     Json(RoleRequest { role }): Json<RoleRequest>,
 ) -> Result<StatusCode, Problem> {
@@ -310,6 +284,6 @@ async fn set_role(
         rest.end_invites_of(room, user).await;
     }
     let detail = format!("{role:?} in {room}").to_lowercase();
-    rest.audit(AuditEntry::by(caller.user, "member.role").on(user).from(address).with_detail(detail)).await;
+    rest.audit(caller.action("member.role", user).with_detail(detail)).await;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -45,7 +45,7 @@ struct MessageList {
     params(("room" = String, Path), MessagesQuery), responses((status = 200, body = MessageList)))]
 async fn list(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Query(query): Query<MessagesQuery>,
 ) -> Result<Answer<MessageList>, Problem> {

@@ -7,12 +7,9 @@ use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use http::{StatusCode, Uri};
 use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
-use store::{
-    members::MemberState,
-    notifications::{
-        MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours, RoomNotifications,
-        SUBSCRIPTIONS_OF_A_SIGN_IN, UserNotifications,
-    },
+use store::notifications::{
+    MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours, RoomNotifications,
+    SUBSCRIPTIONS_OF_A_SIGN_IN, UserNotifications,
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -109,7 +106,7 @@ impl From<RoomNotifications> for RoomNotificationsView {
     responses((status = 200, body = NotificationSettingsView)))]
 async fn show(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
 ) -> Result<Answer<NotificationSettingsView>, Problem> {
     let settings = rest.store.notification_settings(caller.user).await?;
     let rooms = settings.rooms.into_iter();
@@ -126,7 +123,7 @@ async fn show(
     request_body = NotificationSettingsRequest, responses((status = 204)))]
 async fn change(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Json(request): Json<NotificationSettingsRequest>,
 ) -> Result<StatusCode, Problem> {
     let quiet = request.quiet_hours.map(|hours| parsed(&hours)).transpose()?.unwrap_or_default();
@@ -141,7 +138,7 @@ async fn change(
     params(("room" = String, Path)), responses((status = 200, body = RoomNotificationsView)))]
 async fn show_room(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<Answer<RoomNotificationsView>, Problem> {
     rest.require_member(room, caller.user).await?;
@@ -155,7 +152,7 @@ async fn show_room(
     params(("room" = String, Path)), request_body = RoomNotificationsView, responses((status = 204)))]
 async fn change_room(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Json(request): Json<RoomNotificationsView>,
 ) -> Result<StatusCode, Problem> {
@@ -219,7 +216,7 @@ struct PushSubscriptionKeys {
     responses((status = 200, body = PushSubscriptionList)))]
 async fn subscriptions(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
 ) -> Result<Answer<PushSubscriptionList>, Problem> {
     let mut items = rest.store.push_subscriptions(caller.user).await?;
     items.retain(|subscription| subscription.device == caller.device);
@@ -235,7 +232,7 @@ async fn subscriptions(
     request_body = PushSubscriptionRequest, responses((status = 200, body = SubscriptionView)))]
 async fn subscribe(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Json(request): Json<PushSubscriptionRequest>,
 ) -> Result<Answer<SubscriptionView>, Problem> {
     if rest.settings.push_key.is_none() {
@@ -279,7 +276,7 @@ async fn subscribe(
     params(("subscription" = String, Path)), responses((status = 204)))]
 async fn unsubscribe(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(subscription): Path<String>,
 ) -> Result<StatusCode, Problem> {
     let id = HEXLOWER.decode(subscription.as_bytes()).ok().and_then(|id| id.try_into().ok());
@@ -314,19 +311,6 @@ impl RestContext {
             return Err(Problem::new(ErrorCode::TooMany, reason));
         };
         Ok(self.store.set_room_notifications(user, unused, RoomNotifications::default()).await?)
-    }
-
-    /// Refuses everybody who is not a member, in the same way for rooms that don't exist.
-    pub(crate) async fn require_member(&self, room: RoomId, user: UserId) -> Result<(), Problem> {
-        match self.store.member(room, user).await?.map(|member| member.state) {
-            Some(MemberState::Joined) => Ok(()),
-            Some(MemberState::Banned) => {
-                Err(Problem::new(ErrorCode::Banned, "you are banned from this room"))
-            }
-            Some(MemberState::Invited | MemberState::Left | MemberState::Kicked) | None => {
-                Err(Problem::new(ErrorCode::NotAMember, "you are not a member of this room"))
-            }
-        }
     }
 }
 

@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
-    auth::sign_ins::network,
+    limits::network_of,
     mail,
     rest::{
         audit::AuditEntry,
@@ -59,7 +59,7 @@ async fn request_reset(
     Json(request): Json<PasswordResetRequest>,
 ) -> Result<StatusCode, Problem> {
     rest.mailer()?;
-    rest.rates.mails_by_network.take(&network(address))?;
+    rest.rates.mails_by_network.take(&network_of(address))?;
     // In the background, so that the time of the response says nothing about the account.
     let (work, deadline) = (rest.clone(), rest.settings.request_timeout);
     let send = async move {
@@ -82,7 +82,7 @@ async fn send_reset(rest: &Rest, login: &str, address: IpAddr) -> Result<(), Pro
     }
     let link = rest.create_mail_link(LinkPurpose::ResetPassword, &user, &email).await?;
     rest.mailer()?.send(mail::reset_password(&email, &user.name, &rest.settings.public_url, &link));
-    let entry = AuditEntry::by_anonymous("account.password_reset_requested").on(user.user).from(address);
+    let entry = AuditEntry::new(None, address, "account.password_reset_requested", user.user);
     rest.audit(entry).await;
     Ok(())
 }
@@ -96,9 +96,7 @@ async fn reset(
     Json(request): Json<PasswordReset>,
 ) -> Result<StatusCode, Problem> {
     rest.mailer()?;
-    let mut rules = Validator::default();
-    rules.password("new_password", &request.new_password);
-    rules.finish()?;
+    Validator::check(|rules| rules.password("new_password", &request.new_password))?;
     let link = valid_link(&rest, &request.token, LinkPurpose::ResetPassword).await?;
     let hash = rest.auth.hash_password(&request.new_password).await?;
     let user = link.user.user;
@@ -109,6 +107,6 @@ async fn reset(
     // Somebody may have signed in with the old password since.
     rest.store.end_sign_ins(user, None).await?;
     rest.users.sign_out(user, SignOutScope::AllExcept(None), CloseCode::SignedOut);
-    rest.audit(AuditEntry::by(user, "account.password_reset").on(user).from(address)).await;
+    rest.audit(AuditEntry::new(Some(user), address, "account.password_reset", user)).await;
     Ok(StatusCode::NO_CONTENT)
 }

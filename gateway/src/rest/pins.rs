@@ -45,7 +45,7 @@ struct PinnedMessages {
     params(("room" = String, Path)), responses((status = 200, body = PinnedMessages)))]
 async fn list(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<Answer<PinnedMessages>, Problem> {
     rest.access(room, caller.user).await?.may_read()?;
@@ -65,7 +65,7 @@ async fn list(
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn pin(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<StatusCode, Problem> {
     change(&rest, caller.user, room, seq, true).await
@@ -76,7 +76,7 @@ async fn pin(
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn unpin(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<StatusCode, Problem> {
     change(&rest, caller.user, room, seq, false).await

@@ -49,7 +49,7 @@ struct PreferenceUpdate {
     responses((status = 200, body = OwnPreferences)))]
 async fn show_preferences(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
 ) -> Result<Answer<OwnPreferences>, Problem> {
     Ok(Answer(view(rest.store.preferences(caller.user).await?)?))
 }
@@ -61,13 +61,13 @@ async fn show_preferences(
     request_body = PreferenceUpdate, responses((status = 200, body = OwnPreferences)))]
 async fn change_preferences(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Json(request): Json<PreferenceUpdate>,
 ) -> Result<Answer<OwnPreferences>, Problem> {
     let changes = request.values.unwrap_or_default().into_iter().map(checked);
     let changes = changes.collect::<Result<PreferenceChanges, Problem>>()?;
     if changes.is_empty() {
-        return show_preferences(State(rest), SignedIn(caller)).await;
+        return show_preferences(State(rest), caller).await;
     }
     let Some(values) = rest.store.change_preferences(caller.user, &changes).await? else {
         return Err(Problem::new(ErrorCode::TooMany, format!("you can have {MAX_PREFERENCES} preferences")));

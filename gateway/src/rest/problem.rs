@@ -12,6 +12,7 @@ use http::{HeaderValue, StatusCode, header};
 use protocol::{ErrorCode, Seq};
 use serde::Serialize;
 use store::StoreError;
+use tokio::task::JoinError;
 use utoipa::ToSchema;
 
 use crate::{auth::refusals::store_failed, file_service::FileServiceError, limits::RateLimited};
@@ -114,6 +115,13 @@ impl From<Refusal> for Problem {
         problem.0.expected = refusal.expected;
         problem.0.seq = refusal.seq;
         problem
+    }
+}
+
+impl From<JoinError> for Problem {
+    fn from(panic: JoinError) -> Self {
+        tracing::error!(%panic, "a request handler panicked");
+        Self::new(ErrorCode::Internal, "internal server error")
     }
 }
 

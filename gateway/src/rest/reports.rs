@@ -22,9 +22,8 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
-    audit::AuditEntry,
     context::{Rest, RestContext},
-    extract::{Address, MaybeJson, Path, Query, SignedIn},
+    extract::{MaybeJson, Path, Query, SignedIn},
     problem::Problem,
     validate::Validator,
     views::{Items, Profile},
@@ -108,14 +107,11 @@ struct ReportView {
     responses((status = 204)))]
 async fn report(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
     MaybeJson(request): MaybeJson<ReportRequest>,
 ) -> Result<StatusCode, Problem> {
-    let mut rules = Validator::default();
-    let reason = rules.reason(request.reason.as_deref().unwrap_or_default());
-    rules.finish()?;
+    let reason = Validator::check(|rules| rules.reason(request.reason.as_deref().unwrap_or_default()))?;
     let place = rest.access(room, caller.user).await?.may_read()?.room;
     let message = rest.undeleted_message(caller.user, room, seq).await?.entry;
     let at = rest.clock.now();
@@ -138,8 +134,7 @@ async fn report(
     if !is_taken {
         return Err(Problem::new(ErrorCode::TooMany, format!("you have {PER_REPORTER} open reports")));
     }
-    let entry = AuditEntry::by(caller.user, "message.reported").on(message.from).from(address);
-    rest.audit(entry.with_detail(format!("{seq} in {room}"))).await;
+    rest.audit(caller.action("message.reported", message.from).with_detail(format!("{seq} in {room}"))).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -148,7 +143,7 @@ async fn report(
     params(("room" = String, Path), ReportsQuery), responses((status = 200, body = Items<ReportView>)))]
 async fn of_room(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Query(query): Query<ReportsQuery>,
 ) -> Result<Answer<Items<ReportView>>, Problem> {
@@ -170,7 +165,7 @@ async fn of_room(
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn close_in_room(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<StatusCode, Problem> {
     rest.access(room, caller.user).await?.may_administer()?;

@@ -16,9 +16,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     access::RoomAccess,
-    audit::AuditEntry,
     context::{Rest, RestContext},
-    extract::{Address, Json, Path, Query, SignedIn},
+    extract::{Json, Path, Query, SignedIn},
     problem::Problem,
     schema,
     validate::Validator,
@@ -93,8 +92,7 @@ struct RoomSearch {
     request_body = CreateRoomRequest, responses((status = 201, body = RoomView)))]
 async fn create(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Json(request): Json<CreateRoomRequest>,
 ) -> Result<(StatusCode, Answer<RoomView>), Problem> {
     let mut rules = Validator::default();
@@ -114,7 +112,7 @@ async fn create(
         history: request.history.unwrap_or(HistoryAccess::All),
     };
     let room = rest.rooms.create(new).await?;
-    rest.audit(AuditEntry::by(caller.user, "room.created").on(room.room).from(address)).await;
+    rest.audit(caller.action("room.created", room.room)).await;
     Ok((StatusCode::CREATED, Answer(room.into())))
 }
 
@@ -129,7 +127,7 @@ fn not_direct(rules: &mut Validator, visibility: Option<Visibility>) {
     params(("user" = String, Path)), responses((status = 200, body = MyRoom)))]
 async fn direct(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(peer): Path<UserId>,
 ) -> Result<Answer<MyRoom>, Problem> {
     if peer == caller.user {
@@ -150,9 +148,7 @@ async fn create_direct(rest: &Rest, by: UserId, peer: UserId) -> Result<(), Prob
     if other.disabled {
         return Err(Problem::new(ErrorCode::NotFound, "no such user"));
     }
-    if rest.blocks(peer, by).await? {
-        return Err(blocked());
-    }
+    rest.require_not_blocked(peer, by).await?;
     rest.approach(by, direct_room(by, peer), peer).await?;
     let new = NewRoom {
         room: direct_room(by, peer),
@@ -174,17 +170,12 @@ async fn create_direct(rest: &Rest, by: UserId, peer: UserId) -> Result<(), Prob
     Ok(())
 }
 
-/// The refusal for a user whom the other one has blocked.
-pub(crate) fn blocked() -> Problem {
-    Problem::new(ErrorCode::Blocked, "this user has blocked you")
-}
-
 /// List the rooms that you are a member of or invited to.
 #[utoipa::path(get, path = "/v1/rooms", tag = "rooms", operation_id = "list_own_rooms",
     params(PageQuery), responses((status = 200, body = Items<MyRoom>)))]
 async fn list(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<Items<MyRoom>>, Problem> {
     let mine = rest.store.rooms_of(caller.user, query.cursor.as_deref(), page_size(query.limit)).await?;
@@ -209,7 +200,7 @@ async fn public(
     params(("room" = String, Path)), responses((status = 200, body = MyRoom)))]
 async fn show(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<Answer<MyRoom>, Problem> {
     show_room(&rest, room, caller.user).await.map(Answer)
@@ -220,8 +211,7 @@ async fn show(
     params(("room" = String, Path)), request_body = RoomUpdate, responses((status = 200, body = RoomView)))]
 async fn update(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Json(request): Json<RoomUpdate>,
 ) -> Result<Answer<RoomView>, Problem> {
@@ -241,7 +231,7 @@ async fn update(
     let mut changed = rest.rooms.command(room, caller.user, command).await?;
     // The answers of other servers have none.
     changed.avatar = rest.store.room(room).await?.and_then(|room| room.avatar);
-    rest.audit(AuditEntry::by(caller.user, "room.changed").on(room).from(address)).await;
+    rest.audit(caller.action("room.changed", room)).await;
     Ok(Answer(changed.into()))
 }
 
@@ -250,14 +240,13 @@ async fn update(
     params(("room" = String, Path)), responses((status = 204)))]
 async fn delete(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<StatusCode, Problem> {
     // The first check is for the case that this server fails before it asks for the second.
     rest.store.put_file_checks(&[room.as_u128()], rest.clock.now() + LATE_CHECK).await?;
     rest.rooms.command(room, caller.user, RoomCommand::Delete).await?;
-    rest.audit(AuditEntry::by(caller.user, "room.deleted").on(room).from(address)).await;
+    rest.audit(caller.action("room.deleted", room)).await;
     rest.store.put_file_checks(&[room.as_u128()], rest.clock.now()).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -114,7 +114,7 @@ struct TextPart {
     params(MessageSearch), responses((status = 200, body = FoundMessages)))]
 async fn find(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Query(request): Query<MessageSearch>,
 ) -> Result<Answer<FoundMessages>, Problem> {
     let search = rest

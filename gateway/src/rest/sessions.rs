@@ -122,7 +122,7 @@ async fn sign_in(
         request.device_proof.as_deref().or_else(|| cookies::device_proof(&headers, &rest.settings));
     match rest.auth.sign_in(&name, &request.password, &label, address, device_proof).await {
         Ok(tokens) => {
-            let entry = AuditEntry::by(tokens.user.user, "session.created").on(tokens.device).from(address);
+            let entry = AuditEntry::new(Some(tokens.user.user), address, "session.created", tokens.device);
             rest.audit(entry.with_detail(label)).await;
             if let Err(error) = end_surplus_devices(&rest, tokens.user.user, tokens.device).await {
                 tracing::warn!(%error, "can't sign out the oldest devices of a user who has too many");
@@ -132,7 +132,7 @@ async fn sign_in(
         Err(refusal) => {
             // Attempts that were refused unchecked are not logged: there may be thousands.
             if matches!(refusal.code, ErrorCode::Unauthenticated | ErrorCode::Disabled) {
-                let entry = AuditEntry::by_anonymous("session.refused").on(noted).from(address);
+                let entry = AuditEntry::new(None, address, "session.refused", noted);
                 rest.audit(entry.with_detail(format!("{:?}", refusal.code))).await;
             }
             Err(refusal.into())
@@ -200,30 +200,23 @@ async fn sign_out_current(
         }
     };
     rest.users.sign_out(user, SignOutScope::Device(device), CloseCode::SignedOut);
-    rest.audit(AuditEntry::by(user, "session.ended").on(device).from(address)).await;
+    rest.audit(AuditEntry::new(Some(user), address, "session.ended", device)).await;
     Ok(signed_out(&rest))
 }
 
 /// Sign out all your devices.
 #[utoipa::path(delete, path = "/v1/sessions", tag = "sessions", responses((status = 204)))]
-async fn sign_out_everywhere(
-    State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
-) -> Result<Response, Problem> {
+async fn sign_out_everywhere(State(rest): State<Rest>, caller: SignedIn) -> Result<Response, Problem> {
     rest.store.end_sign_ins(caller.user, None).await?;
     rest.users.sign_out(caller.user, SignOutScope::AllExcept(None), CloseCode::SignedOut);
-    rest.audit(AuditEntry::by(caller.user, "session.all_ended").on(caller.user).from(address)).await;
+    rest.audit(caller.action("session.all_ended", caller.user)).await;
     Ok(signed_out(&rest))
 }
 
 /// List your devices that are signed in.
 #[utoipa::path(get, path = "/v1/sessions", tag = "sessions", operation_id = "list_devices",
     responses((status = 200, body = All<DeviceView>)))]
-async fn list(
-    State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-) -> Result<Answer<All<DeviceView>>, Problem> {
+async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<DeviceView>>, Problem> {
     let now = rest.clock.now();
     let sign_ins = rest.store.sign_ins(caller.user).await?;
     let valid = sign_ins.into_iter().filter(|sign_in| sign_in.expires_at > now);
@@ -235,8 +228,7 @@ async fn list(
     params(("device" = String, Path)), responses((status = 204)))]
 async fn sign_out_device(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-    Address(address): Address,
+    caller: SignedIn,
     Path(device): Path<DeviceId>,
 ) -> Result<StatusCode, Problem> {
     let own = rest.store.sign_in(device).await?.is_some_and(|sign_in| sign_in.user == caller.user);
@@ -244,7 +236,7 @@ async fn sign_out_device(
         return Err(Problem::new(ErrorCode::NotFound, "no such device"));
     }
     rest.users.sign_out(caller.user, SignOutScope::Device(device), CloseCode::SignedOut);
-    rest.audit(AuditEntry::by(caller.user, "session.ended").on(device).from(address)).await;
+    rest.audit(caller.action("session.ended", device)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -253,9 +245,9 @@ async fn sign_out_device(
     responses((status = 201, body = TicketResponse)))]
 async fn ticket(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
 ) -> Result<(StatusCode, Answer<TicketResponse>), Problem> {
-    let (ticket, expires_at) = rest.auth.ticket(caller).await?;
+    let (ticket, expires_at) = rest.auth.ticket(caller.user, caller.device).await?;
     Ok((StatusCode::CREATED, Answer(TicketResponse { ticket, expires_at })))
 }
 
@@ -320,8 +312,8 @@ async fn refresh_refused(rest: &Rest, error: RefreshError, address: std::net::Ip
         RefreshError::Refused(refusal) => refusal.into(),
         RefreshError::Reused { user, device } => {
             close_reused(rest, user, device);
-            let entry = AuditEntry::by_anonymous("session.token_reused").on(device).from(address);
-            rest.audit(entry.with_detail(user.to_string())).await;
+            let entry = AuditEntry::new(None, address, "session.token_reused", device);
+            rest.audit(entry.with_detail(user)).await;
             Problem::new(ErrorCode::Unauthenticated, "this refresh token was already used: sign in again")
         }
     }

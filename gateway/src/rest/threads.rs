@@ -96,7 +96,7 @@ struct ThreadUpdate {
     params(("room" = String, Path), Range), responses((status = 200, body = All<ThreadSize>)))]
 async fn in_range(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Query(Range { from, to }): Query<Range>,
 ) -> Result<Answer<All<ThreadSize>>, Problem> {
@@ -139,7 +139,7 @@ fn sizes(replies: &[ThreadEntry]) -> Vec<ThreadSize> {
     params(("room" = String, Path), ("seq" = u64, Path), ThreadPage), responses((status = 200, body = Thread)))]
 async fn show(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
     Query(page): Query<ThreadPage>,
 ) -> Result<Answer<Thread>, Problem> {
@@ -163,7 +163,7 @@ async fn show(
     params(("room" = String, Path), ("seq" = u64, Path)), request_body = ThreadUpdate, responses((status = 204)))]
 async fn change(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
     Json(ThreadUpdate { following, read }): Json<ThreadUpdate>,
 ) -> Result<StatusCode, Problem> {

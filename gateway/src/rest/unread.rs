@@ -37,7 +37,7 @@ struct UnreadCount {
     responses((status = 200, body = UnreadCount)))]
 async fn count_unread(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     Query(UnreadQuery { after }): Query<UnreadQuery>,
 ) -> Result<Answer<UnreadCount>, Problem> {

@@ -156,7 +156,7 @@ fn no_files(message: &'static str) -> Problem {
     params(("room" = String, Path)), responses((status = 200, body = UploadRules)))]
 async fn limits(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<Answer<UploadRules>, Problem> {
     let files = rest.files_for_sending(room, caller.user).await?;
@@ -180,7 +180,7 @@ async fn limits(
         headers(("Location" = String, description = "Its address, which ends with its id")))))]
 async fn create(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(room): Path<RoomId>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
@@ -198,7 +198,7 @@ async fn create(
     params(("upload" = String, Path)), responses((status = 200, body = UploadView)))]
 async fn show(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(upload): Path<FileId>,
 ) -> Result<Answer<UploadView>, Problem> {
     let (files, _) = rest.upload_of(caller.user, upload).await?;
@@ -225,7 +225,7 @@ async fn show(
         ("Upload-Length" = u64, description = "All bytes of the file")))))]
 async fn offset(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(upload): Path<FileId>,
 ) -> Result<Response, Problem> {
     let (files, upload) = rest.upload_of(caller.user, upload).await?;
@@ -243,7 +243,7 @@ async fn offset(
     responses((status = 204)))]
 async fn append(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(upload): Path<FileId>,
     request: Request,
 ) -> Result<Response, Problem> {
@@ -277,7 +277,7 @@ async fn append(
     params(("upload" = String, Path)), responses((status = 204)))]
 async fn cancel(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(upload): Path<FileId>,
 ) -> Result<Response, Problem> {
     let (files, upload) = rest.upload_of(caller.user, upload).await?;

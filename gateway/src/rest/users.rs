@@ -94,7 +94,7 @@ async fn show(State(rest): State<Rest>, Path(user): Path<UserId>) -> Result<Answ
     params(("user" = String, Path)), responses((status = 200, body = All<RoomView>)))]
 async fn shared(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(user): Path<UserId>,
 ) -> Result<Answer<All<RoomView>>, Problem> {
     let mine =
@@ -107,10 +107,7 @@ async fn shared(
 /// List the users you have blocked.
 #[utoipa::path(get, path = "/v1/me/blocks", tag = "users", operation_id = "list_blocked_users",
     responses((status = 200, body = All<Profile>)))]
-async fn blocks(
-    State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
-) -> Result<Answer<All<Profile>>, Problem> {
+async fn blocks(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<Profile>>, Problem> {
     let blocked = rest.store.blocked_by(caller.user).await?;
     let users = rest.store.users(&blocked).await?;
     Ok(Answer(All { items: users.into_iter().map(Profile::from).collect() }))
@@ -122,7 +119,7 @@ async fn blocks(
     params(("user" = String, Path)), responses((status = 204)))]
 async fn block(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(other): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
     if other == caller.user {
@@ -144,7 +141,7 @@ async fn block(
     params(("user" = String, Path)), responses((status = 204)))]
 async fn unblock(
     State(rest): State<Rest>,
-    SignedIn(caller): SignedIn,
+    caller: SignedIn,
     Path(other): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
     rest.store.unblock(caller.user, other).await?;
@@ -167,6 +164,12 @@ impl RestContext {
     /// Whether `user` has blocked `other`.
     pub(crate) async fn blocks(&self, user: UserId, other: UserId) -> Result<bool, Problem> {
         Ok(self.store.blocked_by(user).await?.contains(&other))
+    }
+
+    /// Refuses `caller` if `user` has blocked them.
+    pub(crate) async fn require_not_blocked(&self, user: UserId, caller: UserId) -> Result<(), Problem> {
+        let is_blocked = self.blocks(user, caller).await?;
+        if is_blocked { Err(Problem::new(ErrorCode::Blocked, "this user has blocked you")) } else { Ok(()) }
     }
 
     /// Runs a command in the direct room of the two users, if there is one.

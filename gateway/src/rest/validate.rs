@@ -30,6 +30,13 @@ pub(crate) struct Validator {
 }
 
 impl Validator {
+    /// Applies rules, and returns what they return unless there was an error.
+    pub(crate) fn check<T>(rules: impl FnOnce(&mut Self) -> T) -> Result<T, Problem> {
+        let mut validator = Self::default();
+        let value = rules(&mut validator);
+        validator.finish().map(|()| value)
+    }
+
     /// Fails if there was an error.
     pub(crate) fn finish(self) -> Result<(), Problem> {
         if self.errors.is_empty() { Ok(()) } else { Err(Problem::fields(self.errors)) }

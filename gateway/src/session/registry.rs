@@ -65,16 +65,6 @@ impl SessionRegistry {
         self.outboxes().iter().for_each(|outbox| outbox.kill());
     }
 
-    /// What waits to be sent in all outboxes.
-    pub(crate) fn unsent(&self) -> UnsentFrames {
-        let outboxes = self.outboxes();
-        let waiting = outboxes.iter().map(|outbox| outbox.pending() as u64).filter(|bytes| *bytes > 0);
-        waiting.fold(UnsentFrames::default(), |UnsentFrames { bytes, sockets }, more| UnsentFrames {
-            bytes: bytes + more,
-            sockets: sockets + 1,
-        })
-    }
-
     fn outboxes(&self) -> Vec<Arc<SocketOutbox>> {
         self.lock().open.values().filter_map(Weak::upgrade).collect()
     }
@@ -101,7 +91,12 @@ pub struct Meter {
 impl Meter {
     /// What waits to be sent in all outboxes. Takes some 0.1 µs for each.
     pub fn unsent(&self) -> UnsentFrames {
-        self.registry.unsent()
+        let outboxes = self.registry.outboxes();
+        let waiting = outboxes.iter().map(|outbox| outbox.pending() as u64).filter(|bytes| *bytes > 0);
+        waiting.fold(UnsentFrames::default(), |UnsentFrames { bytes, sockets }, more| UnsentFrames {
+            bytes: bytes + more,
+            sockets: sockets + 1,
+        })
     }
 
     /// Bytes that all WebSockets take while they are idle, without TLS and the kernel's buffers.

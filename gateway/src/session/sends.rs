@@ -111,9 +111,7 @@ impl SessionContext {
             RefusalResult::Stale => None,
         }
     }
-}
 
-impl SessionContext {
     /// A room may refuse a whole window with the same short wait. Half of the rate of frames is left for other frames.
     fn spread_retry(&self, now: Now, refusal: Refusal) -> Refusal {
         let Some(wait) = refusal.retry_after_ms.map(Duration::from_millis) else { return refusal };
