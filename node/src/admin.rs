@@ -32,5 +32,5 @@ mod retention;
 pub(crate) mod server;
 pub(crate) mod service;
 mod socket;
-pub(crate) mod support;
+mod support;
 pub(crate) mod user_sockets;

@@ -2,29 +2,22 @@
 
 use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
-use actors::{Clock, SecureRandom};
+use actors::Clock;
 use cluster::{Cluster, advice::Advisor};
 use gateway::rest::{Advice, ConnectAdvice, Sockets};
-use tokio_util::sync::CancellationToken;
+
+use crate::context::NodeContext;
 
 /// Chooses a server for each new client. Requests may arrive before this server has joined the cluster.
 pub(crate) struct ConnectAdvisor {
     cluster: OnceLock<Cluster>,
     advisor: Mutex<Advisor>,
-    clock: Arc<dyn Clock>,
-    random: Arc<dyn SecureRandom>,
-    /// Cancelled when this node stops. It is not advised from then on, even before gossip reports it as draining.
-    leaving: CancellationToken,
+    node: NodeContext,
 }
 
 impl ConnectAdvisor {
-    pub(crate) fn new(
-        clock: Arc<dyn Clock>,
-        random: Arc<dyn SecureRandom>,
-        leaving: CancellationToken,
-    ) -> Arc<Self> {
-        let (cluster, advisor) = (OnceLock::new(), Mutex::default());
-        Arc::new(Self { cluster, advisor, clock, random, leaving })
+    pub(crate) fn new(node: &NodeContext) -> Arc<Self> {
+        Arc::new(Self { cluster: OnceLock::new(), advisor: Mutex::default(), node: node.clone() })
     }
 
     /// Chooses among the nodes of this cluster from now on.
@@ -49,13 +42,17 @@ impl ConnectAdvisor {
     fn choose(&self) -> Option<Advice> {
         let cluster = self.cluster.get()?;
         let mut endpoints = cluster.gateway_endpoints();
-        if self.leaving.is_cancelled() {
+        // A node that stops is not advised, even before gossip reports it as draining.
+        if self.node.leaving.is_cancelled() {
             let me = &cluster.view().me;
             endpoints.retain(|endpoint| endpoint.node != *me);
         }
         let mut advisor = self.advisor.lock().unwrap_or_else(PoisonError::into_inner);
-        let chosen =
-            advisor.choose(&endpoints, self.clock.uptime().as_millis() as u64, self.random.bits())?;
+        let chosen = advisor.choose(
+            &endpoints,
+            self.node.clock.uptime().as_millis() as u64,
+            self.node.random.bits(),
+        )?;
         Some(Advice { url: chosen.url.clone(), nodes: endpoints.len() })
     }
 }

@@ -1,12 +1,14 @@
 //! Deletes old entries of the activity log, old reports, expired tickets and links in mails, and the copies of the database
 //! that updates have made.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::time::Duration;
 
 use actors::Clock;
 use protocol::Millis;
 use store::{Store, StoreError, sqlite::update_copies};
 use tokio::{task::spawn_blocking, time::sleep};
+
+use crate::context::NodeContext;
 
 const DAY: Millis = 24 * 60 * 60_000;
 /// Between two runs.
@@ -14,18 +16,19 @@ const INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// Between two looks at a clock that is not trusted.
 const POLL: Duration = Duration::from_secs(1);
 
-/// Runs every hour while the clock is trusted. With `activity_days` 0, the activity log is kept.
-pub(crate) async fn run(store: Arc<dyn Store>, clock: Arc<dyn Clock>, activity_days: u64, folder: PathBuf) {
+/// Runs every hour while the clock is trusted. With `retention.activity_days` 0, the activity log is kept.
+pub(crate) async fn run(node: NodeContext) {
+    let NodeContext { config, store, clock, .. } = node;
     loop {
         let Some(now) = clock.trusted_now() else {
             sleep(POLL).await;
             continue;
         };
-        let folder = folder.clone();
+        let folder = config.store.folder.clone();
         if let Ok(Err(error)) = spawn_blocking(move || update_copies::delete_expired(&folder, now)).await {
             tracing::warn!(%error, "can't delete expired copies of the database: trying again in an hour");
         }
-        if let Err(error) = delete_old(&*store, now, activity_days).await {
+        if let Err(error) = delete_old(&*store, now, config.retention.activity_days.into()).await {
             tracing::warn!(%error, "can't delete old records now: trying again in an hour");
         }
         sleep(INTERVAL).await;

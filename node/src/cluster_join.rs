@@ -2,11 +2,11 @@
 
 use std::{path::Path, sync::Arc, time::Duration};
 
-use actors::{Actors, Clock, Peers, SecureRandom};
+use actors::{Actors, Peers};
 use anyhow::{Context, Result, bail};
 use cluster::{
     Cluster, ClusterPeers, ClusterSettings, NodeName,
-    gossip::{ClusterSecret, ClusterSecrets, NodeLoad, NodeRole},
+    gossip::{ClusterSecret, ClusterSecrets, NodeRole},
     link::{NodeTls, NodeTlsFiles},
 };
 use credentials::SharedSecret;
@@ -15,13 +15,8 @@ use store::{
     scylla::{LEASE_DURATION, LeaseMark, ScyllaStore},
 };
 use tokio::time::{Instant, sleep, timeout_at};
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use crate::{
-    config::{self, Config},
-    settings,
-    stores::OpenStore,
-};
+use crate::{cluster_view::own_load, config, context::NodeContext, settings, stores::OpenStore};
 
 /// Between two checks whether all rooms were handed over.
 const DRAIN_POLL: Duration = Duration::from_millis(10);
@@ -57,13 +52,8 @@ impl ClusterJoin {
     }
 
     /// Joins the cluster. Also gives the certificate of its links.
-    pub(crate) async fn join(
-        self,
-        config: &Config,
-        actors: &Actors,
-        clock: Arc<dyn Clock>,
-        random: Arc<dyn SecureRandom>,
-    ) -> Result<(Cluster, NodeTls)> {
+    pub(crate) async fn join(self, node: &NodeContext, actors: &Actors) -> Result<(Cluster, NodeTls)> {
+        let NodeContext { config, clock, random, .. } = node;
         let own = &config.cluster;
         let tls = tls(own, self.name.id())?;
         let roles = own.roles.iter().map(|role| match role {
@@ -84,36 +74,29 @@ impl ClusterJoin {
             zone: Some(own.zone.clone()).filter(|zone| !zone.is_empty()),
             build: env!("CARGO_PKG_VERSION").to_owned(),
             tls: tls.clone(),
-            clock,
-            random,
+            clock: clock.clone(),
+            random: random.clone(),
             name: self.name,
         };
         let (rooms, users) = (actors.rooms.clone(), actors.users.clone());
-        let busy = Box::new(move || NodeLoad {
-            sessions: users.sockets() as u64,
-            users: users.homed() as u64,
-            rooms: rooms.active() as u64,
-            busy: 0,
-        });
+        let busy = Box::new(move || own_load(&rooms, &users));
         let inbound = Arc::new(actors.inbound.clone());
         let joined = Cluster::join(cluster, self.peering, inbound, busy).await;
         Ok((joined.context("can't join the cluster")?, tls))
     }
 }
 
-/// Claims the keyspace for this server's cluster, and renews the claim while the server runs.
+/// Claims the keyspace for this server's cluster. Returns the task that renews the claim; `None` outside a cluster.
 ///
 /// # Errors
 /// When another cluster uses the keyspace: the servers of both would keep claiming each other's rooms.
 pub(crate) async fn claim_keyspace(
     config: &config::ClusterConfig,
     opened: &OpenStore,
-    tasks: &TaskTracker,
-    stop: &CancellationToken,
-) -> Result<()> {
-    let OpenStore::Scylla(store) = opened else { return Ok(()) };
+) -> Result<Option<impl Future<Output = ()> + use<>>> {
+    let OpenStore::Scylla(store) = opened else { return Ok(None) };
     if !config.enabled {
-        return Ok(());
+        return Ok(None);
     }
     let ClusterSecrets { current, also } = secrets(config)?;
     let mark_of = |secret: ClusterSecret| LeaseMark {
@@ -128,25 +111,25 @@ pub(crate) async fn claim_keyspace(
             LEASE_DURATION.as_secs()
         );
     }
-    let store = Arc::clone(store);
-    tasks.spawn(stop.clone().run_until_cancelled_owned(async move {
-        loop {
-            sleep(LEASE_DURATION / 3).await;
-            match store.acquire_lease(mark, also).await {
-                Ok(true) => {}
-                Ok(false) => {
-                    tracing::error!(
-                        "servers with another cluster.secret_file or cluster.id now use this keyspace"
-                    );
-                }
-                Err(error @ StoreError::Invalid(_)) => {
-                    tracing::error!(%error, "this server can overwrite what others store");
-                }
-                Err(error) => tracing::warn!(%error, "can't renew this cluster's claim on the keyspace"),
+    Ok(Some(renew_claim(Arc::clone(store), mark, also)))
+}
+
+async fn renew_claim(store: Arc<ScyllaStore>, mark: LeaseMark, also: Option<LeaseMark>) {
+    loop {
+        sleep(LEASE_DURATION / 3).await;
+        match store.acquire_lease(mark, also).await {
+            Ok(true) => {}
+            Ok(false) => {
+                tracing::error!(
+                    "servers with another cluster.secret_file or cluster.id now use this keyspace"
+                );
             }
+            Err(error @ StoreError::Invalid(_)) => {
+                tracing::error!(%error, "this server can overwrite what others store");
+            }
+            Err(error) => tracing::warn!(%error, "can't renew this cluster's claim on the keyspace"),
         }
-    }));
-    Ok(())
+    }
 }
 
 /// Whether the keyspace could be claimed; repeats requests that fail.

@@ -70,14 +70,8 @@ pub(crate) enum HomeNode {
 
 impl ClusterView {
     pub(crate) fn snapshot(&self) -> ClusterSnapshot {
-        let own = NodeLoad {
-            sessions: self.users.sockets() as u64,
-            users: self.users.homed() as u64,
-            rooms: self.rooms.active() as u64,
-            busy: 0,
-        };
         ClusterSnapshot {
-            own,
+            own: own_load(&self.rooms, &self.users),
             public: self.public.clone(),
             is_stopping: self.stop.is_cancelled(),
             others: self.cluster.as_ref().map(ClusterStatus::of),
@@ -98,6 +92,16 @@ impl ClusterView {
             Some(name) => HomeNode::Node { is_me: name == cluster.view().me, name },
             None => HomeNode::Unknown,
         }
+    }
+}
+
+/// The load of this server now.
+pub(crate) fn own_load(rooms: &Rooms, users: &Users) -> NodeLoad {
+    NodeLoad {
+        sessions: users.sockets() as u64,
+        users: users.homed() as u64,
+        rooms: rooms.active() as u64,
+        busy: 0,
     }
 }
 

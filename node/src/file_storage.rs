@@ -2,95 +2,94 @@
 
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
-use actors::{Clock, Rooms, SecureRandom};
+use actors::Rooms;
 use anyhow::{Context, Result};
 use files::{FileStorage, ProcessingOptions, S3Options, ScannerAddress, StorageOptions};
 use gateway::{
     auth::{Auth, ServerKeyError},
     file_service::{FileAccess, FileParts, FileService, FileSettings},
 };
-use store::{Store, notifications::FILES_KEY};
+use store::notifications::FILES_KEY;
 use tokio::time::sleep;
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use crate::config::{Config, FileStore, FilesConfig, S3Config};
+use crate::{
+    config::{Config, FileStore, FilesConfig, S3Config},
+    context::NodeContext,
+};
 
 /// Between two attempts to reach the storage.
 const RETRY: Duration = Duration::from_secs(10);
 const MIB: u64 = 1024 * 1024;
 
-/// What files need of the rest of the server.
-pub(crate) struct FileEnvironment {
-    pub(crate) store: Arc<dyn Store>,
-    pub(crate) rooms: Rooms,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) random: Arc<dyn SecureRandom>,
-    pub(crate) tasks: TaskTracker,
-    pub(crate) stop: CancellationToken,
-}
-
-impl FileEnvironment {
-    /// Starts files, unless the configuration switches them off. While their storage can't be reached, the server works without
-    /// them.
-    ///
-    /// # Errors
-    /// When the settings can't work, or the database is unavailable.
-    pub(crate) async fn start(self, config: &Config, auth: &Auth) -> Result<FileAccess> {
-        let Some(storage) = storage_options(config)? else {
-            if config.file_store() == (FileStore::Off { because_shared: true }) {
-                tracing::warn!(
-                    "nobody can upload files: set files.store to \"s3\", which all servers share, or to \"off\""
-                );
-            }
-            return Ok(FileAccess::off());
-        };
-        let create = || [self.random.bits().to_be_bytes(), self.random.bits().to_be_bytes()].concat();
-        let key = match auth.server_key(FILES_KEY, create).await {
-            Ok(key) => key,
-            Err(error @ ServerKeyError::Sealed(_)) => {
-                tracing::error!(%error, "nobody can upload or open files");
-                return Ok(FileAccess::off());
-            }
-            Err(error) => return Err(error.into()),
-        };
-        let key = key.try_into().ok().context("the key \"files\" in the database does not have 32 bytes")?;
-        let processing = processing_options(&config.files);
-        let settings = file_settings(&config.files, &storage, &processing);
-        let access = FileAccess::pending();
-        match FileStorage::open(storage.clone(), processing.clone()).await {
-            Ok(storage) => self.open(&access, storage, key, settings),
-            Err(error) if error.is_temporary() => {
-                tracing::error!(%error, "nobody can upload or open files: trying again every 10 seconds");
-                let opening = access.clone();
-                let (tasks, stop) = (self.tasks.clone(), self.stop.clone());
-                tasks.spawn(stop.run_until_cancelled_owned(async move {
-                    let storage = loop {
-                        sleep(RETRY).await;
-                        if let Ok(storage) = FileStorage::open(storage.clone(), processing.clone()).await {
-                            break storage;
-                        }
-                    };
-                    tracing::info!("files can be uploaded and opened now");
-                    self.open(&opening, storage, key, settings);
-                }));
-            }
-            Err(error) => return Err(error).context("can't open the storage for files"),
-        }
-        Ok(access)
-    }
-
-    fn open(self, access: &FileAccess, storage: FileStorage, key: [u8; 32], settings: FileSettings) {
-        if storage.keeps_deleted_files() {
+/// Starts files, unless the configuration switches them off. While their storage can't be reached, the server works without
+/// them.
+///
+/// # Errors
+/// When the settings can't work, or the database is unavailable.
+pub(crate) async fn start(node: &NodeContext, auth: &Auth, rooms: &Rooms) -> Result<FileAccess> {
+    let config = &node.config;
+    let Some(storage) = storage_options(config)? else {
+        if config.file_store() == (FileStore::Off { because_shared: true }) {
             tracing::warn!(
-                "the bucket has versioning: deleted and erased files stay in it, unless a lifecycle rule removes noncurrent versions"
+                "nobody can upload files: set files.store to \"s3\", which all servers share, or to \"off\""
             );
         }
-        let Self { store, rooms, clock, random, tasks, stop } = self;
-        let parts = FileParts { store, storage, rooms, clock, random, tasks: tasks.clone(), key, settings };
-        let service = FileService::new(parts);
-        tasks.spawn(Arc::clone(&service).remove_unused(stop));
-        access.open(service);
+        return Ok(FileAccess::off());
+    };
+    let create = || [node.random.bits().to_be_bytes(), node.random.bits().to_be_bytes()].concat();
+    let key = match auth.server_key(FILES_KEY, create).await {
+        Ok(key) => key,
+        Err(error @ ServerKeyError::Sealed(_)) => {
+            tracing::error!(%error, "nobody can upload or open files");
+            return Ok(FileAccess::off());
+        }
+        Err(error) => return Err(error.into()),
+    };
+    let key = key.try_into().ok().context("the key \"files\" in the database does not have 32 bytes")?;
+    let processing = processing_options(&config.files);
+    let settings = file_settings(&config.files, &storage, &processing);
+    let access = FileAccess::pending();
+    let open = {
+        let (node, rooms, access) = (node.clone(), rooms.clone(), access.clone());
+        move |storage| access.open(start_service(node, rooms, storage, key, settings))
+    };
+    match FileStorage::open(storage.clone(), processing.clone()).await {
+        Ok(storage) => open(storage),
+        Err(error) if error.is_temporary() => {
+            tracing::error!(%error, "nobody can upload or open files: trying again every 10 seconds");
+            node.spawn_until_stop(async move {
+                let storage = loop {
+                    sleep(RETRY).await;
+                    if let Ok(storage) = FileStorage::open(storage.clone(), processing.clone()).await {
+                        break storage;
+                    }
+                };
+                tracing::info!("files can be uploaded and opened now");
+                open(storage);
+            });
+        }
+        Err(error) => return Err(error).context("can't open the storage for files"),
     }
+    Ok(access)
+}
+
+fn start_service(
+    node: NodeContext,
+    rooms: Rooms,
+    storage: FileStorage,
+    key: [u8; 32],
+    settings: FileSettings,
+) -> Arc<FileService> {
+    if storage.keeps_deleted_files() {
+        tracing::warn!(
+            "the bucket has versioning: deleted and erased files stay in it, unless a lifecycle rule removes noncurrent versions"
+        );
+    }
+    let NodeContext { store, clock, random, tasks, stop, .. } = node;
+    let parts = FileParts { store, storage, rooms, clock, random, tasks: tasks.clone(), key, settings };
+    let service = FileService::new(parts);
+    tasks.spawn(Arc::clone(&service).remove_unused(stop));
+    service
 }
 
 /// Opens the storage alone, to copy from it or to it.

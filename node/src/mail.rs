@@ -20,11 +20,12 @@ use tokio::{
     sync::mpsc,
     time::{Instant, sleep, sleep_until, timeout},
 };
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use tokio_util::sync::CancellationToken;
 
 use self::smtp::MailServer;
 use crate::{
     config::{Config, Sender},
+    context::NodeContext,
     settings,
 };
 
@@ -38,13 +39,8 @@ const LAST_SENDS: Duration = Duration::from_secs(3);
 ///
 /// # Errors
 /// When a file of the configuration can't be read.
-pub(crate) fn start(
-    config: &Config,
-    clock: Arc<dyn Clock>,
-    random: Arc<dyn SecureRandom>,
-    tasks: &TaskTracker,
-    stop: &CancellationToken,
-) -> Result<Option<Mailer>> {
+pub(crate) fn start(node: &NodeContext) -> Result<Option<Mailer>> {
+    let NodeContext { config, clock, random, tasks, stop, .. } = node;
     if config.mail.server.is_empty() {
         return Ok(None);
     }
@@ -54,8 +50,8 @@ pub(crate) fn start(
         smtp: MailServer::new(&config.mail, &public_url, mailer.takes_utf8().clone())?,
         sender: config.mail.sender()?,
         counters: mailer.counters().clone(),
-        clock,
-        random,
+        clock: clock.clone(),
+        random: random.clone(),
     };
     tasks.spawn(client.run(mails, stop.clone()));
     Ok(Some(mailer))

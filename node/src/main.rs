@@ -4,8 +4,8 @@
 //!
 //! * `cli`: the commands;
 //! * `config`: the configuration, `preflight`: its check before a start, and `settings`: the same as options of the other crates;
-//! * `serve`: starts and stops a server, `stores`: opens its database, `open_files`: raises their limit, and
-//!   `service_manager`: tells systemd; `signals`: stop and reload;
+//! * `serve`: starts and stops a server, `context`: what its parts start with, `stores`: opens its database, `open_files`: raises
+//!   their limit, and `service_manager`: tells systemd; `signals`: stop and reload;
 //! * `cluster_join`: joins the cluster, `cluster_database`: tells it whether the database responds, `cluster_view`: its state for
 //!   operators and metrics, and `advice`: which server clients should use;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
@@ -23,6 +23,7 @@ mod cluster_database;
 mod cluster_join;
 mod cluster_view;
 mod config;
+mod context;
 mod environment;
 mod erased_names;
 mod file_storage;

@@ -6,30 +6,21 @@ use actors::Rooms;
 use anyhow::{Context, Result};
 use gateway::rest::MessageSearch;
 use search::{EmbeddedIndex, Finder, Indexer, MessageIndex, OpenSearchIndex, OpenSearchOptions};
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
-use crate::{
-    config::{Config, OpenSearchConfig},
-    stores::OpenStore,
-};
+use crate::{config::OpenSearchConfig, context::NodeContext, stores::OpenStore};
 
 /// Opens the index and begins to fill it. `None` if the configuration switches search off, or there is no index for this
 /// database. If an index fails, the server works without search.
 ///
 /// # Errors
 /// When the configuration of OpenSearch can't be used.
-pub(crate) fn start(
-    config: &Config,
-    opened: &OpenStore,
-    rooms: &Rooms,
-    (tasks, stop): (&TaskTracker, &CancellationToken),
-) -> Result<Option<MessageSearch>> {
+pub(crate) fn start(node: &NodeContext, rooms: &Rooms) -> Result<Option<MessageSearch>> {
+    let NodeContext { config, opened, store, tasks, stop, .. } = node;
     if !config.search.enabled {
         // It would keep words that are deleted or erased meanwhile.
         search::embedded::remove(&config.store.folder);
         return Ok(None);
     }
-    let store = opened.store();
     let index: Arc<dyn MessageIndex> = match opened {
         OpenStore::Sqlite(_) => match EmbeddedIndex::open(&config.store.folder, store.incarnation_offset()) {
             Ok(index) => Arc::new(index),
@@ -43,9 +34,9 @@ pub(crate) fn start(
     };
     let owned = rooms.clone();
     let (indexer, handle) =
-        Indexer::new(Arc::clone(&store), Arc::clone(&index), Arc::new(move |room| owned.is_local(room)));
+        Indexer::new(store.clone(), index.clone(), Arc::new(move |room| owned.is_local(room)));
     tasks.spawn(indexer.run(rooms.changed_rooms(), stop.clone()));
-    Ok(Some(MessageSearch { finder: Finder::new(store, index), indexer: handle }))
+    Ok(Some(MessageSearch { finder: Finder::new(store.clone(), index), indexer: handle }))
 }
 
 pub(crate) fn opensearch(config: &OpenSearchConfig) -> Result<OpenSearchIndex> {

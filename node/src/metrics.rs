@@ -21,116 +21,73 @@ mod text;
 use std::{sync::Arc, time::Duration};
 
 use ::gateway::{Meter, auth::Auth, file_service::FileAccess, mail::MailCounters};
-use actors::{Clock, Rooms};
+use actors::Clock;
 use push::Notifier;
 use telemetry::{
-    LogThrottle, Tracer,
+    LogThrottle,
     metrics::{ExportError, Exporter, Family, Period},
 };
 use tokio::{
-    runtime::Handle,
+    runtime::RuntimeMetrics,
     time::{sleep, timeout},
 };
-use tokio_util::sync::CancellationToken;
 
-use self::memory::MemoryUsers;
 pub(crate) use self::{certificates::CertificateFile, disks::Disks};
-use crate::{cluster_view::ClusterSnapshot, stores::OpenStore};
+use crate::{cluster_view::ClusterView, context::NodeContext};
 
 /// Time limit for the last export when the server stops. Short, because rooms and clients need the time.
 const LAST_EXPORT: Duration = Duration::from_secs(1);
 
-/// All metrics of a server.
-pub(crate) struct Metrics(Vec<Source>);
-
-/// Reads the metrics of one subject.
-type Source = Box<dyn Fn() -> Vec<Family> + Send + Sync>;
-
 /// The parts of the server that have metrics.
-pub(crate) struct MetricSources {
-    pub(crate) gateway: Meter,
-    pub(crate) clock: Arc<dyn Clock>,
+pub(crate) struct Metrics {
+    pub(crate) node: NodeContext,
+    pub(crate) meter: Meter,
     pub(crate) auth: Arc<Auth>,
     pub(crate) mail: Arc<MailCounters>,
     pub(crate) files: FileAccess,
-    pub(crate) rooms: Rooms,
     pub(crate) notifier: Option<Arc<Notifier>>,
-    pub(crate) store: OpenStore,
+    pub(crate) cluster: ClusterView,
+    pub(crate) runtime: RuntimeMetrics,
     pub(crate) disks: Disks,
     pub(crate) repeats: LogThrottle,
-    pub(crate) tracer: Tracer,
-    pub(crate) take_snapshot: TakeSnapshot,
     pub(crate) certificates: Vec<CertificateFile>,
 }
-
-/// Gives the current state of this server and its cluster.
-pub(crate) type TakeSnapshot = Box<dyn Fn() -> ClusterSnapshot + Send + Sync>;
 
 impl Metrics {
     /// Content type of [`Self::text`].
     pub(crate) const CONTENT_TYPE: &str = prometheus_client::encoding::prometheus_text::CONTENT_TYPE;
 
-    /// Must be called within the runtime whose metrics it exports.
-    pub(crate) fn new(parts: MetricSources) -> Self {
-        let MetricSources {
-            gateway: meter,
-            clock,
-            auth,
-            mail,
-            files: file_access,
-            rooms,
-            notifier,
-            store,
-            disks,
-            repeats,
-            tracer,
-            take_snapshot,
-            certificates,
-        } = parts;
-        let runtime = Handle::current().metrics();
-        let memory = MemoryUsers { meter: meter.clone(), rooms: rooms.clone(), store: store.clone() };
-        Self(vec![
-            Box::new(|| vec![process::build()]),
-            Box::new(move || vec![process::clock(clock.trusted_now().is_some())]),
-            Box::new(move || gateway::read(&meter.counters, meter.unsent())),
-            Box::new(move || vec![gateway::proofs(auth.events())]),
-            Box::new(move || mail::read(&mail)),
-            Box::new(move || file_access.get().map_or_else(Vec::new, |files| files::read(files.counters()))),
-            Box::new(move || rooms::read(rooms.counters(), rooms.waiting())),
-            Box::new(move || {
-                notifier
-                    .as_ref()
-                    .map_or_else(Vec::new, |one| notifications::read(one.counters(), one.under_way()))
-            }),
-            Box::new(move || store::read(&store)),
-            Box::new(move || cluster::read(&take_snapshot())),
-            Box::new(move || vec![certificates::read(&certificates)]),
-            Box::new(move || {
-                let counts = repeats.counts();
-                vec![process::errors(&counts), process::problems(counts), process::dropped_lines()]
-            }),
-            Box::new(move || vec![process::spans(tracer.export_counts())]),
-            Box::new(move || process::runtime(&runtime)),
-            Box::new(process::read),
-            Box::new(move || vec![memory.read()]),
-            Box::new(memory::limit),
-            Box::new(move || disks.read()),
-        ])
-    }
-
     /// Reads all metrics.
     pub(crate) fn read(&self) -> Vec<Family> {
-        self.0.iter().flat_map(|source| source()).collect()
+        let Self { node, meter, notifier, .. } = self;
+        let (rooms, problems) = (&self.cluster.rooms, self.repeats.counts());
+        let subjects = [
+            vec![process::build(), process::clock(node.clock.trusted_now().is_some())],
+            gateway::read(&meter.counters, meter.unsent()),
+            vec![gateway::proofs(self.auth.events())],
+            mail::read(&self.mail),
+            self.files.get().map_or_else(Vec::new, |files| files::read(files.counters())),
+            rooms::read(rooms.counters(), rooms.waiting()),
+            notifier
+                .as_ref()
+                .map_or_else(Vec::new, |one| notifications::read(one.counters(), one.under_way())),
+            store::read(&node.opened),
+            cluster::read(&self.cluster.snapshot()),
+            vec![certificates::read(&self.certificates)],
+            vec![process::errors(&problems), process::problems(problems), process::dropped_lines()],
+            vec![process::spans(node.tracer.export_counts())],
+            process::runtime(&self.runtime),
+            process::read(),
+            vec![memory::read(meter, rooms, &node.opened)],
+            memory::limit(),
+            self.disks.read(),
+        ];
+        subjects.into_iter().flatten().collect()
     }
 
     /// Exports the metrics to a collector at this interval, and a last time when the server stops.
-    pub(crate) async fn export(
-        self: Arc<Self>,
-        mut exporter: Exporter,
-        clock: Arc<dyn Clock>,
-        every: Duration,
-        stop: CancellationToken,
-    ) {
+    pub(crate) async fn export(self: Arc<Self>, mut exporter: Exporter, every: Duration) {
+        let NodeContext { clock, stop, .. } = &self.node;
         let (since, mut is_away) = (clock.now(), false);
         loop {
             let is_over = stop.run_until_cancelled(sleep(every)).await.is_none();

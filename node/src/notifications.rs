@@ -2,15 +2,14 @@
 
 use std::sync::Arc;
 
-use actors::{Actors, Clock};
+use actors::Actors;
 use anyhow::{Context, Result};
 use gateway::auth::{Auth, ServerKeyError};
 use outbound::{GuardedClient, OutboundSettings};
 use push::{Notifier, NotifierSettings, VapidKey, WebPush};
-use store::{Store, notifications::PUSH_KEY};
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
+use store::notifications::PUSH_KEY;
 
-use crate::{config::Config, settings};
+use crate::{config::Config, context::NodeContext, settings};
 
 /// Running notifications.
 #[derive(Default)]
@@ -27,13 +26,8 @@ impl Notifications {
     ///
     /// # Errors
     /// When the configuration of outgoing requests is invalid, or the store is unavailable.
-    pub(crate) async fn start(
-        config: &Config,
-        auth: &Auth,
-        actors: &Actors,
-        (store, clock): (Arc<dyn Store>, Arc<dyn Clock>),
-        (tasks, stop): (&TaskTracker, &CancellationToken),
-    ) -> Result<Self> {
+    pub(crate) async fn start(node: &NodeContext, auth: &Auth, actors: &Actors) -> Result<Self> {
+        let NodeContext { config, store, clock, tasks, stop, .. } = node;
         if !config.push.enabled {
             return Ok(Self::default());
         }
@@ -48,7 +42,13 @@ impl Notifications {
         };
         let public_key = Some(key.public());
         let push = WebPush::new(client, key, contact(config));
-        let notifier = Notifier::new(store, actors.users.clone(), clock, push, NotifierSettings::default());
+        let notifier = Notifier::new(
+            store.clone(),
+            actors.users.clone(),
+            clock.clone(),
+            push,
+            NotifierSettings::default(),
+        );
         tasks.spawn(Arc::clone(&notifier).run(actors.rooms.clone(), stop.clone()));
         Ok(Self { public_key, notifier: Some(notifier) })
     }

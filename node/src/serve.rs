@@ -6,40 +6,41 @@ use std::{
     time::Duration,
 };
 
-use actors::{Actors, Environment};
+use actors::{Actors, Peers};
 use anyhow::{Context, Result};
 use cluster::Cluster;
 use gateway::{
-    Frames, Gateway, GatewayParts,
+    Gateway, GatewayParts,
     auth::Auth,
     digest::Digests,
-    rest::{Health, RestParts, RestSettings, router},
+    file_service::FileAccess,
+    mail::Mailer,
+    rest::{Health, MessageSearch, RestParts, RestSettings, router},
 };
 use telemetry::{LogThrottle, Tracer, metrics::Exporter, output};
 use tokio::{
+    runtime::Handle,
     signal::unix::SignalKind,
-    time::{Instant, sleep_until, timeout_at},
+    time::{Instant, sleep, sleep_until, timeout, timeout_at},
 };
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
-    admin::{server::AdminServer, service::AdminService, support::SupportSources, user_sockets},
+    admin::{server::AdminServer, service::AdminService, user_sockets},
     advice::ConnectAdvisor,
     cleanup,
     clock_check::ClockCheck,
     cluster_database,
     cluster_join::{self, ClusterJoin},
     cluster_view::ClusterView,
-    config::{self, Config},
-    environment::{SteadyClock, SystemRandom},
-    erased_names,
-    file_storage::FileEnvironment,
-    mail, message_search,
-    metrics::{Disks, MetricSources, Metrics},
+    config::{Config, Registration},
+    context::NodeContext,
+    erased_names, file_storage, mail, message_search,
+    metrics::{Disks, Metrics},
     notifications::Notifications,
     open_files,
     service_manager::ServiceManager,
-    settings, signals,
+    settings,
+    signals::{self, ReloadSignal, StopSignals},
     stores::OpenStore,
 };
 
@@ -72,164 +73,208 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
         _ = signals.next() => return Ok(()),
     };
     let _lock = opened.lock(&config)?;
-    let store = opened.store();
-    let (tasks, stop, leaving) = (TaskTracker::new(), CancellationToken::new(), CancellationToken::new());
-    cluster_join::claim_keyspace(&config.cluster, &opened, &tasks, &stop).await?;
-    tasks.spawn(stop.clone().run_until_cancelled_owned(opened.clone().watch_risks()));
-    let (clock, random) = (Arc::new(SteadyClock::start()), Arc::new(SystemRandom));
-    let clock_check = ClockCheck::new(store.clone(), clock.clone(), &config.cluster).await?;
+    let node = claim_database(config, opened, tracer).await?;
+    let clock_check = start_clock_check(&node).await?;
+    let join = ClusterJoin::new(&node.config.cluster, clock_check.started_at())?;
+    let mut server = Server::start_services(node, join.as_ref().map(ClusterJoin::peers)).await?;
+    let gateway = server.start_gateway().await?;
+    server.join_cluster(join, &gateway, reload).await?;
+    server.start_digests();
+    let metrics = server.start_metrics(&gateway, repeats)?;
+    server.open_admin(metrics, clock_check).await?;
+    server.start_maintenance(repeats).await;
+    let stop_delay = server.run(&gateway, &manager, &mut signals).await;
+    server.announce_stop(&manager);
+    tokio::select! {
+        () = server.stop(gateway, stop_delay) => tracing::info!("stopped"),
+        _ = signals.next() => tracing::warn!("another signal: ending at once"),
+    }
+    Ok(())
+}
+
+/// Keeps other clusters out of the database, and watches its settings.
+async fn claim_database(config: Config, opened: OpenStore, tracer: Tracer) -> Result<NodeContext> {
+    let renewal = cluster_join::claim_keyspace(&config.cluster, &opened).await?;
+    let node = NodeContext::new(config, opened, tracer);
+    if let Some(renewal) = renewal {
+        node.spawn_until_stop(renewal);
+    }
+    node.spawn_until_stop(node.opened.clone().watch_risks());
+    Ok(node)
+}
+
+async fn start_clock_check(node: &NodeContext) -> Result<Arc<ClockCheck>> {
+    let clock_check = ClockCheck::new(node.store.clone(), node.clock.clone(), &node.config.cluster).await?;
     clock_check.check().await;
-    tasks.spawn(stop.clone().run_until_cancelled_owned(clock_check.clone().run()));
-    let join = ClusterJoin::new(&config.cluster, clock_check.started_at())?;
-    let environment = Environment {
-        clock: clock.clone(),
-        random: random.clone(),
-        store: store.clone(),
-        encode: Arc::new(Frames),
-        peers: join.as_ref().map(ClusterJoin::peers),
-        tracer: tracer.clone(),
-        settings: Arc::new(settings::actors(&config)),
-    };
-    let actors = Actors::start(environment).await.context("can't start the actors")?;
-    let (rooms, users) = (actors.rooms.clone(), actors.users.clone());
-    let auth = Auth::start(store.clone(), clock.clone(), random.clone(), settings::auth(&config)?).await?;
-    let auth = Arc::new(auth);
-    let environment = (store.clone(), clock.clone() as _);
-    let notifications = Notifications::start(&config, &auth, &actors, environment, (&tasks, &stop)).await?;
-    let environment = FileEnvironment {
-        store: store.clone(),
-        rooms: rooms.clone(),
-        clock: clock.clone(),
-        random: random.clone(),
-        tasks: tasks.clone(),
-        stop: stop.clone(),
-    };
-    let files = environment.start(&config, &auth).await?;
-    let health = Health::default();
-    let mailer = mail::start(&config, clock.clone(), random.clone(), &tasks, &stop)?;
-    let advisor = ConnectAdvisor::new(clock.clone(), random.clone(), leaving.clone());
-    let search = message_search::start(&config, &opened, &rooms, (&tasks, &stop))?;
-    let rest = RestParts {
-        store: store.clone(),
-        rooms: rooms.clone(),
-        users: users.clone(),
-        auth: auth.clone(),
-        mailer: mailer.clone(),
-        files: files.clone(),
-        search: search.clone(),
-        clock: clock.clone(),
-        random: random.clone(),
-        health: health.clone(),
-        advise: advisor.advise(),
-        sockets: advisor.sockets(),
-        tracer: tracer.clone(),
-        tasks: tasks.clone(),
-        settings: RestSettings { push_key: notifications.public_key, ..settings::rest(&config) },
-    };
-    let gateway = GatewayParts {
-        rooms: rooms.clone(),
-        users: users.clone(),
-        identifier: auth.clone(),
-        router: router(rest),
-        clock: clock.clone(),
-        random: random.clone(),
-        tracer: tracer.clone(),
-        settings: settings::sockets(&config)?,
-    };
-    let gateway = Gateway::start(gateway).await?;
-    let socket_reports = gateway.meter().reports();
-    user_sockets::answer_other_servers(&users, &socket_reports);
-    let joined = match join {
-        Some(join) => Some(join.join(&config, &actors, clock.clone(), random.clone()).await?),
-        None => None,
-    };
-    let (cluster, link_tls) = joined.unzip();
-    let reloading = reload.run(gateway.reload_certificate(), link_tls, auth.clone());
-    tasks.spawn(stop.clone().run_until_cancelled_owned(reloading));
-    cluster.iter().for_each(|cluster| advisor.open(cluster));
-    if let (Some(cluster), OpenStore::Scylla(store)) = (&cluster, &opened) {
-        let watch = cluster_database::watch(store.clone(), cluster.clone(), random.clone());
-        tasks.spawn(stop.clone().run_until_cancelled_owned(watch));
+    node.spawn_until_stop(clock_check.clone().run());
+    Ok(clock_check)
+}
+
+/// The parts of a server behind its gateway.
+struct Server {
+    node: NodeContext,
+    actors: Actors,
+    auth: Arc<Auth>,
+    notifications: Notifications,
+    files: FileAccess,
+    mailer: Option<Mailer>,
+    search: Option<MessageSearch>,
+    advisor: Arc<ConnectAdvisor>,
+    health: Health,
+    /// `None` outside a cluster, and before [`Self::join_cluster`].
+    cluster: Option<Cluster>,
+}
+
+impl Server {
+    /// Starts everything that requests need.
+    async fn start_services(node: NodeContext, peers: Option<Arc<dyn Peers>>) -> Result<Self> {
+        let actors = node.start_actors(peers).await?;
+        let auth = node.start_auth().await?;
+        let notifications = Notifications::start(&node, &auth, &actors).await?;
+        let files = file_storage::start(&node, &auth, &actors.rooms).await?;
+        let mailer = mail::start(&node)?;
+        let search = message_search::start(&node, &actors.rooms)?;
+        let (advisor, health) = (ConnectAdvisor::new(&node), Health::default());
+        Ok(Self { node, actors, auth, notifications, files, mailer, search, advisor, health, cluster: None })
     }
-    let view = ClusterView {
-        rooms: rooms.clone(),
-        users,
-        socket_reports,
-        cluster: cluster.clone(),
-        public: settings::public_url(&config.listen),
-        stop: leaving.clone(),
-    };
-    let snapshots = view.clone();
-    let interval = settings::rest(&config).digest_interval;
-    if let Some(mailer) = mailer.clone().filter(|_| interval > 0) {
-        let (store, clock, public_url) = (store.clone(), clock.clone(), settings::public_url(&config.listen));
-        tasks.spawn(Digests { store, clock, mailer, public_url, interval }.run(stop.clone()));
+
+    /// Listens for clients.
+    async fn start_gateway(&self) -> Result<Gateway> {
+        let NodeContext { config, store, clock, random, tracer, tasks, .. } = self.node.clone();
+        let (rooms, users) = (self.actors.rooms.clone(), self.actors.users.clone());
+        let push_key = self.notifications.public_key.clone();
+        let router = router(RestParts {
+            store,
+            rooms: rooms.clone(),
+            users: users.clone(),
+            auth: self.auth.clone(),
+            mailer: self.mailer.clone(),
+            files: self.files.clone(),
+            search: self.search.clone(),
+            clock: clock.clone(),
+            random: random.clone(),
+            health: self.health.clone(),
+            advise: self.advisor.advise(),
+            sockets: self.advisor.sockets(),
+            tracer: tracer.clone(),
+            tasks,
+            settings: RestSettings { push_key, ..settings::rest(&config) },
+        });
+        let (identifier, settings) = (self.auth.clone(), settings::sockets(&config)?);
+        let parts = GatewayParts { rooms, users, identifier, router, clock, random, tracer, settings };
+        Ok(Gateway::start(parts).await?)
     }
-    let parts = MetricSources {
-        gateway: gateway.meter(),
-        clock: clock.clone(),
-        auth: auth.clone(),
-        files: files.clone(),
-        mail: mailer.map(|mailer| mailer.counters().clone()).unwrap_or_default(),
-        rooms: rooms.clone(),
-        notifier: notifications.notifier,
-        store: opened.clone(),
-        disks: Disks::watch(&config).context("can't watch the disk space")?,
-        repeats: repeats.clone(),
-        tracer,
-        take_snapshot: Box::new(move || snapshots.snapshot()),
-        certificates: settings::certificates(&config)?,
-    };
-    let metrics = Arc::new(Metrics::new(parts));
-    if let Some(destination) = &config.telemetry.metrics {
-        let collector = settings::collector(&config, destination)?;
-        let every = Duration::from_secs(config.telemetry.metrics_s.into());
-        let exporter = Exporter::new(collector).context("can't export metrics to telemetry.endpoint")?;
-        tasks.spawn(metrics.clone().export(exporter, clock.clone(), every, stop.clone()));
+
+    /// Joins the cluster, if there is one. From then on all certificates are loaded, and SIGHUP reloads them.
+    async fn join_cluster(
+        &mut self,
+        join: Option<ClusterJoin>,
+        gateway: &Gateway,
+        reload: ReloadSignal,
+    ) -> Result<()> {
+        let node = &self.node;
+        user_sockets::answer_other_servers(&self.actors.users, &gateway.meter().reports());
+        let joined = match join {
+            Some(join) => Some(join.join(node, &self.actors).await?),
+            None => None,
+        };
+        let (cluster, link_tls) = joined.unzip();
+        node.spawn_until_stop(reload.run(gateway.reload_certificate(), link_tls, self.auth.clone()));
+        cluster.iter().for_each(|cluster| self.advisor.open(cluster));
+        if let (Some(cluster), OpenStore::Scylla(store)) = (&cluster, &node.opened) {
+            node.spawn_until_stop(cluster_database::watch(
+                store.clone(),
+                cluster.clone(),
+                node.random.clone(),
+            ));
+        }
+        self.cluster = cluster;
+        Ok(())
     }
-    let service = AdminService {
-        store: store.clone(),
-        auth,
-        clock: clock.clone(),
-        clock_check,
-        retention: settings::actors(&config).retention,
-        random,
-        rooms: rooms.clone(),
-        files: files.clone(),
-        search: search.map(|search| search.indexer),
-        public_url: settings::public_url(&config.listen),
-        registration: settings::registration(config.auth.registration),
-        cluster: Some(view),
-        support: Some(Arc::new(SupportSources {
-            configuration: config.chosen.clone(),
-            metrics: metrics.clone(),
+
+    /// Starts the mails about unread messages, if they are configured.
+    fn start_digests(&self) {
+        let NodeContext { config, store, clock, tasks, stop, .. } = self.node.clone();
+        let RestSettings { public_url, digest_interval: interval, .. } = settings::rest(&config);
+        if let Some(mailer) = self.mailer.clone().filter(|_| interval > 0) {
+            tasks.spawn(Digests { store, clock, mailer, public_url, interval }.run(stop));
+        }
+    }
+
+    /// Collects the sources of metrics, and exports them if a collector is configured.
+    fn start_metrics(&self, gateway: &Gateway, repeats: &LogThrottle) -> Result<Arc<Metrics>> {
+        let NodeContext { config, tasks, leaving, .. } = &self.node;
+        let cluster = ClusterView {
+            rooms: self.actors.rooms.clone(),
+            users: self.actors.users.clone(),
+            socket_reports: gateway.meter().reports(),
+            cluster: self.cluster.clone(),
+            public: settings::public_url(&config.listen),
+            stop: leaving.clone(),
+        };
+        let metrics = Arc::new(Metrics {
+            node: self.node.clone(),
+            meter: gateway.meter(),
+            auth: self.auth.clone(),
+            mail: self.mailer.as_ref().map(|mailer| mailer.counters().clone()).unwrap_or_default(),
+            files: self.files.clone(),
+            notifier: self.notifications.notifier.clone(),
+            cluster,
+            runtime: Handle::current().metrics(),
+            disks: Disks::watch(config).context("can't watch the disk space")?,
             repeats: repeats.clone(),
-        })),
-    };
-    let admin =
-        AdminServer { service, metrics, health: health.clone(), tasks: tasks.clone(), stop: stop.clone() };
-    open_admin(&admin, &config).await?;
-    tasks.spawn(log_repeats(repeats.clone(), stop.clone()));
-    let cleanup = cleanup::run(
-        store.clone(),
-        clock.clone(),
-        config.retention.activity_days.into(),
-        config.store.folder.clone(),
-    );
-    tasks.spawn(stop.clone().run_until_cancelled_owned(cleanup));
-    let erasing = erased_names::run(store.clone(), rooms.clone());
-    let erasing = tasks.spawn(leaving.clone().run_until_cancelled_owned(erasing));
-    // It goes on in the background if it takes longer.
-    let _ = tokio::time::timeout(erased_names::HEAD_START, erasing).await;
-    log_registration(config.auth.registration);
-    health.set_started(true);
-    // A server that can't join its cluster never gets ready, and still stops on a signal.
-    let is_ready = tokio::select! {
-        () = keep_ready(cluster.clone(), &health, &tasks, &leaving, gateway.send_away()) => true,
-        _ = signals.next() => false,
-    };
-    let mut stop_delay = Duration::ZERO;
-    if is_ready {
+            certificates: settings::certificates(config)?,
+        });
+        if let Some(destination) = &config.telemetry.metrics {
+            let collector = settings::collector(config, destination)?;
+            let every = Duration::from_secs(config.telemetry.metrics_s.into());
+            let exporter = Exporter::new(collector).context("can't export metrics to telemetry.endpoint")?;
+            tasks.spawn(metrics.clone().export(exporter, every));
+        }
+        Ok(metrics)
+    }
+
+    /// Listens for operators.
+    async fn open_admin(&self, metrics: Arc<Metrics>, clock_check: Arc<ClockCheck>) -> Result<()> {
+        let NodeContext { config, tasks, stop, .. } = self.node.clone();
+        let (auth, rooms, files) = (self.auth.clone(), self.actors.rooms.clone(), self.files.clone());
+        let service = AdminService {
+            cluster: Some(metrics.cluster.clone()),
+            metrics: Some(metrics.clone()),
+            ..AdminService::new(&self.node, clock_check, auth, rooms, files, self.search.clone())
+        };
+        let admin = AdminServer { service, metrics, health: self.health.clone(), tasks, stop };
+        if let Some(path) = config.admin_socket() {
+            admin.serve_socket(&path)?;
+        }
+        if let Some(address) = config.admin.address() {
+            let address = admin.serve_tcp(address, &config.admin).await?;
+            tracing::info!(%address, "health checks and metrics");
+        }
+        Ok(())
+    }
+
+    /// Starts the summaries in the log, the deletion of old records, and the removal of erased names.
+    async fn start_maintenance(&self, repeats: &LogThrottle) {
+        let node = &self.node;
+        node.spawn_until_stop(log_repeats(repeats.clone()));
+        node.spawn_until_stop(cleanup::run(node.clone()));
+        let erasing = erased_names::run(node.store.clone(), self.actors.rooms.clone());
+        let erasing = node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(erasing));
+        // It goes on in the background if it takes longer.
+        let _ = timeout(erased_names::HEAD_START, erasing).await;
+    }
+
+    /// Gets ready, and serves until a signal or `rookery admin drain`. Returns how long load balancers need to notice the stop.
+    async fn run(&self, gateway: &Gateway, manager: &ServiceManager, signals: &mut StopSignals) -> Duration {
+        let NodeContext { config, leaving, .. } = &self.node;
+        log_registration(config.auth.registration);
+        self.health.set_started(true);
+        tokio::select! {
+            () = self.keep_ready(gateway.send_away()) => {}
+            // A server that can't join its cluster never gets ready, and still stops on a signal.
+            _ = signals.next() => return Duration::ZERO,
+        }
         tracing::info!(address = %gateway.local_addr(), folder = ?config.store.folder, "ready");
         output::stdout().print(&format!("Rookery is at {}/", settings::public_url(&config.listen)));
         manager.tell_ready();
@@ -238,20 +283,59 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
             () = leaving.cancelled() => false,
         };
         // SIGINT comes from Ctrl-C in a terminal: no load balancer needs the delay there.
-        if !is_interrupted {
-            stop_delay = Duration::from_secs(config.listen.stop_delay_s.into());
-        }
+        if is_interrupted { Duration::ZERO } else { Duration::from_secs(config.listen.stop_delay_s.into()) }
     }
-    leaving.cancel();
-    manager.tell_stopping();
-    tracing::info!("stopping: another signal ends this at once");
-    health.set_ready(false);
-    let stopping = async {
+
+    /// Reports this server as ready until it stops; in a cluster, only while the cluster considers it ready. Returns when the
+    /// server is ready for the first time, or stops.
+    async fn keep_ready(&self, send_away: impl Fn() + Send + Sync + 'static) {
+        let Some(cluster) = self.cluster.clone() else { return self.health.set_ready(true) };
+        let (first, was_ready) = tokio::sync::oneshot::channel::<()>();
+        let (health, leaving) = (self.health.clone(), self.node.leaving.clone());
+        self.node.tasks.spawn(async move {
+            let mut first = Some(first);
+            // When clients are told to reconnect, unless this server is ready again by then.
+            let mut disconnect_at = None;
+            loop {
+                let is_ready = cluster.is_ready();
+                health.set_ready(is_ready && !leaving.is_cancelled());
+                if is_ready {
+                    drop(first.take());
+                    disconnect_at = Some(Instant::now() + MAX_UNREADY);
+                } else if disconnect_at.take_if(|at| Instant::now() >= *at).is_some() {
+                    tracing::warn!(
+                        "this server has not been ready for some time: its clients are told to reconnect"
+                    );
+                    send_away();
+                }
+                tokio::select! {
+                    () = leaving.cancelled() => return health.set_ready(false),
+                    () = sleep(READY_POLL) => {}
+                }
+            }
+        });
+        // The task sends nothing: it drops the sender.
+        let _ = was_ready.await;
+    }
+
+    fn announce_stop(&self, manager: &ServiceManager) {
+        self.node.leaving.cancel();
+        manager.tell_stopping();
+        tracing::info!("stopping: another signal ends this at once");
+        self.health.set_ready(false);
+    }
+
+    /// Hands the rooms over and waits for the rest of `delay`. Then it ends connections, tasks and actors, leaves the cluster, and
+    /// closes the database.
+    async fn stop(self, gateway: Gateway, delay: Duration) {
+        let Self { node, actors, files, search, cluster, .. } = self;
+        // So that the index closes with the last task that uses it, and within the time limit.
+        drop(search);
         let begun = Instant::now();
         if let Some(cluster) = &cluster {
-            cluster_join::drain(cluster, &rooms, begun + ROOMS_STOP_TIMEOUT).await;
+            cluster_join::drain(cluster, &actors.rooms, begun + ROOMS_STOP_TIMEOUT).await;
         }
-        sleep_until(begun + stop_delay).await;
+        sleep_until(begun + delay).await;
         let deadline = Instant::now() + STOP_TIMEOUT;
         let close_files = async {
             if let Some(files) = files.get() {
@@ -260,97 +344,35 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
             }
         };
         tokio::join!(close_files, gateway.stop(CLIENTS_STOP_TIMEOUT));
-        stop.cancel();
-        tasks.close();
+        node.stop.cancel();
+        node.tasks.close();
         // Tasks that take longer are abandoned: what they were writing is not acknowledged.
-        let _ = timeout_at(deadline, tasks.wait()).await;
+        let _ = timeout_at(deadline, node.tasks.wait()).await;
         actors.stop(deadline.saturating_duration_since(Instant::now())).await;
         if let Some(cluster) = &cluster {
             cluster.leave().await;
         }
-        opened.close().await;
-    };
-    tokio::select! {
-        () = stopping => tracing::info!("stopped"),
-        _ = signals.next() => tracing::warn!("another signal: ending at once"),
+        node.opened.close().await;
     }
-    Ok(())
-}
-
-/// Reports this server as ready until it stops; in a cluster, only while the cluster considers it ready. Returns when the server
-/// is ready for the first time, or stops.
-async fn keep_ready(
-    cluster: Option<Cluster>,
-    health: &Health,
-    tasks: &TaskTracker,
-    leaving: &CancellationToken,
-    send_away: impl Fn() + Send + Sync + 'static,
-) {
-    let Some(cluster) = cluster else { return health.set_ready(true) };
-    let (first, was_ready) = tokio::sync::oneshot::channel::<()>();
-    let (health, leaving) = (health.clone(), leaving.clone());
-    tasks.spawn(async move {
-        let mut first = Some(first);
-        // When clients are told to reconnect, unless this server is ready again by then.
-        let mut disconnect_at = None;
-        loop {
-            let is_ready = cluster.is_ready();
-            health.set_ready(is_ready && !leaving.is_cancelled());
-            if is_ready {
-                drop(first.take());
-                disconnect_at = Some(Instant::now() + MAX_UNREADY);
-            } else if disconnect_at.take_if(|at| Instant::now() >= *at).is_some() {
-                tracing::warn!(
-                    "this server has not been ready for some time: its clients are told to reconnect"
-                );
-                send_away();
-            }
-            tokio::select! {
-                () = leaving.cancelled() => return health.set_ready(false),
-                () = tokio::time::sleep(READY_POLL) => {}
-            }
-        }
-    });
-    // The task sends nothing: it drops the sender.
-    let _ = was_ready.await;
 }
 
 /// Logs how often suppressed warnings and errors were repeated, and how many lines were dropped.
-async fn log_repeats(repeats: LogThrottle, stop: CancellationToken) {
-    while stop.run_until_cancelled(tokio::time::sleep(SUMMARY_INTERVAL)).await.is_some() {
+async fn log_repeats(repeats: LogThrottle) {
+    loop {
+        sleep(SUMMARY_INTERVAL).await;
         repeats.log_suppressed();
         output::log_dropped();
     }
 }
 
 /// Says who may create an account: many operators don't want the default.
-fn log_registration(registration: config::Registration) {
-    match registration {
-        config::Registration::Open => {
-            tracing::info!(
-                "auth.registration is \"open\": everybody who reaches this server can create an account"
-            );
-        }
-        config::Registration::Invited => {
-            tracing::info!(
-                "auth.registration is \"invited\": people need an invitation link to create an account"
-            );
-        }
-        config::Registration::Closed => {
-            tracing::info!("auth.registration is \"closed\": only administrators create accounts");
-        }
-    }
-}
-
-async fn open_admin(admin: &AdminServer, config: &Config) -> Result<()> {
-    if let Some(path) = config.admin_socket() {
-        admin.serve_socket(&path)?;
-    }
-    if let Some(address) = config.admin.address() {
-        let address = admin.serve_tcp(address, &config.admin).await?;
-        tracing::info!(%address, "health checks and metrics");
-    }
-    Ok(())
+fn log_registration(registration: Registration) {
+    let (value, meaning) = match registration {
+        Registration::Open => ("open", "everybody who reaches this server can create an account"),
+        Registration::Invited => ("invited", "people need an invitation link to create an account"),
+        Registration::Closed => ("closed", "only administrators create accounts"),
+    };
+    tracing::info!("auth.registration is {value:?}: {meaning}");
 }
 
 /// Replaces port 0 by a free port, because the cluster needs the final URL before the server listens. If another process takes

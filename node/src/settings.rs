@@ -200,14 +200,6 @@ fn host_of(url: &str) -> Option<String> {
     url.parse::<Uri>().ok()?.host().map(|host| host.trim_end_matches('.').to_ascii_lowercase())
 }
 
-pub(crate) fn registration(config: config::Registration) -> Registration {
-    match config {
-        config::Registration::Open => Registration::Open,
-        config::Registration::Invited => Registration::Invited,
-        config::Registration::Closed => Registration::Closed,
-    }
-}
-
 pub(crate) fn rest(config: &Config) -> RestSettings {
     let (listen, limits) = (&config.listen, &config.limits);
     RestSettings {
@@ -216,7 +208,11 @@ pub(crate) fn rest(config: &Config) -> RestSettings {
         files_url: Some(config.files.public_url.trim_end_matches('/').to_owned())
             .filter(|url| !url.is_empty()),
         secure_cookies: uses_https(listen),
-        registration: registration(config.auth.registration),
+        registration: match config.auth.registration {
+            config::Registration::Open => Registration::Open,
+            config::Registration::Invited => Registration::Invited,
+            config::Registration::Closed => Registration::Closed,
+        },
         administrators: config.admin.accounts.clone(),
         digest_interval: u64::from(config.mail.digest_hours) * 60 * 60_000,
         per_address: Rate {

@@ -3,20 +3,18 @@
 use std::{
     io::{BufRead, IsTerminal, Write, stdin, stdout},
     path::Path,
-    sync::Arc,
     time::Duration,
 };
 
-use actors::{Actors, Environment};
+use actors::Actors;
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
-use gateway::{Frames, auth::Auth};
 use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request as HttpRequest, client::conn::http1};
 use hyper_util::rt::TokioIo;
 use serde_json::Value;
+use telemetry::Tracer;
 use tokio::sync::mpsc;
-use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use super::{
     backup, copying, flame_graph,
@@ -24,11 +22,7 @@ use super::{
     service::{AdminService, OUTPUT_QUEUE},
 };
 use crate::{
-    clock_check::ClockCheck,
-    config::Config,
-    environment::{SteadyClock, SystemRandom},
-    file_storage::FileEnvironment,
-    message_search, settings,
+    clock_check::ClockCheck, config::Config, context::NodeContext, file_storage, message_search,
     stores::OpenStore,
 };
 
@@ -81,55 +75,18 @@ fn ask_password() -> Result<String> {
 }
 
 async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(AdminService, Actors)> {
-    let opened = OpenStore::open(config).await?;
-    let store = opened.store();
-    let (clock, random) = (Arc::new(SteadyClock::start()), Arc::new(SystemRandom));
-    let clock_check = ClockCheck::new(store.clone(), clock.clone(), &config.cluster).await?;
+    let node = NodeContext::new(config.clone(), OpenStore::open(config).await?, Tracer::off());
+    let clock_check = ClockCheck::new(node.store.clone(), node.clock.clone(), &config.cluster).await?;
     clock_check.check_only().await?;
-    let auth = Auth::start(store.clone(), clock.clone(), random.clone(), settings::auth(config)?).await?;
-    let environment = Environment {
-        clock: clock.clone(),
-        random: random.clone(),
-        store: store.clone(),
-        encode: Arc::new(Frames),
-        peers: None,
-        tracer: telemetry::Tracer::off(),
-        settings: Arc::new(settings::actors(config)),
-    };
-    let actors = Actors::start(environment).await.context("can't start the actors")?;
-    let environment = FileEnvironment {
-        store: store.clone(),
-        rooms: actors.rooms.clone(),
-        clock: clock.clone(),
-        random: random.clone(),
-        tasks: TaskTracker::new(),
-        stop: CancellationToken::new(),
-    };
-    let files = environment.start(config, &auth).await?;
+    let auth = node.start_auth().await?;
+    let actors = node.start_actors(None).await?;
+    let files = file_storage::start(&node, &auth, &actors.rooms).await?;
     let search = match request {
         // Otherwise the search index would keep the words.
-        AdminRequest::EraseUser { .. } => {
-            let background = (&TaskTracker::new(), &CancellationToken::new());
-            message_search::start(config, &opened, &actors.rooms, background)?.map(|search| search.indexer)
-        }
+        AdminRequest::EraseUser { .. } => message_search::start(&node, &actors.rooms)?,
         _ => None,
     };
-    let service = AdminService {
-        store,
-        auth: Arc::new(auth),
-        clock,
-        clock_check,
-        retention: settings::actors(config).retention,
-        random,
-        rooms: actors.rooms.clone(),
-        files,
-        search,
-        public_url: settings::public_url(&config.listen),
-        registration: settings::registration(config.auth.registration),
-        cluster: None,
-        support: None,
-    };
-    Ok((service, actors))
+    Ok((AdminService::new(&node, clock_check, auth, actors.rooms.clone(), files, search), actors))
 }
 
 impl AdminService {

@@ -1,7 +1,7 @@
 //! Commands for invitations to the server: links with which people create accounts.
 
 use anyhow::{Result, bail};
-use gateway::rest::{Registration, registration::create_server_invite};
+use gateway::rest::registration::create_server_invite;
 use protocol::{InviteId, UserId};
 use serde_json::{Value, json};
 use store::{
@@ -11,18 +11,19 @@ use store::{
 };
 
 use super::service::{AdminService, OutputSender, send_item};
+use crate::{config::Registration, settings};
 
 const DAY_MS: u64 = 24 * 60 * 60_000;
 
 impl AdminService {
     pub(super) async fn create_invite(&self, max_uses: u32, days: u32, output: &OutputSender) -> Result<()> {
-        if self.registration == Registration::Closed {
+        if self.config.auth.registration == Registration::Closed {
             bail!("nobody can create an account with a link while auth.registration is \"closed\"");
         }
         let now = self.clock.now();
         let expires_at = now + u64::from(days) * DAY_MS;
-        let made =
-            create_server_invite(&*self.store, &*self.random, &self.public_url, now, expires_at, max_uses);
+        let server = settings::public_url(&self.config.listen);
+        let made = create_server_invite(&*self.store, &*self.random, &server, now, expires_at, max_uses);
         let (invite, url) = made.await?;
         self.note("invite.created", invite.invite).await?;
         let mut line = shown(&invite);

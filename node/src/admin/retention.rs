@@ -15,7 +15,7 @@ use store::{
 };
 
 use super::service::{AdminService, OutputSender, PAGE, send_item};
-use crate::erased_names;
+use crate::{erased_names, settings};
 
 impl AdminService {
     pub(super) async fn set_retention(
@@ -88,7 +88,8 @@ impl AdminService {
     ) -> Result<()> {
         totals.rooms += 1;
         if self.clock.trusted_now().is_none() {
-            let policy = self.store.retention_policy(room).await?.unwrap_or(self.retention);
+            let default = settings::actors(&self.config).retention;
+            let policy = self.store.retention_policy(room).await?.unwrap_or(default);
             totals.waiting += u64::from(policy.max_age_days.is_some());
         }
         match self.rooms.retain(room).await {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::{Clock, Rooms, SecureRandom, users::SignOutScope};
 use anyhow::{Context, Result, bail};
-use gateway::{auth::Auth, file_service::FileAccess, rest::Registration};
+use gateway::{auth::Auth, file_service::FileAccess, rest::MessageSearch};
 use protocol::{CloseCode, RoomId, UserId, limits};
 use search::IndexerHandle;
 use serde_json::{Value, json};
@@ -12,15 +12,14 @@ use store::{
     Listing, Store,
     accounts::{NewUser, UserRecord},
     audit::AuditRecord,
-    retention::RetentionPolicy,
 };
 use tokio::sync::mpsc;
 
-use super::{
-    request::{AdminRequest, OutputLine},
-    support::SupportSources,
+use super::request::{AdminRequest, OutputLine};
+use crate::{
+    clock_check::ClockCheck, cluster_view::ClusterView, config::Config, context::NodeContext,
+    metrics::Metrics, settings,
 };
-use crate::{clock_check::ClockCheck, cluster_view::ClusterView, settings};
 
 /// Output lines queued for the client. When the queue is full, reading from the database waits.
 pub(crate) const OUTPUT_QUEUE: usize = 64;
@@ -33,12 +32,11 @@ const COLOUR: &str = "#0061a4";
 /// Runs admin commands. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct AdminService {
+    pub(crate) config: Arc<Config>,
     pub(crate) store: Arc<dyn Store>,
     pub(crate) auth: Arc<Auth>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) clock_check: Arc<ClockCheck>,
-    /// For rooms without a policy of their own.
-    pub(crate) retention: RetentionPolicy,
     pub(crate) random: Arc<dyn SecureRandom>,
     /// Only the owner of a room may change its log, so such commands go through it.
     pub(crate) rooms: Rooms,
@@ -46,19 +44,42 @@ pub(crate) struct AdminService {
     pub(crate) files: FileAccess,
     /// Has to forget what is erased. `None` without search.
     pub(crate) search: Option<IndexerHandle>,
-    /// The URL under which browsers reach the server.
-    pub(crate) public_url: String,
-    pub(crate) registration: Registration,
     /// `None` for commands without a server.
     pub(crate) cluster: Option<ClusterView>,
     /// `None` for commands without a server.
-    pub(crate) support: Option<Arc<SupportSources>>,
+    pub(crate) metrics: Option<Arc<Metrics>>,
 }
 
 /// Takes the output of a command.
 pub(crate) type OutputSender = mpsc::Sender<OutputLine>;
 
 impl AdminService {
+    /// The service without what only a running server has.
+    pub(crate) fn new(
+        node: &NodeContext,
+        clock_check: Arc<ClockCheck>,
+        auth: Arc<Auth>,
+        rooms: Rooms,
+        files: FileAccess,
+        search: Option<MessageSearch>,
+    ) -> Self {
+        let NodeContext { config, store, clock, random, .. } = node.clone();
+        let search = search.map(|search| search.indexer);
+        Self {
+            config,
+            store,
+            auth,
+            clock,
+            clock_check,
+            random,
+            rooms,
+            files,
+            search,
+            cluster: None,
+            metrics: None,
+        }
+    }
+
     /// Carries out a command; sends its output, and at last whether it succeeded.
     pub(crate) async fn serve(&self, request: AdminRequest, output: OutputSender) {
         let end = match self.carry_out(request, &output).await {

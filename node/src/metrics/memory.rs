@@ -12,29 +12,21 @@ use crate::stores::OpenStore;
 /// Where Linux shows control groups.
 const CGROUPS: &str = "/sys/fs/cgroup";
 
-/// The parts of the server that count their memory.
-pub(super) struct MemoryUsers {
-    pub(super) meter: Meter,
-    pub(super) rooms: Rooms,
-    pub(super) store: OpenStore,
-}
-
-impl MemoryUsers {
-    pub(super) fn read(&self) -> Family {
-        let cached = match &self.store {
-            OpenStore::Sqlite(store) => store.cached_bytes(),
-            OpenStore::Scylla(_) => 0,
-        };
-        parts(&[
-            ("sockets", self.meter.socket_bytes() as u64),
-            ("outboxes", self.meter.unsent().bytes),
-            ("fan_out", self.rooms.waiting().audience_bytes),
-            ("recent_entries", actors::recent_entries_bytes() as u64),
-            ("log_cache", cached as u64),
-            ("password_hashes", passwords::memory_bytes() as u64),
-            ("profile", profiler::memory_bytes() as u64),
-        ])
-    }
+/// Asks the parts of the server that count their memory.
+pub(super) fn read(meter: &Meter, rooms: &Rooms, store: &OpenStore) -> Family {
+    let cached = match store {
+        OpenStore::Sqlite(store) => store.cached_bytes(),
+        OpenStore::Scylla(_) => 0,
+    };
+    parts(&[
+        ("sockets", meter.socket_bytes() as u64),
+        ("outboxes", meter.unsent().bytes),
+        ("fan_out", rooms.waiting().audience_bytes),
+        ("recent_entries", actors::recent_entries_bytes() as u64),
+        ("log_cache", cached as u64),
+        ("password_hashes", passwords::memory_bytes() as u64),
+        ("profile", profiler::memory_bytes() as u64),
+    ])
 }
 
 /// Adds `program` and `other` to the counted parts, so that all add up to the resident memory.
