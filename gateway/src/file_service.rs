@@ -212,7 +212,7 @@ pub(crate) fn upload_of(file: FileId) -> UploadId {
     UploadId::from_bytes(file.to_bytes())
 }
 
-/// The name of its bytes in the storage.
-pub(crate) fn key_of(file: FileId) -> ContentKey {
+/// The name of a file's bytes in the storage.
+pub fn key_of(file: FileId) -> ContentKey {
     ContentKey::from_bytes(file.to_bytes())
 }

@@ -12,7 +12,6 @@ use cluster::{
     link::{LinkPhase, LinkStats, LinksStats},
 };
 use gateway::session::reports::SocketReports;
-use protocol::{RoomId, UserId};
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
@@ -58,14 +57,11 @@ pub(crate) struct PresenceStats {
 }
 
 /// The node on which a room or a user is placed.
-#[derive(Debug, PartialEq)]
-pub(crate) enum HomeNode {
-    /// This server, which belongs to no cluster.
-    Alone,
-    /// A node of the cluster.
-    Node { name: NodeName, is_me: bool },
-    /// Unknown while this node is cut off from the others.
-    Unknown,
+pub(crate) struct HomeNode {
+    /// `None` outside a cluster, and while this node is cut off from the others.
+    pub(crate) node: Option<String>,
+    /// Whether it is this server; `None` while this node is cut off from the others.
+    pub(crate) is_here: Option<bool>,
 }
 
 impl ClusterView {
@@ -78,19 +74,13 @@ impl ClusterView {
         }
     }
 
-    pub(crate) fn home_of_room(&self, room: RoomId) -> HomeNode {
-        self.home(room.as_u128())
-    }
-
-    pub(crate) fn home_of_user(&self, user: UserId) -> HomeNode {
-        self.home(user.as_u128())
-    }
-
-    fn home(&self, key: u128) -> HomeNode {
-        let Some(cluster) = &self.cluster else { return HomeNode::Alone };
-        match cluster.home(key) {
-            Some(name) => HomeNode::Node { is_me: name == cluster.view().me, name },
-            None => HomeNode::Unknown,
+    /// Where the room or user with this id is placed.
+    pub(crate) fn home(&self, id: u128) -> HomeNode {
+        let Some(cluster) = &self.cluster else { return HomeNode { node: None, is_here: Some(true) } };
+        let home = cluster.home(id);
+        HomeNode {
+            node: home.as_ref().map(NodeName::to_string),
+            is_here: home.map(|home| home == cluster.view().me),
         }
     }
 }
@@ -102,25 +92,6 @@ pub(crate) fn own_load(rooms: &Rooms, users: &Users) -> NodeLoad {
         users: users.homed() as u64,
         rooms: rooms.active() as u64,
         busy: 0,
-    }
-}
-
-impl HomeNode {
-    /// The name of the node, if it is known and has one.
-    pub(crate) fn node(&self) -> Option<String> {
-        match self {
-            Self::Node { name, .. } => Some(name.to_string()),
-            Self::Alone | Self::Unknown => None,
-        }
-    }
-
-    /// Whether it is this server, if that is known.
-    pub(crate) fn is_here(&self) -> Option<bool> {
-        match self {
-            Self::Alone => Some(true),
-            Self::Node { is_me, .. } => Some(*is_me),
-            Self::Unknown => None,
-        }
     }
 }
 

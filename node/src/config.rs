@@ -40,7 +40,7 @@ pub(crate) use limits::LimitsConfig;
 pub(crate) use listen::{ListenConfig, reachable};
 pub(crate) use mail::{MailConfig, Sender};
 pub(crate) use names::HostName;
-pub(crate) use scylla::{ReplicationFactor, ScyllaConfig};
+pub(crate) use scylla::ScyllaConfig;
 pub(crate) use search::{OpenSearchConfig, SearchConfig};
 pub(crate) use telemetry::{Destination, TelemetryConfig};
 use variables::Variables;

@@ -13,7 +13,7 @@ use gateway::{
 use hyper::Uri;
 use store::{
     retention::RetentionPolicy,
-    scylla::{Credentials, Replication, ScyllaOptions, TlsOptions},
+    scylla::{Credentials, ScyllaOptions, TlsOptions},
     sqlite::{SqliteOptions, Synchronous},
 };
 
@@ -64,14 +64,10 @@ pub(crate) fn scylla(config: &config::ScyllaConfig) -> Result<ScyllaOptions> {
         None => None,
         Some(user) => Some(Credentials { user, password: password(config)? }),
     };
-    let replication = match config.replication()? {
-        config::ReplicationFactor::Anywhere(copies) => Replication::Simple(copies),
-        config::ReplicationFactor::ByCentre(centres) => Replication::Network(centres),
-    };
     Ok(ScyllaOptions {
         contact_points: config.contact_points.clone(),
         keyspace: config.keyspace.clone(),
-        replication,
+        replication: config.replication()?,
         local_data_centre: some(&config.local_data_centre),
         credentials,
         tls,

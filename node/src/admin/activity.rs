@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, bail};
+use anyhow::{Result, bail, ensure};
 use clap::Args;
 use protocol::{Kind, RoomId, entry::RoomChange};
 use serde::{Deserialize, Serialize};
@@ -16,6 +16,7 @@ use store::{
 
 use super::{
     names::{Names, readable_time},
+    pager::Pager,
     service::{AdminService, OutputSender, PAGE, send_item},
 };
 
@@ -146,20 +147,18 @@ impl AdminService {
             return Ok(vec![found]);
         }
         let name = fold(room.trim());
-        let (mut found, mut cursor) = (Vec::new(), None);
-        loop {
-            let Listing { items, next } = self.store.all_rooms(cursor.as_deref(), PAGE).await?;
-            found.extend(items.into_iter().filter(|room| !name.is_empty() && fold(&room.name) == name));
-            if found.len() > MAX_ROOMS {
-                bail!("more than {MAX_ROOMS} rooms are named {room:?}: use an id from list-rooms");
-            }
-            cursor = next;
-            match (&cursor, found.is_empty()) {
-                (Some(_), _) => {}
-                (None, true) => bail!("there is no room {room:?}: expected a name or an id from list-rooms"),
-                (None, false) => return Ok(found),
-            }
+        let mut found = Vec::new();
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            let rooms = pager.advance(self.store.all_rooms(pager.cursor(), PAGE).await?);
+            found.extend(rooms.into_iter().filter(|room| !name.is_empty() && fold(&room.name) == name));
+            ensure!(
+                found.len() <= MAX_ROOMS,
+                "more than {MAX_ROOMS} rooms are named {room:?}: use an id from list-rooms"
+            );
         }
+        ensure!(!found.is_empty(), "there is no room {room:?}: expected a name or an id from list-rooms");
+        Ok(found)
     }
 
     /// The deletion of a room as its own log has it. That outlasts the activity log, and a crash can't lose it.

@@ -6,17 +6,19 @@ use std::{
 };
 
 use anyhow::{Context, Result, ensure};
-use files::{ContentKey, FileStorage};
+use files::{ContentKey, FileStorage, StoredContent};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::FileId;
+use gateway::file_service::key_of;
 use serde_json::json;
 use store::{
-    Listing,
     accounts::UserRecord,
     files::{FileOwner, FileSpace, FileState},
 };
 
-use super::service::{AdminService, OutputSender, PAGE, send_item};
+use super::{
+    pager::Pager,
+    service::{AdminService, OutputSender, PAGE, send_item},
+};
 
 /// Users whose files are counted at the same time.
 const CONCURRENT: usize = 16;
@@ -26,16 +28,17 @@ const SETTLED: u64 = 2 * 24 * 60 * 60_000;
 impl AdminService {
     /// Sends the users whose files take most, and at last the totals. Equal files are counted for each user.
     pub(super) async fn files(&self, limit: usize, output: &OutputSender) -> Result<()> {
-        let (mut total, mut users, mut cursor) = (FileSpace::default(), 0_u64, None);
+        let (mut total, mut users) = (FileSpace::default(), 0_u64);
         let mut largest: Vec<(UserRecord, FileSpace)> = Vec::new();
-        loop {
-            let Listing { items, next } = self.store.all_users(cursor.as_deref(), PAGE).await?;
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            let page = pager.advance(self.store.all_users(pager.cursor(), PAGE).await?);
             let count = async |user: UserRecord| {
                 let space = self.store.file_space(FileOwner::User(user.user)).await?;
                 anyhow::Ok((user, space))
             };
             let counted: Vec<_> =
-                stream::iter(items).map(count).buffer_unordered(CONCURRENT).try_collect().await?;
+                stream::iter(page).map(count).buffer_unordered(CONCURRENT).try_collect().await?;
             for (_, space) in &counted {
                 total = FileSpace { files: total.files + space.files, bytes: total.bytes + space.bytes };
                 users += u64::from(space.files > 0);
@@ -43,10 +46,6 @@ impl AdminService {
             largest.extend(counted.into_iter().filter(|(_, space)| space.files > 0));
             largest.sort_by_key(|(_, space)| std::cmp::Reverse(space.bytes));
             largest.truncate(limit);
-            cursor = next;
-            if cursor.is_none() {
-                break;
-            }
         }
         for (user, FileSpace { files, bytes }) in largest {
             let line = json!({ "user": user.user, "name": user.name, "files": files, "bytes": bytes });
@@ -62,18 +61,13 @@ impl AdminService {
         let trusted_now = self.clock.trusted_now();
         let now = trusted_now.unwrap_or_else(|| self.clock.now());
         let before = UNIX_EPOCH + Duration::from_millis(now.saturating_sub(SETTLED));
-        let (mut settled, mut stored, mut after) = (Vec::new(), HashSet::new(), None);
-        loop {
-            let page = storage.contents(after, PAGE).await?;
-            let Some(last) = page.last() else { break };
-            after = Some(last.key);
-            stored.extend(page.iter().map(|content| content.key));
-            settled.extend(page.into_iter().filter(|content| content.modified < before));
-        }
+        let mut contents = all_contents(storage).await?;
+        let stored: HashSet<ContentKey> = contents.iter().map(|content| content.key).collect();
+        contents.retain(|content| content.modified < before);
         // After the listing: what is in neither was unused all the time.
         let used = self.used_contents(&stored, output).await?;
         let (mut removed, mut bytes) = (0_u64, 0);
-        for content in settled.into_iter().filter(|content| !used.contains(&content.key)) {
+        for content in contents.into_iter().filter(|content| !used.contains(&content.key)) {
             ensure!(
                 trusted_now.is_some(),
                 "the clock is not trusted, so unused bytes may belong to new uploads: run `rookery admin confirm-time` first"
@@ -91,54 +85,48 @@ impl AdminService {
         stored: &HashSet<ContentKey>,
         output: &OutputSender,
     ) -> Result<HashSet<ContentKey>> {
-        let key_of = |file: FileId| ContentKey::from_bytes(file.to_bytes());
-        let (mut used, mut cursor) = (HashSet::new(), None);
-        loop {
-            let Listing { items: users, next } = self.store.all_users(cursor.as_deref(), PAGE).await?;
-            for user in users {
-                let mut of_user = None;
-                loop {
-                    let owner = FileOwner::User(user.user);
-                    let Listing { items, next } =
-                        self.store.files_of(owner, of_user.as_deref(), PAGE).await?;
-                    for file in self.store.files(&items).await?.into_iter().flatten() {
+        let mut used = HashSet::new();
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for UserRecord { user, .. } in pager.advance(self.store.all_users(pager.cursor(), PAGE).await?) {
+                let owner = FileOwner::User(user);
+                let mut of_user = Pager::default();
+                while of_user.has_more() {
+                    let ids = of_user.advance(self.store.files_of(owner, of_user.cursor(), PAGE).await?);
+                    for file in self.store.files(&ids).await?.into_iter().flatten() {
                         used.insert(key_of(file.file));
-                        if let FileState::Ready(content) = &file.state {
-                            used.insert(key_of(content.key));
-                            if !stored.contains(&key_of(content.key))
-                                && file.created_at + SETTLED < self.clock.now()
-                            {
-                                let line =
-                                    json!({ "missing": file.file, "room": file.room, "user": user.user });
-                                send_item(output, line).await?;
-                            }
+                        let FileState::Ready(content) = &file.state else { continue };
+                        let key = key_of(content.key);
+                        used.insert(key);
+                        if !stored.contains(&key) && file.created_at + SETTLED < self.clock.now() {
+                            let line = json!({ "missing": file.file, "room": file.room, "user": user });
+                            send_item(output, line).await?;
                         }
-                    }
-                    of_user = next;
-                    if of_user.is_none() {
-                        break;
                     }
                 }
             }
-            cursor = next;
-            if cursor.is_none() {
-                return Ok(used);
-            }
         }
+        Ok(used)
+    }
+}
+
+/// Everything in a storage.
+async fn all_contents(storage: &FileStorage) -> Result<Vec<StoredContent>> {
+    let mut all: Vec<StoredContent> = Vec::new();
+    loop {
+        let page = storage.contents(all.last().map(|last| last.key), PAGE).await?;
+        if page.is_empty() {
+            return Ok(all);
+        }
+        all.extend(page);
     }
 }
 
 /// Copies the contents that another storage lacks. Returns how many it has now, of those that were to be copied.
 pub(super) async fn copy_contents(from: &FileStorage, to: &FileStorage) -> Result<u64> {
     let (mut after, mut count) = (None, 0);
-    let mut known = HashSet::new();
-    let mut known_after = None;
-    loop {
-        let page = to.contents(known_after, PAGE).await?;
-        let Some(last) = page.last() else { break };
-        known_after = Some(last.key);
-        known.extend(page.iter().map(|content| (content.key, content.size)));
-    }
+    let known: HashSet<_> =
+        all_contents(to).await?.iter().map(|content| (content.key, content.size)).collect();
     loop {
         let page = from.contents(after, PAGE).await?;
         let Some(last) = page.last() else { return Ok(count) };

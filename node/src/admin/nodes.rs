@@ -20,9 +20,9 @@ impl AdminService {
     pub(super) async fn place(&self, room: RoomId, output: &OutputSender) -> Result<()> {
         let cluster = self.cluster()?;
         self.store.room(room).await?.with_context(|| format!("there is no room {room}"))?;
-        let home = cluster.home_of_room(room);
+        let home = cluster.home(room.as_u128());
         let line = json!({
-            "room": room, "node": home.node(), "here": home.is_here(), "active_here": cluster.rooms.is_active(room),
+            "room": room, "node": home.node, "here": home.is_here, "active_here": cluster.rooms.is_active(room),
         });
         send_item(output, line).await
     }
@@ -45,9 +45,9 @@ impl AdminService {
         let cluster = self.cluster()?;
         let Some(user) = user else { return self.count_users(cluster, output).await };
         let user = self.find(user).await?;
-        let home = cluster.home_of_user(user.user);
+        let home = cluster.home(user.user.as_u128());
         let line = json!({
-            "user": user.user, "name": user.name, "node": home.node(), "here": home.is_here(),
+            "user": user.user, "name": user.name, "node": home.node, "here": home.is_here,
         });
         send_item(output, line).await
     }

@@ -3,12 +3,12 @@
 use anyhow::{Result, anyhow, bail};
 use protocol::{RoomId, entry::Role};
 use serde_json::json;
-use store::{
-    Listing,
-    members::{MemberRecord, MemberState},
-};
+use store::members::{MemberRecord, MemberState};
 
-use super::service::{AdminService, OutputSender, PAGE, send_item};
+use super::{
+    pager::Pager,
+    service::{AdminService, OutputSender, PAGE, send_item},
+};
 
 impl AdminService {
     /// Makes a member owner of a room in the name of an owner whose account is disabled or erased.
@@ -30,15 +30,12 @@ impl AdminService {
     }
 
     async fn owners(&self, room: RoomId) -> Result<Vec<MemberRecord>> {
-        let (mut owners, mut cursor) = (Vec::new(), None);
-        loop {
-            let joined = Some(MemberState::Joined);
-            let Listing { items, next } = self.store.members(room, joined, cursor.as_deref(), PAGE).await?;
-            owners.extend(items.into_iter().filter(|member| member.role == Role::Owner));
-            cursor = next;
-            if cursor.is_none() {
-                return Ok(owners);
-            }
+        let (mut owners, joined) = (Vec::new(), Some(MemberState::Joined));
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            let members = pager.advance(self.store.members(room, joined, pager.cursor(), PAGE).await?);
+            owners.extend(members.into_iter().filter(|member| member.role == Role::Owner));
         }
+        Ok(owners)
     }
 }

@@ -6,7 +6,6 @@ use protocol::{RoomId, Seq, UserId};
 use search::index::Forget;
 use serde_json::json;
 use store::{
-    Listing,
     erasure::Erased,
     group_names,
     log::BUCKET_ROWS,
@@ -14,7 +13,10 @@ use store::{
     retention::RetentionPolicy,
 };
 
-use super::service::{AdminService, OutputSender, PAGE, send_item};
+use super::{
+    pager::Pager,
+    service::{AdminService, OutputSender, PAGE, send_item},
+};
 use crate::{erased_names, settings};
 
 impl AdminService {
@@ -64,20 +66,17 @@ impl AdminService {
     }
 
     async fn retain_all(&self, totals: &mut RetentionTotals, output: &OutputSender) -> Result<()> {
-        let mut cursor = None;
-        loop {
-            let Listing { items, next } = self.store.all_rooms(cursor.as_deref(), PAGE).await?;
-            let ids: Vec<RoomId> = items.iter().map(|room| room.room).collect();
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            let rooms = pager.advance(self.store.all_rooms(pager.cursor(), PAGE).await?);
+            let ids: Vec<RoomId> = rooms.iter().map(|room| room.room).collect();
             let heads = self.store.heads(&ids).await?;
             // Skips rooms with a single block, which is always kept, so that they need not be loaded.
             for (room, _) in ids.into_iter().zip(heads).filter(|(_, head)| *head > BUCKET_ROWS) {
                 self.retain_one(room, totals, output).await?;
             }
-            cursor = next;
-            if cursor.is_none() {
-                return Ok(());
-            }
         }
+        Ok(())
     }
 
     async fn retain_one(
@@ -128,15 +127,10 @@ impl AdminService {
         self.erase_notification_settings(user).await?;
         self.note("account.erased", user).await?;
         let mut totals = ErasureTotals::default();
-        let mut cursor = None;
-        loop {
-            let Listing { items, next } = self.store.rooms_ever_of(user, cursor.as_deref(), PAGE).await?;
-            for room in items {
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for room in pager.advance(self.store.rooms_ever_of(user, pager.cursor(), PAGE).await?) {
                 self.erase_in(room, user, &mut totals, output).await?;
-            }
-            cursor = next;
-            if cursor.is_none() {
-                break;
             }
         }
         self.store.erase_reports(user).await?;

@@ -9,13 +9,16 @@ use protocol::{CloseCode, RoomId, UserId, limits};
 use search::IndexerHandle;
 use serde_json::{Value, json};
 use store::{
-    Listing, Store,
+    Store,
     accounts::{NewUser, UserRecord},
     audit::AuditRecord,
 };
 use tokio::sync::mpsc;
 
-use super::request::{AdminRequest, OutputLine};
+use super::{
+    pager::Pager,
+    request::{AdminRequest, OutputLine},
+};
 use crate::{
     clock_check::ClockCheck, cluster_view::ClusterView, config::Config, context::NodeContext,
     metrics::Metrics, settings,
@@ -202,37 +205,30 @@ impl AdminService {
     }
 
     async fn list_users(&self, prefix: &str, output: &OutputSender) -> Result<()> {
-        let mut cursor = None;
-        loop {
-            let Listing { items, next } = self.store.users_by_prefix(prefix, cursor.as_deref(), PAGE).await?;
-            for user in &items {
-                send_item(output, shown(user)).await?;
-            }
-            cursor = next;
-            if cursor.is_none() {
-                return Ok(());
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for user in pager.advance(self.store.users_by_prefix(prefix, pager.cursor(), PAGE).await?) {
+                send_item(output, shown(&user)).await?;
             }
         }
+        Ok(())
     }
 
     async fn list_rooms(&self, output: &OutputSender) -> Result<()> {
-        let mut cursor = None;
-        loop {
-            let Listing { items, next } = self.store.all_rooms(cursor.as_deref(), PAGE).await?;
-            let ids: Vec<RoomId> = items.iter().map(|room| room.room).collect();
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            let rooms = pager.advance(self.store.all_rooms(pager.cursor(), PAGE).await?);
+            let ids: Vec<RoomId> = rooms.iter().map(|room| room.room).collect();
             let heads = self.store.heads(&ids).await?;
-            for (room, head) in items.iter().zip(heads) {
+            for (room, head) in rooms.iter().zip(heads) {
                 let line = json!({
                     "room": room.room, "name": room.name, "visibility": room.visibility,
                     "durability": room.durability, "joined": room.joined, "head": head, "deleted": room.deleted,
                 });
                 send_item(output, line).await?;
             }
-            cursor = next;
-            if cursor.is_none() {
-                return Ok(());
-            }
         }
+        Ok(())
     }
 
     async fn export(&self, room: RoomId, output: &OutputSender) -> Result<()> {

@@ -39,21 +39,16 @@ impl LimitsConfig {
         at_least("limits.connections_per_address", self.connections_per_address, 1)?;
         at_least("limits.unidentified_per_address", self.unidentified_per_address, 1)?;
         at_least("limits.sockets_per_user", sockets_per_user, 1)?;
-        let rates = [
-            ("user_sends_per_second", self.user_sends_per_second),
-            ("user_sends_burst", self.user_sends_burst),
-            ("frames_per_second", self.frames_per_second),
-            ("frames_burst", self.frames_burst),
-            ("requests_per_address_per_second", self.requests_per_address_per_second),
-            ("requests_per_address_burst", self.requests_per_address_burst),
-            ("requests_per_user_per_second", self.requests_per_user_per_second),
-            ("requests_per_user_burst", self.requests_per_user_burst),
-            ("sign_ins_per_address_per_second", self.sign_ins_per_address_per_second),
-            ("sign_ins_per_address_burst", self.sign_ins_per_address_burst),
-        ];
-        for (key, rate) in rates {
-            at_least(&format!("limits.{key}"), rate, 1)?;
-        }
+        at_least("limits.user_sends_per_second", self.user_sends_per_second, 1)?;
+        at_least("limits.user_sends_burst", self.user_sends_burst, 1)?;
+        at_least("limits.frames_per_second", self.frames_per_second, 1)?;
+        at_least("limits.frames_burst", self.frames_burst, 1)?;
+        at_least("limits.requests_per_address_per_second", self.requests_per_address_per_second, 1)?;
+        at_least("limits.requests_per_address_burst", self.requests_per_address_burst, 1)?;
+        at_least("limits.requests_per_user_per_second", self.requests_per_user_per_second, 1)?;
+        at_least("limits.requests_per_user_burst", self.requests_per_user_burst, 1)?;
+        at_least("limits.sign_ins_per_address_per_second", self.sign_ins_per_address_per_second, 1)?;
+        at_least("limits.sign_ins_per_address_burst", self.sign_ins_per_address_burst, 1)?;
         at_least("limits.outbox_kib", outbox_kib, 128)?;
         at_least("limits.write_deadline_s", self.write_deadline_s, 1)?;
         at_least("limits.heartbeat_s", self.heartbeat_s, 1)

@@ -4,6 +4,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context, Result, bail};
 use serde::Deserialize;
+use store::scylla::Replication;
 
 use super::{HiddenText, checks::at_least};
 
@@ -28,20 +29,13 @@ pub(crate) struct ScyllaConfig {
     pub(crate) request_timeout_ms: u32,
 }
 
-/// Number of copies in the database.
-#[derive(Debug, PartialEq, Eq)]
-pub(crate) enum ReplicationFactor {
-    Anywhere(u32),
-    ByCentre(Vec<(String, u32)>),
-}
-
 impl ScyllaConfig {
     /// The replication factor: a number, or a number for each data centre.
-    pub(crate) fn replication(&self) -> Result<ReplicationFactor> {
+    pub(crate) fn replication(&self) -> Result<Replication> {
         let text = &self.replication;
         let number = |text: &str| text.trim().parse::<u32>().ok().filter(|copies| (1..=9).contains(copies));
         if let Some(copies) = number(text) {
-            return Ok(ReplicationFactor::Anywhere(copies));
+            return Ok(Replication::Simple(copies));
         }
         let centre = |part: &str| {
             let (name, copies) = part.split_once(':')?;
@@ -50,7 +44,7 @@ impl ScyllaConfig {
             Some((name.to_owned(), number(copies)?))
         };
         let centres: Option<Vec<_>> = text.split(',').map(centre).collect();
-        centres.map(ReplicationFactor::ByCentre).with_context(|| {
+        centres.map(Replication::Network).with_context(|| {
             format!(
                 "scylla.replication is {text:?}: expected a number from 1 to 9, or one for each data centre, \
                  such as \"east:3,west:3\""

@@ -7,7 +7,7 @@ use serde::Deserialize;
 
 use super::{
     HiddenText, OtlpProtocol,
-    checks::{at_least, collector},
+    checks::{at_least, collector, secret},
 };
 
 #[derive(Debug, Clone, Deserialize)]
@@ -67,15 +67,7 @@ impl TelemetryConfig {
 
     /// Names and values of the HTTP headers, from the file if there is one.
     pub(crate) fn headers(&self) -> Result<Vec<(String, String)>> {
-        let file = &self.headers_file;
-        let text = if file.as_os_str().is_empty() {
-            self.headers.0.clone()
-        } else {
-            let text = credentials::read_text(file).map_err(|error| anyhow::anyhow!(error.reason));
-            let text =
-                text.with_context(|| format!("can't read telemetry.headers_file {}", file.display()))?;
-            text.lines().next().unwrap_or_default().to_owned()
-        };
+        let text = secret("telemetry.headers_file", &self.headers.0, &self.headers_file)?;
         let parts = text.split(',').filter(|part| !part.trim().is_empty());
         let headers: Option<Vec<_>> = parts.map(pair).collect();
         headers.context(
