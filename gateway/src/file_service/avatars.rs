@@ -14,19 +14,10 @@ impl FileService {
         room: Option<RoomId>,
         bytes: Bytes,
     ) -> Result<FileId, FileServiceError> {
-        let now = self.clock.now();
-        let avatar = FileRecord {
-            file: FileId::from_u128(self.random.bits()),
-            purpose: if room.is_some() { FilePurpose::RoomAvatar } else { FilePurpose::UserAvatar },
-            room: room.unwrap_or(RoomId::from_u128(0)),
-            user,
-            name: String::new(),
-            size: bytes.len() as u64,
-            created_at: now,
-            state: FileState::Receiving,
-            busy_until: now + CLAIM,
-            version: 1,
-        };
+        let purpose = if room.is_some() { FilePurpose::RoomAvatar } else { FilePurpose::UserAvatar };
+        let mut avatar =
+            self.new_record(purpose, room.unwrap_or(RoomId::from_u128(0)), user, bytes.len() as u64);
+        avatar.busy_until = avatar.created_at + CLAIM;
         self.create(&avatar).await?;
         if let Err(error) = self.storage.avatar(key_of(avatar.file), bytes).await {
             self.store.delete_file(&avatar).await?;

@@ -25,15 +25,6 @@ const BYTES_PER_FILE: u64 = 4 * 1024;
 const CONCURRENT: usize = 8;
 const MIB: u64 = 1024 * 1024;
 
-/// How much may still be uploaded.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct UploadLimits {
-    /// Most bytes of one file.
-    pub(crate) file_bytes: u64,
-    /// What the limits of user and room leave. Nothing if there are none.
-    pub(crate) left_bytes: Option<u64>,
-}
-
 /// With how many bytes an unfinished upload counts for its room.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Counted {
@@ -50,8 +41,12 @@ impl Counted {
 }
 
 impl FileService {
-    /// How much a user may still upload to a room.
-    pub(crate) async fn limits(&self, user: UserId, room: RoomId) -> Result<UploadLimits, FileServiceError> {
+    /// How much a user may still upload to a room; `None` if neither has a limit.
+    pub(crate) async fn left_bytes(
+        &self,
+        user: UserId,
+        room: RoomId,
+    ) -> Result<Option<u64>, FileServiceError> {
         let mut left = Vec::new();
         if let Some(limit) = self.settings.user_bytes {
             left.push(limit.saturating_sub(self.store.file_space(FileOwner::User(user)).await?.bytes));
@@ -61,7 +56,7 @@ impl FileService {
                 limit.saturating_sub(self.room_bytes(room, |other| Counted::for_user(user, other)).await?),
             );
         }
-        Ok(UploadLimits { file_bytes: self.settings.file_bytes, left_bytes: left.into_iter().min() })
+        Ok(left.into_iter().min())
     }
 
     /// Stores the record of a new file, unless it exceeds a limit. It counts while the limits are checked, so several at once

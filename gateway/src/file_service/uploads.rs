@@ -35,21 +35,22 @@ impl FileService {
         name: String,
         length: u64,
     ) -> Result<FileRecord, FileServiceError> {
-        let now = self.clock.now();
-        let upload = FileRecord {
-            file: FileId::from_u128(self.random.bits()),
-            purpose: FilePurpose::Message,
-            room,
-            user,
-            name,
-            size: length,
-            created_at: now,
-            state: FileState::Receiving,
-            busy_until: 0,
-            version: 1,
-        };
+        let upload = FileRecord { name, ..self.new_record(FilePurpose::Message, room, user, length) };
         self.create(&upload).await?;
         Ok(upload)
+    }
+
+    /// The record of a file whose bytes are still to come.
+    pub(super) fn new_record(
+        &self,
+        purpose: FilePurpose,
+        room: RoomId,
+        user: UserId,
+        size: u64,
+    ) -> FileRecord {
+        let (file, created_at) = (FileId::from_u128(self.random.bits()), self.clock.now());
+        let (name, state) = (String::new(), FileState::Receiving);
+        FileRecord { file, purpose, room, user, name, size, created_at, state, busy_until: 0, version: 1 }
     }
 
     /// Takes bytes of an upload until they end or break off. Returns the new offset.
@@ -216,11 +217,6 @@ impl FileService {
             let message = format!("files of the type {} are not accepted here", finished.media_type);
             return (0, FileState::Refused { code: "type".to_owned(), message });
         }
-        Self::ready(file, finished)
-    }
-
-    /// The size and state of a file that can be used.
-    fn ready(file: FileId, finished: FinishedFile) -> (u64, FileState) {
         let FinishedFile { content: _, hash, size, media_type, dimensions, picture, duration_ms } = finished;
         let dimensions = dimensions.map(|found| Dimensions { width: found.width, height: found.height });
         let picture = picture.map(|found| PictureInfo {

@@ -1,8 +1,8 @@
 //! Invitation links. The store has only the hash of a link's secret. The room counts the uses, in its log.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, ops::Range};
 
-use actors::rooms::is_group;
+use actors::{SecureRandom, rooms::is_group};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use protocol::{
@@ -146,23 +146,35 @@ async fn create(
         return Err(Problem::new(ErrorCode::TooMany, reason));
     }
     rest.rates.invite_links.take(&caller.user)?;
-    let secret = InviteSecret::random(&*rest.random);
+    let valid = now..now + seconds * 1000;
+    let (invite, secret) = new_invite(&*rest.random, room, caller.user, valid, request.max_uses);
+    rest.store.create_invite(&invite).await?;
+    rest.audit(caller.action("invite.created", invite.invite).with_detail(room)).await;
+    let url = link(&rest.settings.public_url, room, &secret);
+    Ok((StatusCode::CREATED, Answer(CreatedInvite { invite: InviteView::from(&invite), secret, url })))
+}
+
+/// A new invitation, and its secret.
+pub(crate) fn new_invite(
+    random: &dyn SecureRandom,
+    room: RoomId,
+    by: UserId,
+    valid: Range<Millis>,
+    max_uses: Option<u32>,
+) -> (InviteRecord, String) {
+    let secret = InviteSecret::random(random);
     let invite = InviteRecord {
-        invite: InviteId::from_u128(rest.random.bits()),
+        invite: InviteId::from_u128(random.bits()),
         room,
         secret_hash: secret.hash(),
-        created_by: caller.user,
-        created_at: now,
-        expires_at: now + seconds * 1000,
-        max_uses: request.max_uses,
+        created_by: by,
+        created_at: valid.start,
+        expires_at: valid.end,
+        max_uses,
         uses: 0,
         revoked: false,
     };
-    rest.store.create_invite(&invite).await?;
-    rest.audit(caller.action("invite.created", invite.invite).with_detail(room)).await;
-    let secret = secret.text();
-    let url = link(&rest.settings.public_url, room, &secret);
-    Ok((StatusCode::CREATED, Answer(CreatedInvite { invite: InviteView::from(&invite), secret, url })))
+    (invite, secret.text())
 }
 
 /// The link that the web client opens; people keep them in mails.

@@ -6,7 +6,7 @@
 
 use actors::{SecureRandom, rooms::RoomCommand};
 use axum::{Json, extract::State};
-use protocol::{ErrorCode, InviteId, Millis, UserId};
+use protocol::{ErrorCode, Millis, UserId};
 use serde::Serialize;
 use store::{
     Store, StoreError,
@@ -16,14 +16,11 @@ use store::{
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    auth::secret::InviteSecret,
-    rest::{
-        context::Rest,
-        invites::{InviteLink, invalid_invite, link, valid_invite},
-        problem::{FieldProblem, Problem},
-        settings::Registration,
-    },
+use crate::rest::{
+    context::Rest,
+    invites::{InviteLink, invalid_invite, link, new_invite, valid_invite},
+    problem::{FieldProblem, Problem},
+    settings::Registration,
 };
 
 /// How to get an account.
@@ -132,18 +129,8 @@ pub async fn create_server_invite(
     expires_at: Millis,
     max_uses: u32,
 ) -> Result<(InviteRecord, String), StoreError> {
-    let secret = InviteSecret::random(random);
-    let invite = InviteRecord {
-        invite: InviteId::from_u128(random.bits()),
-        room: SERVER_INVITES,
-        secret_hash: secret.hash(),
-        created_by: UserId::from_u128(0),
-        created_at: now,
-        expires_at,
-        max_uses: Some(max_uses),
-        uses: 0,
-        revoked: false,
-    };
+    let (invite, secret) =
+        new_invite(random, SERVER_INVITES, UserId::from_u128(0), now..expires_at, Some(max_uses));
     store.create_invite(&invite).await?;
-    Ok((invite, link(public_url, SERVER_INVITES, &secret.text())))
+    Ok((invite, link(public_url, SERVER_INVITES, &secret)))
 }

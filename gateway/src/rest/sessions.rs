@@ -311,7 +311,8 @@ async fn refresh_refused(rest: &Rest, error: RefreshError, address: std::net::Ip
     match error {
         RefreshError::Refused(refusal) => refusal.into(),
         RefreshError::Reused { user, device } => {
-            close_reused(rest, user, device);
+            tracing::warn!(%user, %device, "an old refresh token was used again: the device is signed out");
+            rest.users.sign_out(user, SignOutScope::Device(device), CloseCode::SignedOut);
             let entry = AuditEntry::new(None, address, "session.token_reused", device);
             rest.audit(entry.with_detail(user)).await;
             Problem::new(ErrorCode::Unauthenticated, "this refresh token was already used: sign in again")
@@ -332,9 +333,4 @@ async fn end_surplus_devices(rest: &Rest, user: UserId, new: DeviceId) -> Result
         rest.users.sign_out(user, SignOutScope::Device(sign_in.device), CloseCode::SignedOut);
     }
     Ok(())
-}
-
-fn close_reused(rest: &Rest, user: UserId, device: DeviceId) {
-    tracing::warn!(%user, %device, "an old refresh token was used again: the device is signed out");
-    rest.users.sign_out(user, SignOutScope::Device(device), CloseCode::SignedOut);
 }

@@ -160,10 +160,9 @@ async fn limits(
     Path(room): Path<RoomId>,
 ) -> Result<Answer<UploadRules>, Problem> {
     let files = rest.files_for_sending(room, caller.user).await?;
-    let limits = files.limits(caller.user, room).await?;
     Ok(Answer(UploadRules {
-        file_bytes: limits.file_bytes,
-        left_bytes: limits.left_bytes,
+        file_bytes: files.settings.file_bytes,
+        left_bytes: files.left_bytes(caller.user, room).await?,
         files: MAX_FILES,
         types: files.settings.types.clone(),
     }))
