@@ -96,6 +96,37 @@ test("a room opens at the first unread message, and what was seen is read", asyn
   expect(await ada.page.locator("article").count()).toBeLessThan(120);
 });
 
+test("a room that opens with a few unread messages stays at the first when many more turn up", async () => {
+  const id = await room("Behind");
+  await fill(writer, id, lines(1, 30));
+  await ada.joinRoom("Behind");
+  await ada.hears("line 30:");
+  const head = await headOf(id);
+  await until(async () => (await readMark(id)) === head, "the read mark");
+  // The page gets one message that she does not read, and hears nothing of the others until the room is open again.
+  await ada.page.evaluate(() => dispatchEvent(new Event("blur")));
+  await fill(writer, id, lines(31, 31));
+  await ada.hears("line 31:");
+  await ada.page.goto(`${server.page}/#/`);
+  await log().waitFor({ state: "detached" });
+  ada.networkMayFail = true;
+  await server.kill();
+  await ada.page.locator('[data-connection="ready"]').waitFor({ state: "detached" });
+  await until(() => writer.connection.state !== "ready", "the writer's disconnect");
+  await ada.offline(true);
+  await server.start();
+  await until(() => writer.connection.state === "ready", "the writer's return");
+  await ada.page.evaluate(() => dispatchEvent(new Event("focus")));
+  await fill(writer, id, lines(32, 120));
+  await ada.page.getByRole("navigation", { name: "Rooms" }).getByRole("link", { name: /Behind/ }).click();
+  await ada.hears("line 31:");
+  await ada.offline(false);
+
+  await until(async () => (await readMark(id)) > head + 1, "the read mark");
+  expect(Number((await place()).split(" ")[0])).toBeLessThanOrEqual(head + 1);
+  expect(await readMark(id), "what is below the screen is unread").toBeLessThan(head + 60);
+});
+
 test("nothing moves what one reads, and at the end one stays at the end", async () => {
   const id = await room("Steady");
   await fill(writer, id, lines(1, MANY));

@@ -119,7 +119,7 @@
     // Such as a message that was deleted.
     else if (from < known) spoken = "";
     // A room that is being opened ends where it did at the last visit, until the rest has come.
-    const hasNewer = shown.hasNewer || lines.end < room.head;
+    const hasNewer = shown.hasNewer || lines.end < Math.max(room.head, timeline.head);
     scroller.update(lines.list, from, lines.pending(pending), hasNewer, place && existing(place, seq));
   }
 
@@ -173,8 +173,9 @@
 
   /** Entries up to `head` exist. Returns whether that makes some unread that were not known to be. */
   function miss(head: Seq): boolean {
-    if (head <= room.read_seq || (unread && room.read_seq < unread.upto)) return false;
-    unread = { after: room.read_seq, upto: head };
+    const known = unread && room.read_seq < unread.upto ? unread : { after: room.read_seq, upto: room.read_seq };
+    if (head <= known.upto) return false;
+    unread = { after: known.after, upto: head };
     return true;
   }
 
