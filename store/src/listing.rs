@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use protocol::RoomId;
+
 use crate::{Listing, StoreError};
 
 /// Most items of one page.
@@ -20,9 +22,26 @@ pub(crate) fn paginate<T>(mut items: Vec<T>, limit: usize, cursor: impl Fn(&T) -
     Listing { items, next }
 }
 
+/// Creates a page from the items that are left of a list.
+pub(crate) fn first_page<T>(
+    items: impl Iterator<Item = T>,
+    limit: usize,
+    cursor: impl Fn(&T) -> String,
+) -> Listing<T> {
+    let limit = clamp_limit(limit);
+    paginate(items.take(limit + 1).collect(), limit, cursor)
+}
+
 /// Parses a cursor.
 pub(crate) fn parse_cursor<T: FromStr>(cursor: Option<&str>) -> Result<Option<T>, StoreError> {
     cursor.map(|text| text.parse().map_err(|_| invalid_cursor())).transpose()
+}
+
+/// The bytes of the id after which a page starts, and the page's size. The empty blob is less than every id.
+pub(crate) fn page_by_id(cursor: Option<&str>, limit: usize) -> Result<(Vec<u8>, usize), StoreError> {
+    // All kinds of ids have the same text and bytes.
+    let after: Option<RoomId> = parse_cursor(cursor)?;
+    Ok((after.map_or_else(Vec::new, |id| id.to_bytes().to_vec()), clamp_limit(limit)))
 }
 
 /// The error for a cursor that does not belong to this list.

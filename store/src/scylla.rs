@@ -10,8 +10,8 @@
 //! * `log`: room logs with conditional writes; `shared_reads`: equal reads share a query; `limiter`: limits concurrent
 //!   appends; `retention`: deletes old rows;
 //! * `derived`: writes the derived tables after the log;
-//! * `members`, `rooms`, `accounts`, `sign_ins`, `people`, `threads`, `files`, `marks`, `notifications`: the other traits;
-//!   `codec`: converts values.
+//! * `members`, `rooms`, `accounts`, `names`, `people`, `threads`, `files`, `marks`, `notifications`: the other traits;
+//!   `codec`, `decode`: convert values.
 //!
 //! ```text
 //!   append ─▶ one conditional batch in one partition ─▶ applied? ─▶ acknowledged
@@ -27,6 +27,7 @@ mod codec;
 mod connection;
 mod count_limiter;
 mod data_centres;
+mod decode;
 mod derived;
 mod dialect;
 mod emails;
@@ -38,6 +39,7 @@ mod log;
 mod log_index;
 mod marks;
 mod members;
+mod names;
 mod notifications;
 mod options;
 mod people;
@@ -50,7 +52,6 @@ mod rooms;
 mod schema;
 mod session;
 mod shared_reads;
-mod sign_ins;
 mod statements;
 mod threads;
 mod tls;
@@ -63,15 +64,24 @@ use std::{
     time::Instant,
 };
 
+use futures_util::{StreamExt, TryStreamExt, stream};
 use scylla::{
-    client::session::Session, errors::ExecutionError, response::query_result::QueryResult,
-    serialize::row::SerializeRow, statement::prepared::PreparedStatement,
+    client::session::Session,
+    deserialize::row::DeserializeRow,
+    errors::ExecutionError,
+    response::query_result::QueryResult,
+    serialize::{batch::BatchValues, row::SerializeRow},
+    statement::{
+        batch::{Batch, BatchStatement, BatchType},
+        prepared::PreparedStatement,
+    },
 };
 
 use self::{
     connection::Connection,
     count_limiter::CountLimiter,
     data_centres::Placement,
+    decode::Decode,
     derived::DerivedWriter,
     dialect::Dialect,
     limiter::AppendLimiter,
@@ -276,6 +286,33 @@ fn check_keyspace(name: &str) -> Result<(), StoreError> {
     )))
 }
 
+/// Runs a request for each item, [`FAN_OUT`] at a time. The results are in the order of the items.
+async fn read_each<I, T, F>(items: Vec<I>, request: impl FnMut(I) -> F) -> Result<Vec<T>, StoreError>
+where
+    F: Future<Output = Result<T, StoreError>>,
+{
+    stream::iter(items).map(request).buffered(FAN_OUT).try_collect().await
+}
+
+/// Runs a request for each item, [`FAN_OUT`] at a time. They may end in any order.
+async fn write_each<I, F>(items: Vec<I>, request: impl FnMut(I) -> F) -> Result<(), StoreError>
+where
+    F: Future<Output = Result<(), StoreError>>,
+{
+    stream::iter(items).map(request).buffer_unordered(FAN_OUT).try_collect().await
+}
+
+/// A batch for one partition. The first statement gives it its profile, and the driver chooses the node by it.
+fn batch(statements: &[&PreparedStatement]) -> Batch {
+    let mut batch = Batch::new(BatchType::Unlogged);
+    let profile = statements.first().and_then(|first| first.get_execution_profile_handle());
+    batch.set_execution_profile_handle(profile.cloned());
+    for statement in statements {
+        batch.append_statement(BatchStatement::PreparedStatement((*statement).clone()));
+    }
+    batch
+}
+
 impl Core {
     fn session(&self) -> Arc<Session> {
         self.connection.session()
@@ -306,6 +343,18 @@ impl Core {
     ) -> Result<bool, StoreError> {
         let began = Instant::now();
         let done = self.session().execute_unpaged(statement, values).await;
+        self.counts.metrics.write(began, self.record_cas(done))
+    }
+
+    /// Runs writes in one partition, all or none. Returns whether their conditions were met.
+    async fn cas_batch(
+        &self,
+        statements: &[&PreparedStatement],
+        values: impl BatchValues,
+    ) -> Result<bool, StoreError> {
+        let batch = batch(statements);
+        let began = Instant::now();
+        let done = self.session().batch(&batch, values).await;
         self.counts.metrics.write(began, self.record_cas(done))
     }
 
@@ -343,16 +392,16 @@ impl Core {
         values: impl SerializeRow,
     ) -> Result<Vec<R>, StoreError>
     where
-        R: for<'a> scylla::deserialize::row::DeserializeRow<'a, 'a>,
+        R: Decode<Stored: for<'a> DeserializeRow<'a, 'a>>,
     {
         let began = Instant::now();
         let found = self.session().execute_unpaged(statement, values).await;
         let found = found.map_err(|error| self.counts.failed(errors::of_read(&error)));
         let rows = found.and_then(|found| {
             self.counts.reads.fetch_add(1, Relaxed);
-            response::rows(found)
+            response::rows::<R::Stored>(found)
         });
-        self.counts.metrics.read(began, rows)
+        self.counts.metrics.read(began, rows)?.into_iter().map(R::decode).collect()
     }
 
     /// The first row of a read.
@@ -362,7 +411,7 @@ impl Core {
         values: impl SerializeRow,
     ) -> Result<Option<R>, StoreError>
     where
-        R: for<'a> scylla::deserialize::row::DeserializeRow<'a, 'a>,
+        R: Decode<Stored: for<'a> DeserializeRow<'a, 'a>>,
     {
         Ok(self.rows(statement, values).await?.into_iter().next())
     }

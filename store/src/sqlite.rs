@@ -8,7 +8,7 @@
 //! * `log`, `members`, `accounts`, `people`, `threads`, `files`, `marks`, `notifications`: the traits, as SQL; `retention`: deletes
 //!   old rows;
 //! * [`backup`]: copies the database while a server uses it, and restores copies;
-//! * `codec`: converts values and errors.
+//! * `query`: runs statements; `codec`: converts values and errors.
 //!
 //! ```text
 //!   append, put_…      ─▶ bounded queue ─▶ write thread ─▶ WAL, synced ─▶ result
@@ -32,6 +32,7 @@ mod members;
 mod notifications;
 mod people;
 mod preferences;
+mod query;
 mod read_pool;
 mod retention;
 mod row_cache;

@@ -66,12 +66,9 @@ impl Accounts for MemoryStore {
 
     async fn all_users(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<UserRecord>, StoreError> {
         let after: Option<UserId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
         let state = self.state();
         let users = state.users.values().filter(|user| after.is_none_or(|after| user.user > after));
-        Ok(listing::paginate(users.take(limit + 1).cloned().collect(), limit, |user: &UserRecord| {
-            user.user.to_string()
-        }))
+        Ok(listing::first_page(users.cloned(), limit, |user| user.user.to_string()))
     }
 
     async fn update_profile(

@@ -68,11 +68,9 @@ impl Files for MemoryStore {
         limit: usize,
     ) -> Result<Listing<FileId>, StoreError> {
         let after: Option<FileId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
         let state = self.state();
         let files = state.files.values().filter(|file| owner.owns(file)).map(|file| file.file);
-        let items = files.filter(|file| Some(*file) > after).take(limit + 1).collect();
-        Ok(listing::paginate(items, limit, FileId::to_string))
+        Ok(listing::first_page(files.filter(|file| Some(*file) > after), limit, FileId::to_string))
     }
 
     async fn file_space(&self, owner: FileOwner) -> Result<FileSpace, StoreError> {

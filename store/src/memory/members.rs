@@ -64,9 +64,10 @@ impl State {
     }
 }
 
-/// The first id after `id`, where the next page begins.
-fn id_after(id: Option<u128>) -> u128 {
-    id.map_or(0, |id| id.saturating_add(1))
+/// The first id after a cursor, where the next page begins. All kinds of ids have the same text.
+fn id_after(cursor: Option<&str>) -> Result<u128, StoreError> {
+    let after: Option<RoomId> = listing::parse_cursor(cursor)?;
+    Ok(after.map_or(0, |id| id.as_u128().saturating_add(1)))
 }
 
 #[async_trait]
@@ -103,11 +104,10 @@ impl Members for MemoryStore {
     }
 
     async fn all_rooms(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<RoomRecord>, StoreError> {
-        let after: Option<RoomId> = listing::parse_cursor(cursor)?;
-        let from = RoomId::from_u128(id_after(after.map(RoomId::as_u128)));
-        let limit = listing::clamp_limit(limit);
-        let items = self.state().rooms.range(from..).take(limit + 1).map(|(_, room)| room.clone()).collect();
-        Ok(listing::paginate(items, limit, |room: &RoomRecord| room.room.to_string()))
+        let from = RoomId::from_u128(id_after(cursor)?);
+        let state = self.state();
+        let rooms = state.rooms.range(from..).map(|(_, room)| room.clone());
+        Ok(listing::first_page(rooms, limit, |room| room.room.to_string()))
     }
 
     async fn retention_policy(&self, room: RoomId) -> Result<Option<RetentionPolicy>, StoreError> {
@@ -138,16 +138,13 @@ impl Members for MemoryStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<MemberRecord>, StoreError> {
-        let after: Option<UserId> = listing::parse_cursor(cursor)?;
-        let from = UserId::from_u128(id_after(after.map(UserId::as_u128)));
-        let limit = listing::clamp_limit(limit);
+        let from = UserId::from_u128(id_after(cursor)?);
         let store = self.state();
         let members = store.members.range((room, from)..).take_while(|((of, _), _)| *of == room);
         let items = members
             .map(|(_, member)| *member)
             .filter(|member| state.is_none_or(|state| member.state == state));
-        let items = items.take(limit + 1).collect();
-        Ok(listing::paginate(items, limit, |member: &MemberRecord| member.user.to_string()))
+        Ok(listing::first_page(items, limit, |member| member.user.to_string()))
     }
 
     async fn rooms_of(
@@ -156,9 +153,7 @@ impl Members for MemoryStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<UserRoom>, StoreError> {
-        let after: Option<RoomId> = listing::parse_cursor(cursor)?;
-        let from = RoomId::from_u128(id_after(after.map(RoomId::as_u128)));
-        let limit = listing::clamp_limit(limit);
+        let from = RoomId::from_u128(id_after(cursor)?);
         let state = self.state();
         let rooms = state.rooms_of.range((user, from)..).take_while(|(who, _)| *who == user);
         let rooms = rooms.filter_map(|(_, room)| {
@@ -167,8 +162,7 @@ impl Members for MemoryStore {
             let listed = matches!(member.state, MemberState::Joined | MemberState::Invited) && !room.deleted;
             listed.then(|| UserRoom { room: room.clone(), member: *member })
         });
-        let items = rooms.take(limit + 1).collect();
-        Ok(listing::paginate(items, limit, |room: &UserRoom| room.room.room.to_string()))
+        Ok(listing::first_page(rooms, limit, |room| room.room.room.to_string()))
     }
 
     async fn rooms_ever_of(
@@ -177,13 +171,10 @@ impl Members for MemoryStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<RoomId>, StoreError> {
-        let after: Option<RoomId> = listing::parse_cursor(cursor)?;
-        let from = RoomId::from_u128(id_after(after.map(RoomId::as_u128)));
-        let limit = listing::clamp_limit(limit);
+        let from = RoomId::from_u128(id_after(cursor)?);
         let state = self.state();
         let rooms = state.rooms_of.range((user, from)..).take_while(|(who, _)| *who == user);
-        let items = rooms.map(|(_, room)| *room).take(limit + 1).collect();
-        Ok(listing::paginate(items, limit, RoomId::to_string))
+        Ok(listing::first_page(rooms.map(|(_, room)| *room), limit, RoomId::to_string))
     }
 
     async fn sharing_a_room(&self, user: UserId, others: &[UserId]) -> Result<Vec<UserId>, StoreError> {

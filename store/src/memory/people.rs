@@ -38,13 +38,11 @@ impl People for MemoryStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<Report>, StoreError> {
-        let (ReportPlace(room, seq, reporter), limit) =
-            (ReportPlace::of(cursor)?, listing::clamp_limit(limit));
+        let ReportPlace(room, seq, reporter) = ReportPlace::of(cursor)?;
         let state = self.state();
         let reports =
             state.reports.iter().filter(|(key, _)| key.0 == to && **key > (to, room, seq, reporter));
-        let reports = reports.take(limit + 1).map(|(_, report)| report.clone()).collect();
-        Ok(listing::paginate(reports, limit, Report::cursor))
+        Ok(listing::first_page(reports.map(|(_, report)| report.clone()), limit, Report::cursor))
     }
 
     async fn reported_by(&self, to: RoomId, reporter: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {

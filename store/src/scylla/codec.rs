@@ -1,6 +1,6 @@
 //! Conversion between values and columns.
 
-use protocol::{Body, FileId, InviteId, Kind, RoomId, Seq, UserId, WriterId};
+use protocol::{Body, InviteId, Kind, Millis, RoomId, Seq, UserId, WriterId, entry::Role};
 use scylla::{
     DeserializeRow,
     serialize::{
@@ -11,11 +11,12 @@ use scylla::{
     value::MaybeUnset,
 };
 
+use super::decode::Decode;
 use crate::{
     StoreError,
     enum_names::NamedEnum,
     log::{Append, BucketHeader, MessageCounts, Row},
-    members::{InviteRecord, MemberRecord, RoomRecord},
+    members::{InviteRecord, MemberRecord, MemberState, RoomRecord},
 };
 
 /// An id or nonce.
@@ -36,95 +37,54 @@ pub(super) fn limit(rows: usize) -> i32 {
     i32::try_from(rows).unwrap_or(i32::MAX)
 }
 
-/// Reads an id.
-pub(super) fn bits(blob: &[u8]) -> Result<u128, StoreError> {
-    let bytes: Id =
-        blob.try_into().map_err(|_| StoreError::Corrupt("an id does not have 16 bytes".to_owned()))?;
-    Ok(u128::from_be_bytes(bytes))
-}
-
-/// Reads the id of a file, if there is one.
-pub(super) fn file_id(blob: Option<Vec<u8>>) -> Result<Option<FileId>, StoreError> {
-    blob.map(|blob| Ok(FileId::from_u128(bits(&blob)?))).transpose()
-}
-
-/// Reads a hash.
-pub(super) fn hash(blob: &[u8]) -> Result<[u8; 32], StoreError> {
-    blob.try_into().map_err(|_| StoreError::Corrupt("a hash does not have 32 bytes".to_owned()))
-}
-
 /// The header of a bucket as columns.
-#[derive(DeserializeRow)]
-pub(super) struct HeaderRow {
-    epoch: Option<i64>,
-    last_seq: Option<i64>,
-    owner: Option<Vec<u8>>,
-    write_id: Option<Vec<u8>>,
-    dev_upto: Option<i64>,
-    member_seq: Option<i64>,
-}
+pub(super) type HeaderColumns =
+    (Option<u64>, Option<Seq>, Option<u128>, Option<u128>, Option<Seq>, Option<Seq>);
 
-impl HeaderRow {
-    /// `None` if the partition is not a bucket.
-    pub(super) fn header(self) -> Result<Option<BucketHeader>, StoreError> {
-        let Some(epoch) = self.epoch else { return Ok(None) };
-        let missing = || StoreError::Corrupt("the header of a bucket is incomplete".to_owned());
-        let number = |column: Option<i64>| column.map(i64::cast_unsigned).ok_or_else(missing);
-        Ok(Some(BucketHeader {
-            epoch: epoch.cast_unsigned(),
-            last_seq: number(self.last_seq)?,
-            owner: bits(&self.owner.ok_or_else(missing)?)?,
-            write_id: bits(&self.write_id.ok_or_else(missing)?)?,
-            marks_upto: number(self.dev_upto)?,
-            member_seq: number(self.member_seq)?,
-        }))
+/// `None` if the partition is not a bucket.
+pub(super) fn header(columns: HeaderColumns) -> Result<Option<BucketHeader>, StoreError> {
+    match columns {
+        (None, ..) => Ok(None),
+        (Some(epoch), Some(last_seq), Some(owner), Some(write_id), Some(marks_upto), Some(member_seq)) => {
+            Ok(Some(BucketHeader { epoch, last_seq, owner, write_id, marks_upto, member_seq }))
+        }
+        _ => Err(StoreError::Corrupt("the header of a bucket is incomplete".to_owned())),
     }
 }
 
 /// A log row as columns, and last a static column of its bucket.
 pub(super) type LogColumns = (
-    i64,
-    i64,
-    Vec<u8>,
-    i64,
-    Vec<u8>,
-    i64,
+    Seq,
+    u64,
+    WriterId,
+    u64,
+    UserId,
+    Millis,
     String,
-    Option<i64>,
+    Option<Seq>,
     Option<String>,
     i64,
-    Option<i64>,
-    Option<i64>,
-    Option<i64>,
+    Option<u64>,
+    Option<u64>,
+    Option<Seq>,
 );
 
 /// Converts log rows and verifies their checksums. Also returns the static column; 0 without rows.
 pub(super) fn log_rows(room: RoomId, found: Vec<LogColumns>) -> Result<(Vec<Row>, Seq), StoreError> {
-    let of_bucket = found.last().and_then(|columns| columns.12).map_or(0, i64::cast_unsigned);
+    let of_bucket = found.last().and_then(|columns| columns.12).unwrap_or(0);
     let rows: Result<_, _> = found.into_iter().map(|columns| log_row(room, columns)).collect();
     Ok((rows?, of_bucket))
 }
 
 fn log_row(room: RoomId, columns: LogColumns) -> Result<Row, StoreError> {
-    let (seq, epoch, writer, n, sender, at, kind, target, body, crc, messages, room_mentions, _) = columns;
-    let seq = seq.cast_unsigned();
+    let (seq, epoch, writer, n, from, at, kind, target, body, crc, messages, room_mentions, _) = columns;
     let corrupt = |what: &str| StoreError::Corrupt(format!("room {room}: row {seq}: {what}"));
     let body = body.filter(|text| !text.is_empty()).map(Body::from_stored).transpose();
-    let row = Row {
-        seq,
-        epoch: epoch.cast_unsigned(),
-        writer: WriterId::from_u128(bits(&writer)?),
-        n: n.cast_unsigned(),
-        from: UserId::from_u128(bits(&sender)?),
-        at: at.cast_unsigned(),
-        kind: Kind::from_name(&kind),
-        target: target.map(i64::cast_unsigned),
-        body: body.map_err(|_| corrupt("its body is not JSON"))?,
-        counts: messages.zip(room_mentions).map(|(messages, room_mentions)| MessageCounts {
-            messages: messages.cast_unsigned(),
-            room_mentions: room_mentions.cast_unsigned(),
-        }),
-    };
+    let body = body.map_err(|_| corrupt("its body is not JSON"))?;
+    let counts = messages
+        .zip(room_mentions)
+        .map(|(messages, room_mentions)| MessageCounts { messages, room_mentions });
+    let row = Row { seq, epoch, writer, n, from, at, kind: Kind::from_name(&kind), target, body, counts };
     if i64::from(row.checksum()) != crc {
         return Err(corrupt("its checksum is wrong"));
     }
@@ -197,23 +157,25 @@ pub(super) struct RoomRow {
     avatar: Option<Vec<u8>>,
 }
 
-impl RoomRow {
-    pub(super) fn record(self) -> Result<RoomRecord, StoreError> {
-        let room = RoomId::from_u128(bits(&self.room)?);
-        Ok(RoomRecord {
+impl Decode for RoomRecord {
+    type Stored = RoomRow;
+
+    fn decode(row: RoomRow) -> Result<Self, StoreError> {
+        let room = RoomId::decode(row.room)?;
+        Ok(Self {
             room,
-            visibility: NamedEnum::from_name(&self.visibility)?,
-            durability: NamedEnum::from_name(&self.durability)?,
-            history: crate::groups::history_of(room, NamedEnum::from_name(&self.history)?),
-            name: self.name,
-            topic: self.topic,
-            slow_mode_s: small(self.slow_mode_s)?,
-            created_at: self.created_at.cast_unsigned(),
-            created_by: UserId::from_u128(bits(&self.created_by)?),
-            joined: self.joined.cast_unsigned(),
-            deleted: self.deleted,
-            applied_seq: self.applied_seq.cast_unsigned(),
-            avatar: file_id(self.avatar)?,
+            visibility: NamedEnum::from_name(&row.visibility)?,
+            durability: NamedEnum::from_name(&row.durability)?,
+            history: crate::groups::history_of(room, NamedEnum::from_name(&row.history)?),
+            name: row.name,
+            topic: row.topic,
+            slow_mode_s: small(row.slow_mode_s)?,
+            created_at: row.created_at.cast_unsigned(),
+            created_by: UserId::decode(row.created_by)?,
+            joined: row.joined.cast_unsigned(),
+            deleted: row.deleted,
+            applied_seq: row.applied_seq.cast_unsigned(),
+            avatar: Decode::decode(row.avatar)?,
         })
     }
 }
@@ -223,60 +185,14 @@ fn small(number: i64) -> Result<u32, StoreError> {
     u32::try_from(number).map_err(|_| StoreError::Corrupt(format!("{number} is out of range")))
 }
 
-/// A membership as columns, found by room.
-#[derive(DeserializeRow)]
-#[scylla(flavor = "enforce_order")]
-pub(super) struct MemberRow {
-    #[scylla(rename = "user")]
-    key: Vec<u8>,
-    state: String,
-    role: String,
-    muted_until: i64,
-    blocked: bool,
-    joined_seq: i64,
-    changed_seq: i64,
-    invite: Vec<u8>,
-}
+/// A membership as columns. The first is its user if it was found by room, and its room if it was found by user.
+pub(super) type MemberColumns<Key> = (Key, MemberState, Role, Millis, bool, Seq, Seq, u128);
 
-/// A membership as columns, found by user.
-#[derive(DeserializeRow)]
-#[scylla(flavor = "enforce_order")]
-pub(super) struct UserRoomRow {
-    #[scylla(rename = "room")]
-    key: Vec<u8>,
-    state: String,
-    role: String,
-    muted_until: i64,
-    blocked: bool,
-    joined_seq: i64,
-    changed_seq: i64,
-    invite: Vec<u8>,
-}
-
-impl MemberRow {
-    pub(super) fn record(self) -> Result<MemberRecord, StoreError> {
-        Ok(MemberRecord {
-            user: UserId::from_u128(bits(&self.key)?),
-            state: NamedEnum::from_name(&self.state)?,
-            role: NamedEnum::from_name(&self.role)?,
-            muted_until: Some(self.muted_until.cast_unsigned()).filter(|until| *until != 0),
-            blocked: self.blocked,
-            joined_seq: self.joined_seq.cast_unsigned(),
-            changed_seq: self.changed_seq.cast_unsigned(),
-            invite: Some(bits(&self.invite)?).filter(|id| *id != 0).map(InviteId::from_u128),
-        })
-    }
-}
-
-impl UserRoomRow {
-    /// The room, and the membership of `user` in it.
-    pub(super) fn record(self, user: UserId) -> Result<(RoomId, MemberRecord), StoreError> {
-        let room = RoomId::from_u128(bits(&self.key)?);
-        let Self { state, role, muted_until, blocked, joined_seq, changed_seq, invite, .. } = self;
-        let key = user.to_bytes().to_vec();
-        let row = MemberRow { key, state, role, muted_until, blocked, joined_seq, changed_seq, invite };
-        Ok((room, row.record()?))
-    }
+pub(super) fn member_record<Key>(user: UserId, columns: MemberColumns<Key>) -> MemberRecord {
+    let (_, state, role, muted_until, blocked, joined_seq, changed_seq, invite) = columns;
+    let muted_until = Some(muted_until).filter(|until| *until != 0);
+    let invite = Some(invite).filter(|id| *id != 0).map(InviteId::from_u128);
+    MemberRecord { user, state, role, muted_until, blocked, joined_seq, changed_seq, invite }
 }
 
 /// The values of a membership's upsert, for both tables.
@@ -310,6 +226,14 @@ pub(super) struct InviteRow {
     revoked: Option<bool>,
 }
 
+impl Decode for InviteRow {
+    type Stored = Self;
+
+    fn decode(row: Self) -> Result<Self, StoreError> {
+        Ok(row)
+    }
+}
+
 impl InviteRow {
     /// `None` if only the number of uses is stored.
     pub(super) fn record(self, room: RoomId) -> Result<Option<InviteRecord>, StoreError> {
@@ -319,10 +243,10 @@ impl InviteRow {
             return Ok(None);
         };
         Ok(Some(InviteRecord {
-            invite: InviteId::from_u128(bits(&self.invite)?),
+            invite: InviteId::decode(self.invite)?,
             room,
-            secret_hash: hash(&secret)?,
-            created_by: UserId::from_u128(bits(&by)?),
+            secret_hash: Decode::decode(secret)?,
+            created_by: UserId::decode(by)?,
             created_at: at.cast_unsigned(),
             expires_at: expires.cast_unsigned(),
             max_uses: small(max_uses).ok().filter(|_| max_uses >= 0),

@@ -18,9 +18,13 @@ use std::collections::BTreeMap;
 use scylla::{
     client::session::Session,
     statement::{Consistency, unprepared::Statement},
+    value::Row,
 };
 
-use super::{Replication, ScyllaOptions, errors, lease, session::Profiles};
+use super::{
+    Replication, ScyllaOptions, errors, lease, response,
+    session::{Profiles, has_table, read_first},
+};
 use crate::StoreError;
 
 /// The table of the home. The newest change counts.
@@ -45,11 +49,8 @@ impl Placement {
     /// Reads the placement; `None` if the keyspace does not exist.
     pub(super) async fn read(session: &Session, options: &ScyllaOptions) -> Result<Option<Self>, StoreError> {
         let query = "SELECT replication FROM system_schema.keyspaces WHERE keyspace_name = ?";
-        let found = session.query_unpaged(query, (&options.keyspace,)).await;
-        let found =
-            found.map_err(|error| errors::of_read(&error))?.into_rows_result().map_err(errors::corrupt)?;
-        let row = found.maybe_first_row::<(BTreeMap<String, String>,)>().map_err(errors::corrupt)?;
-        let Some((replication,)) = row else { return Ok(None) };
+        let found = read_first(session, query, (&options.keyspace,)).await?;
+        let Some((replication,)) = found else { return Ok(None) };
         let mut placement = Self { data_centres: data_centres(replication), home: None };
         placement.home = placement.read_home(session, options).await?;
         Ok(Some(placement))
@@ -62,12 +63,8 @@ impl Placement {
         options: &ScyllaOptions,
     ) -> Result<Option<(i32, String)>, StoreError> {
         let keyspace = &options.keyspace;
-        let there = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?";
-        let there = session.query_unpaged(there, (keyspace, "home_data_centre")).await;
-        let there =
-            there.map_err(|error| errors::of_read(&error))?.into_rows_result().map_err(errors::corrupt)?;
         let mut outcome = Ok(None);
-        if there.rows_num() == 0 {
+        if !has_table(session, keyspace, "home_data_centre").await? {
             return outcome;
         }
         for data_centre in &self.data_centres {
@@ -76,10 +73,7 @@ impl Placement {
             let mut query = Statement::new(query);
             query.set_execution_profile_handle(Some(Profiles::new(options, Some(data_centre)).read));
             match session.query_unpaged(query, ()).await {
-                Ok(found) => {
-                    let found = found.into_rows_result().map_err(errors::corrupt)?;
-                    return found.maybe_first_row().map_err(errors::corrupt);
-                }
+                Ok(found) => return response::first(found),
                 Err(error) => outcome = Err(errors::of_read(&error)),
             }
         }
@@ -186,8 +180,7 @@ impl Placement {
                 format!("SELECT holder FROM {}.schema_lock WHERE slot = {}", options.keyspace, lease::SLOT);
             let mut query = Statement::new(query);
             query.set_execution_profile_handle(Some(Profiles::new(options, Some(data_centre)).read));
-            let found = session.query_unpaged(query, ()).await.map_err(|error| errors::of_read(&error))?;
-            if found.into_rows_result().map_err(errors::corrupt)?.rows_num() > 0 {
+            if read_first::<Row>(session, query, ()).await?.is_some() {
                 return Err(StoreError::InUse(format!(
                     "servers use keyspace {}, and would go on with another home data centre. Stop all of them, wait \
                      {} s and try again",

@@ -7,21 +7,15 @@ use std::{
     time::{Duration, Instant},
 };
 
-use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{FileId, RoomId, Seq, entry::Visibility};
-use scylla::{
-    serialize::row::SerializeRow,
-    statement::{
-        batch::{Batch, BatchStatement, BatchType},
-        prepared::PreparedStatement,
-    },
-};
+use scylla::{serialize::row::SerializeRow, statement::prepared::PreparedStatement};
 use tokio::{sync::Notify, time::timeout};
 
 use super::{
-    Core, FAN_OUT,
+    Core, batch,
     codec::{int, member_values},
     rooms::{OPENINGS_BUCKET, directory_slot, index_slot},
+    write_each,
 };
 use crate::{
     StoreError,
@@ -281,11 +275,8 @@ impl Core {
     async fn put_members(&self, room: RoomId, members: &[MemberRecord]) -> Result<(), StoreError> {
         let values: Vec<_> = members.iter().map(|member| member_values(room, member)).collect();
         self.upsert_partition(&self.statements.put_member, &values).await?;
-        stream::iter(members.to_vec())
-            .map(|member| self.upsert(&self.statements.put_user_room, member_values(room, &member)))
-            .buffer_unordered(FAN_OUT)
-            .try_collect()
-            .await
+        let put = |member| self.upsert(&self.statements.put_user_room, member_values(room, &member));
+        write_each(members.to_vec(), put).await
     }
 
     async fn put_deletions(&self, room: RoomId, deletions: &[DeletionRecord]) -> Result<(), StoreError> {
@@ -306,11 +297,7 @@ impl Core {
             .iter()
             .map(|mention| (mention.user.to_bytes(), room.to_bytes(), int(mention.seq), int(mention.seq)))
             .collect();
-        stream::iter(values)
-            .map(|values| self.upsert(&self.statements.put_mention, values))
-            .buffer_unordered(FAN_OUT)
-            .try_collect()
-            .await
+        write_each(values, |values| self.upsert(&self.statements.put_mention, values)).await
     }
 
     async fn put_openings(&self, room: RoomId, openings: &[Opening]) -> Result<(), StoreError> {
@@ -339,12 +326,8 @@ impl Core {
                 self.upsert(statement, values).await?;
                 continue;
             }
-            let mut batch = Batch::new(BatchType::Unlogged);
-            batch.set_execution_profile_handle(statement.get_execution_profile_handle().cloned());
+            let mut batch = batch(&vec![statement; values.len()]);
             batch.set_is_idempotent(true);
-            for _ in values {
-                batch.append_statement(BatchStatement::PreparedStatement(statement.clone()));
-            }
             let began = Instant::now();
             let done = self.session().batch(&batch, values).await;
             self.counts.metrics.write(began, self.record_upsert(done))?;

@@ -9,12 +9,12 @@ use protocol::{Millis, UserId};
 use super::{
     Core, ScyllaStore,
     accounts::{Key, TRIES},
-    codec::{bits, hash as hash_of, int},
+    codec::int,
 };
 use crate::{
     Emails, StoreError,
     accounts::UserRecord,
-    emails::{Digest, EmailConfirmation, MailLink},
+    emails::{Digest, DigestChoice, EmailConfirmation, MailLink},
     enum_names::NamedEnum,
     listing::email_key,
 };
@@ -26,11 +26,10 @@ fn digest_slot(user: UserId) -> i32 {
     i32::from(user.to_bytes()[0] >> 4)
 }
 
-type DigestColumns = (String, Vec<u8>, i64);
+type DigestColumns = (DigestChoice, u128, Millis);
 
-fn digest_of(user: UserId, (choice, secret, next_at): DigestColumns) -> Result<Digest, StoreError> {
-    let choice = NamedEnum::from_name(&choice)?;
-    Ok(Digest { user, choice, secret: bits(&secret)?.to_be_bytes(), next_at: next_at.cast_unsigned() })
+fn digest_of(user: UserId, (choice, secret, next_at): DigestColumns) -> Digest {
+    Digest { user, choice, secret: secret.to_be_bytes(), next_at }
 }
 
 impl Core {
@@ -46,36 +45,8 @@ impl Core {
     }
 
     async fn take_email(&self, key: &Key, user: UserId) -> Result<bool, StoreError> {
-        for _ in 0..TRIES {
-            if self.cas(&self.statements.take_key, (key.what, &key.key, user.to_bytes())).await? {
-                return Ok(true);
-            }
-            let Some(holder) = self.holder(&self.statements.key_holder, key).await? else { continue };
-            if holder == user {
-                return Ok(true);
-            }
-            if self.with_email(holder, key).await?.is_some() {
-                return Ok(false);
-            }
-            self.cas(&self.statements.leave_key, (key.what, &key.key, holder.to_bytes())).await?;
-        }
-        Err(StoreError::Unavailable("too many concurrent requests for this address".to_owned()))
-    }
-
-    async fn confirm_email(&self, user: UserId, email: &str) -> Result<EmailConfirmation, StoreError> {
-        let Some(before) = self.user_now(user).await? else { return Ok(EmailConfirmation::NoAccount) };
-        let key = Key::of_confirmed_email(email);
-        if !self.take_email(&key, user).await? {
-            return Ok(EmailConfirmation::Taken);
-        }
-        if let Some(old) = before.email.as_deref().filter(|old| email_key(old) != key.key) {
-            self.leave_email(old, user).await?;
-        }
-        if !self.cas(&self.statements.set_email, (email, user.to_bytes())).await? {
-            return Ok(EmailConfirmation::NoAccount);
-        }
-        self.note_email(user, Some(email)).await?;
-        Ok(EmailConfirmation::Confirmed)
+        let has_abandoned = |holder| async move { Ok(self.with_email(holder, key).await?.is_none()) };
+        self.take(("address", key), user, has_abandoned).await
     }
 }
 
@@ -90,7 +61,19 @@ impl Emails for ScyllaStore {
     }
 
     async fn confirm_email(&self, user: UserId, email: &str) -> Result<EmailConfirmation, StoreError> {
-        self.core.confirm_email(user, email).await
+        let Some(before) = self.core.user_now(user).await? else { return Ok(EmailConfirmation::NoAccount) };
+        let key = Key::of_confirmed_email(email);
+        if !self.core.take_email(&key, user).await? {
+            return Ok(EmailConfirmation::Taken);
+        }
+        if let Some(old) = before.email.as_deref().filter(|old| email_key(old) != key.key) {
+            self.core.leave_email(old, user).await?;
+        }
+        if !self.core.cas(&self.core.statements.set_email, (email, user.to_bytes())).await? {
+            return Ok(EmailConfirmation::NoAccount);
+        }
+        self.core.note_email(user, Some(email)).await?;
+        Ok(EmailConfirmation::Confirmed)
     }
 
     async fn remove_email(&self, user: UserId) -> Result<bool, StoreError> {
@@ -116,16 +99,9 @@ impl Emails for ScyllaStore {
     }
 
     async fn mail_link(&self, hash: [u8; 32], now: Millis) -> Result<Option<MailLink>, StoreError> {
-        type Columns = (Vec<u8>, String, String, Vec<u8>, i64);
-        let found: Option<Columns> = self.core.first(&self.core.statements.mail_link, (hash,)).await?;
+        let found = self.core.first(&self.core.statements.mail_link, (hash,)).await?;
         let Some((user, purpose, email, account_state, expires_at)) = found else { return Ok(None) };
-        let link = MailLink {
-            user: UserId::from_u128(bits(&user)?),
-            purpose: NamedEnum::from_name(&purpose)?,
-            email,
-            account_state: hash_of(&account_state)?,
-            expires_at: expires_at.cast_unsigned(),
-        };
+        let link = MailLink { user, purpose, email, account_state, expires_at };
         Ok(Some(link).filter(|link| link.expires_at > now))
     }
 
@@ -134,9 +110,9 @@ impl Emails for ScyllaStore {
     }
 
     async fn digest(&self, user: UserId) -> Result<Option<Digest>, StoreError> {
-        let values = (digest_slot(user), user.to_bytes());
-        let found: Option<DigestColumns> = self.core.first(&self.core.statements.digest, values).await?;
-        found.map(|columns| digest_of(user, columns)).transpose()
+        let found =
+            self.core.first(&self.core.statements.digest, (digest_slot(user), user.to_bytes())).await?;
+        Ok(found.map(|columns| digest_of(user, columns)))
     }
 
     async fn put_digest(&self, digest: &Digest) -> Result<(), StoreError> {
@@ -159,13 +135,13 @@ impl Emails for ScyllaStore {
         latest: Millis,
         limit: usize,
     ) -> Result<Vec<Digest>, StoreError> {
-        type Columns = (Vec<u8>, String, Vec<u8>, i64);
         let mut due = Vec::new();
         for slot in 0..DIGEST_SLOTS {
-            let found: Vec<Columns> = self.core.rows(&self.core.statements.digests_of_slot, (slot,)).await?;
+            let found: Vec<(UserId, String, u128, Millis)> =
+                self.core.rows(&self.core.statements.digests_of_slot, (slot,)).await?;
             for (user, choice, secret, next_at) in found {
-                if crate::emails::is_due(next_at.cast_unsigned(), now, latest) {
-                    due.push(digest_of(UserId::from_u128(bits(&user)?), (choice, secret, next_at))?);
+                if crate::emails::is_due(next_at, now, latest) {
+                    due.push(digest_of(user, (NamedEnum::from_name(&choice)?, secret, next_at)));
                 }
             }
             if due.len() >= limit {

@@ -3,31 +3,22 @@
 //! The bytes that files share are a partition with a version. Each change of it is conditional on that, so it knows exactly which
 //! files use them.
 
-use std::time::Instant;
-
 use async_trait::async_trait;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{FileId, Millis, RoomId, Seq, UserId};
-use scylla::{
-    DeserializeRow,
-    serialize::batch::BatchValues,
-    statement::{
-        batch::{Batch, BatchStatement, BatchType},
-        prepared::PreparedStatement,
-    },
-};
+use scylla::statement::prepared::PreparedStatement;
 
 use super::{
-    Core, FAN_OUT, ScyllaStore,
+    Core, ScyllaStore,
     accounts::TRIES,
-    codec::{bits, file_id, int, limit, position},
+    codec::{int, limit, position},
+    read_each, write_each,
 };
 use crate::{
     Files, Listing, StoreError,
     enum_names::NamedEnum,
     files::{
-        FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, FileUse, NAMED_USERS, SharedContent,
-        unused_keys,
+        FileCheck, FileOwner, FilePurpose, FileRecord, FileSpace, FileUsage, FileUse, NAMED_USERS,
+        SharedContent, unused_keys,
     },
     listing,
     log::{BUCKET_ROWS, bucket_of},
@@ -46,39 +37,12 @@ fn check_slot(subject: u128) -> i32 {
     i32::from(subject.to_be_bytes()[0] >> 4)
 }
 
-fn file(blob: &[u8]) -> Result<FileId, StoreError> {
-    Ok(FileId::from_u128(bits(blob)?))
-}
+type FileColumns = (FileId, FilePurpose, RoomId, UserId, String, u64, Millis, String, Millis, u64);
 
-#[derive(DeserializeRow)]
-struct FileRow {
-    file: Vec<u8>,
-    purpose: String,
-    room: Vec<u8>,
-    user: Vec<u8>,
-    name: String,
-    size: i64,
-    created_at: i64,
-    state: String,
-    busy_until: i64,
-    version: i64,
-}
-
-impl FileRow {
-    fn record(self) -> Result<FileRecord, StoreError> {
-        Ok(FileRecord {
-            file: file(&self.file)?,
-            purpose: NamedEnum::from_name(&self.purpose)?,
-            room: RoomId::from_u128(bits(&self.room)?),
-            user: UserId::from_u128(bits(&self.user)?),
-            name: self.name,
-            size: self.size.cast_unsigned(),
-            created_at: self.created_at.cast_unsigned(),
-            state: FileRecord::parse_state(&self.state)?,
-            busy_until: self.busy_until.cast_unsigned(),
-            version: self.version.cast_unsigned(),
-        })
-    }
+fn file_record(columns: FileColumns) -> Result<FileRecord, StoreError> {
+    let (file, purpose, room, user, name, size, created_at, state, busy_until, version) = columns;
+    let state = FileRecord::parse_state(&state)?;
+    Ok(FileRecord { file, purpose, room, user, name, size, created_at, state, busy_until, version })
 }
 
 /// Bytes that files share.
@@ -106,11 +70,8 @@ impl Core {
     ) -> Result<Vec<FileCheck>, StoreError> {
         let mut checks = Vec::new();
         for slot in 0..CHECK_SLOTS {
-            let found: Vec<(i64, Vec<u8>)> =
-                self.rows(query, (slot, position(at), limit(most - checks.len()))).await?;
-            for (at, subject) in found {
-                checks.push(FileCheck { at: at.cast_unsigned(), subject: bits(&subject)? });
-            }
+            let found = self.rows(query, (slot, position(at), limit(most - checks.len()))).await?;
+            checks.extend(found.into_iter().map(|(at, subject)| FileCheck { at, subject }));
             if checks.len() >= most {
                 break;
             }
@@ -119,8 +80,7 @@ impl Core {
     }
 
     async fn file(&self, file: FileId) -> Result<Option<FileRecord>, StoreError> {
-        let found: Option<FileRow> = self.first(&self.statements.file, (file.to_bytes(),)).await?;
-        found.map(FileRow::record).transpose()
+        self.first(&self.statements.file, (file.to_bytes(),)).await?.map(file_record).transpose()
     }
 
     /// Lists a file for its user and its room.
@@ -133,32 +93,15 @@ impl Core {
     }
 
     async fn content(&self, hash: [u8; 32]) -> Result<Content, StoreError> {
-        type Columns = (Option<Vec<u8>>, Option<Vec<u8>>, Option<i64>);
+        type Columns = (Option<FileId>, Option<FileId>, Option<i64>);
         let values = (hash, limit(NAMED_USERS + 1));
         let found: Vec<Columns> = self.rows(&self.statements.content, values).await?;
         let mut content = Content { key: None, version: None, users: Vec::new() };
         for (user, key, version) in found {
-            (content.key, content.version) = (file_id(key)?, version);
-            content.users.extend(file_id(user)?);
+            (content.key, content.version) = (key, version);
+            content.users.extend(user);
         }
         Ok(content)
-    }
-
-    /// Runs a conditional statement together with an unconditional one in the same partition.
-    async fn cas_with(
-        &self,
-        condition: &PreparedStatement,
-        change: &PreparedStatement,
-        values: impl BatchValues,
-    ) -> Result<bool, StoreError> {
-        let mut batch = Batch::new(BatchType::Unlogged);
-        batch.set_execution_profile_handle(condition.get_execution_profile_handle().cloned());
-        for statement in [condition, change] {
-            batch.append_statement(BatchStatement::PreparedStatement(statement.clone()));
-        }
-        let began = Instant::now();
-        let done = self.session().batch(&batch, values).await;
-        self.counts.metrics.write(began, self.record_cas(done))
     }
 
     pub(super) async fn put_file_uses(&self, room: RoomId, uses: &[FileUse]) -> Result<(), StoreError> {
@@ -171,21 +114,17 @@ impl Core {
     }
 
     async fn files_in_bucket(&self, room: RoomId, bucket: u64) -> Result<Vec<FileId>, StoreError> {
-        let values = (room.to_bytes(), int(bucket));
-        let found: Vec<(Vec<u8>,)> = self.rows(&self.statements.files_in_bucket, values).await?;
-        found.iter().map(|(id,)| file(id)).collect()
+        let found = self.rows(&self.statements.files_in_bucket, (room.to_bytes(), int(bucket))).await?;
+        Ok(found.into_iter().map(|(file,)| file).collect())
     }
 
     /// Forgets which files entries up to the end of a bucket show.
     pub(super) async fn drop_file_uses(&self, room: RoomId, bucket: u64) -> Result<(), StoreError> {
         let last = int((bucket + 1) * BUCKET_ROWS);
-        stream::iter(self.files_in_bucket(room, bucket).await?)
-            .map(|file| {
-                self.upsert(&self.statements.drop_file_uses, (room.to_bytes(), file.to_bytes(), last))
-            })
-            .buffer_unordered(FAN_OUT)
-            .try_collect::<()>()
-            .await?;
+        let drop_uses = |file: FileId| {
+            self.upsert(&self.statements.drop_file_uses, (room.to_bytes(), file.to_bytes(), last))
+        };
+        write_each(self.files_in_bucket(room, bucket).await?, drop_uses).await?;
         self.upsert(&self.statements.drop_files_in_bucket, (room.to_bytes(), int(bucket))).await
     }
 }
@@ -216,7 +155,7 @@ impl Files for ScyllaStore {
     }
 
     async fn files(&self, files: &[FileId]) -> Result<Vec<Option<FileRecord>>, StoreError> {
-        stream::iter(files.to_vec()).map(|file| self.core.file(file)).buffered(FAN_OUT).try_collect().await
+        read_each(files.to_vec(), |file| self.core.file(file)).await
     }
 
     async fn change_file(&self, file: &FileRecord) -> Result<bool, StoreError> {
@@ -252,35 +191,28 @@ impl Files for ScyllaStore {
         cursor: Option<&str>,
         most: usize,
     ) -> Result<Listing<FileId>, StoreError> {
-        let after: Option<FileId> = listing::parse_cursor(cursor)?;
-        let most = listing::clamp_limit(most);
-        let after = after.map_or_else(Vec::new, |file| file.to_bytes().to_vec());
+        let (after, most) = listing::page_by_id(cursor, most)?;
         let values = (owner.to_bytes(), after, limit(most + 1));
-        let found: Vec<(Vec<u8>,)> = self.core.rows(&self.core.statements.owned_files, values).await?;
-        let items = found.iter().map(|(id,)| file(id)).collect::<Result<_, _>>()?;
-        Ok(listing::paginate(items, most, FileId::to_string))
+        let found = self.core.rows(&self.core.statements.owned_files, values).await?;
+        Ok(listing::paginate(found.into_iter().map(|(file,)| file).collect(), most, FileId::to_string))
     }
 
     async fn file_space(&self, owner: FileOwner) -> Result<FileSpace, StoreError> {
-        let values = (owner.to_bytes(),);
-        let found: Option<(i64, Option<i64>)> =
-            self.core.first(&self.core.statements.file_space, values).await?;
-        let (files, bytes) = found.unwrap_or_default();
-        Ok(FileSpace { files: files.cast_unsigned(), bytes: bytes.unwrap_or(0).cast_unsigned() })
+        let found = self.core.first(&self.core.statements.file_space, (owner.to_bytes(),)).await?;
+        let (files, bytes): (u64, Option<u64>) = found.unwrap_or_default();
+        Ok(FileSpace { files, bytes: bytes.unwrap_or(0) })
     }
 
     async fn file_usage(&self, owner: FileOwner) -> Result<FileUsage, StoreError> {
-        let (mut usage, mut after) = (FileUsage::default(), Vec::<u8>::new());
+        let (core, mut usage, mut after) = (&self.core, FileUsage::default(), Vec::<u8>::new());
         loop {
             let values = (owner.to_bytes(), after, limit(OWNED_ROWS));
-            let mut found: Vec<(Vec<u8>, i64, i64)> =
-                self.core.rows(&self.core.statements.file_usage, values).await?;
-            for (id, size, version) in &found {
-                usage.add(file(id)?, size.cast_unsigned(), version.cast_unsigned());
+            let found: Vec<(FileId, u64, u64)> = core.rows(&core.statements.file_usage, values).await?;
+            for (file, size, version) in &found {
+                usage.add(*file, *size, *version);
             }
-            let is_full = found.len() == OWNED_ROWS;
-            match found.pop() {
-                Some((last, _, _)) if is_full => after = last,
+            match found.last() {
+                Some((last, _, _)) if found.len() == OWNED_ROWS => after = last.to_bytes().to_vec(),
                 Some(_) | None => return Ok(usage),
             }
         }
@@ -299,7 +231,7 @@ impl Files for ScyllaStore {
             let change = (key.to_bytes(), content.next_version(), hash, content.version);
             let values = (change, (hash, file.to_bytes()));
             let (condition, user) = (&core.statements.change_content, &core.statements.put_content_user);
-            if core.cas_with(condition, user, values).await? {
+            if core.cas_batch(&[condition, user], values).await? {
                 let mut others = content.users;
                 others.retain(|other| *other != file);
                 others.truncate(NAMED_USERS);
@@ -324,10 +256,10 @@ impl Files for ScyllaStore {
             let drop_user = &core.statements.drop_content_user;
             let done = if was_last {
                 let change = (content.next_version(), hash, content.version);
-                core.cas_with(&core.statements.drop_content, drop_user, (change, user)).await?
+                core.cas_batch(&[&core.statements.drop_content, drop_user], (change, user)).await?
             } else {
                 let change = (kept.to_bytes(), content.next_version(), hash, content.version);
-                core.cas_with(&core.statements.change_content, drop_user, (change, user)).await?
+                core.cas_batch(&[&core.statements.change_content, drop_user], (change, user)).await?
             };
             if done {
                 return Ok(unused_keys(kept, was_last, key));
@@ -337,9 +269,9 @@ impl Files for ScyllaStore {
     }
 
     async fn file_uses(&self, room: RoomId, file: FileId) -> Result<Vec<Seq>, StoreError> {
-        let values = (room.to_bytes(), file.to_bytes());
-        let found: Vec<(i64,)> = self.core.rows(&self.core.statements.file_uses, values).await?;
-        Ok(found.into_iter().map(|(seq,)| seq.cast_unsigned()).collect())
+        let found =
+            self.core.rows(&self.core.statements.file_uses, (room.to_bytes(), file.to_bytes())).await?;
+        Ok(found.into_iter().map(|(seq,)| seq).collect())
     }
 
     async fn files_in_bucket(&self, room: RoomId, bucket: u64) -> Result<Vec<FileId>, StoreError> {
@@ -351,7 +283,7 @@ impl Files for ScyllaStore {
             let values = (check_slot(subject), position(at), subject.to_be_bytes());
             self.core.upsert(&self.core.statements.put_file_check, values)
         };
-        stream::iter(subjects.to_vec()).map(put).buffer_unordered(FAN_OUT).try_collect().await
+        write_each(subjects.to_vec(), put).await
     }
 
     async fn due_file_checks(&self, now: Millis, most: usize) -> Result<Vec<FileCheck>, StoreError> {

@@ -5,11 +5,12 @@ use std::{collections::BTreeSet, sync::Arc, time::Instant};
 use async_trait::async_trait;
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use protocol::{Body, Millis, RoomId, Seq, WriterId};
-use scylla::statement::batch::{Batch, BatchStatement, BatchType};
+use scylla::statement::prepared::PreparedStatement;
 
 use super::{
     Core, FAN_OUT, MAX_LISTED, ScyllaStore,
-    codec::{AppendValues, HeaderRow, bits, int, limit, log_rows, position},
+    codec::{AppendValues, header, int, limit, log_rows, position},
+    read_each,
     shared_reads::RowRange,
 };
 use crate::{
@@ -23,48 +24,30 @@ use crate::{
 };
 
 impl Core {
-    async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
-        let key = (room.to_bytes(), int(bucket));
-        let found: Option<HeaderRow> = self.first(&self.statements.log_header, key).await?;
-        found.map_or(Ok(None), HeaderRow::header)
+    async fn header(
+        &self,
+        query: &PreparedStatement,
+        room: RoomId,
+        bucket: u64,
+    ) -> Result<Option<BucketHeader>, StoreError> {
+        self.first(query, (room.to_bytes(), int(bucket))).await?.map_or(Ok(None), header)
     }
 
     /// The result of a write whose condition was not met, with the current header.
     async fn refused<T>(&self, room: RoomId, bucket: u64) -> Result<CasOutcome<T>, StoreError> {
         // The write certainly had no effect. But without the current header, the caller can't draw any conclusion.
-        let found = self.bucket_header(room, bucket).await;
+        let found = self.header(&self.statements.log_header, room, bucket).await;
         found.map(CasOutcome::Refused).map_err(|error| StoreError::Unknown(error.to_string()))
     }
 
     async fn append(&self, append: &Append) -> Result<bool, StoreError> {
-        let mut batch = Batch::new(BatchType::Unlogged);
-        batch
-            .set_execution_profile_handle(self.statements.log_append.get_execution_profile_handle().cloned());
-        // The driver chooses the node by the first statement.
-        batch.append_statement(BatchStatement::PreparedStatement(self.statements.log_append.clone()));
+        let mut statements = vec![&self.statements.log_append];
         let mut values = vec![AppendValues::Condition(append)];
         for row in &append.rows {
-            batch.append_statement(BatchStatement::PreparedStatement(self.statements.log_row.clone()));
+            statements.push(&self.statements.log_row);
             values.push(AppendValues::Row(append.room, append.bucket(), row));
         }
-        let began = Instant::now();
-        let done = self.session().batch(&batch, values).await;
-        self.counts.metrics.write(began, self.record_cas(done))
-    }
-
-    async fn erase(&self, room: RoomId, rows: &[Row]) -> Result<bool, StoreError> {
-        let erase = &self.statements.log_erase;
-        let mut batch = Batch::new(BatchType::Unlogged);
-        batch.set_execution_profile_handle(erase.get_execution_profile_handle().cloned());
-        let mut values = Vec::with_capacity(rows.len());
-        for row in rows {
-            batch.append_statement(BatchStatement::PreparedStatement(erase.clone()));
-            let (before, after) = (i64::from(row.checksum()), i64::from(row.erased().checksum()));
-            values.push((after, room.to_bytes(), int(bucket_of(row.seq)), int(row.seq), before));
-        }
-        let began = Instant::now();
-        let done = self.session().batch(&batch, values).await;
-        self.counts.metrics.write(began, self.record_cas(done))
+        self.cas_batch(&statements, values).await
     }
 
     /// Rows of one bucket in rising order, and the bucket's last entry.
@@ -202,9 +185,8 @@ impl Core {
         let mut bucket = self.head(room).await?.bucket;
         let mut last = 0;
         loop {
-            let key = (room.to_bytes(), int(bucket));
-            let found: Option<HeaderRow> = self.first(&self.statements.log_header_quorum, key).await?;
-            let Some(header) = found.map_or(Ok(None), HeaderRow::header)? else { return Ok(last) };
+            let found = self.header(&self.statements.log_header_quorum, room, bucket).await?;
+            let Some(header) = found else { return Ok(last) };
             last = header.last_seq;
             if !header.is_full(bucket) {
                 return Ok(last);
@@ -226,13 +208,11 @@ impl RoomLog for ScyllaStore {
     }
 
     async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
-        self.core.bucket_header(room, bucket).await
+        self.core.header(&self.core.statements.log_header, room, bucket).await
     }
 
     async fn committed_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
-        let key = (room.to_bytes(), int(bucket));
-        let found: Option<HeaderRow> = self.core.first(&self.core.statements.log_header_quorum, key).await?;
-        found.map_or(Ok(None), HeaderRow::header)
+        self.core.header(&self.core.statements.log_header_quorum, room, bucket).await
     }
 
     async fn create_bucket(
@@ -362,11 +342,7 @@ impl RoomLog for ScyllaStore {
     }
 
     async fn heads(&self, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError> {
-        stream::iter(rooms.to_vec())
-            .map(|room| self.core.head_at_quorum(room))
-            .buffered(FAN_OUT)
-            .try_collect()
-            .await
+        read_each(rooms.to_vec(), |room| self.core.head_at_quorum(room)).await
     }
 
     async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError> {
@@ -374,15 +350,12 @@ impl RoomLog for ScyllaStore {
             let (newest, derived_upto) = self.core.log_end(room).await?;
             counts_from(self, room, newest, derived_upto, mark).await
         };
-        let limited = |mark| self.count_limiter.run(count(mark));
-        stream::iter(marks.to_vec()).map(limited).buffered(FAN_OUT).try_collect().await
+        read_each(marks.to_vec(), |mark| self.count_limiter.run(count(mark))).await
     }
 
     async fn writer_mark(&self, room: RoomId, writer: WriterId) -> Result<Option<WriterMark>, StoreError> {
-        let core = &self.core;
-        let found: Option<(i64, i64)> =
-            core.first(&core.statements.mark, (room.to_bytes(), writer.to_bytes())).await?;
-        Ok(found.map(|(n, seq)| WriterMark { writer, n: n.cast_unsigned(), seq: seq.cast_unsigned() }))
+        let found = self.core.first(&self.core.statements.mark, (room.to_bytes(), writer.to_bytes())).await?;
+        Ok(found.map(|(n, seq)| WriterMark { writer, n, seq }))
     }
 
     async fn writer_marks(
@@ -391,15 +364,10 @@ impl RoomLog for ScyllaStore {
         after: Option<WriterId>,
         most: usize,
     ) -> Result<Vec<WriterMark>, StoreError> {
-        let core = &self.core;
         let after = after.map_or_else(Vec::new, |writer| writer.to_bytes().to_vec());
-        let found: Vec<(Vec<u8>, i64, i64)> =
-            core.rows(&core.statements.marks, (room.to_bytes(), after, limit(most))).await?;
-        let mark = |(writer, n, seq): (Vec<u8>, i64, i64)| {
-            let writer = WriterId::from_u128(bits(&writer)?);
-            Ok(WriterMark { writer, n: n.cast_unsigned(), seq: seq.cast_unsigned() })
-        };
-        found.into_iter().map(mark).collect()
+        let found =
+            self.core.rows(&self.core.statements.marks, (room.to_bytes(), after, limit(most))).await?;
+        Ok(found.into_iter().map(|(writer, n, seq)| WriterMark { writer, n, seq }).collect())
     }
 
     async fn put_derived(&self, room: RoomId, derived: &DerivedUpdates) -> Result<(), StoreError> {
@@ -408,7 +376,12 @@ impl RoomLog for ScyllaStore {
 
     async fn erase(&self, room: RoomId, rows: &[Row]) -> Result<bool, StoreError> {
         check_erasure(rows)?;
-        self.core.erase(room, rows).await
+        let change = |row: &Row| {
+            let (before, after) = (i64::from(row.checksum()), i64::from(row.erased().checksum()));
+            (after, room.to_bytes(), int(bucket_of(row.seq)), int(row.seq), before)
+        };
+        let values: Vec<_> = rows.iter().map(change).collect();
+        self.core.cas_batch(&vec![&self.core.statements.log_erase; rows.len()], values).await
     }
 
     async fn replace_body(&self, room: RoomId, row: &Row, body: &Body) -> Result<bool, StoreError> {

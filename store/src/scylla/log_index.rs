@@ -7,6 +7,7 @@ use protocol::{RoomId, Seq};
 use super::{
     Core, FAN_OUT, ScyllaStore,
     codec::{int, limit},
+    write_each,
 };
 use crate::{
     LogIndex, StoreError,
@@ -17,8 +18,8 @@ use crate::{
 impl Core {
     async fn edits(&self, room: RoomId, target: Seq) -> Result<Vec<EditRecord>, StoreError> {
         let values = (room.to_bytes(), int(bucket_of(target.max(1))), int(target), limit(MAX_EDITS));
-        let found: Vec<(i64,)> = self.rows(&self.statements.edits, values).await?;
-        Ok(found.into_iter().map(|(seq,)| EditRecord { target, seq: seq.cast_unsigned() }).collect())
+        let found = self.rows(&self.statements.edits, values).await?;
+        Ok(found.into_iter().map(|(seq,)| EditRecord { target, seq }).collect())
     }
 
     async fn put_edit(&self, room: RoomId, EditRecord { target, seq }: EditRecord) -> Result<(), StoreError> {
@@ -30,13 +31,9 @@ impl Core {
 #[async_trait]
 impl LogIndex for ScyllaStore {
     async fn bucket_indexes(&self, room: RoomId, first: u64) -> Result<Vec<BucketIndex>, StoreError> {
-        let found: Vec<(i64, i64, i64)> =
+        let found =
             self.core.rows(&self.core.statements.bucket_indexes, (room.to_bytes(), int(first))).await?;
-        let index = |(bucket, upto, last_message): (i64, i64, i64)| BucketIndex {
-            bucket: bucket.cast_unsigned(),
-            upto: upto.cast_unsigned(),
-            last_message: last_message.cast_unsigned(),
-        };
+        let index = |(bucket, upto, last_message)| BucketIndex { bucket, upto, last_message };
         Ok(found.into_iter().map(index).collect())
     }
 
@@ -51,8 +48,7 @@ impl LogIndex for ScyllaStore {
         index: BucketIndex,
         edits: &[EditRecord],
     ) -> Result<(), StoreError> {
-        let edits = stream::iter(edits.to_vec()).map(|edit| self.core.put_edit(room, edit));
-        edits.buffer_unordered(FAN_OUT).try_collect::<()>().await?;
+        write_each(edits.to_vec(), |edit| self.core.put_edit(room, edit)).await?;
         let BucketIndex { bucket, upto, last_message } = index;
         let values = (room.to_bytes(), int(bucket), int(upto), int(last_message), int(upto));
         self.core.upsert(&self.core.statements.put_bucket_index, values).await

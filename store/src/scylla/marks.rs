@@ -1,12 +1,13 @@
 //! Read marks, last-seen times and the audit log.
 
 use async_trait::async_trait;
-use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{Millis, RoomId, Seq, UserId};
 
 use super::{
-    Core, FAN_OUT, MAX_LISTED, ScyllaStore,
-    codec::{Id, bits, int, limit, position},
+    Core, MAX_LISTED, ScyllaStore,
+    codec::{Id, int, limit, position},
+    decode::Decode,
+    read_each, write_each,
 };
 use crate::{
     Audit, Listing, Marks, StoreError,
@@ -26,11 +27,7 @@ impl Core {
         room: RoomId,
         marks: Vec<AuthorMark>,
     ) -> Result<(), StoreError> {
-        stream::iter(marks)
-            .map(|AuthorMark { user, seq }| self.put_read_mark(user, room, seq))
-            .buffer_unordered(FAN_OUT)
-            .try_collect()
-            .await
+        write_each(marks, |AuthorMark { user, seq }| self.put_read_mark(user, room, seq)).await
     }
 
     async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<(), StoreError> {
@@ -39,8 +36,7 @@ impl Core {
     }
 
     async fn last_seen(&self, user: UserId) -> Result<Option<Millis>, StoreError> {
-        let found: Option<(i64,)> = self.first(&self.statements.last_seen, (user.to_bytes(),)).await?;
-        Ok(found.map(|(at,)| at.cast_unsigned()))
+        Ok(self.first(&self.statements.last_seen, (user.to_bytes(),)).await?.map(|(at,)| at))
     }
 
     async fn audit_of_day(
@@ -53,7 +49,7 @@ impl Core {
         type Columns = (i64, Vec<u8>, Vec<u8>, String, String, String, String);
         let found: Vec<Columns> = self.rows(&self.statements.audit, values).await?;
         let record = |(at, id, actor, action, subject, address, detail): Columns| {
-            let actor = if actor.is_empty() { None } else { Some(UserId::from_u128(bits(&actor)?)) };
+            let actor = if actor.is_empty() { None } else { Some(UserId::decode(actor)?) };
             let address = Some(address).filter(|address| !address.is_empty());
             let record = AuditRecord { at: at.cast_unsigned(), actor, action, subject, address, detail };
             Ok((AuditPosition { at, id }, record))
@@ -75,29 +71,22 @@ impl Marks for ScyllaStore {
         let (core, mut marks) = (&self.core, Vec::with_capacity(rooms.len()));
         for rooms in rooms.chunks(MAX_LISTED) {
             let ids: Vec<_> = rooms.iter().map(|room| room.to_bytes()).collect();
-            let found: Vec<(Vec<u8>, i64)> =
+            let found: Vec<(RoomId, Seq)> =
                 core.rows(&core.statements.read_marks, (user.to_bytes(), &ids)).await?;
-            let mark = |id: &[u8; 16]| {
-                found.iter().find(|(room, _)| room == id).map_or(0, |(_, seq)| seq.cast_unsigned())
-            };
-            marks.extend(ids.iter().map(mark));
+            let mark = |id: &RoomId| found.iter().find(|(room, _)| room == id).map_or(0, |(_, seq)| *seq);
+            marks.extend(rooms.iter().map(mark));
         }
         Ok(marks)
     }
 
     async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
-        let values = (user.to_bytes(), limit(MAX_MENTIONS));
-        let found: Vec<(Vec<u8>, i64)> = self.core.rows(&self.core.statements.mentions, values).await?;
-        found
-            .into_iter()
-            .map(|(room, seq)| Ok((RoomId::from_u128(bits(&room)?), seq.cast_unsigned())))
-            .collect()
+        self.core.rows(&self.core.statements.mentions, (user.to_bytes(), limit(MAX_MENTIONS))).await
     }
 
     async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
         let values = (user.to_bytes(), room.to_bytes(), limit(MAX_MENTIONS));
-        let found: Vec<(i64,)> = self.core.rows(&self.core.statements.mentions_in, values).await?;
-        Ok(found.into_iter().map(|(seq,)| seq.cast_unsigned()).collect())
+        let found = self.core.rows(&self.core.statements.mentions_in, values).await?;
+        Ok(found.into_iter().map(|(seq,)| seq).collect())
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {
@@ -118,11 +107,7 @@ impl Marks for ScyllaStore {
     }
 
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError> {
-        stream::iter(users.to_vec())
-            .map(|user| self.core.last_seen(user))
-            .buffered(FAN_OUT)
-            .try_collect()
-            .await
+        read_each(users.to_vec(), |user| self.core.last_seen(user)).await
     }
 }
 

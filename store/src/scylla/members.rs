@@ -7,7 +7,7 @@ use protocol::{InviteId, Millis, RoomId, Seq, UserId, entry::Visibility};
 
 use super::{
     Core, ScyllaStore,
-    codec::{InviteRow, MemberRow, UserRoomRow, bits, int, limit},
+    codec::{InviteRow, MemberColumns, int, limit, member_record},
 };
 use crate::{
     Accounts, Listing, Members, RoomLog, StoreError, listing,
@@ -32,8 +32,8 @@ impl Core {
         most: usize,
     ) -> Result<Vec<MemberRecord>, StoreError> {
         let values = (room.to_bytes(), after, limit(most));
-        let found: Vec<MemberRow> = self.rows(&self.statements.members, values).await?;
-        found.into_iter().map(MemberRow::record).collect()
+        let found: Vec<MemberColumns<UserId>> = self.rows(&self.statements.members, values).await?;
+        Ok(found.into_iter().map(|columns| member_record(columns.0, columns)).collect())
     }
 
     /// A user's memberships in rooms after `after`, in any state.
@@ -44,8 +44,8 @@ impl Core {
         most: usize,
     ) -> Result<Vec<(RoomId, MemberRecord)>, StoreError> {
         let values = (user.to_bytes(), after, limit(most));
-        let found: Vec<UserRoomRow> = self.rows(&self.statements.rooms_of_user, values).await?;
-        found.into_iter().map(|row| row.record(user)).collect()
+        let found: Vec<MemberColumns<RoomId>> = self.rows(&self.statements.rooms_of_user, values).await?;
+        Ok(found.into_iter().map(|columns| (columns.0, member_record(user, columns))).collect())
     }
 
     /// All rooms that a user has joined, including deleted ones. For direct rooms: whether the user has accepted them.
@@ -118,9 +118,9 @@ impl Members for ScyllaStore {
     }
 
     async fn member(&self, room: RoomId, user: UserId) -> Result<Option<MemberRecord>, StoreError> {
-        let values = (room.to_bytes(), user.to_bytes());
-        let found: Option<MemberRow> = self.core.first(&self.core.statements.member, values).await?;
-        found.map(MemberRow::record).transpose()
+        let (core, values) = (&self.core, (room.to_bytes(), user.to_bytes()));
+        let found: Option<MemberColumns<UserId>> = core.first(&core.statements.member, values).await?;
+        Ok(found.map(|columns| member_record(user, columns)))
     }
 
     async fn members(
@@ -130,9 +130,7 @@ impl Members for ScyllaStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<MemberRecord>, StoreError> {
-        let after: Option<UserId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        let mut after = after.map_or_else(Vec::new, |user| user.to_bytes().to_vec());
+        let (mut after, limit) = listing::page_by_id(cursor, limit)?;
         let mut items = Vec::new();
         loop {
             let part = self.core.members_after(room, &after, limit + 1).await?;
@@ -151,9 +149,7 @@ impl Members for ScyllaStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<UserRoom>, StoreError> {
-        let after: Option<RoomId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        let mut after = after.map_or_else(Vec::new, |room| room.to_bytes().to_vec());
+        let (mut after, limit) = listing::page_by_id(cursor, limit)?;
         let mut items: Vec<UserRoom> = Vec::new();
         loop {
             let part = self.core.rooms_after(user, &after, limit + 1).await?;
@@ -181,9 +177,7 @@ impl Members for ScyllaStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<RoomId>, StoreError> {
-        let after: Option<RoomId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        let after = after.map_or_else(Vec::new, |room| room.to_bytes().to_vec());
+        let (after, limit) = listing::page_by_id(cursor, limit)?;
         let items = self.core.rooms_after(user, &after, limit + 1).await?;
         let items = items.into_iter().map(|(room, _)| room).collect();
         Ok(listing::paginate(items, limit, RoomId::to_string))
@@ -274,11 +268,8 @@ impl Members for ScyllaStore {
         room: RoomId,
         secret_hash: [u8; 32],
     ) -> Result<Option<InviteRecord>, StoreError> {
-        let values = (room.to_bytes(), secret_hash);
-        let found: Option<(Vec<u8>,)> =
-            self.core.first(&self.core.statements.invite_by_secret, values).await?;
-        match found {
-            Some((invite,)) => self.invite(room, InviteId::from_u128(bits(&invite)?)).await,
+        match self.core.first(&self.core.statements.invite_by_secret, (room.to_bytes(), secret_hash)).await? {
+            Some((invite,)) => self.invite(room, invite).await,
             None => Ok(None),
         }
     }

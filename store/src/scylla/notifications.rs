@@ -3,12 +3,9 @@
 use std::cmp::Reverse;
 
 use async_trait::async_trait;
-use protocol::{DeviceId, RoomId, UserId};
+use protocol::{DeviceId, Millis, RoomId, UserId};
 
-use super::{
-    Core, ScyllaStore,
-    codec::{bits, int},
-};
+use super::{Core, ScyllaStore, codec::int};
 use crate::{
     Notifications, StoreError,
     enum_names::NamedEnum,
@@ -48,12 +45,10 @@ impl Core {
 impl Notifications for ScyllaStore {
     async fn notification_settings(&self, user: UserId) -> Result<NotificationSettings, StoreError> {
         let core = &self.core;
-        let found: Vec<(Vec<u8>, String, i64)> =
-            core.rows(&core.statements.room_notifications, (user.to_bytes(),)).await?;
-        let room = |(room, level, muted_until): (Vec<u8>, String, i64)| {
+        let found = core.rows(&core.statements.room_notifications, (user.to_bytes(),)).await?;
+        let room = |(room, level, muted_until): (RoomId, String, Millis)| {
             let level = if level.is_empty() { None } else { Some(NamedEnum::from_name(&level)?) };
-            let chosen = RoomNotifications { level, muted_until: muted_until.cast_unsigned() };
-            Ok((RoomId::from_u128(bits(&room)?), chosen))
+            Ok((room, RoomNotifications { level, muted_until }))
         };
         let rooms = found.into_iter().map(room).collect::<Result<_, StoreError>>()?;
         Ok(NotificationSettings { user: core.user_notifications(user).await?, rooms })
@@ -96,10 +91,11 @@ impl Notifications for ScyllaStore {
     }
 
     async fn notified_of_all(&self, room: RoomId) -> Result<Vec<UserId>, StoreError> {
-        let found: Vec<(Vec<u8>, bool)> =
-            self.core.rows(&self.core.statements.notified_of_all, (room.to_bytes(),)).await?;
-        let listed = found.iter().filter(|(_, wants_all)| *wants_all);
-        listed.map(|(user, _)| Ok(UserId::from_u128(bits(user)?))).collect()
+        let found = self.core.rows(&self.core.statements.notified_of_all, (room.to_bytes(),)).await?;
+        Ok(found
+            .into_iter()
+            .filter_map(|(user, wants_all): (UserId, bool)| wants_all.then_some(user))
+            .collect())
     }
 
     async fn put_push_subscription(&self, subscription: &PushSubscription) -> Result<(), StoreError> {
@@ -116,21 +112,12 @@ impl Notifications for ScyllaStore {
     }
 
     async fn push_subscriptions(&self, user: UserId) -> Result<Vec<PushSubscription>, StoreError> {
-        type Columns = (Vec<u8>, Vec<u8>, String, Vec<u8>, Vec<u8>, i64);
-        let found: Vec<Columns> =
-            self.core.rows(&self.core.statements.push_subscriptions, (user.to_bytes(),)).await?;
+        type Columns = (DeviceId, u128, String, Vec<u8>, Vec<u8>, Millis);
+        let found = self.core.rows(&self.core.statements.push_subscriptions, (user.to_bytes(),)).await?;
         let subscription = |(device, id, endpoint, public_key, secret, created_at): Columns| {
-            Ok(PushSubscription {
-                id: bits(&id)?.to_be_bytes(),
-                user,
-                device: DeviceId::from_u128(bits(&device)?),
-                endpoint,
-                public_key,
-                secret,
-                created_at: created_at.cast_unsigned(),
-            })
+            PushSubscription { id: id.to_be_bytes(), user, device, endpoint, public_key, secret, created_at }
         };
-        let mut found = found.into_iter().map(subscription).collect::<Result<Vec<_>, StoreError>>()?;
+        let mut found: Vec<_> = found.into_iter().map(subscription).collect();
         found.sort_by_key(|subscription| (Reverse(subscription.created_at), subscription.id));
         Ok(found)
     }
@@ -146,8 +133,7 @@ impl Notifications for ScyllaStore {
     }
 
     async fn server_key(&self, name: &str) -> Result<Option<Vec<u8>>, StoreError> {
-        let found: Option<(Vec<u8>,)> = self.core.first(&self.core.statements.server_key, (name,)).await?;
-        Ok(found.map(|(private,)| private))
+        Ok(self.core.first(&self.core.statements.server_key, (name,)).await?.map(|(private,)| private))
     }
 
     async fn replace_server_key(

@@ -3,13 +3,15 @@
 use std::collections::{HashMap, hash_map::Entry};
 
 use async_trait::async_trait;
-use futures_util::{StreamExt, TryStreamExt, stream};
+use futures_util::StreamExt;
 use protocol::{Millis, RoomId, Seq, UserId, entry::Durability};
 use scylla::client::pager::TypedRowStream;
 
 use super::{
-    Core, FAN_OUT, ScyllaStore,
-    codec::{bits, int, limit},
+    Core, ScyllaStore,
+    codec::{int, limit},
+    decode::Decode,
+    read_each,
 };
 use crate::{
     Listing, People, StoreError, listing,
@@ -39,7 +41,7 @@ impl Core {
             if at.cast_unsigned() >= oldest_report(Durability::Ephemeral, now) {
                 continue;
             }
-            let is_ephemeral = match rooms.entry(RoomId::from_u128(bits(&room)?)) {
+            let is_ephemeral = match rooms.entry(RoomId::decode(room.clone())?) {
                 Entry::Occupied(known) => *known.get(),
                 Entry::Vacant(new) => {
                     let record = self.room(*new.key()).await?;
@@ -54,9 +56,8 @@ impl Core {
     }
 
     async fn status_text(&self, user: UserId) -> Result<Option<StatusText>, StoreError> {
-        let found: Option<(String, Option<i64>)> =
-            self.first(&self.statements.status_text, (user.to_bytes(),)).await?;
-        Ok(found.map(|(text, until)| StatusText { text, until: until.map(i64::cast_unsigned) }))
+        let found = self.first(&self.statements.status_text, (user.to_bytes(),)).await?;
+        Ok(found.map(|(text, until)| StatusText { text, until }))
     }
 }
 
@@ -73,11 +74,7 @@ impl People for ScyllaStore {
     }
 
     async fn status_texts(&self, users: &[UserId]) -> Result<Vec<Option<StatusText>>, StoreError> {
-        stream::iter(users.to_vec())
-            .map(|user| self.core.status_text(user))
-            .buffered(FAN_OUT)
-            .try_collect()
-            .await
+        read_each(users.to_vec(), |user| self.core.status_text(user)).await
     }
 
     async fn put_report(&self, to: RoomId, report: &Report) -> Result<(), StoreError> {
@@ -100,39 +97,26 @@ impl People for ScyllaStore {
         cursor: Option<&str>,
         most: usize,
     ) -> Result<Listing<Report>, StoreError> {
-        type Columns = (Vec<u8>, i64, Vec<u8>, Vec<u8>, i64, String, String);
+        type Columns = (RoomId, Seq, UserId, UserId, Millis, String, String);
         let (ReportPlace(room, seq, reporter), most) = (ReportPlace::of(cursor)?, listing::clamp_limit(most));
         let values = (to.to_bytes(), room.to_bytes(), int(seq), reporter.to_bytes(), limit(most + 1));
-        let found: Vec<Columns> = self.core.rows(&self.core.statements.reports, values).await?;
-        let report = |(room, seq, reporter, author, at, reason, text): Columns| {
-            Ok(Report {
-                room: RoomId::from_u128(bits(&room)?),
-                seq: seq.cast_unsigned(),
-                reporter: UserId::from_u128(bits(&reporter)?),
-                author: UserId::from_u128(bits(&author)?),
-                at: at.cast_unsigned(),
-                reason,
-                text,
-            })
+        let found = self.core.rows(&self.core.statements.reports, values).await?;
+        let report = |columns: Columns| {
+            let (room, seq, reporter, author, at, reason, text) = columns;
+            Report { room, seq, reporter, author, at, reason, text }
         };
-        let reports = found.into_iter().map(report).collect::<Result<_, StoreError>>()?;
-        Ok(listing::paginate(reports, most, Report::cursor))
+        Ok(listing::paginate(found.into_iter().map(report).collect(), most, Report::cursor))
     }
 
     async fn reported_by(&self, to: RoomId, reporter: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
-        let values = (to.to_bytes(), reporter.to_bytes());
-        let found: Vec<(Vec<u8>, i64)> = self.core.rows(&self.core.statements.reported_by, values).await?;
-        found
-            .into_iter()
-            .map(|(room, seq)| Ok((RoomId::from_u128(bits(&room)?), seq.cast_unsigned())))
-            .collect()
+        self.core.rows(&self.core.statements.reported_by, (to.to_bytes(), reporter.to_bytes())).await
     }
 
     async fn erase_reports(&self, user: UserId) -> Result<(), StoreError> {
         let mut reports = self.core.all_reports().await?;
         while let Some(report) = reports.next().await {
             let (to, room, seq, reporter, author, _) = report.map_err(unavailable)?;
-            if [bits(&reporter)?, bits(&author)?].contains(&user.as_u128()) {
+            if [UserId::decode(reporter.clone())?, UserId::decode(author)?].contains(&user) {
                 self.core.upsert(&self.core.statements.drop_report, (to, room, seq, reporter)).await?;
             }
         }

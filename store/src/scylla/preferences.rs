@@ -1,17 +1,11 @@
 //! Preferences over CQL. A change is conditional on the version of the user's partition, so neither the order of changes
 //! nor their limit depends on clocks.
 
-use std::{
-    hash::{BuildHasher, RandomState},
-    time::Instant,
-};
+use std::hash::{BuildHasher, RandomState};
 
 use async_trait::async_trait;
 use protocol::UserId;
-use scylla::{
-    serialize::row::SerializeRow,
-    statement::batch::{Batch, BatchStatement, BatchType},
-};
+use scylla::serialize::row::SerializeRow;
 
 use super::{Core, ScyllaStore};
 use crate::{
@@ -40,26 +34,19 @@ impl Core {
         changes: &PreferenceChanges,
     ) -> Result<bool, StoreError> {
         let (statements, user) = (&self.statements, user.to_bytes());
-        let mut batch = Batch::new(BatchType::Unlogged);
-        batch.set_execution_profile_handle(
-            statements.change_preferences.get_execution_profile_handle().cloned(),
-        );
-        batch.append_statement(BatchStatement::PreparedStatement(statements.change_preferences.clone()));
+        let mut batch = vec![&statements.change_preferences];
         let mut values: Vec<Box<dyn SerializeRow + Send + Sync>> =
             vec![Box::new((version.unwrap_or(0) + 1, user, version))];
         for (name, value) in changes {
-            let statement = if let Some(value) = value {
+            if let Some(value) = value {
+                batch.push(&statements.put_preference);
                 values.push(Box::new((user, name.clone(), value.clone())));
-                &statements.put_preference
             } else {
+                batch.push(&statements.drop_preference);
                 values.push(Box::new((user, name.clone())));
-                &statements.drop_preference
-            };
-            batch.append_statement(BatchStatement::PreparedStatement(statement.clone()));
+            }
         }
-        let began = Instant::now();
-        let done = self.session().batch(&batch, values).await;
-        self.counts.metrics.write(began, self.record_cas(done))
+        self.cas_batch(&batch, values).await
     }
 
     async fn change_preferences(

@@ -1,7 +1,7 @@
 //! Responses to queries. ScyllaDB always returns the old values of the columns in a condition, Cassandra only if the
 //! condition was not met, and in another order. So columns are read by name.
 
-use scylla::{response::query_result::QueryResult, value::Row};
+use scylla::{deserialize::row::DeserializeRow, response::query_result::QueryResult, value::Row};
 
 use super::errors;
 use crate::StoreError;
@@ -24,10 +24,12 @@ pub(super) fn is_applied(result: QueryResult) -> Result<bool, StoreError> {
 }
 
 /// All rows of a response.
-pub(super) fn rows<R>(result: QueryResult) -> Result<Vec<R>, StoreError>
-where
-    R: for<'a> scylla::deserialize::row::DeserializeRow<'a, 'a>,
-{
+pub(super) fn rows<R: for<'a> DeserializeRow<'a, 'a>>(result: QueryResult) -> Result<Vec<R>, StoreError> {
     let rows = result.into_rows_result().map_err(errors::corrupt)?;
     rows.rows::<R>().map_err(errors::corrupt)?.map(|row| row.map_err(errors::corrupt)).collect()
+}
+
+/// The first row of a response.
+pub(super) fn first<R: for<'a> DeserializeRow<'a, 'a>>(result: QueryResult) -> Result<Option<R>, StoreError> {
+    result.into_rows_result().map_err(errors::corrupt)?.maybe_first_row().map_err(errors::corrupt)
 }

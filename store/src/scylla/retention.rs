@@ -26,12 +26,10 @@ pub(super) struct Head {
 
 impl Core {
     pub(super) async fn head(&self, room: RoomId) -> Result<Head, StoreError> {
-        let found: Option<(Option<i64>, Option<i64>, Option<i64>)> =
-            self.first(&self.statements.head, (room.to_bytes(),)).await?;
-        let (bucket, oldest, emptied) = found.unwrap_or_default();
-        let number = |column: Option<i64>| column.map_or(0, i64::cast_unsigned);
-        let kept = RetentionState { oldest: number(oldest), emptied: number(emptied) };
-        Ok(Head { bucket: number(bucket), kept })
+        let found = self.first(&self.statements.head, (room.to_bytes(),)).await?;
+        let (bucket, oldest, emptied): (Option<u64>, Option<u64>, Option<u64>) = found.unwrap_or_default();
+        let kept = RetentionState { oldest: oldest.unwrap_or(0), emptied: emptied.unwrap_or(0) };
+        Ok(Head { bucket: bucket.unwrap_or(0), kept })
     }
 
     pub(super) async fn set_oldest_bucket(&self, room: RoomId, oldest: u64) -> Result<(), StoreError> {

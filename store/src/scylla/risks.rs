@@ -14,7 +14,10 @@ use scylla::{
     statement::{Consistency, unprepared::Statement},
 };
 
-use super::{Core, FAN_OUT, ScyllaOptions, ScyllaStore, data_centres::Placement, dialect::Dialect, errors};
+use super::{
+    Core, FAN_OUT, ScyllaOptions, ScyllaStore, data_centres::Placement, dialect::Dialect, errors, response,
+    session::read_first,
+};
 use crate::StoreError;
 
 /// Database nodes that a message names; the others are counted.
@@ -174,20 +177,16 @@ async fn settings(
     let target = SingleTargetLoadBalancingPolicy::new(NodeIdentifier::Node(node), None);
     query.set_load_balancing_policy(Some(target));
     let found = session.query_unpaged(query, ()).await.map_err(|error| errors::of_read(&error))?;
-    let found = found.into_rows_result().map_err(errors::corrupt)?;
-    let rows = found.rows::<(String, Option<String>)>().map_err(errors::corrupt)?;
+    let rows: Vec<(String, Option<String>)> = response::rows(found)?;
     // ScyllaDB quotes texts.
     let text = |value: Option<String>| value.unwrap_or_default().trim_matches('"').to_owned();
-    rows.map(|row| row.map(|(name, value)| (name, text(value))).map_err(errors::corrupt)).collect()
+    Ok(rows.into_iter().map(|(name, value)| (name, text(value))).collect())
 }
 
 /// Whether writes reach the commit log. True for a keyspace that does not exist yet, since that is the default.
 async fn has_durable_writes(session: &Session, keyspace: &str) -> Result<bool, StoreError> {
     let query = "SELECT durable_writes FROM system_schema.keyspaces WHERE keyspace_name = ?";
-    let found = session.query_unpaged(query, (keyspace,)).await.map_err(|error| errors::of_read(&error))?;
-    let found = found.into_rows_result().map_err(errors::corrupt)?;
-    let row = found.maybe_first_row::<(bool,)>().map_err(errors::corrupt)?;
-    Ok(row.is_none_or(|(durable,)| durable))
+    Ok(read_first(session, query, (keyspace,)).await?.is_none_or(|(durable,)| durable))
 }
 
 /// The findings of the last check.

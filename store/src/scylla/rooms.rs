@@ -8,7 +8,9 @@ use scylla::client::pager::TypedRowStream;
 
 use super::{
     Core, FAN_OUT,
-    codec::{Id, RoomRow, bits, int, limit, position},
+    codec::{Id, int, limit, position},
+    decode::Decode,
+    read_each,
 };
 use crate::{
     Listing, StoreError, listing,
@@ -42,14 +44,12 @@ pub(super) fn directory_slot(room: RoomId) -> i32 {
 
 impl Core {
     pub(super) async fn room(&self, room: RoomId) -> Result<Option<RoomRecord>, StoreError> {
-        let found: Option<RoomRow> = self.first(&self.statements.room, (room.to_bytes(),)).await?;
-        found.map(RoomRow::record).transpose()
+        self.first(&self.statements.room, (room.to_bytes(),)).await
     }
 
     /// Existing rooms in the order of `rooms`.
     pub(super) async fn rooms(&self, rooms: &[RoomId]) -> Result<Vec<RoomRecord>, StoreError> {
-        let found = stream::iter(rooms.to_vec()).map(|room| self.room(room)).buffered(FAN_OUT);
-        found.try_filter_map(async |room| Ok(room)).try_collect().await
+        Ok(read_each(rooms.to_vec(), |room| self.room(room)).await?.into_iter().flatten().collect())
     }
 
     /// Reads the whole directory, because no index supports a search for parts of texts.
@@ -86,7 +86,7 @@ impl Core {
         let mut names = self.directory_rows(slot).await?;
         while let Some(row) = names.next().await {
             let (room, name, listed, at) = row.map_err(|error| StoreError::Unavailable(error.to_string()))?;
-            let room = RoomId::from_u128(bits(&room)?);
+            let room = RoomId::decode(room)?;
             match search.matches(&name) {
                 _ if !listed => {}
                 true => found.push((name, room)),
@@ -99,7 +99,7 @@ impl Core {
         let mut topics = self.directory_rows(slot + TOPIC_SLOTS).await?;
         while let Some(row) = topics.next().await {
             let (room, topic, _, at) = row.map_err(|error| StoreError::Unavailable(error.to_string()))?;
-            let Entry::Occupied(other) = others.entry(RoomId::from_u128(bits(&room)?)) else { continue };
+            let Entry::Occupied(other) = others.entry(RoomId::decode(room)?) else { continue };
             if at >= other.get().1 {
                 let (room, (name, _)) = other.remove_entry();
                 found.extend(search.matches(&topic).then_some((name, room)));
@@ -143,10 +143,8 @@ impl Core {
             let from = after.filter(|room| index_slot(*room) == slot);
             let from = from.map_or_else(Vec::new, |room| room.to_bytes().to_vec());
             let values = (slot, from, limit(most + 1 - ids.len()));
-            let found: Vec<(Vec<u8>,)> = self.rows(&self.statements.rooms_of_slot, values).await?;
-            for (room,) in found {
-                ids.push(RoomId::from_u128(bits(&room)?));
-            }
+            let found: Vec<(RoomId,)> = self.rows(&self.statements.rooms_of_slot, values).await?;
+            ids.extend(found.into_iter().map(|(room,)| room));
             if ids.len() > most {
                 break;
             }
@@ -158,12 +156,10 @@ impl Core {
     /// The newest entries that opened the room to more readers, in order.
     pub(super) async fn openings(&self, room: RoomId) -> Result<Vec<Opening>, StoreError> {
         let values: (Id, i64, i64, i64) = (room.to_bytes(), OPENINGS_BUCKET, 0, i64::MAX);
-        let found: Vec<(i64, i64)> = self.rows(&self.statements.deletions, values).await?;
+        let found: Vec<(Seq, i64)> = self.rows(&self.statements.deletions, values).await?;
         let older = found.len().saturating_sub(MAX_OPENINGS);
         let newest = found.into_iter().skip(older);
-        Ok(newest
-            .map(|(seq, to)| Opening { seq: seq.cast_unsigned(), to: OpenedTo::from_code(to) })
-            .collect())
+        Ok(newest.map(|(seq, to)| Opening { seq, to: OpenedTo::from_code(to) }).collect())
     }
 
     /// Deletions whose targets are in the range, in order.
@@ -180,11 +176,8 @@ impl Core {
         for bucket in bucket_of(from.max(1))..=bucket_of(upto.max(1)) {
             let values: (Id, i64, i64, i64) =
                 (room.to_bytes(), bucket.cast_signed(), position(from), position(upto));
-            let found: Vec<(i64, i64)> = self.rows(&self.statements.deletions, values).await?;
-            deletions.extend(found.into_iter().map(|(target, by)| DeletionRecord {
-                target: target.cast_unsigned(),
-                by: by.cast_unsigned(),
-            }));
+            let found = self.rows(&self.statements.deletions, values).await?;
+            deletions.extend(found.into_iter().map(|(target, by)| DeletionRecord { target, by }));
         }
         Ok(deletions)
     }

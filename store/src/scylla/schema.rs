@@ -7,16 +7,16 @@
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use scylla::{client::session::Session, statement::unprepared::Statement};
+use scylla::{client::session::Session, statement::unprepared::Statement, value::Row};
 
 use super::{
     Findings, ScyllaOptions,
-    accounts::display_name_slot,
     data_centres::{self, Placement},
     dialect::Dialect,
     errors,
+    names::display_name_slot,
     options::Replication,
-    session::{Profiles, uses_tablets},
+    session::{Profiles, has_table, read_first, uses_tablets},
 };
 use crate::{StoreError, backoff::Backoff, search::display_name_keys};
 
@@ -230,10 +230,8 @@ impl Schema<'_> {
 
     async fn has_column(&self, table: &str, column: &str) -> Result<bool, StoreError> {
         let query = "SELECT type FROM system_schema.columns WHERE keyspace_name = ? AND table_name = ? AND column_name = ?";
-        let found = self.session.query_unpaged(query, (&self.options.keyspace, table, column)).await;
-        let found =
-            found.map_err(|error| errors::of_read(&error))?.into_rows_result().map_err(errors::corrupt)?;
-        Ok(found.rows_num() > 0)
+        let values = (&self.options.keyspace, table, column);
+        Ok(read_first::<Row>(self.session, query, values).await?.is_some())
     }
 
     /// Lets people be found whose accounts a server of version 0.1.0 has created.
@@ -284,19 +282,13 @@ impl Schema<'_> {
     /// The version of the tables, or the number of additions; 0 without any.
     async fn version(&self, slot: u32) -> Result<u32, StoreError> {
         let keyspace = &self.options.keyspace;
-        let there = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?";
-        let there = self.session.query_unpaged(there, (keyspace, "schema_version")).await;
-        let there =
-            there.map_err(|error| errors::of_read(&error))?.into_rows_result().map_err(errors::corrupt)?;
-        if there.rows_num() == 0 {
+        if !has_table(self.session, keyspace, "schema_version").await? {
             return Ok(0);
         }
         let mut query =
             Statement::new(format!("SELECT version FROM {keyspace}.schema_version WHERE slot = {slot}"));
         query.set_execution_profile_handle(Some(self.profiles.serial.clone()));
-        let found = self.session.query_unpaged(query, ()).await.map_err(|error| errors::of_read(&error))?;
-        let found = found.into_rows_result().map_err(errors::corrupt)?;
-        let row = found.maybe_first_row::<(Option<i32>,)>().map_err(errors::corrupt)?;
+        let row: Option<(Option<i32>,)> = read_first(self.session, query, ()).await?;
         Ok(row.and_then(|(version,)| version).map_or(0, i32::cast_unsigned))
     }
 

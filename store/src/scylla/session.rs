@@ -9,15 +9,20 @@ use scylla::{
         session::Session,
         session_builder::SessionBuilder,
     },
+    deserialize::row::DeserializeRow,
     policies::{
         load_balancing::{DefaultPolicy, LoadBalancingPolicy},
         retry::{DefaultRetryPolicy, FallthroughRetryPolicy},
         speculative_execution::SimpleSpeculativeExecutionPolicy,
     },
-    statement::{Consistency, SerialConsistency},
+    serialize::row::SerializeRow,
+    statement::{Consistency, SerialConsistency, unprepared::Statement},
+    value::Row,
 };
 
-use super::{dialect::Dialect, errors, options::ScyllaOptions, replica_order::CommonReplicaOrder, tls};
+use super::{
+    dialect::Dialect, errors, options::ScyllaOptions, replica_order::CommonReplicaOrder, response, tls,
+};
 use crate::StoreError;
 
 /// Interval of keepalive requests, and the time limit for their response. Without them, it takes a minute to notice a
@@ -112,31 +117,36 @@ pub(super) async fn dialect(session: &Session) -> Result<Dialect, StoreError> {
     // This table exists only in ScyllaDB.
     let scylla = "SELECT version FROM system.versions WHERE key = 'local'";
     if let Ok(found) = session.query_unpaged(scylla, ()).await
-        && let Some(version) = first_text(found)?
+        && let Some((Some(version),)) = response::first(found)?
     {
         return Ok(Dialect::Scylla(version));
     }
     let cassandra = "SELECT release_version FROM system.local WHERE key = 'local'";
-    let found = session.query_unpaged(cassandra, ()).await.map_err(|error| errors::of_read(&error))?;
-    Ok(Dialect::Cassandra(first_text(found)?.unwrap_or_default()))
+    let found: Option<(Option<String>,)> = read_first(session, cassandra, ()).await?;
+    Ok(Dialect::Cassandra(found.and_then(|(version,)| version).unwrap_or_default()))
 }
 
 /// Whether a keyspace uses tablets.
 pub(super) async fn uses_tablets(session: &Session, keyspace: &str) -> Result<bool, StoreError> {
     let query = "SELECT initial_tablets FROM system_schema.scylla_keyspaces WHERE keyspace_name = ?";
     match session.query_unpaged(query, (keyspace,)).await {
-        Ok(found) => {
-            let found = found.into_rows_result().map_err(errors::corrupt)?;
-            let row = found.maybe_first_row::<(Option<i32>,)>().map_err(errors::corrupt)?;
-            Ok(row.is_some_and(|(tablets,)| tablets.is_some()))
-        }
+        Ok(found) => Ok(matches!(response::first::<(Option<i32>,)>(found)?, Some((Some(_),)))),
         // This table exists only in ScyllaDB.
         Err(_) => Ok(false),
     }
 }
 
-fn first_text(found: scylla::response::query_result::QueryResult) -> Result<Option<String>, StoreError> {
-    let found = found.into_rows_result().map_err(errors::corrupt)?;
-    let row = found.maybe_first_row::<(Option<String>,)>().map_err(errors::corrupt)?;
-    Ok(row.and_then(|(text,)| text))
+/// Whether a keyspace has a table.
+pub(super) async fn has_table(session: &Session, keyspace: &str, table: &str) -> Result<bool, StoreError> {
+    let query = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ? AND table_name = ?";
+    Ok(read_first::<Row>(session, query, (keyspace, table)).await?.is_some())
+}
+
+/// The first row of a read that is not prepared.
+pub(super) async fn read_first<R: for<'a> DeserializeRow<'a, 'a>>(
+    session: &Session,
+    query: impl Into<Statement>,
+    values: impl SerializeRow,
+) -> Result<Option<R>, StoreError> {
+    response::first(session.query_unpaged(query, values).await.map_err(|error| errors::of_read(&error))?)
 }

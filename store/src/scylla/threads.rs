@@ -9,7 +9,8 @@ use protocol::{Millis, RoomId, Seq, UserId};
 
 use super::{
     Core, FAN_OUT, ScyllaStore,
-    codec::{bits, int, limit, position},
+    codec::{int, limit, position},
+    write_each,
 };
 use crate::{
     StoreError, Threads,
@@ -30,7 +31,7 @@ impl Core {
             let values = (room.to_bytes(), int(bucket_of(root.max(1))), int(root), int(seq));
             self.upsert(&self.statements.put_thread_entry, values)
         };
-        stream::iter(entries.to_vec()).map(put).buffer_unordered(FAN_OUT).try_collect().await
+        write_each(entries.to_vec(), put).await
     }
 
     /// Has those who take part in these replies follow their threads.
@@ -46,11 +47,8 @@ impl Core {
         let roots: BTreeSet<Seq> = replies.iter().map(|reply| reply.root).collect();
         let firsts = stream::iter(roots).map(|root| self.first_author(room, root)).buffer_unordered(FAN_OUT);
         followers.extend(firsts.try_collect::<Vec<_>>().await?.into_iter().flatten());
-        stream::iter(followers)
-            .map(|(root, user)| self.set_following(user, (room, root), true, BY_TAKING_PART))
-            .buffer_unordered(FAN_OUT)
-            .try_collect()
-            .await
+        let follow = |(root, user)| self.set_following(user, (room, root), true, BY_TAKING_PART);
+        write_each(Vec::from_iter(followers), follow).await
     }
 
     /// A thread with the user who has begun it; `None` if the message is removed or damaged, which must not stop the room.
@@ -71,11 +69,8 @@ impl Core {
     ) -> Result<(), StoreError> {
         let newest: BTreeMap<_, _> =
             replies.iter().map(|reply| ((reply.root, reply.author), reply.seq)).collect();
-        stream::iter(newest)
-            .map(|((root, user), seq)| self.put_thread_mark(user, (room, root), seq))
-            .buffer_unordered(FAN_OUT)
-            .try_collect()
-            .await
+        let put = |((root, user), seq)| self.put_thread_mark(user, (room, root), seq);
+        write_each(Vec::from_iter(newest), put).await
     }
 
     async fn put_thread_mark(
@@ -120,12 +115,8 @@ impl Threads for ScyllaStore {
                 break;
             }
             let values = (room.to_bytes(), int(bucket), int(first), int(last), rest);
-            let found: Vec<(i64, i64)> = self.core.rows(&self.core.statements.thread_entries, values).await?;
-            let entry = |(root, seq): (i64, i64)| ThreadEntry {
-                root: root.cast_unsigned(),
-                seq: seq.cast_unsigned(),
-            };
-            entries.extend(found.into_iter().map(entry));
+            let found = self.core.rows(&self.core.statements.thread_entries, values).await?;
+            entries.extend(found.into_iter().map(|(root, seq)| ThreadEntry { root, seq }));
         }
         Ok(entries)
     }
@@ -147,30 +138,25 @@ impl Threads for ScyllaStore {
     }
 
     async fn thread_followers(&self, room: RoomId, root: Seq) -> Result<Vec<UserId>, StoreError> {
-        let values = (room.to_bytes(), int(root), limit(MAX_FOLLOWED));
-        let found: Vec<(Vec<u8>, Option<bool>)> =
-            self.core.rows(&self.core.statements.thread_followers, values).await?;
-        let following = found.into_iter().filter(|(_, following)| *following == Some(true));
-        following.map(|(user, _)| Ok(UserId::from_u128(bits(&user)?))).collect()
+        let (core, values) = (&self.core, (room.to_bytes(), int(root), limit(MAX_FOLLOWED)));
+        let found: Vec<(UserId, Option<bool>)> = core.rows(&core.statements.thread_followers, values).await?;
+        Ok(found.into_iter().filter_map(|(user, following)| following?.then_some(user)).collect())
     }
 
     async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError> {
-        type Columns = (Vec<u8>, i64, Option<bool>, Option<i64>);
         let values = (user.to_bytes(), room.to_bytes(), limit(MAX_FOLLOWED));
-        let found: Vec<Columns> = self.core.rows(&self.core.statements.threads_in, values).await?;
-        let thread = |(room, root, following, read): Columns| {
-            let (room, root) = (RoomId::from_u128(bits(&room)?), root.cast_unsigned());
-            Ok(FollowedThread { room, root, following, read: read.unwrap_or(0).cast_unsigned() })
+        let found = self.core.rows(&self.core.statements.threads_in, values).await?;
+        let thread = |(room, root, following, read): (RoomId, Seq, Option<bool>, Option<Seq>)| {
+            FollowedThread { room, root, following, read: read.unwrap_or(0) }
         };
-        found.into_iter().map(thread).collect()
+        Ok(found.into_iter().map(thread).collect())
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {
         let values = (user.to_bytes(), room.to_bytes(), int(root));
-        let found: Option<(Option<bool>, Option<i64>)> =
-            self.core.first(&self.core.statements.thread_of, values).await?;
-        let (following, read) = found.unwrap_or_default();
-        Ok(FollowedThread { room, root, following, read: read.unwrap_or(0).cast_unsigned() })
+        let found = self.core.first(&self.core.statements.thread_of, values).await?;
+        let (following, read): (Option<bool>, Option<Seq>) = found.unwrap_or_default();
+        Ok(FollowedThread { room, root, following, read: read.unwrap_or(0) })
     }
 
     async fn put_thread_mark(

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, Millis, UserId, entry::Durability};
-use rusqlite::{Connection, OptionalExtension, Row, params};
+use rusqlite::{Connection, Row};
 
 use super::{
     SqliteStore,
@@ -10,6 +10,7 @@ use super::{
     emails::drop_email,
     marks::DELETE_ROWS,
     notifications::delete_subscriptions,
+    query::ConnectionExt,
 };
 use crate::{
     Accounts, Listing, StoreError,
@@ -42,12 +43,8 @@ impl Accounts for SqliteStore {
     }
 
     async fn user_by_name(&self, name: &str) -> Result<Option<UserRecord>, StoreError> {
-        let name = listing::name_key(name);
-        self.read(move |db| {
-            let sql = format!("SELECT {USER} FROM account WHERE name_key = ?1");
-            codec::first(db.prepare_cached(&sql)?.query([name])?, user_record)
-        })
-        .await
+        let sql = format!("SELECT {USER} FROM account WHERE name_key = ?1");
+        self.first(sql, [listing::name_key(name)], user_record).await
     }
 
     async fn users_by_prefix(
@@ -68,16 +65,10 @@ impl Accounts for SqliteStore {
     }
 
     async fn all_users(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<UserRecord>, StoreError> {
-        let after: Option<UserId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        self.read(move |db| {
-            let sql = format!("SELECT {USER} FROM account WHERE user > ?1 ORDER BY user LIMIT ?2");
-            let after = after.map_or_else(Vec::new, |user| user.to_bytes().to_vec());
-            let mut query = db.prepare_cached(&sql)?;
-            let items = codec::collect(query.query(params![after, codec::rows(limit + 1)])?, user_record)?;
-            Ok(listing::paginate(items, limit, |user| user.user.to_string()))
-        })
-        .await
+        let (after, limit) = listing::page_by_id(cursor, limit)?;
+        let sql = format!("SELECT {USER} FROM account WHERE user > ?1 ORDER BY user LIMIT ?2");
+        let items = self.all(sql, (after, codec::rows(limit + 1)), user_record).await?;
+        Ok(listing::paginate(items, limit, |user| user.user.to_string()))
     }
 
     async fn update_profile(
@@ -90,8 +81,7 @@ impl Accounts for SqliteStore {
             let Some(mut found) = self::user(db, user)? else { return Ok(None) };
             change.apply(&mut found);
             let sql = "UPDATE account SET display_name = ?2, full_name = ?3, colour = ?4 WHERE user = ?1";
-            let mut update = db.prepare_cached(sql)?;
-            update.execute(params![user.to_bytes(), found.display_name, found.full_name, found.colour])?;
+            db.run(sql, (user.to_bytes(), &found.display_name, &found.full_name, &found.colour))?;
             Ok(Some(found))
         })
         .await
@@ -100,78 +90,56 @@ impl Accounts for SqliteStore {
     async fn set_avatar(&self, user: UserId, avatar: Option<FileId>) -> Result<Option<FileId>, StoreError> {
         self.write(move |db| {
             let before = self::user(db, user)?.and_then(|user| user.avatar);
-            db.prepare_cached("UPDATE account SET avatar = ?2 WHERE user = ?1")?
-                .execute(params![user.to_bytes(), avatar.map(FileId::to_bytes)])?;
+            let sql = "UPDATE account SET avatar = ?2 WHERE user = ?1";
+            db.run(sql, (user.to_bytes(), avatar.map(FileId::to_bytes)))?;
             Ok(before)
         })
         .await
     }
 
     async fn set_password(&self, user: UserId, password_hash: &str) -> Result<bool, StoreError> {
-        let hash = password_hash.to_owned();
-        self.write(move |db| {
-            let mut update = db.prepare_cached("UPDATE account SET password_hash = ?2 WHERE user = ?1")?;
-            Ok(update.execute(params![user.to_bytes(), hash])? > 0)
-        })
-        .await
+        let sql = "UPDATE account SET password_hash = ?2 WHERE user = ?1";
+        self.modify(sql, (user.to_bytes(), password_hash.to_owned())).await
     }
 
     async fn set_disabled(&self, user: UserId, disabled: bool) -> Result<bool, StoreError> {
-        self.write(move |db| {
-            let mut update = db.prepare_cached("UPDATE account SET disabled = ?2 WHERE user = ?1")?;
-            Ok(update.execute(params![user.to_bytes(), disabled])? > 0)
-        })
-        .await
+        self.modify("UPDATE account SET disabled = ?2 WHERE user = ?1", (user.to_bytes(), disabled)).await
     }
 
     async fn erase_profile(&self, user: UserId) -> Result<bool, StoreError> {
         self.write(move |db| {
-            db.prepare_cached("DELETE FROM status_text WHERE user = ?1")?.execute([user.to_bytes()])?;
-            db.prepare_cached("DELETE FROM preference WHERE user = ?1")?.execute([user.to_bytes()])?;
+            db.run("DELETE FROM status_text WHERE user = ?1", [user.to_bytes()])?;
+            db.run("DELETE FROM preference WHERE user = ?1", [user.to_bytes()])?;
             drop_email(db, user)?;
-            db.prepare_cached("DELETE FROM stranger_counts WHERE user = ?1")?.execute([user.to_bytes()])?;
-            let mut update = db.prepare_cached(
+            db.run("DELETE FROM stranger_counts WHERE user = ?1", [user.to_bytes()])?;
+            db.modify(
                 "UPDATE account SET display_name = ?2, full_name = NULL, email = NULL, email_key = NULL, avatar = NULL,
                      disabled = 1
                  WHERE user = ?1",
-            )?;
-            Ok(update.execute(params![user.to_bytes(), ERASED_NAME])? > 0)
+                (user.to_bytes(), ERASED_NAME),
+            )
         })
         .await
     }
 
     async fn block(&self, user: UserId, other: UserId) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let mut insert = db.prepare_cached("INSERT INTO block VALUES (?1, ?2) ON CONFLICT DO NOTHING")?;
-            insert.execute([user.to_bytes(), other.to_bytes()])?;
-            Ok(())
-        })
-        .await
+        let sql = "INSERT INTO block VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+        self.run(sql, [user.to_bytes(), other.to_bytes()]).await
     }
 
     async fn unblock(&self, user: UserId, other: UserId) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let mut delete = db.prepare_cached("DELETE FROM block WHERE user = ?1 AND other = ?2")?;
-            delete.execute([user.to_bytes(), other.to_bytes()])?;
-            Ok(())
-        })
-        .await
+        let sql = "DELETE FROM block WHERE user = ?1 AND other = ?2";
+        self.run(sql, [user.to_bytes(), other.to_bytes()]).await
     }
 
     async fn blocked_by(&self, user: UserId) -> Result<Vec<UserId>, StoreError> {
-        self.read(move |db| {
-            let sql = "SELECT other FROM block WHERE user = ?1 ORDER BY other LIMIT 10000";
-            codec::collect(db.prepare_cached(sql)?.query([user.to_bytes()])?, |row| codec::user_id(row, 0))
-        })
-        .await
+        let sql = "SELECT other FROM block WHERE user = ?1 ORDER BY other LIMIT 10000";
+        self.all(sql, [user.to_bytes()], |row| codec::user_id(row, 0)).await
     }
 
     async fn stranger_counts(&self, user: UserId) -> Result<Option<String>, StoreError> {
-        self.read(move |db| {
-            let mut query = db.prepare_cached("SELECT counts FROM stranger_counts WHERE user = ?1")?;
-            codec::first(query.query([user.to_bytes()])?, |row| row.value(0))
-        })
-        .await
+        let sql = "SELECT counts FROM stranger_counts WHERE user = ?1";
+        self.first(sql, [user.to_bytes()], |row| row.value(0)).await
     }
 
     async fn replace_stranger_counts(
@@ -180,68 +148,48 @@ impl Accounts for SqliteStore {
         old: Option<&str>,
         new: &str,
     ) -> Result<bool, StoreError> {
-        let (old, new) = (old.map(str::to_owned), new.to_owned());
-        self.write(move |db| {
-            let changed = match old {
-                Some(old) => db
-                    .prepare_cached("UPDATE stranger_counts SET counts = ?2 WHERE user = ?1 AND counts = ?3")?
-                    .execute(params![user.to_bytes(), new, old])?,
-                None => db
-                    .prepare_cached("INSERT INTO stranger_counts VALUES (?1, ?2) ON CONFLICT DO NOTHING")?
-                    .execute(params![user.to_bytes(), new])?,
-            };
-            Ok(changed > 0)
-        })
-        .await
+        let Some(old) = old else {
+            let sql = "INSERT INTO stranger_counts VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+            return self.modify(sql, (user.to_bytes(), new.to_owned())).await;
+        };
+        let sql = "UPDATE stranger_counts SET counts = ?2 WHERE user = ?1 AND counts = ?3";
+        self.modify(sql, (user.to_bytes(), new.to_owned(), old.to_owned())).await
     }
 
     async fn count_sign_ins(&self, user: UserId) -> Result<usize, StoreError> {
-        self.read(move |db| {
-            let mut query = db.prepare_cached("SELECT count(*) FROM sign_in WHERE user = ?1")?;
-            let count: u32 = query.query_row([user.to_bytes()], |row| row.get(0))?;
-            Ok(count as usize)
-        })
-        .await
+        let sql = "SELECT count(*) FROM sign_in WHERE user = ?1";
+        let count = self.first(sql, [user.to_bytes()], |row| row.value::<u32>(0)).await?;
+        Ok(count.unwrap_or(0) as usize)
     }
 
     async fn create_sign_in(&self, sign_in: &SignIn) -> Result<(), StoreError> {
-        let sign_in = sign_in.clone();
-        self.write(move |db| {
-            let sql = format!(
-                "INSERT INTO sign_in ({SIGN_IN}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) ON CONFLICT DO NOTHING"
-            );
-            db.prepare_cached(&sql)?.execute(params![
-                sign_in.device.to_bytes(),
-                sign_in.user.to_bytes(),
-                sign_in.label,
-                int(sign_in.created_at),
-                int(sign_in.last_used_at),
-                int(sign_in.expires_at),
-                sign_in.tokens.current,
-                sign_in.tokens.previous,
-                int(sign_in.tokens.rotated_at),
-            ])?;
-            Ok(())
-        })
-        .await
+        let sql = format!(
+            "INSERT INTO sign_in ({SIGN_IN}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) ON CONFLICT DO NOTHING"
+        );
+        let values = (
+            sign_in.device.to_bytes(),
+            sign_in.user.to_bytes(),
+            sign_in.label.clone(),
+            int(sign_in.created_at),
+            int(sign_in.last_used_at),
+            int(sign_in.expires_at),
+            sign_in.tokens.current,
+            sign_in.tokens.previous,
+            int(sign_in.tokens.rotated_at),
+        );
+        self.run(sql, values).await
     }
 
     async fn sign_in(&self, device: DeviceId) -> Result<Option<SignIn>, StoreError> {
-        self.read(move |db| {
-            let sql = format!("SELECT {SIGN_IN} FROM sign_in WHERE device = ?1");
-            codec::first(db.prepare_cached(&sql)?.query([device.to_bytes()])?, sign_in)
-        })
-        .await
+        let sql = format!("SELECT {SIGN_IN} FROM sign_in WHERE device = ?1");
+        self.first(sql, [device.to_bytes()], sign_in).await
     }
 
     async fn sign_ins(&self, user: UserId) -> Result<Vec<SignIn>, StoreError> {
-        self.read(move |db| {
-            let sql = format!(
-                "SELECT {SIGN_IN} FROM sign_in WHERE user = ?1 ORDER BY created_at DESC, device LIMIT 1000"
-            );
-            codec::collect(db.prepare_cached(&sql)?.query([user.to_bytes()])?, sign_in)
-        })
-        .await
+        let sql = format!(
+            "SELECT {SIGN_IN} FROM sign_in WHERE user = ?1 ORDER BY created_at DESC, device LIMIT 1000"
+        );
+        self.all(sql, [user.to_bytes()], sign_in).await
     }
 
     async fn rotate_tokens(
@@ -251,24 +199,17 @@ impl Accounts for SqliteStore {
         next: TokenFamily,
         expires_at: Millis,
     ) -> Result<bool, StoreError> {
-        self.write(move |db| {
-            let mut update = db.prepare_cached(
-                "UPDATE sign_in SET current_token = ?3, previous_token = ?4, rotated_at = ?5, last_used_at = ?5,
-                 expires_at = ?6 WHERE device = ?1 AND current_token = ?2",
-            )?;
-            let rotated_at = int(next.rotated_at);
-            let values =
-                params![device.to_bytes(), current, next.current, next.previous, rotated_at, int(expires_at)];
-            Ok(update.execute(values)? > 0)
-        })
-        .await
+        let sql =
+            "UPDATE sign_in SET current_token = ?3, previous_token = ?4, rotated_at = ?5, last_used_at = ?5,
+                 expires_at = ?6 WHERE device = ?1 AND current_token = ?2";
+        let TokenFamily { current: new, previous, rotated_at } = next;
+        self.modify(sql, (device.to_bytes(), current, new, previous, int(rotated_at), int(expires_at))).await
     }
 
     async fn end_sign_in(&self, device: DeviceId) -> Result<bool, StoreError> {
         self.write(move |db| {
             delete_subscriptions(db, device)?;
-            let mut delete = db.prepare_cached("DELETE FROM sign_in WHERE device = ?1")?;
-            Ok(delete.execute([device.to_bytes()])? > 0)
+            db.modify("DELETE FROM sign_in WHERE device = ?1", [device.to_bytes()])
         })
         .await
     }
@@ -280,9 +221,8 @@ impl Accounts for SqliteStore {
     ) -> Result<Vec<DeviceId>, StoreError> {
         self.write(move |db| {
             let sql = "DELETE FROM sign_in WHERE user = ?1 AND device IS NOT ?2 RETURNING device";
-            let mut delete = db.prepare_cached(sql)?;
-            let ended = delete.query(params![user.to_bytes(), except.map(DeviceId::to_bytes)])?;
-            let ended = codec::collect(ended, |row| codec::device_id(row, 0))?;
+            let values = (user.to_bytes(), except.map(DeviceId::to_bytes));
+            let ended = db.all(sql, values, |row| codec::device_id(row, 0))?;
             ended.iter().try_for_each(|device| delete_subscriptions(db, *device))?;
             Ok(ended)
         })
@@ -290,26 +230,18 @@ impl Accounts for SqliteStore {
     }
 
     async fn put_ticket(&self, hash: [u8; 32], ticket: Ticket) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let mut insert = db.prepare_cached("INSERT OR REPLACE INTO ticket VALUES (?1, ?2, ?3, ?4)")?;
-            let expires_at = int(ticket.expires_at);
-            insert.execute(params![hash, ticket.user.to_bytes(), ticket.device.to_bytes(), expires_at])?;
-            Ok(())
-        })
-        .await
+        let values = (hash, ticket.user.to_bytes(), ticket.device.to_bytes(), int(ticket.expires_at));
+        self.run("INSERT OR REPLACE INTO ticket VALUES (?1, ?2, ?3, ?4)", values).await
     }
 
     async fn take_ticket(&self, hash: [u8; 32], now: Millis) -> Result<Option<Ticket>, StoreError> {
-        self.write(move |db| {
-            let mut delete =
-                db.prepare_cached("DELETE FROM ticket WHERE hash = ?1 RETURNING user, device, expires_at")?;
-            let taken = codec::first(delete.query([hash])?, |row| {
-                let (user, device) = (codec::user_id(row, 0)?, codec::device_id(row, 1)?);
-                Ok(Ticket { user, device, expires_at: row.number(2)? })
-            })?;
-            Ok(taken.filter(|ticket| ticket.expires_at > now))
-        })
-        .await
+        let sql = "DELETE FROM ticket WHERE hash = ?1 RETURNING user, device, expires_at";
+        let ticket = |row: &Row<'_>| {
+            let (user, device) = (codec::user_id(row, 0)?, codec::device_id(row, 1)?);
+            Ok(Ticket { user, device, expires_at: row.number(2)? })
+        };
+        let taken = self.write(move |db| db.first(sql, [hash], ticket)).await?;
+        Ok(taken.filter(|ticket| ticket.expires_at > now))
     }
 
     async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError> {
@@ -333,37 +265,22 @@ impl Accounts for SqliteStore {
     }
 
     async fn signing_keys(&self) -> Result<Vec<SigningKey>, StoreError> {
-        self.read(|db| {
-            let sql =
-                "SELECT key_id, private, created_at FROM signing_key ORDER BY created_at DESC, key_id DESC";
-            codec::collect(db.prepare_cached(sql)?.query([])?, |row| {
-                Ok(SigningKey { key_id: row.value(0)?, private: row.value(1)?, created_at: row.number(2)? })
-            })
-        })
-        .await
+        let sql = "SELECT key_id, private, created_at FROM signing_key ORDER BY created_at DESC, key_id DESC";
+        let key = |row: &Row<'_>| {
+            Ok(SigningKey { key_id: row.value(0)?, private: row.value(1)?, created_at: row.number(2)? })
+        };
+        self.all(sql, (), key).await
     }
 
     async fn put_signing_key(&self, key: &SigningKey) -> Result<(), StoreError> {
-        let key = key.clone();
-        self.write(move |db| {
-            let mut insert =
-                db.prepare_cached("INSERT INTO signing_key VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING")?;
-            insert.execute(params![key.key_id, key.private, int(key.created_at)])?;
-            Ok(())
-        })
-        .await
+        let sql = "INSERT INTO signing_key VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
+        self.run(sql, (key.key_id.clone(), key.private.clone(), int(key.created_at))).await
     }
 
     async fn delete_signing_keys_before(&self, before: Millis) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let mut delete = db.prepare_cached(
-                "DELETE FROM signing_key WHERE created_at < ?1 AND key_id NOT IN
-                 (SELECT key_id FROM signing_key ORDER BY created_at DESC, key_id DESC LIMIT 1)",
-            )?;
-            delete.execute([int(before)])?;
-            Ok(())
-        })
-        .await
+        let sql = "DELETE FROM signing_key WHERE created_at < ?1 AND key_id NOT IN
+                 (SELECT key_id FROM signing_key ORDER BY created_at DESC, key_id DESC LIMIT 1)";
+        self.run(sql, [int(before)]).await
     }
 }
 
@@ -383,9 +300,7 @@ fn users_by_name(
         "SELECT {USER} FROM account WHERE name_key >= ?1 AND name_key < ?1 || char(1114111)
          AND (?2 IS NULL OR name_key > ?2) AND disabled = 0 ORDER BY name_key LIMIT ?3"
     );
-    let mut query = db.prepare_cached(&sql)?;
-    let found = query.query(params![search.prefix, after, codec::rows(limit)])?;
-    let users = codec::collect(found, user_record)?;
+    let users = db.all(&sql, (&search.prefix, after, codec::rows(limit)), user_record)?;
     Ok(users.into_iter().map(|user| (UserPlace::Name(listing::name_key(&user.name)), user)).collect())
 }
 
@@ -414,41 +329,36 @@ fn users_by_display_name(
 fn create_user(db: &Connection, user: &UserRecord) -> Result<NewUser, SqliteError> {
     let name = listing::name_key(&user.name);
     let email = user.email.as_deref().map(listing::email_key);
-    let mut holder = db.prepare_cached("SELECT user FROM account WHERE name_key = ?1")?;
-    if holder
-        .query_row([&name], |row| row.get::<_, [u8; 16]>(0))
-        .optional()?
-        .is_some_and(|id| id != user.user.to_bytes())
-    {
+    let holder =
+        db.first("SELECT user FROM account WHERE name_key = ?1", [&name], |row| codec::user_id(row, 0))?;
+    if holder.is_some_and(|holder| holder != user.user) {
         return Ok(NewUser::NameTaken);
     }
     // Servers of version 0.1.0 let only one account have an address, and find it by its key: the first account has it.
-    let mut holder = db.prepare_cached("SELECT 1 FROM account WHERE email_key = ?1")?;
-    let email = if holder.exists([&email])? { None } else { email };
-    let mut insert = db.prepare_cached(
+    let email = if db.exists("SELECT 1 FROM account WHERE email_key = ?1", [&email])? { None } else { email };
+    let sql =
         "INSERT INTO account (user, name, display_name, full_name, email, colour, password_hash, disabled, created_at,
              name_key, email_key)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11) ON CONFLICT (user) DO NOTHING",
-    )?;
-    insert.execute(params![
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11) ON CONFLICT (user) DO NOTHING";
+    let values = (
         user.user.to_bytes(),
-        user.name,
-        user.display_name,
-        user.full_name,
-        user.email,
-        user.colour,
-        user.password_hash,
+        &user.name,
+        &user.display_name,
+        &user.full_name,
+        &user.email,
+        &user.colour,
+        &user.password_hash,
         user.disabled,
         int(user.created_at),
         name,
         email,
-    ])?;
+    );
+    db.run(sql, values)?;
     Ok(NewUser::Created)
 }
 
 pub(super) fn user(db: &Connection, user: UserId) -> Result<Option<UserRecord>, SqliteError> {
-    let sql = format!("SELECT {USER} FROM account WHERE user = ?1");
-    codec::first(db.prepare_cached(&sql)?.query([user.to_bytes()])?, user_record)
+    db.first(&format!("SELECT {USER} FROM account WHERE user = ?1"), [user.to_bytes()], user_record)
 }
 
 fn user_record(row: &Row<'_>) -> Result<UserRecord, SqliteError> {

@@ -9,12 +9,13 @@
 use std::{collections::BTreeMap, sync::Arc};
 
 use protocol::{Body, RoomId, Seq, WriterId};
-use rusqlite::{Connection, OptionalExtension, params};
+use rusqlite::Connection;
 
 use super::{
     codec::{self, LOG_COLUMNS, RowExt, SqliteError, int},
     log,
     marks::put_read_marks,
+    query::ConnectionExt,
     row_cache::RowCache,
     write_buffer::{BufferedRows, LastAppend, WriteBuffer},
 };
@@ -234,8 +235,7 @@ impl BufferedLog {
     /// Deletes moved rows that are still in the buffer's table, so that erasure leaves no copy there.
     pub(super) fn delete_flushed(&self, room: RoomId, from: Seq, upto: Seq) -> Result<(), SqliteError> {
         let sql = "DELETE FROM arrival WHERE room = ?1 AND seq BETWEEN ?2 AND ?3";
-        self.db.prepare_cached(sql)?.execute(params![room.to_bytes(), int(from), int(upto)])?;
-        Ok(())
+        self.db.run(sql, (room.to_bytes(), int(from), int(upto)))
     }
 
     /// Called at the start of a transaction. Rebuilds the index after a failed commit.
@@ -281,11 +281,10 @@ impl BufferedLog {
         let first = first.copied().unwrap_or(self.next_id);
         if first > self.deleted_below {
             let sql = "SELECT id FROM arrival WHERE id >= ?1 ORDER BY id LIMIT 1 OFFSET ?2";
-            let beyond = params![self.deleted_below, codec::rows(DELETE_ROWS)];
-            let beyond: Option<i64> =
-                self.db.prepare_cached(sql)?.query_row(beyond, |row| row.get(0)).optional()?;
+            let beyond = [self.deleted_below, codec::rows(DELETE_ROWS)];
+            let beyond: Option<i64> = self.db.first(sql, beyond, |row| row.value(0))?;
             let upto = beyond.map_or(first, |beyond| first.min(beyond));
-            self.db.prepare_cached("DELETE FROM arrival WHERE id < ?1")?.execute([upto])?;
+            self.db.run("DELETE FROM arrival WHERE id < ?1", [upto])?;
             self.deleted_below = upto;
         }
         Ok(())
@@ -306,18 +305,18 @@ impl BufferedLog {
                 return Err(error.into());
             }
             if had_savepoint {
-                codec::statement(&self.db, "ROLLBACK TO work")?;
+                self.db.run("ROLLBACK TO work", ())?;
             }
             self.discard_since(before);
         }
-        if had_savepoint { codec::statement(&self.db, "RELEASE work") } else { Ok(()) }
+        if had_savepoint { self.db.run("RELEASE work", ()) } else { Ok(()) }
     }
 
     /// Must be called before a job writes a second row, so that all of the job can be rolled back. Jobs that write a
     /// single row need no savepoint, and a savepoint makes SQLite copy every page that it changes.
     pub(super) fn ensure_savepoint(&mut self) -> Result<(), SqliteError> {
         if !self.has_savepoint {
-            codec::statement(&self.db, "SAVEPOINT work")?;
+            self.db.run("SAVEPOINT work", ())?;
             self.has_savepoint = true;
         }
         Ok(())

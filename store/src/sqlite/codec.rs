@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use protocol::{Body, DeviceId, FileId, InviteId, Kind, RoomId, UserId, WriterId};
-use rusqlite::{Connection, ErrorCode, types::FromSql};
+use rusqlite::{ErrorCode, types::FromSql};
 
 use crate::{
     StoreError,
@@ -73,12 +73,6 @@ impl SqliteError {
             other => other,
         }
     }
-}
-
-/// Runs a statement without parameters and results.
-pub(super) fn statement(db: &Connection, sql: &str) -> Result<(), SqliteError> {
-    db.prepare_cached(sql)?.execute([])?;
-    Ok(())
 }
 
 /// A number as SQLite stores it. The bits are the same, so `Millis::MAX` becomes negative.

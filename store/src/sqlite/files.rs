@@ -7,6 +7,7 @@ use rusqlite::{Connection, Row, params};
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
+    query::ConnectionExt,
 };
 use crate::{
     Files, Listing, StoreError,
@@ -70,40 +71,24 @@ impl Files for SqliteStore {
 
     async fn files(&self, files: &[FileId]) -> Result<Vec<Option<FileRecord>>, StoreError> {
         let files = files.to_vec();
-        self.read(move |db| {
-            let mut query = db.prepare_cached(&format!("SELECT {FILE} FROM file WHERE file = ?1"))?;
-            let file = |file: FileId| codec::first(query.query([file.to_bytes()])?, file_record);
-            files.into_iter().map(file).collect()
-        })
-        .await
+        let sql = format!("SELECT {FILE} FROM file WHERE file = ?1");
+        self.read(move |db| files.iter().map(|file| db.first(&sql, [file.to_bytes()], file_record)).collect())
+            .await
     }
 
     async fn change_file(&self, file: &FileRecord) -> Result<bool, StoreError> {
-        let file = file.clone();
-        self.write(move |db| {
-            let mut update = db.prepare_cached(
-                "UPDATE file SET name = ?3, size = ?4, state = ?5, busy_until = ?6, version = version + 1
-                 WHERE file = ?1 AND version = ?2",
-            )?;
-            let changed = update.execute(params![
-                file.file.to_bytes(),
-                int(file.version),
-                file.name,
-                int(file.size),
-                file.state_text(),
-                int(file.busy_until),
-            ])?;
-            Ok(changed > 0)
-        })
-        .await
+        let sql = "UPDATE file SET name = ?3, size = ?4, state = ?5, busy_until = ?6, version = version + 1
+                 WHERE file = ?1 AND version = ?2";
+        let FileRecord { size, busy_until, version, .. } = *file;
+        let (id, name, state) = (file.file.to_bytes(), file.name.clone(), file.state_text());
+        self.modify(sql, (id, int(version), name, int(size), state, int(busy_until))).await
     }
 
     async fn delete_file(&self, file: &FileRecord) -> Result<(), StoreError> {
         let (file, room) = (file.file.to_bytes(), file.room.to_bytes());
         self.write(move |db| {
-            db.prepare_cached("DELETE FROM file WHERE file = ?1")?.execute([file])?;
-            db.prepare_cached("DELETE FROM file_use WHERE file = ?1 AND room = ?2")?.execute([file, room])?;
-            Ok(())
+            db.run("DELETE FROM file WHERE file = ?1", [file])?;
+            db.run("DELETE FROM file_use WHERE file = ?1 AND room = ?2", [file, room])
         })
         .await
     }
@@ -114,31 +99,19 @@ impl Files for SqliteStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<FileId>, StoreError> {
-        let after: Option<FileId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        self.read(move |db| {
-            let owned_by = column(owner);
-            let sql =
-                format!("SELECT file FROM file WHERE {owned_by} = ?1 AND file > ?2 ORDER BY file LIMIT ?3");
-            let after = after.map_or_else(Vec::new, |file| file.to_bytes().to_vec());
-            let mut query = db.prepare_cached(&sql)?;
-            let found = query.query(params![owner.to_bytes(), after, codec::rows(limit + 1)])?;
-            let items = codec::collect(found, |row| codec::file_id(row, 0))?;
-            Ok(listing::paginate(items, limit, FileId::to_string))
-        })
-        .await
+        let (after, limit) = listing::page_by_id(cursor, limit)?;
+        let owned_by = column(owner);
+        let sql = format!("SELECT file FROM file WHERE {owned_by} = ?1 AND file > ?2 ORDER BY file LIMIT ?3");
+        let values = (owner.to_bytes(), after, codec::rows(limit + 1));
+        let items = self.all(sql, values, |row| codec::file_id(row, 0)).await?;
+        Ok(listing::paginate(items, limit, FileId::to_string))
     }
 
     async fn file_space(&self, owner: FileOwner) -> Result<FileSpace, StoreError> {
-        self.read(move |db| {
-            let owned_by = column(owner);
-            let sql = format!("SELECT count(*), coalesce(sum(size), 0) FROM file WHERE {owned_by} = ?1");
-            let space = codec::first(db.prepare_cached(&sql)?.query([owner.to_bytes()])?, |row| {
-                Ok(FileSpace { files: row.number(0)?, bytes: row.number(1)? })
-            })?;
-            Ok(space.unwrap_or_default())
-        })
-        .await
+        let owned_by = column(owner);
+        let sql = format!("SELECT count(*), coalesce(sum(size), 0) FROM file WHERE {owned_by} = ?1");
+        let space = |row: &Row<'_>| Ok(FileSpace { files: row.number(0)?, bytes: row.number(1)? });
+        Ok(self.first(sql, [owner.to_bytes()], space).await?.unwrap_or_default())
     }
 
     async fn file_usage(&self, owner: FileOwner) -> Result<FileUsage, StoreError> {
@@ -163,16 +136,13 @@ impl Files for SqliteStore {
         key: FileId,
     ) -> Result<SharedContent, StoreError> {
         self.write(move |db| {
-            db.prepare_cached("INSERT INTO content (hash, key) VALUES (?1, ?2) ON CONFLICT DO NOTHING")?
-                .execute(params![hash, key.to_bytes()])?;
-            db.prepare_cached(
-                "INSERT INTO content_user (hash, file) VALUES (?1, ?2) ON CONFLICT DO NOTHING",
-            )?
-            .execute(params![hash, file.to_bytes()])?;
-            let mut others =
-                db.prepare_cached("SELECT file FROM content_user WHERE hash = ?1 AND file != ?2 LIMIT ?3")?;
-            let others = others.query(params![hash, file.to_bytes(), codec::rows(NAMED_USERS)])?;
-            let others = codec::collect(others, |row| codec::file_id(row, 0))?;
+            let sql = "INSERT INTO content (hash, key) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+            db.run(sql, (hash, key.to_bytes()))?;
+            let sql = "INSERT INTO content_user (hash, file) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+            db.run(sql, (hash, file.to_bytes()))?;
+            let sql = "SELECT file FROM content_user WHERE hash = ?1 AND file != ?2 LIMIT ?3";
+            let values = (hash, file.to_bytes(), codec::rows(NAMED_USERS));
+            let others = db.all(sql, values, |row| codec::file_id(row, 0))?;
             Ok(SharedContent { key: key_of(db, hash)?.unwrap_or(key), others })
         })
         .await
@@ -186,12 +156,10 @@ impl Files for SqliteStore {
     ) -> Result<Vec<FileId>, StoreError> {
         self.write(move |db| {
             let Some(kept) = key_of(db, hash)? else { return Ok(vec![key]) };
-            db.prepare_cached("DELETE FROM content_user WHERE hash = ?1 AND file = ?2")?
-                .execute(params![hash, file.to_bytes()])?;
-            let was_last =
-                !db.prepare_cached("SELECT 1 FROM content_user WHERE hash = ?1")?.exists([hash])?;
+            db.run("DELETE FROM content_user WHERE hash = ?1 AND file = ?2", (hash, file.to_bytes()))?;
+            let was_last = !db.exists("SELECT 1 FROM content_user WHERE hash = ?1", [hash])?;
             if was_last {
-                db.prepare_cached("DELETE FROM content WHERE hash = ?1")?.execute([hash])?;
+                db.run("DELETE FROM content WHERE hash = ?1", [hash])?;
             }
             Ok(unused_keys(kept, was_last, key))
         })
@@ -199,22 +167,14 @@ impl Files for SqliteStore {
     }
 
     async fn file_uses(&self, room: RoomId, file: FileId) -> Result<Vec<Seq>, StoreError> {
-        self.read(move |db| {
-            let sql = "SELECT seq FROM file_use WHERE file = ?1 AND room = ?2 ORDER BY seq";
-            let mut query = db.prepare_cached(sql)?;
-            codec::collect(query.query([file.to_bytes(), room.to_bytes()])?, |row| row.number(0))
-        })
-        .await
+        let sql = "SELECT seq FROM file_use WHERE file = ?1 AND room = ?2 ORDER BY seq";
+        self.all(sql, [file.to_bytes(), room.to_bytes()], |row| row.number(0)).await
     }
 
     async fn files_in_bucket(&self, room: RoomId, bucket: u64) -> Result<Vec<FileId>, StoreError> {
-        self.read(move |db| {
-            let sql = "SELECT DISTINCT file FROM file_use WHERE room = ?1 AND seq > ?2 AND seq <= ?3";
-            let (before, last) = (int(bucket * BUCKET_ROWS), int((bucket + 1) * BUCKET_ROWS));
-            let mut query = db.prepare_cached(sql)?;
-            codec::collect(query.query(params![room.to_bytes(), before, last])?, |row| codec::file_id(row, 0))
-        })
-        .await
+        let sql = "SELECT DISTINCT file FROM file_use WHERE room = ?1 AND seq > ?2 AND seq <= ?3";
+        let (before, last) = (int(bucket * BUCKET_ROWS), int((bucket + 1) * BUCKET_ROWS));
+        self.all(sql, (room.to_bytes(), before, last), |row| codec::file_id(row, 0)).await
     }
 
     async fn put_file_checks(&self, subjects: &[u128], at: Millis) -> Result<(), StoreError> {
@@ -224,49 +184,29 @@ impl Files for SqliteStore {
 
     async fn due_file_checks(&self, now: Millis, limit: usize) -> Result<Vec<FileCheck>, StoreError> {
         let sql = "SELECT at, subject FROM file_check WHERE at <= ?1 ORDER BY at, subject LIMIT ?2";
-        self.file_checks(sql, now, limit).await
+        self.all(sql, [int(now), codec::rows(limit)], file_check).await
     }
 
     async fn file_checks_after(&self, at: Millis, limit: usize) -> Result<Vec<FileCheck>, StoreError> {
-        self.file_checks("SELECT at, subject FROM file_check WHERE at > ?1 LIMIT ?2", at, limit).await
+        let sql = "SELECT at, subject FROM file_check WHERE at > ?1 LIMIT ?2";
+        self.all(sql, [int(at), codec::rows(limit)], file_check).await
     }
 
     async fn delete_file_check(&self, check: FileCheck) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let sql = "DELETE FROM file_check WHERE at = ?1 AND subject = ?2";
-            db.prepare_cached(sql)?.execute(params![int(check.at), check.subject.to_be_bytes()])?;
-            Ok(())
-        })
-        .await
+        let sql = "DELETE FROM file_check WHERE at = ?1 AND subject = ?2";
+        self.run(sql, (int(check.at), check.subject.to_be_bytes())).await
     }
 }
 
 fn key_of(db: &Connection, hash: [u8; 32]) -> Result<Option<FileId>, SqliteError> {
-    let mut query = db.prepare_cached("SELECT key FROM content WHERE hash = ?1")?;
-    codec::first(query.query([hash])?, |row| codec::file_id(row, 0))
+    db.first("SELECT key FROM content WHERE hash = ?1", [hash], |row| codec::file_id(row, 0))
 }
 
 fn put_checks(db: &Connection, subjects: &[u128], at: Millis) -> Result<(), SqliteError> {
     let sql = "INSERT INTO file_check (at, subject) VALUES (?1, ?2) ON CONFLICT DO NOTHING";
-    let mut insert = db.prepare_cached(sql)?;
-    for subject in subjects {
-        insert.execute(params![int(at), subject.to_be_bytes()])?;
-    }
-    Ok(())
+    subjects.iter().try_for_each(|subject| db.run(sql, (int(at), subject.to_be_bytes())))
 }
 
-impl SqliteStore {
-    async fn file_checks(
-        &self,
-        sql: &'static str,
-        at: Millis,
-        limit: usize,
-    ) -> Result<Vec<FileCheck>, StoreError> {
-        self.read(move |db| {
-            codec::collect(db.prepare_cached(sql)?.query([int(at), codec::rows(limit)])?, |row| {
-                Ok(FileCheck { at: row.number(0)?, subject: row.bits(1)? })
-            })
-        })
-        .await
-    }
+fn file_check(row: &Row<'_>) -> Result<FileCheck, SqliteError> {
+    Ok(FileCheck { at: row.number(0)?, subject: row.bits(1)? })
 }

@@ -10,6 +10,7 @@ use super::{
     SqliteStore,
     codec::{self, LOG_COLUMNS, RowExt, SqliteError, int},
     members::put_derived,
+    query::ConnectionExt,
     read_pool::thread_connection,
     retention::{self, DELETED_UPTO},
     row_cache::{BLOCK_ROWS, block_of},
@@ -48,13 +49,8 @@ impl RoomLog for SqliteStore {
     }
 
     async fn bucket_hint(&self, room: RoomId) -> Result<u64, StoreError> {
-        self.read(move |db| {
-            let sql = "SELECT bucket FROM room_bucket WHERE room = ?1 ORDER BY bucket DESC LIMIT 1";
-            let bucket =
-                codec::first(db.prepare_cached(sql)?.query([room.to_bytes()])?, |row| row.number(0))?;
-            Ok(bucket.unwrap_or(0))
-        })
-        .await
+        let sql = "SELECT bucket FROM room_bucket WHERE room = ?1 ORDER BY bucket DESC LIMIT 1";
+        Ok(self.first(sql, [room.to_bytes()], |row| row.number(0)).await?.unwrap_or(0))
     }
 
     async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
@@ -100,8 +96,7 @@ impl RoomLog for SqliteStore {
                 return Ok(CasOutcome::Refused(Some(found)));
             }
             let sql = "UPDATE room_bucket SET epoch = ?3, owner = ?4 WHERE room = ?1 AND bucket = ?2";
-            let mut update = buffered_log.db().prepare_cached(sql)?;
-            update.execute(params![room.to_bytes(), int(bucket), int(epoch), owner.to_be_bytes()])?;
+            buffered_log.db().run(sql, (room.to_bytes(), int(bucket), int(epoch), owner.to_be_bytes()))?;
             Ok(CasOutcome::Applied(()))
         })
         .await
@@ -221,13 +216,10 @@ impl RoomLog for SqliteStore {
         if let Some(mark) = self.write_buffer.mark(room, writer) {
             return Ok(Some(mark));
         }
-        self.read(move |db| {
-            let mut query =
-                db.prepare_cached("SELECT n, seq FROM writer_mark WHERE room = ?1 AND writer = ?2")?;
-            let rows = query.query([room.to_bytes(), writer.to_bytes()])?;
-            codec::first(rows, |row| Ok(WriterMark { writer, n: row.number(0)?, seq: row.number(1)? }))
-        })
-        .await
+        let sql = "SELECT n, seq FROM writer_mark WHERE room = ?1 AND writer = ?2";
+        let values = [room.to_bytes(), writer.to_bytes()];
+        let found = self.first(sql, values, |row| Ok((row.number(0)?, row.number(1)?))).await?;
+        Ok(found.map(|(n, seq)| WriterMark { writer, n, seq }))
     }
 
     async fn writer_marks(
@@ -285,9 +277,7 @@ impl RoomLog for SqliteStore {
             buffered_log.flush_room(room)?;
             buffered_log.delete_flushed(room, seq, seq)?;
             let sql = "UPDATE room_log SET body = ?3, crc = ?4 WHERE room = ?1 AND seq = ?2 AND crc = ?5";
-            let values = params![room.to_bytes(), int(seq), body.as_json(), after, before];
-            let changed = buffered_log.db().prepare_cached(sql)?.execute(values)?;
-            Ok(changed > 0)
+            buffered_log.db().modify(sql, (room.to_bytes(), int(seq), body.as_json(), after, before))
         })
         .await
     }
@@ -319,8 +309,7 @@ fn position(seq: Seq) -> i64 {
 
 /// Whether an entry behind this one is deleted.
 fn has_deletions(db: &Connection, room: RoomId, after: Seq) -> Result<bool, SqliteError> {
-    let mut query = db.prepare_cached("SELECT 1 FROM mask WHERE room = ?1 AND target > ?2")?;
-    Ok(query.exists(params![room.to_bytes(), position(after)])?)
+    db.exists("SELECT 1 FROM mask WHERE room = ?1 AND target > ?2", (room.to_bytes(), position(after)))
 }
 
 fn rows_after(
@@ -356,14 +345,11 @@ fn writer_marks(
     after: Option<WriterId>,
     limit: usize,
 ) -> Result<Vec<WriterMark>, SqliteError> {
-    let mut query = db.prepare_cached(
-        "SELECT writer, n, seq FROM writer_mark WHERE room = ?1 AND writer > ?2 ORDER BY writer LIMIT ?3",
-    )?;
+    let sql =
+        "SELECT writer, n, seq FROM writer_mark WHERE room = ?1 AND writer > ?2 ORDER BY writer LIMIT ?3";
     let after = after.map_or_else(Vec::new, |writer| writer.to_bytes().to_vec());
-    let rows = query.query(params![room.to_bytes(), after, codec::rows(limit)])?;
-    codec::collect(rows, |row| {
-        let writer = WriterId::from_u128(row.bits(0)?);
-        Ok(WriterMark { writer, n: row.number(1)?, seq: row.number(2)? })
+    db.all(sql, (room.to_bytes(), after, codec::rows(limit)), |row| {
+        Ok(WriterMark { writer: WriterId::from_u128(row.bits(0)?), n: row.number(1)?, seq: row.number(2)? })
     })
 }
 
@@ -373,11 +359,9 @@ pub(super) fn bucket_header(
     room: RoomId,
     bucket: u64,
 ) -> Result<Option<BucketHeader>, SqliteError> {
-    let mut query = db.prepare_cached(
-        "SELECT epoch, last_seq, owner, write_id, dev_upto, member_seq FROM room_bucket
-         WHERE room = ?1 AND bucket = ?2",
-    )?;
-    codec::first(query.query(params![room.to_bytes(), int(bucket)])?, |row| {
+    let sql = "SELECT epoch, last_seq, owner, write_id, dev_upto, member_seq FROM room_bucket
+         WHERE room = ?1 AND bucket = ?2";
+    db.first(sql, (room.to_bytes(), int(bucket)), |row| {
         Ok(BucketHeader {
             epoch: row.number(0)?,
             last_seq: row.number(1)?,
@@ -508,8 +492,7 @@ pub(super) fn bind_row(insert: &mut Statement<'_>, room: RoomId, row: &Row) -> R
 /// The newest sequence number in a room's log; 0 if it is empty. Buffered rows are not included.
 pub(super) fn head(db: &Connection, room: RoomId) -> Result<Seq, SqliteError> {
     let sql = "SELECT last_seq FROM room_bucket WHERE room = ?1 ORDER BY bucket DESC LIMIT 1";
-    let head = codec::first(db.prepare_cached(sql)?.query([room.to_bytes()])?, |row| row.number(0))?;
-    Ok(head.unwrap_or(0))
+    Ok(db.first(sql, [room.to_bytes()], |row| row.number(0))?.unwrap_or(0))
 }
 
 pub(super) fn put_marks(db: &Connection, room: RoomId, marks: &[WriterMark]) -> Result<(), SqliteError> {

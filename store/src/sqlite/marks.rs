@@ -2,11 +2,12 @@
 
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
-use rusqlite::{Connection, params};
+use rusqlite::{Connection, Row, params};
 
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
+    query::ConnectionExt,
 };
 use crate::{
     Audit, Listing, Marks, StoreError,
@@ -30,81 +31,51 @@ pub(super) fn put_read_marks(db: &Connection, room: RoomId, marks: &[AuthorMark]
 impl Marks for SqliteStore {
     async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<Seq, StoreError> {
         let seq = seq.max(self.write_buffer.read_mark(user, room));
-        self.write(move |db| {
-            let mut upsert = db.prepare_cached(
-                "INSERT INTO read_mark (user, room, seq) VALUES (?1, ?2, ?3)
-                 ON CONFLICT DO UPDATE SET seq = max(seq, excluded.seq) RETURNING seq",
-            )?;
-            let now = upsert.query(params![user.to_bytes(), room.to_bytes(), int(seq)])?;
-            Ok(codec::first(now, |row| row.number(0))?.unwrap_or(seq))
-        })
-        .await
+        let sql = "INSERT INTO read_mark (user, room, seq) VALUES (?1, ?2, ?3)
+                 ON CONFLICT DO UPDATE SET seq = max(seq, excluded.seq) RETURNING seq";
+        let values = (user.to_bytes(), room.to_bytes(), int(seq));
+        Ok(self.write(move |db| db.first(sql, values, |row| row.number(0))).await?.unwrap_or(seq))
     }
 
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError> {
         let rooms: Vec<_> =
             rooms.iter().map(|room| (*room, self.write_buffer.read_mark(user, *room))).collect();
-        self.read(move |db| {
-            let mut query = db.prepare_cached("SELECT seq FROM read_mark WHERE user = ?1 AND room = ?2")?;
-            let mark = |(room, buffered): (RoomId, Seq)| {
-                let found =
-                    codec::first(query.query([user.to_bytes(), room.to_bytes()])?, |row| row.number(0))?;
-                Ok(found.unwrap_or(0).max(buffered))
-            };
-            rooms.into_iter().map(mark).collect()
-        })
-        .await
+        let sql = "SELECT seq FROM read_mark WHERE user = ?1 AND room = ?2";
+        let mark = move |db: &Connection, (room, buffered): (RoomId, Seq)| {
+            let found = db.first(sql, [user.to_bytes(), room.to_bytes()], |row| row.number(0))?;
+            Ok(found.unwrap_or(0).max(buffered))
+        };
+        self.read(move |db| rooms.into_iter().map(|room| mark(db, room)).collect()).await
     }
 
     async fn mentions(&self, user: UserId) -> Result<Vec<(RoomId, Seq)>, StoreError> {
-        self.read(move |db| {
-            let sql = "SELECT room, seq FROM mention WHERE user = ?1 ORDER BY room, seq LIMIT ?2";
-            let mut query = db.prepare_cached(sql)?;
-            let found = query.query(params![user.to_bytes(), codec::rows(MAX_MENTIONS)])?;
-            codec::collect(found, |row| Ok((codec::room_id(row, 0)?, row.number(1)?)))
-        })
-        .await
+        let sql = "SELECT room, seq FROM mention WHERE user = ?1 ORDER BY room, seq LIMIT ?2";
+        let values = (user.to_bytes(), codec::rows(MAX_MENTIONS));
+        self.all(sql, values, |row| Ok((codec::room_id(row, 0)?, row.number(1)?))).await
     }
 
     async fn mentions_in(&self, user: UserId, room: RoomId) -> Result<Vec<Seq>, StoreError> {
-        self.read(move |db| {
-            let sql = "SELECT seq FROM mention WHERE user = ?1 AND room = ?2 ORDER BY seq LIMIT ?3";
-            let mut query = db.prepare_cached(sql)?;
-            let found = query.query(params![user.to_bytes(), room.to_bytes(), codec::rows(MAX_MENTIONS)])?;
-            codec::collect(found, |row| row.number(0))
-        })
-        .await
+        let sql = "SELECT seq FROM mention WHERE user = ?1 AND room = ?2 ORDER BY seq LIMIT ?3";
+        let values = (user.to_bytes(), room.to_bytes(), codec::rows(MAX_MENTIONS));
+        self.all(sql, values, |row| row.number(0)).await
     }
 
     async fn delete_mentions(&self, user: UserId, room: RoomId, upto: Seq) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let sql = "DELETE FROM mention WHERE user = ?1 AND room = ?2 AND seq <= ?3";
-            db.prepare_cached(sql)?.execute(params![user.to_bytes(), room.to_bytes(), int(upto)])?;
-            Ok(())
-        })
-        .await
+        let sql = "DELETE FROM mention WHERE user = ?1 AND room = ?2 AND seq <= ?3";
+        self.run(sql, (user.to_bytes(), room.to_bytes(), int(upto))).await
     }
 
     async fn put_last_seen(&self, user: UserId, at: Millis) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let mut upsert = db.prepare_cached(
-                "INSERT INTO last_seen (user, at) VALUES (?1, ?2)
-                 ON CONFLICT DO UPDATE SET at = excluded.at WHERE excluded.at > at OR at - excluded.at > ?3",
-            )?;
-            upsert.execute(params![user.to_bytes(), int(at), int(crate::marks::WRONG_CLOCK)])?;
-            Ok(())
-        })
-        .await
+        let sql = "INSERT INTO last_seen (user, at) VALUES (?1, ?2)
+                 ON CONFLICT DO UPDATE SET at = excluded.at WHERE excluded.at > at OR at - excluded.at > ?3";
+        self.run(sql, (user.to_bytes(), int(at), int(crate::marks::WRONG_CLOCK))).await
     }
 
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError> {
         let users = users.to_vec();
-        self.read(move |db| {
-            let mut query = db.prepare_cached("SELECT at FROM last_seen WHERE user = ?1")?;
-            let seen = |user: UserId| codec::first(query.query([user.to_bytes()])?, |row| row.number(0));
-            users.into_iter().map(seen).collect()
-        })
-        .await
+        let sql = "SELECT at FROM last_seen WHERE user = ?1";
+        let seen = move |db: &Connection, user: UserId| db.first(sql, [user.to_bytes()], |row| row.number(0));
+        self.read(move |db| users.into_iter().map(|user| seen(db, user)).collect()).await
     }
 }
 
@@ -114,57 +85,27 @@ pub(super) const DELETE_ROWS: usize = 1_000;
 #[async_trait]
 impl Audit for SqliteStore {
     async fn record(&self, record: &AuditRecord) -> Result<(), StoreError> {
-        let record = record.clone();
-        self.write(move |db| {
-            let mut insert = db.prepare_cached(
-                "INSERT INTO audit (at, actor, action, subject, address, detail) VALUES (?1, ?2, ?3, ?4, ?5, ?6)",
-            )?;
-            let actor = record.actor.map(UserId::to_bytes);
-            let AuditRecord { at, action, subject, address, detail, .. } = record;
-            insert.execute(params![int(at), actor, action, subject, address, detail])?;
-            Ok(())
-        })
-        .await
+        let sql =
+            "INSERT INTO audit (at, actor, action, subject, address, detail) VALUES (?1, ?2, ?3, ?4, ?5, ?6)";
+        let AuditRecord { at, actor, action, subject, address, detail } = record.clone();
+        self.run(sql, (int(at), actor.map(UserId::to_bytes), action, subject, address, detail)).await
     }
 
     async fn audit(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<AuditRecord>, StoreError> {
         let before: Option<i64> = listing::parse_cursor(cursor)?;
-        let before = before.unwrap_or(i64::MAX);
         let limit = listing::clamp_limit(limit);
-        self.read(move |db| {
-            let mut query = db.prepare_cached(
-                "SELECT id, at, actor, action, subject, address, detail FROM audit
-                 WHERE id < ?1 ORDER BY id DESC LIMIT ?2",
-            )?;
-            let found = codec::collect(query.query(params![before, codec::rows(limit + 1)])?, |row| {
-                let actor: Option<[u8; 16]> = row.value(2)?;
-                let record = AuditRecord {
-                    at: row.number(1)?,
-                    actor: actor.map(UserId::from_bytes),
-                    action: row.value(3)?,
-                    subject: row.value(4)?,
-                    address: row.value(5)?,
-                    detail: row.value(6)?,
-                };
-                Ok((row.number(0)?, record))
-            })?;
-            let Listing { items, next } =
-                listing::paginate(found, limit, |(id, _): &(u64, _)| id.to_string());
-            Ok(Listing { items: items.into_iter().map(|(_, record)| record).collect(), next })
-        })
-        .await
+        let sql = "SELECT id, at, actor, action, subject, address, detail FROM audit
+                 WHERE id < ?1 ORDER BY id DESC LIMIT ?2";
+        let found = self.all(sql, [before.unwrap_or(i64::MAX), codec::rows(limit + 1)], audit_record).await?;
+        let Listing { items, next } = listing::paginate(found, limit, |(id, _)| id.to_string());
+        Ok(Listing { items: items.into_iter().map(|(_, record)| record).collect(), next })
     }
 
     async fn delete_audit_before(&self, at: Millis) -> Result<bool, StoreError> {
         // Records from a clock that was ahead may come first, so a reader searches the whole table: appends don't wait
         // for that.
-        let old: Vec<i64> = self
-            .read(move |db| {
-                let mut query =
-                    db.prepare_cached("SELECT id FROM audit WHERE at < ?1 ORDER BY id LIMIT ?2")?;
-                codec::collect(query.query([int(at), codec::rows(DELETE_ROWS)])?, |row| row.value(0))
-            })
-            .await?;
+        let sql = "SELECT id FROM audit WHERE at < ?1 ORDER BY id LIMIT ?2";
+        let old: Vec<i64> = self.all(sql, [int(at), codec::rows(DELETE_ROWS)], |row| row.value(0)).await?;
         if old.is_empty() {
             return Ok(false);
         }
@@ -177,4 +118,18 @@ impl Audit for SqliteStore {
         })
         .await
     }
+}
+
+/// A record with its id.
+fn audit_record(row: &Row<'_>) -> Result<(u64, AuditRecord), SqliteError> {
+    let actor: Option<[u8; 16]> = row.value(2)?;
+    let record = AuditRecord {
+        at: row.number(1)?,
+        actor: actor.map(UserId::from_bytes),
+        action: row.value(3)?,
+        subject: row.value(4)?,
+        address: row.value(5)?,
+        detail: row.value(6)?,
+    };
+    Ok((row.number(0)?, record))
 }

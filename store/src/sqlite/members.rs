@@ -7,7 +7,9 @@ use rusqlite::{Connection, Row, params};
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
-    log, marks, retention, threads,
+    log, marks,
+    query::ConnectionExt,
+    retention, threads,
 };
 use crate::{
     Listing, Members, RoomLog, StoreError,
@@ -75,17 +77,10 @@ impl Members for SqliteStore {
     }
 
     async fn all_rooms(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<RoomRecord>, StoreError> {
-        let after: Option<RoomId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        self.read(move |db| {
-            let sql = format!("SELECT {ROOM} FROM room WHERE room > ?1 ORDER BY room LIMIT ?2");
-            let mut query = db.prepare_cached(&sql)?;
-            let found =
-                query.query(params![after_id(after.map(RoomId::to_bytes)), codec::rows(limit + 1)])?;
-            let items = codec::collect(found, room_record)?;
-            Ok(listing::paginate(items, limit, |room| room.room.to_string()))
-        })
-        .await
+        let (after, limit) = listing::page_by_id(cursor, limit)?;
+        let sql = format!("SELECT {ROOM} FROM room WHERE room > ?1 ORDER BY room LIMIT ?2");
+        let items = self.all(sql, (after, codec::rows(limit + 1)), room_record).await?;
+        Ok(listing::paginate(items, limit, |room| room.room.to_string()))
     }
 
     async fn retention_policy(&self, room: RoomId) -> Result<Option<RetentionPolicy>, StoreError> {
@@ -101,12 +96,8 @@ impl Members for SqliteStore {
     }
 
     async fn member(&self, room: RoomId, user: UserId) -> Result<Option<MemberRecord>, StoreError> {
-        self.read(move |db| {
-            let sql = format!("SELECT {MEMBER} FROM member WHERE room = ?1 AND user = ?2");
-            let mut query = db.prepare_cached(&sql)?;
-            codec::first(query.query([room.to_bytes(), user.to_bytes()])?, |row| member_record(row, 0))
-        })
-        .await
+        let sql = format!("SELECT {MEMBER} FROM member WHERE room = ?1 AND user = ?2");
+        self.first(sql, [room.to_bytes(), user.to_bytes()], |row| member_record(row, 0)).await
     }
 
     async fn members(
@@ -116,21 +107,14 @@ impl Members for SqliteStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<MemberRecord>, StoreError> {
-        let after: Option<UserId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        self.read(move |db| {
-            let sql = format!(
-                "SELECT {MEMBER} FROM member WHERE room = ?1 AND user > ?2 AND (?3 IS NULL OR state = ?3)
+        let (after, limit) = listing::page_by_id(cursor, limit)?;
+        let sql = format!(
+            "SELECT {MEMBER} FROM member WHERE room = ?1 AND user > ?2 AND (?3 IS NULL OR state = ?3)
                  ORDER BY user LIMIT ?4"
-            );
-            let after = after_id(after.map(UserId::to_bytes));
-            let mut query = db.prepare_cached(&sql)?;
-            let state = state.map(MemberState::name);
-            let found = query.query(params![room.to_bytes(), after, state, codec::rows(limit + 1)])?;
-            let items = codec::collect(found, |row| member_record(row, 0))?;
-            Ok(listing::paginate(items, limit, |member| member.user.to_string()))
-        })
-        .await
+        );
+        let values = (room.to_bytes(), after, state.map(MemberState::name), codec::rows(limit + 1));
+        let items = self.all(sql, values, |row| member_record(row, 0)).await?;
+        Ok(listing::paginate(items, limit, |member| member.user.to_string()))
     }
 
     async fn rooms_of(
@@ -139,23 +123,17 @@ impl Members for SqliteStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<UserRoom>, StoreError> {
-        let after: Option<RoomId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        self.read(move |db| {
-            let sql = format!(
-                "SELECT {ROOM}, {MEMBER} FROM member JOIN room ON room.room = member.room
+        let (after, limit) = listing::page_by_id(cursor, limit)?;
+        let sql = format!(
+            "SELECT {ROOM}, {MEMBER} FROM member JOIN room ON room.room = member.room
                  WHERE member.user = ?1 AND member.room > ?2 AND member.state IN ('joined', 'invited')
                  AND room.deleted = 0 ORDER BY member.room LIMIT ?3"
-            );
-            let after = after_id(after.map(RoomId::to_bytes));
-            let mut query = db.prepare_cached(&sql)?;
-            let found = query.query(params![user.to_bytes(), after, codec::rows(limit + 1)])?;
-            let items = codec::collect(found, |row| {
-                Ok(UserRoom { room: room_record(row)?, member: member_record(row, ROOM_COLUMNS)? })
-            })?;
-            Ok(listing::paginate(items, limit, |room| room.room.room.to_string()))
-        })
-        .await
+        );
+        let user_room = |row: &Row<'_>| {
+            Ok(UserRoom { room: room_record(row)?, member: member_record(row, ROOM_COLUMNS)? })
+        };
+        let items = self.all(sql, (user.to_bytes(), after, codec::rows(limit + 1)), user_room).await?;
+        Ok(listing::paginate(items, limit, |room| room.room.room.to_string()))
     }
 
     async fn rooms_ever_of(
@@ -164,18 +142,11 @@ impl Members for SqliteStore {
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<RoomId>, StoreError> {
-        let after: Option<RoomId> = listing::parse_cursor(cursor)?;
-        let limit = listing::clamp_limit(limit);
-        self.read(move |db| {
-            let mut query = db.prepare_cached(
-                "SELECT room FROM member WHERE user = ?1 AND room > ?2 ORDER BY room LIMIT ?3",
-            )?;
-            let after = after_id(after.map(RoomId::to_bytes));
-            let found = query.query(params![user.to_bytes(), after, codec::rows(limit + 1)])?;
-            let items = codec::collect(found, |row| codec::room_id(row, 0))?;
-            Ok(listing::paginate(items, limit, RoomId::to_string))
-        })
-        .await
+        let (after, limit) = listing::page_by_id(cursor, limit)?;
+        let sql = "SELECT room FROM member WHERE user = ?1 AND room > ?2 ORDER BY room LIMIT ?3";
+        let values = (user.to_bytes(), after, codec::rows(limit + 1));
+        let items = self.all(sql, values, |row| codec::room_id(row, 0)).await?;
+        Ok(listing::paginate(items, limit, RoomId::to_string))
     }
 
     async fn sharing_a_room(&self, user: UserId, others: &[UserId]) -> Result<Vec<UserId>, StoreError> {
@@ -202,30 +173,21 @@ impl Members for SqliteStore {
     }
 
     async fn deletions(&self, room: RoomId, from: Seq, upto: Seq) -> Result<Vec<DeletionRecord>, StoreError> {
-        self.read(move |db| {
-            let mut query = db.prepare_cached(
-                "SELECT target, by_seq FROM mask WHERE room = ?1 AND target BETWEEN ?2 AND ?3 ORDER BY target",
-            )?;
-            let found = query.query(params![room.to_bytes(), int(from), int(upto)])?;
-            codec::collect(found, |row| Ok(DeletionRecord { target: row.number(0)?, by: row.number(1)? }))
-        })
-        .await
+        let sql =
+            "SELECT target, by_seq FROM mask WHERE room = ?1 AND target BETWEEN ?2 AND ?3 ORDER BY target";
+        let deletion = |row: &Row<'_>| Ok(DeletionRecord { target: row.number(0)?, by: row.number(1)? });
+        self.all(sql, (room.to_bytes(), int(from), int(upto)), deletion).await
     }
 
     async fn openings(&self, room: RoomId) -> Result<Vec<Opening>, StoreError> {
-        self.read(move |db| {
-            let mut query = db.prepare_cached(
-                "SELECT target, by_seq FROM mask WHERE room = ?1 AND target < 0 ORDER BY target LIMIT ?2",
-            )?;
-            let found = query.query(params![room.to_bytes(), codec::rows(MAX_OPENINGS)])?;
-            let mut openings = codec::collect(found, |row| {
-                let seq: i64 = row.value(0)?;
-                Ok(Opening { seq: seq.unsigned_abs(), to: OpenedTo::from_code(row.value(1)?) })
-            })?;
-            openings.reverse();
-            Ok(openings)
-        })
-        .await
+        let sql = "SELECT target, by_seq FROM mask WHERE room = ?1 AND target < 0 ORDER BY target LIMIT ?2";
+        let opening = |row: &Row<'_>| {
+            let seq: i64 = row.value(0)?;
+            Ok(Opening { seq: seq.unsigned_abs(), to: OpenedTo::from_code(row.value(1)?) })
+        };
+        let mut openings = self.all(sql, (room.to_bytes(), codec::rows(MAX_OPENINGS)), opening).await?;
+        openings.reverse();
+        Ok(openings)
     }
 
     async fn deletions_upto(&self, room: RoomId) -> Result<Seq, StoreError> {
@@ -234,35 +196,26 @@ impl Members for SqliteStore {
     }
 
     async fn create_invite(&self, invite: &InviteRecord) -> Result<(), StoreError> {
-        let invite = invite.clone();
-        self.write(move |db| {
-            let sql = format!(
-                "INSERT INTO invite ({INVITE}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) ON CONFLICT DO NOTHING"
-            );
-            db.prepare_cached(&sql)?.execute(params![
-                invite.room.to_bytes(),
-                invite.invite.to_bytes(),
-                invite.secret_hash,
-                invite.created_by.to_bytes(),
-                int(invite.created_at),
-                int(invite.expires_at),
-                invite.max_uses,
-                invite.uses,
-                invite.revoked,
-            ])?;
-            Ok(())
-        })
-        .await
+        let sql = format!(
+            "INSERT INTO invite ({INVITE}) VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9) ON CONFLICT DO NOTHING"
+        );
+        let values = (
+            invite.room.to_bytes(),
+            invite.invite.to_bytes(),
+            invite.secret_hash,
+            invite.created_by.to_bytes(),
+            int(invite.created_at),
+            int(invite.expires_at),
+            invite.max_uses,
+            invite.uses,
+            invite.revoked,
+        );
+        self.run(sql, values).await
     }
 
     async fn invite(&self, room: RoomId, invite: InviteId) -> Result<Option<InviteRecord>, StoreError> {
-        self.read(move |db| {
-            let sql = format!("SELECT {INVITE} FROM invite WHERE room = ?1 AND invite = ?2");
-            codec::first(db.prepare_cached(&sql)?.query([room.to_bytes(), invite.to_bytes()])?, |row| {
-                invite_record(row)
-            })
-        })
-        .await
+        let sql = format!("SELECT {INVITE} FROM invite WHERE room = ?1 AND invite = ?2");
+        self.first(sql, [room.to_bytes(), invite.to_bytes()], invite_record).await
     }
 
     async fn invite_by_secret(
@@ -270,46 +223,26 @@ impl Members for SqliteStore {
         room: RoomId,
         secret_hash: [u8; 32],
     ) -> Result<Option<InviteRecord>, StoreError> {
-        self.read(move |db| {
-            let sql = format!("SELECT {INVITE} FROM invite WHERE room = ?1 AND secret_hash = ?2");
-            codec::first(db.prepare_cached(&sql)?.query(params![room.to_bytes(), secret_hash])?, |row| {
-                invite_record(row)
-            })
-        })
-        .await
+        let sql = format!("SELECT {INVITE} FROM invite WHERE room = ?1 AND secret_hash = ?2");
+        self.first(sql, (room.to_bytes(), secret_hash), invite_record).await
     }
 
     async fn invites(&self, room: RoomId, now: Millis) -> Result<Vec<InviteRecord>, StoreError> {
-        self.read(move |db| {
-            let sql = format!(
-                "SELECT {INVITE} FROM invite WHERE room = ?1 AND revoked = 0 AND expires_at > ?2
+        let sql = format!(
+            "SELECT {INVITE} FROM invite WHERE room = ?1 AND revoked = 0 AND expires_at > ?2
                  ORDER BY created_at DESC, invite LIMIT 1000"
-            );
-            codec::collect(db.prepare_cached(&sql)?.query(params![room.to_bytes(), int(now)])?, |row| {
-                invite_record(row)
-            })
-        })
-        .await
+        );
+        self.all(sql, (room.to_bytes(), int(now)), invite_record).await
     }
 
     async fn revoke_invite(&self, room: RoomId, invite: InviteId) -> Result<bool, StoreError> {
-        self.write(move |db| {
-            let mut update =
-                db.prepare_cached("UPDATE invite SET revoked = 1 WHERE room = ?1 AND invite = ?2")?;
-            Ok(update.execute([room.to_bytes(), invite.to_bytes()])? > 0)
-        })
-        .await
+        let sql = "UPDATE invite SET revoked = 1 WHERE room = ?1 AND invite = ?2";
+        self.modify(sql, [room.to_bytes(), invite.to_bytes()]).await
     }
 }
 
-/// The id after which a page starts. The empty blob is less than every id.
-fn after_id(id: Option<[u8; 16]>) -> Vec<u8> {
-    id.map_or_else(Vec::new, Vec::from)
-}
-
 fn room(db: &Connection, room: RoomId) -> Result<Option<RoomRecord>, SqliteError> {
-    let sql = format!("SELECT {ROOM} FROM room WHERE room = ?1");
-    codec::first(db.prepare_cached(&sql)?.query([room.to_bytes()])?, room_record)
+    db.first(&format!("SELECT {ROOM} FROM room WHERE room = ?1"), [room.to_bytes()], room_record)
 }
 
 fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
@@ -373,23 +306,17 @@ pub(super) fn put_derived(
         put_member(db, room, member)?;
     }
     for deletion in &derived.deletions {
-        let mut upsert = db.prepare_cached(
-            "INSERT INTO mask (room, target, by_seq) VALUES (?1, ?2, ?3)
-             ON CONFLICT DO UPDATE SET by_seq = excluded.by_seq WHERE excluded.by_seq > by_seq",
-        )?;
-        upsert.execute(params![room.to_bytes(), int(deletion.target), int(deletion.by)])?;
+        let sql = "INSERT INTO mask (room, target, by_seq) VALUES (?1, ?2, ?3)
+             ON CONFLICT DO UPDATE SET by_seq = excluded.by_seq WHERE excluded.by_seq > by_seq";
+        db.run(sql, (room.to_bytes(), int(deletion.target), int(deletion.by)))?;
     }
     for mention in &derived.mentions {
         let sql = "INSERT INTO mention (user, room, seq) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
-        db.prepare_cached(sql)?.execute(params![
-            mention.user.to_bytes(),
-            room.to_bytes(),
-            int(mention.seq)
-        ])?;
+        db.run(sql, (mention.user.to_bytes(), room.to_bytes(), int(mention.seq)))?;
     }
     for entry in &derived.thread_entries {
         let sql = "INSERT INTO thread_entry (room, root, seq) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
-        db.prepare_cached(sql)?.execute(params![room.to_bytes(), int(entry.root), int(entry.seq)])?;
+        db.run(sql, (room.to_bytes(), int(entry.root), int(entry.seq)))?;
     }
     for reply in &derived.participants {
         threads::put_participants(db, room, reply)?;
@@ -397,16 +324,16 @@ pub(super) fn put_derived(
     marks::put_read_marks(db, room, &derived.read_marks(room))?;
     for used in &derived.file_uses {
         let sql = "INSERT INTO file_use (room, seq, file) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
-        db.prepare_cached(sql)?.execute(params![room.to_bytes(), int(used.seq), used.file.to_bytes()])?;
+        db.run(sql, (room.to_bytes(), int(used.seq), used.file.to_bytes()))?;
     }
     for opening in &derived.openings {
         // Below zero, where no query for deletions looks.
         let sql = "INSERT INTO mask (room, target, by_seq) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
-        db.prepare_cached(sql)?.execute(params![room.to_bytes(), -int(opening.seq), opening.to.code()])?;
+        db.run(sql, (room.to_bytes(), -int(opening.seq), opening.to.code()))?;
     }
     for (invite, uses) in &derived.invites {
         let sql = "UPDATE invite SET uses = max(uses, ?3) WHERE room = ?1 AND invite = ?2";
-        db.prepare_cached(sql)?.execute(params![room.to_bytes(), invite.to_bytes(), uses])?;
+        db.run(sql, (room.to_bytes(), invite.to_bytes(), uses))?;
     }
     log::put_marks(db, room, &derived.marks)
 }

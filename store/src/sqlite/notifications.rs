@@ -2,11 +2,12 @@
 
 use async_trait::async_trait;
 use protocol::{DeviceId, RoomId, UserId};
-use rusqlite::{Connection, Row, params};
+use rusqlite::{Connection, Row};
 
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
+    query::ConnectionExt,
 };
 use crate::{
     Notifications, StoreError,
@@ -22,10 +23,9 @@ impl Notifications for SqliteStore {
         self.read(move |db| {
             let sql =
                 "SELECT quiet_from, quiet_until, utc_offset, shows_text FROM user_notification WHERE user = ?1";
-            let chosen =
-                codec::first(db.prepare_cached(sql)?.query([user.to_bytes()])?, user_notifications)?;
+            let chosen = db.first(sql, [user.to_bytes()], user_notifications)?;
             let sql = "SELECT room, level, muted_until FROM room_notification WHERE user = ?1 LIMIT 5000";
-            let rooms = codec::collect(db.prepare_cached(sql)?.query([user.to_bytes()])?, |row| {
+            let rooms = db.all(sql, [user.to_bytes()], |row| {
                 let level: String = row.value(1)?;
                 let level = if level.is_empty() { None } else { Some(NamedEnum::from_name(&level)?) };
                 Ok((codec::room_id(row, 0)?, RoomNotifications { level, muted_until: row.number(2)? }))
@@ -40,14 +40,9 @@ impl Notifications for SqliteStore {
         user: UserId,
         chosen: UserNotifications,
     ) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let UserNotifications { quiet: QuietHours { from, until, utc_offset }, shows_text } = chosen;
-            let mut upsert =
-                db.prepare_cached("INSERT OR REPLACE INTO user_notification VALUES (?1, ?2, ?3, ?4, ?5)")?;
-            upsert.execute(params![user.to_bytes(), from, until, utc_offset, shows_text])?;
-            Ok(())
-        })
-        .await
+        let UserNotifications { quiet: QuietHours { from, until, utc_offset }, shows_text } = chosen;
+        let sql = "INSERT OR REPLACE INTO user_notification VALUES (?1, ?2, ?3, ?4, ?5)";
+        self.run(sql, (user.to_bytes(), from, until, utc_offset, shows_text)).await
     }
 
     async fn set_room_notifications(
@@ -56,60 +51,31 @@ impl Notifications for SqliteStore {
         room: RoomId,
         chosen: RoomNotifications,
     ) -> Result<(), StoreError> {
-        self.write(move |db| {
-            if chosen == RoomNotifications::default() {
-                let mut delete =
-                    db.prepare_cached("DELETE FROM room_notification WHERE user = ?1 AND room = ?2")?;
-                delete.execute([user.to_bytes(), room.to_bytes()])?;
-                return Ok(());
-            }
-            let level = chosen.level.map_or("", NamedEnum::name);
-            let mut upsert =
-                db.prepare_cached("INSERT OR REPLACE INTO room_notification VALUES (?1, ?2, ?3, ?4)")?;
-            upsert.execute(params![user.to_bytes(), room.to_bytes(), level, int(chosen.muted_until)])?;
-            Ok(())
-        })
-        .await
+        if chosen == RoomNotifications::default() {
+            let sql = "DELETE FROM room_notification WHERE user = ?1 AND room = ?2";
+            return self.run(sql, [user.to_bytes(), room.to_bytes()]).await;
+        }
+        let level = chosen.level.map_or("", NamedEnum::name);
+        let sql = "INSERT OR REPLACE INTO room_notification VALUES (?1, ?2, ?3, ?4)";
+        self.run(sql, (user.to_bytes(), room.to_bytes(), level, int(chosen.muted_until))).await
     }
 
     async fn notified_of_all(&self, room: RoomId) -> Result<Vec<UserId>, StoreError> {
-        self.read(move |db| {
-            let sql = "SELECT user FROM room_notification WHERE room = ?1 AND level = 'all' LIMIT 5000";
-            codec::collect(db.prepare_cached(sql)?.query([room.to_bytes()])?, |row| codec::user_id(row, 0))
-        })
-        .await
+        let sql = "SELECT user FROM room_notification WHERE room = ?1 AND level = 'all' LIMIT 5000";
+        self.all(sql, [room.to_bytes()], |row| codec::user_id(row, 0)).await
     }
 
     async fn put_push_subscription(&self, subscription: &PushSubscription) -> Result<(), StoreError> {
-        let new = subscription.clone();
-        self.write(move |db| {
-            let mut upsert = db.prepare_cached(
-                "INSERT OR REPLACE INTO push_subscription VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)",
-            )?;
-            let (user, device, created_at) =
-                (new.user.to_bytes(), new.device.to_bytes(), int(new.created_at));
-            upsert.execute(params![
-                user,
-                device,
-                new.id,
-                new.endpoint,
-                new.public_key,
-                new.secret,
-                created_at
-            ])?;
-            Ok(())
-        })
-        .await
+        let PushSubscription { user, device, id, endpoint, public_key, secret, created_at } =
+            subscription.clone();
+        let values = (user.to_bytes(), device.to_bytes(), id, endpoint, public_key, secret, int(created_at));
+        self.run("INSERT OR REPLACE INTO push_subscription VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7)", values).await
     }
 
     async fn push_subscriptions(&self, user: UserId) -> Result<Vec<PushSubscription>, StoreError> {
-        self.read(move |db| {
-            let sql =
-                "SELECT user, device, id, endpoint, public_key, secret, created_at FROM push_subscription
+        let sql = "SELECT user, device, id, endpoint, public_key, secret, created_at FROM push_subscription
                        WHERE user = ?1 ORDER BY created_at DESC, id LIMIT 5000";
-            codec::collect(db.prepare_cached(sql)?.query([user.to_bytes()])?, subscription)
-        })
-        .await
+        self.all(sql, [user.to_bytes()], subscription).await
     }
 
     async fn delete_push_subscription(
@@ -118,21 +84,13 @@ impl Notifications for SqliteStore {
         device: DeviceId,
         id: [u8; 16],
     ) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let sql = "DELETE FROM push_subscription WHERE user = ?1 AND device = ?2 AND id = ?3";
-            db.prepare_cached(sql)?.execute(params![user.to_bytes(), device.to_bytes(), id])?;
-            Ok(())
-        })
-        .await
+        let sql = "DELETE FROM push_subscription WHERE user = ?1 AND device = ?2 AND id = ?3";
+        self.run(sql, [user.to_bytes(), device.to_bytes(), id]).await
     }
 
     async fn server_key(&self, name: &str) -> Result<Option<Vec<u8>>, StoreError> {
-        let name = name.to_owned();
-        self.read(move |db| {
-            let mut query = db.prepare_cached("SELECT private FROM server_key WHERE name = ?1")?;
-            codec::first(query.query([name])?, |row| row.value(0))
-        })
-        .await
+        let sql = "SELECT private FROM server_key WHERE name = ?1";
+        self.first(sql, [name.to_owned()], |row| row.value(0)).await
     }
 
     async fn replace_server_key(
@@ -141,26 +99,18 @@ impl Notifications for SqliteStore {
         old: Option<&[u8]>,
         new: &[u8],
     ) -> Result<bool, StoreError> {
-        let (name, old, new) = (name.to_owned(), old.map(<[u8]>::to_vec), new.to_vec());
-        self.write(move |db| {
-            let changed = match old {
-                None => db
-                    .prepare_cached("INSERT INTO server_key VALUES (?1, ?2) ON CONFLICT DO NOTHING")?
-                    .execute(params![name, new])?,
-                Some(old) => db
-                    .prepare_cached("UPDATE server_key SET private = ?2 WHERE name = ?1 AND private = ?3")?
-                    .execute(params![name, new, old])?,
-            };
-            Ok(changed > 0)
-        })
-        .await
+        let Some(old) = old else {
+            let sql = "INSERT INTO server_key VALUES (?1, ?2) ON CONFLICT DO NOTHING";
+            return self.modify(sql, (name.to_owned(), new.to_vec())).await;
+        };
+        let sql = "UPDATE server_key SET private = ?2 WHERE name = ?1 AND private = ?3";
+        self.modify(sql, (name.to_owned(), new.to_vec(), old.to_vec())).await
     }
 }
 
 /// Deletes the subscriptions of a sign-in that has ended.
 pub(super) fn delete_subscriptions(db: &Connection, device: DeviceId) -> Result<(), SqliteError> {
-    db.prepare_cached("DELETE FROM push_subscription WHERE device = ?1")?.execute([device.to_bytes()])?;
-    Ok(())
+    db.run("DELETE FROM push_subscription WHERE device = ?1", [device.to_bytes()])
 }
 
 fn user_notifications(row: &Row<'_>) -> Result<UserNotifications, SqliteError> {

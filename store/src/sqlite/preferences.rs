@@ -2,11 +2,12 @@
 
 use async_trait::async_trait;
 use protocol::UserId;
-use rusqlite::{Connection, params};
+use rusqlite::Connection;
 
 use super::{
     SqliteStore,
-    codec::{self, RowExt, SqliteError},
+    codec::{RowExt, SqliteError},
+    query::ConnectionExt,
 };
 use crate::{
     Preferences, StoreError,
@@ -14,9 +15,8 @@ use crate::{
 };
 
 fn preferences(db: &Connection, user: UserId) -> Result<PreferenceValues, SqliteError> {
-    let mut query = db.prepare_cached("SELECT name, value FROM preference WHERE user = ?1")?;
-    let found: Vec<(String, String)> =
-        codec::collect(query.query([user.to_bytes()])?, |row| Ok((row.value(0)?, row.value(1)?)))?;
+    let sql = "SELECT name, value FROM preference WHERE user = ?1";
+    let found = db.all(sql, [user.to_bytes()], |row| Ok((row.value(0)?, row.value(1)?)))?;
     Ok(found.into_iter().collect())
 }
 
@@ -34,15 +34,13 @@ impl Preferences for SqliteStore {
         let changes = changes.clone();
         self.write(move |db| {
             let Some(values) = changed(preferences(db, user)?, &changes) else { return Ok(None) };
-            let mut put = db.prepare_cached(
-                "INSERT OR REPLACE INTO preference (user, name, value) VALUES (?1, ?2, ?3)",
-            )?;
-            let mut delete = db.prepare_cached("DELETE FROM preference WHERE user = ?1 AND name = ?2")?;
+            let put = "INSERT OR REPLACE INTO preference (user, name, value) VALUES (?1, ?2, ?3)";
+            let delete = "DELETE FROM preference WHERE user = ?1 AND name = ?2";
             for (name, value) in &changes {
                 match value {
-                    Some(value) => put.execute(params![user.to_bytes(), name, value])?,
-                    None => delete.execute(params![user.to_bytes(), name])?,
-                };
+                    Some(value) => db.run(put, (user.to_bytes(), name, value))?,
+                    None => db.run(delete, (user.to_bytes(), name))?,
+                }
             }
             Ok(Some(values))
         })

@@ -1,9 +1,12 @@
 //! Retention in SQLite.
 
 use protocol::RoomId;
-use rusqlite::{Connection, params};
+use rusqlite::Connection;
 
-use super::codec::{self, RowExt, SqliteError, int};
+use super::{
+    codec::{RowExt, SqliteError, int},
+    query::ConnectionExt,
+};
 use crate::{
     log::{BUCKET_ROWS, RetentionState},
     retention::RetentionPolicy,
@@ -17,52 +20,44 @@ pub(super) const DELETED_UPTO: &str = "coalesce((SELECT oldest * 4096 FROM room_
 const _: () = assert!(BUCKET_ROWS == 4096, "the expression above has it in its text");
 
 pub(super) fn retention_state(db: &Connection, room: RoomId) -> Result<RetentionState, SqliteError> {
-    let mut query = db.prepare_cached("SELECT oldest, emptied FROM room_kept WHERE room = ?1")?;
-    let kept = codec::first(query.query([room.to_bytes()])?, |row| {
-        Ok(RetentionState { oldest: row.number(0)?, emptied: row.number(1)? })
-    })?;
+    let kept =
+        db.first("SELECT oldest, emptied FROM room_kept WHERE room = ?1", [room.to_bytes()], |row| {
+            Ok(RetentionState { oldest: row.number(0)?, emptied: row.number(1)? })
+        })?;
     Ok(kept.unwrap_or_default())
 }
 
 pub(super) fn set_oldest_bucket(db: &Connection, room: RoomId, oldest: u64) -> Result<(), SqliteError> {
-    let mut upsert = db.prepare_cached(
-        "INSERT INTO room_kept (room, oldest, emptied) VALUES (?1, ?2, 0)
-         ON CONFLICT DO UPDATE SET oldest = excluded.oldest WHERE excluded.oldest > oldest",
-    )?;
-    upsert.execute(params![room.to_bytes(), int(oldest)])?;
-    Ok(())
+    let sql = "INSERT INTO room_kept (room, oldest, emptied) VALUES (?1, ?2, 0)
+         ON CONFLICT DO UPDATE SET oldest = excluded.oldest WHERE excluded.oldest > oldest";
+    db.run(sql, (room.to_bytes(), int(oldest)))
 }
 
 /// Deletes the lowest rows of a bucket. Returns `true` when all are deleted, and then counts the bucket as emptied.
 pub(super) fn delete_some_rows(db: &Connection, room: RoomId, bucket: u64) -> Result<bool, SqliteError> {
     retention_state(db, room)?.check_emptying(bucket)?;
-    let last = (bucket + 1) * BUCKET_ROWS;
-    let mut lowest = db.prepare_cached("SELECT min(seq) FROM room_log WHERE room = ?1")?;
-    let lowest = codec::first(lowest.query([room.to_bytes()])?, |row| row.optional_number(0))?.flatten();
+    let (room, last) = (room.to_bytes(), (bucket + 1) * BUCKET_ROWS);
+    let sql = "SELECT min(seq) FROM room_log WHERE room = ?1";
+    let lowest = db.first(sql, [room], |row| row.optional_number(0))?.flatten();
     let upto = last.min(lowest.unwrap_or(last).saturating_add(DELETE_ROWS - 1));
-    let mut delete = db.prepare_cached("DELETE FROM room_log WHERE room = ?1 AND seq <= ?2")?;
-    delete.execute(params![room.to_bytes(), int(upto)])?;
+    db.run("DELETE FROM room_log WHERE room = ?1 AND seq <= ?2", (room, int(upto)))?;
     if upto < last {
         return Ok(false);
     }
-    let mut threads = db.prepare_cached("DELETE FROM thread_entry WHERE room = ?1 AND root <= ?2")?;
-    threads.execute(params![room.to_bytes(), int(last)])?;
-    let mut edits = db.prepare_cached("DELETE FROM edit WHERE room = ?1 AND target <= ?2")?;
-    edits.execute(params![room.to_bytes(), int(last)])?;
-    let mut indexes = db.prepare_cached("DELETE FROM bucket_index WHERE room = ?1 AND bucket <= ?2")?;
-    indexes.execute(params![room.to_bytes(), int(bucket)])?;
-    let mut files = db.prepare_cached("DELETE FROM file_use WHERE room = ?1 AND seq <= ?2")?;
-    files.execute(params![room.to_bytes(), int(last)])?;
-    let mut update = db.prepare_cached("UPDATE room_kept SET emptied = ?2 WHERE room = ?1")?;
-    update.execute(params![room.to_bytes(), int(bucket + 1)])?;
+    db.run("DELETE FROM thread_entry WHERE room = ?1 AND root <= ?2", (room, int(last)))?;
+    db.run("DELETE FROM edit WHERE room = ?1 AND target <= ?2", (room, int(last)))?;
+    db.run("DELETE FROM bucket_index WHERE room = ?1 AND bucket <= ?2", (room, int(bucket)))?;
+    db.run("DELETE FROM file_use WHERE room = ?1 AND seq <= ?2", (room, int(last)))?;
+    db.run("UPDATE room_kept SET emptied = ?2 WHERE room = ?1", (room, int(bucket + 1)))?;
     Ok(true)
 }
 
 pub(super) fn policy(db: &Connection, room: RoomId) -> Result<Option<RetentionPolicy>, SqliteError> {
-    let sql = "SELECT max_age_days, max_entries FROM room_retention WHERE room = ?1";
-    codec::first(db.prepare_cached(sql)?.query([room.to_bytes()])?, |row| {
-        Ok(RetentionPolicy { max_age_days: row.value(0)?, max_entries: row.optional_number(1)? })
-    })
+    db.first(
+        "SELECT max_age_days, max_entries FROM room_retention WHERE room = ?1",
+        [room.to_bytes()],
+        |row| Ok(RetentionPolicy { max_age_days: row.value(0)?, max_entries: row.optional_number(1)? }),
+    )
 }
 
 pub(super) fn set_policy(
@@ -71,10 +66,8 @@ pub(super) fn set_policy(
     policy: Option<RetentionPolicy>,
 ) -> Result<(), SqliteError> {
     let Some(RetentionPolicy { max_age_days, max_entries }) = policy else {
-        db.prepare_cached("DELETE FROM room_retention WHERE room = ?1")?.execute([room.to_bytes()])?;
-        return Ok(());
+        return db.run("DELETE FROM room_retention WHERE room = ?1", [room.to_bytes()]);
     };
-    let mut upsert = db.prepare_cached("INSERT OR REPLACE INTO room_retention VALUES (?1, ?2, ?3)")?;
-    upsert.execute(params![room.to_bytes(), max_age_days, max_entries.map(int)])?;
-    Ok(())
+    let sql = "INSERT OR REPLACE INTO room_retention VALUES (?1, ?2, ?3)";
+    db.run(sql, (room.to_bytes(), max_age_days, max_entries.map(int)))
 }

@@ -2,11 +2,12 @@
 
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
-use rusqlite::{Connection, Row, params};
+use rusqlite::{Connection, Row};
 
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
+    query::ConnectionExt,
 };
 use crate::{
     StoreError, Threads,
@@ -27,15 +28,12 @@ pub(super) fn put_participants(
     room: RoomId,
     reply: &Participants,
 ) -> Result<(), SqliteError> {
-    let mut query = db.prepare_cached("SELECT sender FROM room_log WHERE room = ?1 AND seq = ?2")?;
-    let first = query.query(params![room.to_bytes(), int(reply.root)])?;
-    let first = codec::first(first, |row| codec::user_id(row, 0))?;
-    let mut upsert = db.prepare_cached(
-        "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, 1)
-         ON CONFLICT DO UPDATE SET following = 1 WHERE following IS NULL",
-    )?;
+    let sql = "SELECT sender FROM room_log WHERE room = ?1 AND seq = ?2";
+    let first = db.first(sql, (room.to_bytes(), int(reply.root)), |row| codec::user_id(row, 0))?;
+    let sql = "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, 1)
+         ON CONFLICT DO UPDATE SET following = 1 WHERE following IS NULL";
     for user in reply.users().chain(first) {
-        upsert.execute(params![user.to_bytes(), room.to_bytes(), int(reply.root)])?;
+        db.run(sql, (user.to_bytes(), room.to_bytes(), int(reply.root)))?;
     }
     put_thread_mark(db, reply.author, (room, reply.root), reply.seq)
 }
@@ -46,12 +44,9 @@ fn put_thread_mark(
     (room, root): (RoomId, Seq),
     seq: Seq,
 ) -> Result<(), SqliteError> {
-    let mut upsert = db.prepare_cached(
-        "INSERT INTO thread_view (user, room, root, read) VALUES (?1, ?2, ?3, ?4)
-         ON CONFLICT DO UPDATE SET read = excluded.read WHERE excluded.read > read",
-    )?;
-    upsert.execute(params![user.to_bytes(), room.to_bytes(), int(root), int(seq)])?;
-    Ok(())
+    let sql = "INSERT INTO thread_view (user, room, root, read) VALUES (?1, ?2, ?3, ?4)
+         ON CONFLICT DO UPDATE SET read = excluded.read WHERE excluded.read > read";
+    db.run(sql, (user.to_bytes(), room.to_bytes(), int(root), int(seq)))
 }
 
 #[async_trait]
@@ -63,15 +58,10 @@ impl Threads for SqliteStore {
         last: Seq,
         limit: usize,
     ) -> Result<Vec<ThreadEntry>, StoreError> {
-        self.read(move |db| {
-            let mut query = db.prepare_cached(
-                "SELECT root, seq FROM thread_entry WHERE room = ?1 AND root >= ?2 AND root <= ?3
-                 ORDER BY root, seq LIMIT ?4",
-            )?;
-            let found = query.query(params![room.to_bytes(), int(first), int(last), codec::rows(limit)])?;
-            codec::collect(found, |row| Ok(ThreadEntry { root: row.number(0)?, seq: row.number(1)? }))
-        })
-        .await
+        let sql = "SELECT root, seq FROM thread_entry WHERE room = ?1 AND root >= ?2 AND root <= ?3
+                 ORDER BY root, seq LIMIT ?4";
+        let values = (room.to_bytes(), int(first), int(last), codec::rows(limit));
+        self.all(sql, values, |row| Ok(ThreadEntry { root: row.number(0)?, seq: row.number(1)? })).await
     }
 
     async fn follow_thread(
@@ -82,47 +72,26 @@ impl Threads for SqliteStore {
         following: bool,
         _at: Millis,
     ) -> Result<(), StoreError> {
-        self.write(move |db| {
-            let mut upsert = db.prepare_cached(
-                "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, ?4)
-                 ON CONFLICT DO UPDATE SET following = excluded.following",
-            )?;
-            upsert.execute(params![user.to_bytes(), room.to_bytes(), int(root), following])?;
-            Ok(())
-        })
-        .await
+        let sql = "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, ?4)
+                 ON CONFLICT DO UPDATE SET following = excluded.following";
+        self.run(sql, (user.to_bytes(), room.to_bytes(), int(root), following)).await
     }
 
     async fn thread_followers(&self, room: RoomId, root: Seq) -> Result<Vec<UserId>, StoreError> {
-        self.read(move |db| {
-            let mut query = db.prepare_cached(
-                "SELECT user FROM thread_view WHERE room = ?1 AND root = ?2 AND following = 1 LIMIT ?3",
-            )?;
-            let found = query.query(params![room.to_bytes(), int(root), codec::rows(MAX_FOLLOWED)])?;
-            codec::collect(found, |row| codec::user_id(row, 0))
-        })
-        .await
+        let sql = "SELECT user FROM thread_view WHERE room = ?1 AND root = ?2 AND following = 1 LIMIT ?3";
+        let values = (room.to_bytes(), int(root), codec::rows(MAX_FOLLOWED));
+        self.all(sql, values, |row| codec::user_id(row, 0)).await
     }
 
     async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError> {
-        self.read(move |db| {
-            let sql = format!("{VIEW} WHERE user = ?1 AND room = ?2 ORDER BY root DESC LIMIT ?3");
-            let mut query = db.prepare_cached(&sql)?;
-            let found = query.query(params![user.to_bytes(), room.to_bytes(), codec::rows(MAX_FOLLOWED)])?;
-            codec::collect(found, view)
-        })
-        .await
+        let sql = format!("{VIEW} WHERE user = ?1 AND room = ?2 ORDER BY root DESC LIMIT ?3");
+        self.all(sql, (user.to_bytes(), room.to_bytes(), codec::rows(MAX_FOLLOWED)), view).await
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {
-        self.read(move |db| {
-            let mut query =
-                db.prepare_cached(&format!("{VIEW} WHERE user = ?1 AND room = ?2 AND root = ?3"))?;
-            let found =
-                codec::first(query.query(params![user.to_bytes(), room.to_bytes(), int(root)])?, view)?;
-            Ok(found.unwrap_or(FollowedThread { room, root, following: None, read: 0 }))
-        })
-        .await
+        let sql = format!("{VIEW} WHERE user = ?1 AND room = ?2 AND root = ?3");
+        let found = self.first(sql, (user.to_bytes(), room.to_bytes(), int(root)), view).await?;
+        Ok(found.unwrap_or(FollowedThread { room, root, following: None, read: 0 }))
     }
 
     async fn put_thread_mark(

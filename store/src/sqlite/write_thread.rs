@@ -18,10 +18,8 @@ use std::{
 use tokio::{runtime::Handle, sync::oneshot};
 
 use super::{
-    SqliteStats,
-    buffered_log::BufferedLog,
-    checkpointer::Checkpointer,
-    codec::{SqliteError, statement},
+    SqliteStats, buffered_log::BufferedLog, checkpointer::Checkpointer, codec::SqliteError,
+    query::ConnectionExt,
 };
 use crate::StoreError;
 
@@ -241,13 +239,13 @@ fn commit(buffered_log: &mut BufferedLog, group: &mut [Box<dyn WriteJob>]) -> Re
     }
     if outcome.is_err() && !buffered_log.db().is_autocommit() {
         // If the rollback fails too, no further transaction can start, so this one is never committed.
-        let _ = statement(buffered_log.db(), "ROLLBACK");
+        let _ = buffered_log.db().run("ROLLBACK", ());
     }
     outcome
 }
 
 fn transaction(buffered_log: &mut BufferedLog, group: &mut [Box<dyn WriteJob>]) -> Result<(), StoreError> {
-    statement(buffered_log.db(), "BEGIN IMMEDIATE").map_err(SqliteError::without_effect)?;
+    buffered_log.db().run("BEGIN IMMEDIATE", ()).map_err(SqliteError::without_effect)?;
     buffered_log.begin().map_err(SqliteError::without_effect)?;
     for job in &mut *group {
         buffered_log.run_job(|buffered_log| job.run(buffered_log)).map_err(SqliteError::without_effect)?;
@@ -258,5 +256,5 @@ fn transaction(buffered_log: &mut BufferedLog, group: &mut [Box<dyn WriteJob>]) 
             .run_job(|buffered_log| buffered_log.flush_oldest().map_err(SqliteError::without_effect))
             .map_err(SqliteError::without_effect)?;
     }
-    statement(buffered_log.db(), "COMMIT").map_err(SqliteError::at_commit)
+    buffered_log.db().run("COMMIT", ()).map_err(SqliteError::at_commit)
 }
