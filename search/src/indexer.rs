@@ -24,6 +24,7 @@ use store::{
     Store, StoreError,
     log::{BUCKET_ROWS, Row},
     members::RoomRecord,
+    paging::Pager,
     retention::first_kept,
 };
 use tokio::sync::{mpsc, oneshot, watch};
@@ -195,11 +196,11 @@ impl Indexer {
     /// # Errors
     /// When the store or the index fails. What was indexed stays so.
     pub async fn index_all(&self, stop: &CancellationToken) -> Result<bool, SearchError> {
-        let mut cursor = None;
-        loop {
-            let page = self.store.all_rooms(cursor.as_deref(), ROOMS).await?;
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            let page = pager.advance(self.store.all_rooms(pager.cursor(), ROOMS).await?);
             let rooms: Vec<RoomId> =
-                page.items.iter().filter(|room| has_messages(room)).map(|room| room.room).collect();
+                page.iter().filter(|room| has_messages(room)).map(|room| room.room).collect();
             let rooms: Vec<RoomId> = rooms.into_iter().filter(|room| (self.is_local)(*room)).collect();
             let heads = self.store.heads(&rooms).await?;
             let positions = self.index.positions(&rooms).await?;
@@ -220,11 +221,8 @@ impl Indexer {
             if !self.index_rooms(&behind, stop).await? {
                 return Ok(false);
             }
-            cursor = page.next;
-            if cursor.is_none() {
-                return Ok(true);
-            }
         }
+        Ok(true)
     }
 
     /// Indexes what the index lacks of these rooms. Returns whether that is all, as [`Self::index_all`].

@@ -11,13 +11,14 @@ use async_trait::async_trait;
 use protocol::{RoomId, Seq};
 
 use crate::{
-    Listing, Store, StoreError,
+    Store, StoreError,
     files::FileUse,
     log::{
         Append, BUCKET_ROWS, BucketHeader, CasOutcome, MAX_APPEND_BYTES, MAX_APPEND_ROWS, Row, newest_bucket,
     },
     members::DerivedUpdates,
     owner::derive_again,
+    paging::Pager,
     pins,
     reader::room_members_for_owner,
     threads::ThreadEntry,
@@ -68,9 +69,9 @@ pub async fn copy(
     let mut copied = CopyReport::default();
     accounts::copy(from, to, &mut copied).await?;
     let mut checksum = crc32fast::Hasher::new();
-    let mut cursor = None;
-    loop {
-        let Listing { items, next } = from.all_rooms(cursor.as_deref(), PAGE_ITEMS).await?;
+    let mut pager = Pager::default();
+    while pager.has_more() {
+        let items = pager.advance(from.all_rooms(pager.cursor(), PAGE_ITEMS).await?);
         for room in items.iter().map(|record| record.room) {
             let one = RoomCopy { from, to, room };
             one.copy_log().await?;
@@ -79,10 +80,6 @@ pub async fn copy(
             copied.rooms += 1;
             copied.entries += entries;
             progress.room(room, entries).await;
-        }
-        cursor = next;
-        if cursor.is_none() {
-            break;
         }
     }
     accounts::copy_marks(from, to, &mut copied).await?;
@@ -210,15 +207,11 @@ impl RoomCopy<'_> {
     async fn copy_derived(&self) -> Result<u64, StoreError> {
         let Self { from, to, room } = *self;
         let mut count = 0;
-        let mut cursor = None;
-        loop {
-            let Listing { items, next } = from.members(room, None, cursor.as_deref(), PAGE_ITEMS).await?;
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            let items = pager.advance(from.members(room, None, pager.cursor(), PAGE_ITEMS).await?);
             count += items.len() as u64;
             to.put_derived(room, &DerivedUpdates { members: items, ..DerivedUpdates::default() }).await?;
-            cursor = next;
-            if cursor.is_none() {
-                break;
-            }
         }
         let mut after = None;
         loop {
@@ -281,17 +274,15 @@ impl RoomCopy<'_> {
         if from.room(room).await? != to.room(room).await? {
             return Err(unequal("the records"));
         }
-        let mut cursor = None;
-        loop {
-            let ours = from.members(room, None, cursor.as_deref(), PAGE_ITEMS).await?;
-            if ours.items != to.members(room, None, cursor.as_deref(), PAGE_ITEMS).await?.items {
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            let ours = from.members(room, None, pager.cursor(), PAGE_ITEMS).await?;
+            if ours.items != to.members(room, None, pager.cursor(), PAGE_ITEMS).await?.items {
                 return Err(unequal("the members"));
             }
-            cursor = ours.next;
-            if cursor.is_none() {
-                return Ok(count);
-            }
+            pager.advance(ours);
         }
+        Ok(count)
     }
 }
 

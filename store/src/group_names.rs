@@ -16,6 +16,7 @@ use crate::{
     Store, StoreError,
     accounts::{ERASED_NAME, UserRecord},
     log::Row,
+    paging::Pager,
 };
 
 /// Between two names in a list.
@@ -114,15 +115,12 @@ async fn with_members(
     room: RoomId,
     mut people: BTreeSet<UserId>,
 ) -> Result<BTreeSet<UserId>, StoreError> {
-    let mut cursor = None;
-    loop {
-        let page = store.members(room, None, cursor.as_deref(), PAGE).await?;
-        people.extend(page.items.iter().map(|member| member.user));
-        cursor = page.next;
-        if cursor.is_none() {
-            return Ok(people);
-        }
+    let mut pager = Pager::default();
+    while pager.has_more() {
+        let members = pager.advance(store.members(room, None, pager.cursor(), PAGE).await?);
+        people.extend(members.iter().map(|member| member.user));
     }
+    Ok(people)
 }
 
 /// The body of a room entry with another name. Keeps fields that this version does not know.

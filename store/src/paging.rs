@@ -12,6 +12,31 @@ pub const MAX_EXAMINED: usize = 10_000;
 /// Most rooms of a user in [`joined_rooms`].
 pub const MAX_JOINED: usize = 1_000;
 
+/// The position in a list that is read to its end, a page at a time.
+#[derive(Debug, Default)]
+pub struct Pager {
+    cursor: Option<String>,
+    has_ended: bool,
+}
+
+impl Pager {
+    /// Whether there is a page left to read.
+    pub fn has_more(&self) -> bool {
+        !self.has_ended
+    }
+
+    /// The cursor of that page.
+    pub fn cursor(&self) -> Option<&str> {
+        self.cursor.as_deref()
+    }
+
+    /// Moves behind a page, and returns its items.
+    pub fn advance<T>(&mut self, page: Listing<T>) -> Vec<T> {
+        *self = Self { has_ended: page.next.is_none(), cursor: page.next };
+        page.items
+    }
+}
+
 /// An item of a store's list.
 pub trait Listed {
     /// The cursor with which its list continues behind it.

@@ -16,6 +16,7 @@ use crate::{
     Store, StoreError,
     backoff::Backoff,
     members::{MemberRecord, MemberState, RoomRecord},
+    paging::Pager,
 };
 
 /// Unanswered requests to one user. Further ones are refused.
@@ -83,15 +84,11 @@ pub async fn is_from_stranger(
 /// # Errors
 /// When the store fails.
 pub async fn rooms_ever_of(store: &dyn Store, user: UserId) -> Result<BTreeSet<RoomId>, StoreError> {
-    let (mut rooms, mut cursor) = (BTreeSet::new(), None);
-    loop {
-        let page = store.rooms_ever_of(user, cursor.as_deref(), PAGE).await?;
-        rooms.extend(page.items);
-        cursor = page.next;
-        if cursor.is_none() {
-            return Ok(rooms);
-        }
+    let (mut rooms, mut pager) = (BTreeSet::new(), Pager::default());
+    while pager.has_more() {
+        rooms.extend(pager.advance(store.rooms_ever_of(user, pager.cursor(), PAGE).await?));
     }
+    Ok(rooms)
 }
 
 /// Others make somebody a member of a direct room, so there it takes more than membership.

@@ -9,7 +9,7 @@ use std::{
 
 use actors::rooms::CommittedMessages;
 use protocol::{Millis, RoomId, Seq, UserId, mentions::Mentions, threads::ThreadReply};
-use store::{Store, StoreError, members::MemberState};
+use store::{Store, StoreError, members::MemberState, paging::Pager};
 use tokio::time::Instant;
 
 use super::Notifier;
@@ -150,14 +150,11 @@ impl Notifier {
     }
 
     async fn members(&self, room: RoomId) -> Result<Vec<UserId>, StoreError> {
-        let (mut members, mut cursor) = (Vec::new(), None);
-        loop {
-            let page = self.store.members(room, Some(MemberState::Joined), cursor.as_deref(), PAGE).await?;
-            members.extend(page.items.into_iter().map(|member| member.user));
-            cursor = page.next;
-            if cursor.is_none() {
-                return Ok(members);
-            }
+        let (mut members, mut pager) = (Vec::new(), Pager::default());
+        while pager.has_more() {
+            let page = self.store.members(room, Some(MemberState::Joined), pager.cursor(), PAGE).await?;
+            members.extend(pager.advance(page).into_iter().map(|member| member.user));
         }
+        Ok(members)
     }
 }

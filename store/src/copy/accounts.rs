@@ -4,11 +4,12 @@ use protocol::{RoomId, UserId};
 
 use super::{CopyReport, PAGE_ITEMS, differs, files};
 use crate::{
-    Listing, Store, StoreError,
+    Store, StoreError,
     accounts::{NewUser, SERVER_INVITES, UserRecord},
     emails::{EmailConfirmation, confirmed_email},
     members::{DerivedUpdates, Mention},
     notifications::{SERVER_KEYS, UserNotifications},
+    paging::Pager,
     people::SERVER_REPORTS,
     threads::FollowedThread,
 };
@@ -32,9 +33,9 @@ pub(super) async fn copy(
     for invite in from.invites(SERVER_INVITES, 0).await? {
         to.create_invite(&invite).await?;
     }
-    let mut cursor = None;
-    loop {
-        let Listing { items, next } = from.all_users(cursor.as_deref(), PAGE_ITEMS).await?;
+    let mut pager = Pager::default();
+    while pager.has_more() {
+        let items = pager.advance(from.all_users(pager.cursor(), PAGE_ITEMS).await?);
         for user in &items {
             copy_user(from, to, user).await?;
             copied.accounts += 1;
@@ -56,10 +57,6 @@ pub(super) async fn copy(
                 to.put_last_seen(*user, at).await?;
             }
         }
-        cursor = next;
-        if cursor.is_none() {
-            break;
-        }
     }
     copy_reports(from, to, SERVER_REPORTS).await?;
     copied.acts = copy_acts(from, to).await?;
@@ -72,17 +69,14 @@ pub(super) async fn copy_reports(
     to: &dyn Store,
     recipient: RoomId,
 ) -> Result<(), StoreError> {
-    let mut cursor = None;
-    loop {
-        let Listing { items, next } = from.reports(recipient, cursor.as_deref(), PAGE_ITEMS).await?;
+    let mut pager = Pager::default();
+    while pager.has_more() {
+        let items = pager.advance(from.reports(recipient, pager.cursor(), PAGE_ITEMS).await?);
         for report in items {
             to.put_report(recipient, &report).await?;
         }
-        cursor = next;
-        if cursor.is_none() {
-            return Ok(());
-        }
     }
+    Ok(())
 }
 
 async fn copy_user(from: &dyn Store, to: &dyn Store, user: &UserRecord) -> Result<(), StoreError> {
@@ -145,18 +139,15 @@ pub(super) async fn copy_marks(
     to: &dyn Store,
     copied: &mut CopyReport,
 ) -> Result<(), StoreError> {
-    let mut cursor = None;
-    loop {
-        let Listing { items, next } = from.all_users(cursor.as_deref(), PAGE_ITEMS).await?;
+    let mut pager = Pager::default();
+    while pager.has_more() {
+        let items = pager.advance(from.all_users(pager.cursor(), PAGE_ITEMS).await?);
         for user in items.iter().map(|user| user.user) {
             copy_read_marks(from, to, user).await?;
             files::copy(from, to, user, copied).await?;
         }
-        cursor = next;
-        if cursor.is_none() {
-            return Ok(());
-        }
     }
+    Ok(())
 }
 
 async fn copy_mentions_and_threads(
@@ -180,9 +171,9 @@ async fn copy_mentions_and_threads(
 }
 
 async fn copy_read_marks(from: &dyn Store, to: &dyn Store, user: UserId) -> Result<(), StoreError> {
-    let mut cursor = None;
-    loop {
-        let Listing { items: rooms, next } = from.rooms_ever_of(user, cursor.as_deref(), PAGE_ITEMS).await?;
+    let mut pager = Pager::default();
+    while pager.has_more() {
+        let rooms = pager.advance(from.rooms_ever_of(user, pager.cursor(), PAGE_ITEMS).await?);
         for room in &rooms {
             copy_mentions_and_threads(from, to, user, *room).await?;
         }
@@ -191,11 +182,8 @@ async fn copy_read_marks(from: &dyn Store, to: &dyn Store, user: UserId) -> Resu
                 to.put_read_mark(user, *room, seq).await?;
             }
         }
-        cursor = next;
-        if cursor.is_none() {
-            return Ok(());
-        }
     }
+    Ok(())
 }
 
 /// Copies the audit log in its order. Records that an earlier attempt has copied are skipped by counting.
@@ -222,13 +210,11 @@ async fn copy_acts(from: &dyn Store, to: &dyn Store) -> Result<u64, StoreError> 
 
 /// The cursor and length of each page of the audit log, newest first.
 async fn pages(store: &dyn Store) -> Result<Vec<(Option<String>, u64)>, StoreError> {
-    let (mut pages, mut cursor) = (Vec::new(), None);
-    loop {
-        let part = store.audit(cursor.as_deref(), PAGE_ITEMS).await?;
-        pages.push((cursor, part.items.len() as u64));
-        cursor = part.next;
-        if cursor.is_none() {
-            return Ok(pages);
-        }
+    let (mut pages, mut pager) = (Vec::new(), Pager::default());
+    while pager.has_more() {
+        let cursor = pager.cursor().map(str::to_owned);
+        let items = pager.advance(store.audit(cursor.as_deref(), PAGE_ITEMS).await?);
+        pages.push((cursor, items.len() as u64));
     }
+    Ok(pages)
 }

@@ -4,8 +4,9 @@ use protocol::UserId;
 
 use super::{CopyReport, PAGE_ITEMS};
 use crate::{
-    Listing, Store, StoreError,
+    Store, StoreError,
     files::{FileOwner, FileState, UNUSED},
+    paging::Pager,
 };
 
 /// Copies the files of a user. Unfinished uploads are left out: their clients begin again.
@@ -15,19 +16,15 @@ pub(super) async fn copy(
     user: UserId,
     copied: &mut CopyReport,
 ) -> Result<(), StoreError> {
-    let mut cursor = None;
-    loop {
-        let Listing { items, next } =
-            from.files_of(FileOwner::User(user), cursor.as_deref(), PAGE_ITEMS).await?;
+    let mut pager = Pager::default();
+    while pager.has_more() {
+        let items = pager.advance(from.files_of(FileOwner::User(user), pager.cursor(), PAGE_ITEMS).await?);
         for file in from.files(&items).await?.into_iter().flatten() {
             let FileState::Ready(content) = &file.state else { continue };
             to.share_content(content.hash, file.file, content.key).await?;
             to.create_file(&file, file.created_at.saturating_add(UNUSED)).await?;
             copied.files += 1;
         }
-        cursor = next;
-        if cursor.is_none() {
-            return Ok(());
-        }
     }
+    Ok(())
 }
