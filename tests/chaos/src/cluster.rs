@@ -13,6 +13,7 @@ use std::{
 };
 
 use anyhow::{Context, Result};
+use futures_util::future::join_all;
 use rookery_test_cassandra::{Cluster as Cassandra, ClusterOptions};
 use tokio::sync::Mutex as AsyncMutex;
 
@@ -28,7 +29,7 @@ use crate::{
 /// The keyspace of a run; its database has no other.
 const KEYSPACE: &str = "chaos";
 /// The library that changes what a process sees of the clock, from Debian's package `libfaketime`.
-const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
+pub const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
 
 /// Limits that a few busy clients never reach, and logs that say who owns which room.
 const VARIABLES: &[(&str, &str)] = &[
@@ -145,7 +146,7 @@ impl Cluster {
             servers[0].migrate()?;
         }
         let starting = servers.iter_mut().map(Server::start);
-        for started in futures(starting).await {
+        for started in join_all(starting).await {
             started?;
         }
         let health = servers.iter().map(|server| (server.address(), server.ready_flag())).collect();
@@ -171,25 +172,6 @@ impl Cluster {
             ready.or_else(|| turns.next()).map(|(address, _)| *address)
         })
     }
-}
-
-/// Polls all at once; gives their results in order.
-async fn futures<F: Future>(all: impl Iterator<Item = F>) -> Vec<F::Output> {
-    let mut pending: Vec<_> = all.map(|one| (Box::pin(one), None)).collect();
-    std::future::poll_fn(|context| {
-        for (future, done) in pending.iter_mut().filter(|(_, done)| done.is_none()) {
-            if let std::task::Poll::Ready(output) = future.as_mut().poll(context) {
-                *done = Some(output);
-            }
-        }
-        if pending.iter().all(|(_, done)| done.is_some()) {
-            std::task::Poll::Ready(())
-        } else {
-            std::task::Poll::Pending
-        }
-    })
-    .await;
-    pending.into_iter().filter_map(|(_, done)| done).collect()
 }
 
 fn cluster_variables(folder: &std::path::Path) -> Result<Vec<(String, String)>> {

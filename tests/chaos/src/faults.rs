@@ -138,11 +138,6 @@ impl Fault {
                 | Self::DatabaseSlow
         )
     }
-
-    /// Whether others take over the rooms of a server that still runs, when it lasts long enough.
-    pub fn replaces_owners(self) -> bool {
-        matches!(self, Self::Pause | Self::Unplug)
-    }
 }
 
 impl Planned {

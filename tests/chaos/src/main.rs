@@ -13,7 +13,7 @@ use rookery_chaos::{
     bad_input::{self, BadInputPlan},
     bugs::BugOptions,
     check::{History, check},
-    cluster::Options,
+    cluster::{FAKETIME, Options},
     disk::Disk,
     faults::Fault,
     history::Folder,
@@ -138,9 +138,6 @@ struct TargetOptions {
     folder: Option<PathBuf>,
 }
 
-/// Where Debian installs libfaketime.
-const FAKETIME: &str = "/usr/lib/x86_64-linux-gnu/faketime/libfaketime.so.1";
-
 fn main() -> ExitCode {
     match execute(Cli::parse()) {
         Ok(code) => code,
@@ -208,24 +205,9 @@ fn measure(folder: &Folder, deliveries: u64) -> Result<ExitCode> {
 }
 
 fn plan(options: RunOptions) -> Result<Plan> {
-    let RunOptions {
-        program,
-        released,
-        minutes,
-        seed,
-        faults,
-        single,
-        fault_seconds,
-        servers,
-        users,
-        watchers,
-        rate,
-        folder,
-        bug,
-        isolated,
-    } = options;
-    let seed = seed.unwrap_or_else(random_seed);
-    let folder = folder.unwrap_or_else(|| std::env::temp_dir().join(format!("rookery-chaos-{seed}")));
+    let RunOptions { program, released, faults, servers, bug, isolated, .. } = options;
+    let seed = options.seed.unwrap_or_else(random_seed);
+    let folder = options.folder.unwrap_or_else(|| default_folder(seed));
     std::fs::create_dir_all(&folder)?;
     let folder = folder.canonicalize()?;
     let program = program.canonicalize().with_context(|| format!("{} does not exist", program.display()))?;
@@ -246,11 +228,11 @@ fn plan(options: RunOptions) -> Result<Plan> {
         further_seed: None,
     };
     let (faults, left_out) = possible(&wanted, &cluster);
-    let size = Size { users, watchers, rooms: 8, rate };
+    let size = Size { users: options.users, watchers: options.watchers, rooms: 8, rate: options.rate };
     let schedule = ScheduleOptions {
-        time: Duration::from_secs_f64(minutes * 60.0),
-        may_combine: !single,
-        fault_time: fault_seconds.map(Duration::from_secs),
+        time: Duration::from_secs_f64(options.minutes * 60.0),
+        may_combine: !options.single,
+        fault_time: options.fault_seconds.map(Duration::from_secs),
     };
     Ok(Plan { seed, schedule, faults, size, folder, cluster, left_out })
 }
@@ -258,7 +240,7 @@ fn plan(options: RunOptions) -> Result<Plan> {
 fn target(options: TargetOptions) -> Result<TargetPlan> {
     let TargetOptions { url, ca, kubernetes, no_errors: _, minutes, seed, users, rate, folder } = options;
     let seed = seed.unwrap_or_else(random_seed);
-    let folder = folder.unwrap_or_else(|| std::env::temp_dir().join(format!("rookery-chaos-{seed}")));
+    let folder = folder.unwrap_or_else(|| default_folder(seed));
     let server = if url.starts_with("https:") { Server::at_tls(&url, &ca)? } else { Server::at(&url)? };
     let pods = match kubernetes.as_deref().map(|pods| pods.split_once('/')) {
         None => None,
@@ -271,6 +253,10 @@ fn target(options: TargetOptions) -> Result<TargetPlan> {
     };
     let (time, size) = (Duration::from_secs_f64(minutes * 60.0), Size { users, watchers: 0, rooms: 8, rate });
     Ok(TargetPlan { seed, time, size, folder, server, pods })
+}
+
+fn default_folder(seed: u64) -> PathBuf {
+    std::env::temp_dir().join(format!("rookery-chaos-{seed}"))
 }
 
 fn runtime() -> Result<tokio::runtime::Runtime> {

@@ -145,18 +145,7 @@ fn read_rows(
     for (index, room) in rooms.iter().enumerate() {
         let mut rows = query.query([&room.id.as_u128().to_be_bytes()[..]])?;
         while let Some(row) = rows.next()? {
-            let columns = (
-                row.get(0)?,
-                row.get(1)?,
-                row.get(2)?,
-                row.get(3)?,
-                row.get(4)?,
-                row.get(5)?,
-                row.get(6)?,
-                row.get(7)?,
-                row.get(8)?,
-            );
-            write(index, columns)?;
+            write(index, row.try_into()?)?;
         }
     }
     Ok(())

@@ -99,11 +99,14 @@ impl Workload {
         let rooms = Arc::new(Rooms::new(create_rooms(&accounts, size.rooms, random).await?));
         let mut participants = Vec::new();
         let mut recorders = Vec::new();
+        let history_of = |name: String, account: &Account| {
+            let recorder = Recorder::create(&folder.client(&name), began.into_std())?;
+            anyhow::Ok((ClientInfo { name, user: account.user() }, recorder))
+        };
         for (number, account) in accounts.iter().enumerate() {
             // One in four has a phone beside the laptop.
             for device in 0..=usize::from(number % 4 == 0) {
-                let info = ClientInfo { name: format!("user-{number}-{device}"), user: account.user() };
-                let recorder = Recorder::create(&folder.client(&info.name), began.into_std())?;
+                let (info, recorder) = history_of(format!("user-{number}-{device}"), account)?;
                 let room_indexes = rooms.of(number);
                 let participant = Participant::start(
                     number,
@@ -119,30 +122,17 @@ impl Workload {
                 recorders.push((info, recorder));
             }
         }
-        let reader = {
-            let info = ClientInfo { name: "reader".to_owned(), user: accounts[0].user() };
-            let recorder = Recorder::create(&folder.client(&info.name), began.into_std())?;
-            recorders.push((info, recorder.clone()));
-            recorder
-        };
-        let poster = {
-            let info = ClientInfo { name: "poster".to_owned(), user: accounts[1].user() };
-            let recorder = Recorder::create(&folder.client(&info.name), began.into_std())?;
-            recorders.push((info, recorder.clone()));
-            posts::Poster::new(
-                accounts[1].another(access).await?,
-                rooms.of(1),
-                Arc::clone(&rooms),
-                recorder,
-                random,
-            )
-        };
+        let (info, reader) = history_of("reader".to_owned(), &accounts[0])?;
+        recorders.push((info, reader.clone()));
+        let (info, recorder) = history_of("poster".to_owned(), &accounts[1])?;
+        recorders.push((info, recorder.clone()));
+        let account = accounts[1].another(access).await?;
+        let poster = posts::Poster::new(account, rooms.of(1), Arc::clone(&rooms), recorder, random);
         let watchers = (0..size.watchers).map(|number| {
             let (mut random, rooms, prefix) = (random.fork(), &rooms, &prefix);
             async move {
                 let account = Account::register(access, &format!("{prefix}-w{number}")).await?;
-                let info = ClientInfo { name: format!("watcher-{number}"), user: account.user() };
-                let recorder = Recorder::create(&folder.client(&info.name), began.into_std())?;
+                let (info, recorder) = history_of(format!("watcher-{number}"), &account)?;
                 let watcher = Watcher::start(&account, rooms, &recorder, access, &mut random, began).await?;
                 anyhow::Ok((Arc::new(watcher), (info, recorder)))
             }

@@ -8,16 +8,16 @@ use std::{
 
 use anyhow::{Result, bail};
 use client::{
-    Rest,
+    Rest, Settings,
     net::Server,
     rest::{Answer, HttpMethod},
 };
-use protocol::{RoomId, UserId};
+use protocol::{Encoding, RoomId, UserId};
 use serde_json::{Value, json};
 use tokio::time::{Instant, sleep};
 
 use super::Access;
-use crate::relay::Relay;
+use crate::{random::Random, relay::Relay};
 
 /// Longest time for a request with all its repetitions.
 const PATIENCE: Duration = Duration::from_secs(60);
@@ -38,10 +38,7 @@ pub(super) struct Account {
 }
 
 /// Gives the server that a client has just connected to, for its history.
-pub(super) fn connected_to(
-    server: &Server,
-    relay: Option<&Relay>,
-) -> impl Fn() -> String + Send + Sync + use<> {
+fn connected_to(server: &Server, relay: Option<&Relay>) -> impl Fn() -> String + Send + Sync + use<> {
     let (url, newest) = (server.url(), relay.map(Relay::newest));
     move || {
         let address = newest.as_ref().and_then(|newest| *newest.lock().expect("no holder panics"));
@@ -99,6 +96,22 @@ impl Account {
 
     pub(super) fn name(&self) -> &str {
         &self.name
+    }
+
+    /// Signs in for a socket. Gives the settings of its client, its relay, and its [`connected_to`].
+    pub(super) async fn device(
+        &self,
+        access: &Access,
+        random: &mut Random,
+    ) -> Result<(Settings, Option<Relay>, impl Fn() -> String + Send + Sync + use<>)> {
+        let (server, relay) = entrance(access).await?;
+        // A sign-in of its own, whose tokens the client refreshes.
+        let rest = sign_in(&Rest::new(server.clone()), &self.name).await?;
+        let backoff = (Duration::from_millis(50), Duration::from_secs(1));
+        let encoding = *random.pick(&Encoding::ALL);
+        let settings = Settings { encoding, backoff, ..Settings::new(rest, random.writer()) };
+        let connected = connected_to(&server, relay.as_ref());
+        Ok((settings, relay, connected))
     }
 
     fn rest(&self) -> Rest {

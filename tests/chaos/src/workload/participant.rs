@@ -8,11 +8,11 @@ use std::{
 
 use anyhow::Result;
 use client::{
-    Client, Rest, Settings,
+    Client,
     record::{Fingerprint, Message, Outcome},
 };
 use protocol::{
-    Body, ClientFrame, Encoding, Kind, RoomId, Seq, UserId,
+    Body, ClientFrame, Kind, RoomId, Seq, UserId,
     client::{History, HistoryFrom, Read, RequestId, Typing, Watch},
 };
 use tokio::{
@@ -22,7 +22,7 @@ use tokio::{
 
 use super::{
     Access,
-    account::{Account, connected_to, entrance, sign_in},
+    account::Account,
     recording::{Connections, Rooms, observer},
 };
 use crate::{
@@ -69,14 +69,8 @@ impl Participant {
         random: &mut Random,
         began: Instant,
     ) -> Result<Self> {
-        let (server, relay) = entrance(access).await?;
-        // A sign-in of its own, whose tokens the client refreshes.
-        let rest = sign_in(&Rest::new(server.clone()), account.name()).await?;
-        let backoff = (Duration::from_millis(50), Duration::from_secs(1));
-        let encoding = *random.pick(&Encoding::ALL);
-        let settings = Settings { encoding, backoff, ..Settings::new(rest, random.writer()) };
+        let (settings, relay, connected) = account.device(access, random).await?;
         let connections = Connections::default();
-        let connected = connected_to(&server, relay.as_ref());
         let observer = observer(Arc::clone(rooms), recorder.clone(), connected, Arc::clone(&connections));
         let client = Client::start_observed(settings, began, observer);
         wanted.iter().for_each(|room| client.open(rooms.id(*room)));

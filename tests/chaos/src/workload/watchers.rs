@@ -8,20 +8,16 @@ use std::{
 
 use anyhow::Result;
 use client::{
-    Client, Rest, Settings,
+    Client,
     observe::{Observed, Observer},
 };
-use protocol::{ClientFrame, Encoding, RoomId, Seq, ServerFrame, client::Read, server::Head};
+use protocol::{ClientFrame, RoomId, Seq, ServerFrame, client::Read, server::Head};
 use tokio::{
     sync::watch,
     time::{Instant, timeout},
 };
 
-use super::{
-    Access,
-    account::{Account, connected_to, entrance, sign_in},
-    recording::Rooms,
-};
+use super::{Access, account::Account, recording::Rooms};
 use crate::{
     history::{ClientEvent, Recorder},
     random::Random,
@@ -56,16 +52,8 @@ impl Watcher {
         for room in (0..rooms.len()).filter(|room| !rooms.is_direct(*room)) {
             account.join(rooms.id(room)).await?;
         }
-        let (server, relay) = entrance(access).await?;
-        let rest = sign_in(&Rest::new(server.clone()), account.name()).await?;
-        let backoff = (Duration::from_millis(50), Duration::from_secs(1));
-        let settings = Settings {
-            encoding: *random.pick(&Encoding::ALL),
-            backoff,
-            ..Settings::new(rest, random.writer())
-        };
+        let (settings, relay, connected) = account.device(access, random).await?;
         let heads = Heads::default();
-        let connected = connected_to(&server, relay.as_ref());
         let observer = observer(Arc::clone(rooms), recorder.clone(), connected, Arc::clone(&heads));
         let client = Client::start_observed(settings, began, observer);
         Ok(Self { client, heads, rooms: Arc::clone(rooms), recorder: recorder.clone(), _relay: relay })
