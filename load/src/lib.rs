@@ -1,62 +1,37 @@
 //! The program `rookery-load`: load tests for operators, and benchmarks for developers of the server.
 //!
-//! [`scenario`] simulates users on any server, checks what they receive, and writes a report. The other commands compare builds: they start
-//! a server on a free port with high limits and a folder of its own, and read its CPU time and memory from `/proc`. In reading order:
+//! Both run on one engine, which simulates users, checks everything that they receive, and measures. In reading order:
 //!
-//! * [`scenario`]: the commands `run` and `compare`;
-//! * [`idle`], [`reconnect`], [`fanout`], [`saturate`], [`stopped_reader`], [`growth`], [`history`], [`sign_ins`], [`pictures`], [`indexing`],
-//!   [`many_rooms`]: one benchmark each;
-//! * [`guard`] and [`telemetry`]: the CPU of a delivery, compared turn by turn ([`paired_cpu`]);
-//! * [`sends`]: durable messages, compared with the [`disk`] alone;
-//! * [`peer_comparison`]: the same with other chat servers ([`peers`]), as a [`comparison_table`];
-//! * [`accounts`]: creates users and rooms; [`prepared_servers`]: servers with both;
-//! * [`comparison`]: alternating rounds of several servers, and their medians;
-//! * [`client_pool`]: many clients; [`socket`]: one of them; [`receive_stats`]: what they have received; [`chat_protocol`]: the
-//!   protocols of all servers;
-//! * [`bare_server`]: the baseline, a server that does nothing but fan-out;
-//! * [`server`] and [`process`]: starts servers, and measures their CPU time and memory.
+//! * [`engine`]: the simulated users, their socket, the checks, latencies, CPU time and memory;
+//! * [`scenario`]: the commands `run` and `compare`: scenarios on any server, with a report;
+//! * [`server`]: starts a server on a free port, with high limits and a folder of its own;
+//! * [`target`]: such a server with users and rooms;
+//! * [`mod@bench`]: all other commands. Each plans the clients of its targets, and prints a table;
+//! * [`peers`]: the servers that Rookery is compared with: the baseline, which does nothing but fan-out, and other chat servers.
 //!
 //! ```text
-//!   comparison ──▶ round: client_pool ──sends──▶ server (Rookery or baseline) ──▶ client_pool ──▶ receive_stats
-//!                    └── CPU and memory of the server, before and after ── /proc
+//!   scenario ──plan──┐                       ┌──▶ any Rookery server, by URL
+//!                    ├──▶ engine ──frames────┤
+//!   bench ───clients─┘       │               └──▶ a started server: Rookery or one of the peers
+//!                            └──▶ counts, latencies, CPU and memory (/proc) ──▶ report or table
 //! ```
 
-mod accounts;
-mod bare_server;
-mod chat_protocol;
-mod client_pool;
-mod comparison;
-mod comparison_table;
-mod disk;
-mod fanout;
-mod growth;
-mod guard;
-mod history;
-mod idle;
-mod indexing;
-mod many_rooms;
-mod paired_cpu;
-mod peer_comparison;
+mod bench;
+mod engine;
 mod peers;
-mod pictures;
-mod prepared_servers;
-mod process;
-mod receive_stats;
-mod reconnect;
-mod saturate;
 mod scenario;
-mod sends;
 mod server;
-mod sign_ins;
-mod socket;
-mod stopped_reader;
-mod telemetry;
+mod target;
 
 use std::{ffi::OsString, path::PathBuf};
 
 use anyhow::{Context, Result};
 use clap::{CommandFactory, Parser, Subcommand};
-use tokio::runtime::Builder;
+use tokio::{runtime::Builder, task::LocalSet};
+
+use bench::{
+    connections, deliveries, growth, interference, paired, peer_comparison, reads, sends, stopped_reader,
+};
 
 /// Load tests and benchmarks for Rookery.
 #[derive(Debug, Parser)]
@@ -76,31 +51,31 @@ struct Cli {
 #[derive(Debug, Subcommand)]
 enum LoadCommand {
     /// Memory of an idle connection.
-    Idle(idle::IdleOptions),
+    Idle(connections::IdleOptions),
     /// CPU time of a connection when all clients reconnect at once.
-    Reconnect(reconnect::ReconnectOptions),
+    Reconnect(connections::ReconnectOptions),
     /// CPU time and latency of a delivery at low load.
-    Fanout(fanout::FanoutOptions),
+    Fanout(deliveries::FanoutOptions),
     /// Saturation throughput: the most deliveries a second.
-    Saturate(saturate::SaturateOptions),
+    Saturate(deliveries::SaturateOptions),
     /// Memory that the server needs for a reader that has stopped.
     Stopped(stopped_reader::StoppedReaderOptions),
     /// Durable messages a second and their latency, compared with SQLite alone.
     Sends(sends::SendsOptions),
     /// Pages of history a second and their latency, from memory and from a long log.
-    History(history::HistoryOptions),
+    History(reads::HistoryOptions),
     /// How soon a user with many rooms sees what is unread.
-    ManyRooms(many_rooms::ManyRoomsOptions),
+    ManyRooms(reads::ManyRoomsOptions),
     /// Latency of messages while many users sign in at once.
-    SignIns(sign_ins::SignInOptions),
+    SignIns(interference::SignInOptions),
     /// Latency of messages while pictures are uploaded.
-    Pictures(pictures::PicturesOptions),
+    Pictures(interference::PicturesOptions),
     /// Latency and rate of messages while the search index is built.
-    Indexing(indexing::IndexingOptions),
+    Indexing(interference::IndexingOptions),
     /// CPU time of an unsampled message, with and without a trace collector.
-    Telemetry(telemetry::TelemetryOptions),
+    Telemetry(paired::TelemetryOptions),
     /// Fails if a delivery costs too much CPU time. Takes a few seconds, for tests.
-    Guard(guard::GuardOptions),
+    Guard(paired::GuardOptions),
     /// Compares all of this with other chat servers, which it installs first: `make bench-peers`.
     Peers(peer_comparison::PeersOptions),
     /// What a room costs its owner, one of three nodes, as the room gets more members.
@@ -125,42 +100,40 @@ pub fn command() -> clap::Command {
 /// When a server does not behave as it should, or something that the measurement needs is missing.
 pub fn run(arguments: impl IntoIterator<Item = OsString>) -> Result<()> {
     let cli = Cli::parse_from(arguments);
-    process::raise_descriptor_limit();
-    match &cli.command {
+    server::raise_descriptor_limit();
+    if let LoadCommand::Bare = cli.command {
         // With as many threads as the servers that it is compared with.
-        LoadCommand::Bare => {
-            return Builder::new_multi_thread().enable_all().build()?.block_on(bare_server::serve());
-        }
-        LoadCommand::Compare(comparison) => return scenario::compare(comparison),
-        _ => {}
+        return Builder::new_multi_thread().enable_all().build()?.block_on(peers::baseline::serve());
     }
-    let is_running = matches!(&cli.command, LoadCommand::Run(options) if options.names_servers());
-    let builds = if is_running { Vec::new() } else { server::builds(cli.rookery)? };
     // One thread is enough for all clients, and leaves the other cores to the server.
     let runtime = Builder::new_current_thread().enable_all().build().context("the runtime does not start")?;
-    runtime.block_on(async {
-        match cli.command {
-            LoadCommand::Idle(options) => idle::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::Reconnect(options) => reconnect::run(&builds, &cli.settings, &options).await,
-            LoadCommand::Fanout(options) => fanout::run(&builds, &cli.settings, &options).await,
-            LoadCommand::Saturate(options) => saturate::run(&builds, &cli.settings, &options).await,
-            LoadCommand::Stopped(options) => stopped_reader::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::Sends(options) => sends::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::History(options) => history::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::ManyRooms(options) => many_rooms::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::SignIns(options) => sign_ins::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::Pictures(options) => pictures::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::Indexing(options) => indexing::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::Telemetry(options) => telemetry::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::Guard(options) => guard::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::Peers(options) => {
-                peer_comparison::run(builds[0].clone(), &cli.settings, &options).await
-            }
-            LoadCommand::Growth(options) => growth::run(&builds[0], &cli.settings, &options).await,
-            LoadCommand::Run(options) => scenario::run(&options, &builds, &cli.settings).await,
-            LoadCommand::Compare(_) | LoadCommand::Bare => Ok(()),
-        }
-    })
+    LocalSet::new().block_on(&runtime, execute(&cli))
+}
+
+async fn execute(cli: &Cli) -> Result<()> {
+    let builds = || server::builds(&cli.rookery, &cli.settings);
+    let build = || builds().map(|mut builds| builds.swap_remove(0));
+    match &cli.command {
+        LoadCommand::Idle(options) => connections::idle(&build()?, options).await,
+        LoadCommand::Reconnect(options) => connections::reconnect(&builds()?, options).await,
+        LoadCommand::Fanout(options) => deliveries::fanout(&builds()?, options).await,
+        LoadCommand::Saturate(options) => deliveries::saturate(&builds()?, options).await,
+        LoadCommand::Stopped(options) => stopped_reader::run(&build()?, options).await,
+        LoadCommand::Sends(options) => sends::run(&build()?, options).await,
+        LoadCommand::History(options) => reads::history(&build()?, options).await,
+        LoadCommand::ManyRooms(options) => reads::many_rooms(&build()?, options).await,
+        LoadCommand::SignIns(options) => interference::sign_ins(&build()?, options).await,
+        LoadCommand::Pictures(options) => interference::pictures(&build()?, options).await,
+        LoadCommand::Indexing(options) => interference::indexing(&build()?, options).await,
+        LoadCommand::Telemetry(options) => paired::telemetry(&build()?, options).await,
+        LoadCommand::Guard(options) => paired::guard(&build()?, options).await,
+        LoadCommand::Peers(options) => peer_comparison::run(&build()?, options).await,
+        LoadCommand::Growth(options) => growth::run(&build()?, options).await,
+        LoadCommand::Run(options) if options.names_servers() => scenario::run(options, None).await,
+        LoadCommand::Run(options) => scenario::run(options, Some(&build()?)).await,
+        LoadCommand::Compare(options) => scenario::compare(options),
+        LoadCommand::Bare => unreachable!("it has a runtime of its own"),
+    }
 }
 
 /// Prints progress to stderr.

@@ -3,6 +3,7 @@
 //! Each has a file with its protocol and the way to start it. `load/peers` has their dependencies, and recorded frames that the tests of
 //! the protocols use.
 
+pub(crate) mod baseline;
 mod centrifuge;
 mod nats;
 mod nchan;
@@ -12,37 +13,18 @@ mod tinode;
 use std::{
     path::{Path, PathBuf},
     process::Command,
-    rc::Rc,
 };
 
 use anyhow::{Context, Result, bail};
-use protocol::entry::Durability;
 
 use crate::{
-    accounts,
-    chat_protocol::{ChatProtocol, RookeryProtocol},
-    comparison_table::ServerColumn,
-    prepared_servers::{RookeryBuild, RoomLayouts},
+    engine::dialect::Dialect,
     server::ServerProcess,
+    target::{RoomLayouts, Target},
 };
 
-/// A server that takes part in a comparison: its rooms, and how to start it.
-pub(crate) struct ServerSetup {
-    pub(crate) column: ServerColumn,
-    pub(crate) layouts: RoomLayouts,
-    pub(crate) protocol: &'static dyn ChatProtocol,
-    start: Box<dyn Fn() -> Result<ServerProcess>>,
-}
-
-impl ServerSetup {
-    /// Starts it, with the data of earlier runs.
-    pub(crate) fn start(&self) -> Result<ServerProcess> {
-        (self.start)().with_context(|| format!("{} does not start", self.column.name))
-    }
-}
-
 /// The names of the other servers: as shown, and for `scripts/peer`.
-const PEERS: [(&str, &str); 5] = [
+pub(crate) const PEERS: [(&str, &str); 5] = [
     ("Centrifugo's engine", "centrifuge"),
     ("NATS", "nats"),
     ("nchan", "nchan"),
@@ -50,31 +32,18 @@ const PEERS: [(&str, &str); 5] = [
     ("Tinode", "tinode"),
 ];
 
-/// Installs the other servers, and creates users and rooms. For a server that can't take part, returns the reason.
-pub(crate) async fn prepare_all(people: usize) -> Vec<(&'static str, Result<ServerSetup>)> {
-    let mut peers = Vec::new();
-    for (name, key) in PEERS {
-        peers.push((name, prepare(name, key, people).await));
-    }
-    peers
-}
-
-async fn prepare(name: &str, key: &str, people: usize) -> Result<ServerSetup> {
+/// Installs one of them, and creates users and rooms. The server is stopped.
+pub(crate) async fn prepare(name: &str, key: &str, people: usize) -> Result<Target> {
     let (version, folder) = install(key)?;
-    let run = tempfile::tempdir()?;
-    let (protocol, start): (&'static dyn ChatProtocol, StartServer) = match key {
-        "centrifuge" => (&centrifuge::Centrifuge, centrifuge::start),
-        "nats" => (&nats::Nats, nats::start),
-        "nchan" => (&nchan::Nchan, nchan::start),
-        "socketio" => (&socketio::SocketIo, socketio::start),
-        _ => return tinode::prepare(name, version, &folder, people).await,
+    let (dialect, start): (&'static Dialect, StartServer) = match key {
+        "centrifuge" => (&centrifuge::DIALECT, centrifuge::start),
+        "nats" => (&nats::DIALECT, nats::start),
+        "nchan" => (&nchan::DIALECT, nchan::start),
+        "socketio" => (&socketio::DIALECT, socketio::start),
+        _ => return Ok(Target { version, ..tinode::prepare(&folder, people).await? }),
     };
-    Ok(ServerSetup {
-        column: ServerColumn { name: name.to_owned(), version, stored: None },
-        layouts: RoomLayouts::without_accounts(people),
-        protocol,
-        start: Box::new(move || start(&folder, run.path())),
-    })
+    let (run, layouts) = (tempfile::tempdir()?, RoomLayouts::without_accounts(people));
+    Ok(Target { version, ..Target::new(name, Some(dialect), layouts, move || start(&folder, run.path())) })
 }
 
 /// Starts a server from the folder where it is installed, with another folder for its data.
@@ -93,46 +62,12 @@ fn install(key: &str) -> Result<(String, PathBuf)> {
     Ok((version.to_owned(), folder.into()))
 }
 
-/// The baseline server.
-pub(crate) fn bare(people: usize) -> ServerSetup {
-    let version = "the baseline only fans out".to_owned();
-    ServerSetup {
-        column: ServerColumn { name: "baseline".to_owned(), version, stored: None },
-        layouts: RoomLayouts::without_accounts(people),
-        protocol: &RookeryProtocol,
-        start: Box::new(ServerProcess::bare),
-    }
-}
-
-/// Rookery with ephemeral and with durable rooms. Both share a folder, so only one can run at a time.
-pub(crate) async fn rookery(variant: &RookeryBuild, people: usize) -> Result<[ServerSetup; 2]> {
-    let folder = Rc::new(tempfile::tempdir()?);
-    let server = ServerProcess::rookery(&variant.build, folder.path(), &variant.settings)?;
-    let people = accounts::register_users(&server, people).await?;
-    let version = Command::new(&variant.build).arg("--version").output()?;
-    let version = String::from_utf8(version.stdout)?.trim().to_owned();
-    let setup = |kind, stored, layouts| {
-        let (variant, folder) = (variant.clone(), folder.clone());
-        ServerSetup {
-            column: ServerColumn { name: format!("Rookery, {kind}"), version: version.clone(), stored },
-            layouts,
-            protocol: &RookeryProtocol,
-            start: Box::new(move || ServerProcess::rookery(&variant.build, folder.path(), &variant.settings)),
-        }
-    };
-    let ephemeral = setup("ephemeral", None, RoomLayouts::create(&people, Durability::Ephemeral).await?);
-    let durable =
-        setup("durable", Some("SQLite, synced"), RoomLayouts::create(&people, Durability::Durable).await?);
-    server.stop()?;
-    Ok([ephemeral, durable])
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
 
     use super::*;
-    use crate::{chat_protocol::FrameKind, socket::MessageScanner};
+    use crate::engine::{dialect::FrameKind, scan};
 
     /// The kind of a recorded frame.
     #[derive(Debug, PartialEq, serde::Deserialize)]
@@ -146,12 +81,11 @@ mod tests {
         Ping,
     }
 
-    fn classify_recorded(protocol: &dyn ChatProtocol, payload: &[u8]) -> RecordedKind {
-        let count =
-            MessageScanner::default().messages(payload).filter(|message| message.sender_id == 3).count();
-        match protocol.classify(payload) {
+    fn classify_recorded(dialect: &Dialect, payload: &[u8]) -> RecordedKind {
+        let count = scan::stamps(payload).filter(|stamp| stamp.message == 3).count();
+        match (dialect.classify)(payload) {
             _ if count > 0 => RecordedKind::Messages(count),
-            _ if protocol.pong(payload).is_some() => RecordedKind::Ping,
+            _ if (dialect.pong)(payload).is_some() => RecordedKind::Ping,
             FrameKind::Subscribed => RecordedKind::Subscribed,
             FrameKind::Retry => RecordedKind::Retry,
             FrameKind::Ignored => RecordedKind::Ignored,
@@ -161,19 +95,19 @@ mod tests {
 
     #[test]
     fn recorded_frames_of_each_peer_are_recognised() {
-        let dialects: [(&str, &dyn ChatProtocol); 5] = [
-            ("centrifuge", &centrifuge::Centrifuge),
-            ("nats", &nats::Nats),
-            ("nchan", &nchan::Nchan),
-            ("socketio", &socketio::SocketIo),
-            ("tinode", &tinode::Tinode),
+        let dialects: [(&str, &Dialect); 5] = [
+            ("centrifuge", &centrifuge::DIALECT),
+            ("nats", &nats::DIALECT),
+            ("nchan", &nchan::DIALECT),
+            ("socketio", &socketio::DIALECT),
+            ("tinode", &tinode::DIALECT),
         ];
         let frames: BTreeMap<String, Vec<(RecordedKind, String)>> =
             serde_json::from_str(include_str!("../peers/frames.json")).unwrap();
         assert_eq!(frames.len(), dialects.len());
-        for (name, protocol) in dialects {
+        for (name, dialect) in dialects {
             for (recorded, frame) in &frames[name] {
-                assert_eq!(&classify_recorded(protocol, frame.as_bytes()), recorded, "{name}: {frame}");
+                assert_eq!(&classify_recorded(dialect, frame.as_bytes()), recorded, "{name}: {frame}");
             }
         }
     }

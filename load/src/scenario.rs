@@ -3,57 +3,37 @@
 //! The workload is *open*: the time of each action is decided beforehand and latency counts from then, so a slow server does not
 //! get less load. In reading order:
 //!
-//! * [`plan`]: scenarios as data; [`schedule`]: the times of actions;
+//! * [`plan`]: scenarios as data;
 //! * [`population`]: creates accounts, rooms and memberships;
-//! * [`trial`]: one measurement; [`search`]: several, up to the limit of the server;
-//! * [`virtual_user`]: one simulated user; [`session`]: the state of their client; [`frame_socket`]: its connection;
-//! * [`scan`]: finds entries in frames; [`stream`]: checks one room on one connection; [`order_checker`]: compares all of them;
-//! * [`run_stats`]: counts and latencies; [`resources`]: CPU and memory; [`progress`]: progress bars;
+//! * [`trial`]: one measurement, on the [engine](crate::engine); [`search`]: several, up to the limit of the server;
 //! * [`report`]: the report of a run, and the comparison of two.
-//!
-//! ```text
-//!   plan ──▶ virtual_user ──▶ session ──frames──▶ frame_socket ──▶ server
-//!                                ▲                     │
-//!                    stream ◀────┴───── scan ◀─────────┘
-//!                       └──▶ order_checker, run_stats ──▶ report
-//! ```
 
-mod frame_socket;
-mod order_checker;
 mod plan;
 mod population;
-mod progress;
 mod report;
-mod resources;
-mod run_stats;
-mod scan;
-mod schedule;
 mod search;
-mod session;
-mod stream;
 mod trial;
-mod virtual_user;
 
 use std::{
     collections::BTreeMap,
     fs,
-    path::{Path, PathBuf},
+    path::PathBuf,
     time::{Duration, SystemTime, UNIX_EPOCH},
 };
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Result, ensure};
 use clap::Args;
 use client::net;
 use protocol::entry::Durability;
-use tempfile::TempDir;
-use tokio::task::LocalSet;
 
-use crate::{print, server::ServerProcess};
+use crate::{
+    engine::{resources::ResourceProbe, schedule::ArrivalPattern},
+    print,
+    server::Build,
+};
 use plan::{Plan, PlanOptions, Scenario};
 use population::Population;
 use report::{Report, Trial};
-use resources::ResourceProbe;
-use schedule::ArrivalPattern;
 use search::LoadSearch;
 
 /// Default latency limits of a search in milliseconds: for p99 in `capacity`, for p95 in `ceiling`.
@@ -103,42 +83,22 @@ pub(crate) struct CompareOptions {
     report: PathBuf,
 }
 
-/// The servers of a run, and their processes.
-struct TargetServers {
-    servers: Vec<net::Server>,
-    probe: ResourceProbe,
-    /// The started server, if no URL was given. Dropped before its folder.
-    _started: Option<(ServerProcess, TempDir)>,
-}
-
-impl TargetServers {
-    fn named(options: &RunOptions) -> Result<Self> {
+/// Runs a scenario on a new server of this build, or else on the servers of the options, and writes its report.
+///
+/// # Errors
+/// When the run fails; and, after the report was written, when the server has lost, duplicated or reordered anything.
+pub(crate) async fn run(options: &RunOptions, build: Option<&Build>) -> Result<()> {
+    let report = if let Some(build) = build {
+        let server = build.start()?;
+        measure(options, vec![server.endpoint()], &server.probe(), build.settings.join(" ")).await?
+    } else {
         let server = |url: &String| match &options.roots {
             Some(roots) => net::Server::at_tls(url, roots),
             None => net::Server::at(url),
         };
         let servers = options.url.iter().map(server).collect::<Result<_>>()?;
-        Ok(Self { servers, probe: ResourceProbe(options.pid.clone()), _started: None })
-    }
-
-    fn started(build: &Path, settings: &[String]) -> Result<Self> {
-        let folder = tempfile::tempdir()?;
-        let server = ServerProcess::rookery(build, folder.path(), settings)?;
-        let servers = vec![net::Server::at(&format!("http://{}", server.address))?];
-        Ok(Self { servers, probe: ResourceProbe(vec![server.pid()]), _started: Some((server, folder)) })
-    }
-}
-
-/// Runs a scenario, and writes its report.
-///
-/// # Errors
-/// When the run fails; and, after the report was written, when the server has lost, duplicated or reordered anything.
-pub(crate) async fn run(options: &RunOptions, builds: &[PathBuf], settings: &[String]) -> Result<()> {
-    let target = match builds.first() {
-        Some(build) if options.url.is_empty() => TargetServers::started(build, settings)?,
-        _ => TargetServers::named(options)?,
+        measure(options, servers, &ResourceProbe(options.pid.clone()), "given by URL".to_owned()).await?
     };
-    let report = LocalSet::new().run_until(measure(options, &target, settings)).await?;
     print(&report.text());
     report.write(&options.report)?;
     print(&format!("{}", options.report.display()));
@@ -146,20 +106,22 @@ pub(crate) async fn run(options: &RunOptions, builds: &[PathBuf], settings: &[St
     Ok(())
 }
 
-async fn measure(options: &RunOptions, target: &TargetServers, settings: &[String]) -> Result<Report> {
-    let began = now();
+async fn measure(
+    options: &RunOptions,
+    servers: Vec<net::Server>,
+    probe: &ResourceProbe,
+    started_with: String,
+) -> Result<Report> {
+    let (began, conditions) = (now(), conditions(options, &servers, started_with));
     let durability = if options.ephemeral { Durability::Ephemeral } else { Durability::Durable };
-    let mut population =
-        Population::new(target.servers.clone(), format!("load-{began:x}"), durability).await?;
-    let mut runs = TrialRunner { options, probe: &target.probe, first: 0, trials: Vec::new() };
-    let search = match options.scenario {
-        Scenario::Capacity | Scenario::Ceiling => Some(runs.search(&mut population).await?),
-        _ => {
-            runs.run(&mut population, &options.scenario.plan(&options.plan_options, options.seed)).await?;
-            None
+    let mut population = Population::new(servers, format!("load-{began:x}"), durability).await?;
+    let (trials, search) = match options.scenario {
+        Scenario::Capacity | Scenario::Ceiling => {
+            let (trials, search) = find_limit(options, &mut population, probe).await?;
+            (trials, Some(search))
         }
+        _ => (vec![trial::run(&mut population, &options.plan(), probe, options.seed).await?], None),
     };
-    let trials = runs.trials;
     let passed = trials.iter().enumerate().filter(|(_, trial)| search.is_some() && trial.passed);
     let best =
         passed.max_by(|(_, a), (_, b)| options.level(a).total_cmp(&options.level(b))).map(|(place, _)| place);
@@ -168,7 +130,7 @@ async fn measure(options: &RunOptions, target: &TargetServers, settings: &[Strin
         scenario: options.scenario.name(),
         about: options.scenario.about(),
         began,
-        conditions: conditions(options, target, settings),
+        conditions,
         found: match search {
             Some(search) => Some(options.found(&search, best.map(|best| &trials[best]))),
             None => options.overload(&trials),
@@ -179,54 +141,38 @@ async fn measure(options: &RunOptions, target: &TargetServers, settings: &[Strin
     })
 }
 
-/// Runs the measurements of a run, one after the other, with the same accounts.
-struct TrialRunner<'a> {
-    options: &'a RunOptions,
-    probe: &'a ResourceProbe,
-    /// The number of the next message: numbers continue over all measurements.
-    first: u32,
-    trials: Vec<Trial>,
-}
-
-impl TrialRunner<'_> {
-    async fn run(&mut self, population: &mut Population, plan: &Plan) -> Result<&mut Trial> {
-        population.apply(plan).await?;
-        let trial = trial::run(population, plan, self.probe, self.options.seed, &mut self.first).await?;
-        self.trials.push(trial);
-        self.trials.last_mut().context("it was just pushed")
+/// Finds the highest load that passes. All trials use the same accounts.
+async fn find_limit(
+    options: &RunOptions,
+    population: &mut Population,
+    probe: &ResourceProbe,
+) -> Result<(Vec<Trial>, LoadSearch)> {
+    let RunOptions { scenario, plan_options, seed, .. } = options;
+    let (first, varies_users) = (options.plan(), *scenario == Scenario::Ceiling);
+    let mut search = LoadSearch::new(if varies_users { first.memberships.len() as f64 } else { first.rate });
+    let mut trials = Vec::new();
+    while let Some(level) = search.level() {
+        let plan_options = match varies_users {
+            true => PlanOptions { users: Some(level.round() as usize), ..plan_options.clone() },
+            false => PlanOptions { rate: Some(level), ..plan_options.clone() },
+        };
+        let mut trial = trial::run(population, &scenario.plan(&plan_options, *seed), probe, *seed).await?;
+        trial.passed &= options.passes(&trial);
+        crate::progress(&format!("{level:.0}: {}", if trial.passed { "passed" } else { "failed" }));
+        search.record(trial.passed);
+        trials.push(trial);
     }
-
-    /// Finds the highest load that passes.
-    async fn search(&mut self, population: &mut Population) -> Result<LoadSearch> {
-        let RunOptions { scenario, plan_options, seed, .. } = self.options;
-        let first = scenario.plan(plan_options, *seed);
-        let mut search = LoadSearch::new(if *scenario == Scenario::Ceiling {
-            first.memberships.len() as f64
-        } else {
-            first.rate
-        });
-        while let Some(level) = search.level() {
-            let plan_options = match scenario {
-                Scenario::Ceiling => {
-                    PlanOptions { users: Some(level.round() as usize), ..plan_options.clone() }
-                }
-                _ => PlanOptions { rate: Some(level), ..plan_options.clone() },
-            };
-            let options = self.options;
-            let trial = self.run(population, &scenario.plan(&plan_options, *seed)).await?;
-            trial.passed &= options.passes(trial);
-            let passed = trial.passed;
-            crate::progress(&format!("{level:.0}: {}", if passed { "passed" } else { "failed" }));
-            search.record(passed);
-        }
-        Ok(search)
-    }
+    Ok((trials, search))
 }
 
 impl RunOptions {
     /// Whether servers were given, so that none has to be started.
     pub(crate) fn names_servers(&self) -> bool {
         !self.url.is_empty()
+    }
+
+    fn plan(&self) -> Plan {
+        self.scenario.plan(&self.plan_options, self.seed)
     }
 
     /// The value that a search varies.
@@ -248,7 +194,7 @@ impl RunOptions {
 
     /// What an overload has done, as text.
     fn overload(&self, trials: &[Trial]) -> Option<String> {
-        let plan = self.scenario.plan(&self.plan_options, self.seed);
+        let plan = self.plan();
         let ArrivalPattern::Overload { from, upto, .. } = plan.arrivals else { return None };
         let second = |at: Duration| at.saturating_sub(plan.warm_up).as_secs() as usize;
         Some(trials.first()?.overload(second(from)..second(upto)))
@@ -278,14 +224,17 @@ fn warnings(trials: &[Trial], best: Option<usize>) -> Vec<String> {
     trials.get(best.unwrap_or(0)).map(Trial::warnings).unwrap_or_default()
 }
 
-fn conditions(options: &RunOptions, target: &TargetServers, settings: &[String]) -> BTreeMap<String, String> {
-    let RunOptions { scenario, plan_options, seed, ephemeral, .. } = options;
-    let plan = scenario.plan(plan_options, *seed);
+fn conditions(
+    options: &RunOptions,
+    servers: &[net::Server],
+    started_with: String,
+) -> BTreeMap<String, String> {
+    let (RunOptions { seed, ephemeral, .. }, plan) = (options, options.plan());
     let cores = std::thread::available_parallelism().map_or(0, usize::from);
-    let urls: Vec<String> = target.servers.iter().map(net::Server::url).collect();
+    let urls: Vec<String> = servers.iter().map(net::Server::url).collect();
     let conditions = [
         ("servers", urls.join(", ")),
-        ("started with", if options.url.is_empty() { settings.join(" ") } else { "given by URL".to_owned() }),
+        ("started with", started_with),
         ("cores of this machine", cores.to_string()),
         ("measured", format!("{} s after {} s of load", plan.length.as_secs(), plan.warm_up.as_secs())),
         ("rooms", if *ephemeral { "ephemeral" } else { "durable" }.to_owned()),

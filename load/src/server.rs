@@ -1,4 +1,4 @@
-//! Starts server processes on a free port. Dropping the value stops them.
+//! Starts server processes on a free port. Dropping a process stops it.
 
 use std::{
     fs::File,
@@ -11,9 +11,11 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail, ensure};
-use rustix::process::{Pid, Signal, kill_process};
+use client::net::Server;
+use rustix::process::{Pid, Resource, Rlimit, Signal, getrlimit, kill_process, setrlimit};
+use tempfile::TempDir;
 
-use crate::process;
+use crate::engine::resources::ResourceProbe;
 
 /// Longest time from starting a server until it accepts connections.
 const START: Duration = Duration::from_secs(60);
@@ -47,32 +49,45 @@ level = "warn"
 format = "human"
 "#;
 
+/// A binary of Rookery with its settings, and the folder for its data, which copies of the value share.
+#[derive(Debug, Clone)]
+pub(crate) struct Build {
+    pub(crate) name: String,
+    pub(crate) binary: PathBuf,
+    /// Configuration keys as `KEY=VALUE`. A later one replaces an earlier one.
+    pub(crate) settings: Vec<String>,
+    pub(crate) folder: Rc<TempDir>,
+}
+
 /// A running server.
 pub(crate) struct ServerProcess {
     child: Child,
     pub(crate) address: SocketAddr,
-    /// Its database, if that is a process of its own.
-    database: Option<Rc<Self>>,
+    /// Its database, if that is a process of its own. Its CPU time and memory count as the server's.
+    pub(crate) database: Option<Rc<Self>>,
     /// Whether it is stopped by a signal, because it has to end its own child processes, or killed.
     stops_gracefully: bool,
 }
 
-/// The binaries to measure: the given ones, or a release build of this workspace.
-pub(crate) fn builds(named: Vec<PathBuf>) -> Result<Vec<PathBuf>> {
-    if !named.is_empty() {
-        return Ok(named);
+/// The builds to measure: of the given binaries, or a release build of this workspace.
+pub(crate) fn builds(binaries: &[PathBuf], settings: &[String]) -> Result<Vec<Build>> {
+    let build = |name, binary| {
+        anyhow::Ok(Build { name, binary, settings: settings.to_vec(), folder: Rc::new(TempDir::new()?) })
+    };
+    match binaries {
+        [] => Ok(vec![build("Rookery".to_owned(), build_workspace()?)?]),
+        [binary] => Ok(vec![build("Rookery".to_owned(), binary.clone())?]),
+        several => {
+            (1..).zip(several).map(|(n, binary)| build(format!("Rookery {n}"), binary.clone())).collect()
+        }
     }
+}
+
+fn build_workspace() -> Result<PathBuf> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).parent().context("no workspace")?;
     let built = Command::new("cargo")
-        .args([
-            "build",
-            "--release",
-            "--locked",
-            "--package",
-            "rookery",
-            "--message-format",
-            "json-render-diagnostics",
-        ])
+        .args(["build", "--release", "--locked", "--package", "rookery"])
+        .args(["--message-format", "json-render-diagnostics"])
         .current_dir(root)
         .stderr(Stdio::inherit())
         .output()
@@ -82,7 +97,7 @@ pub(crate) fn builds(named: Vec<PathBuf>) -> Result<Vec<PathBuf>> {
         let artifact: serde_json::Value = serde_json::from_slice(line).ok()?;
         Some(PathBuf::from(artifact.get("executable")?.as_str()?))
     });
-    Ok(vec![artifacts.next_back().context("cargo names no binary")?])
+    artifacts.next_back().context("cargo names no binary")
 }
 
 /// A free address, for servers that can't choose one. Another process could take it before the server does.
@@ -90,46 +105,61 @@ pub(crate) fn free_address() -> Result<SocketAddr> {
     Ok(TcpListener::bind("127.0.0.1:0")?.local_addr()?)
 }
 
-impl ServerProcess {
-    /// Starts Rookery with its data in `folder`. `settings` are configuration keys as `KEY=VALUE`.
-    pub(crate) fn rookery(binary: &Path, folder: &Path, settings: &[String]) -> Result<Self> {
-        let command = Self::command(binary, &["serve"], folder, settings)?;
-        Self::start(command).with_context(|| format!("{} does not start", binary.display()))
+/// Raises the limit of open files as far as allowed; child processes inherit it.
+pub(crate) fn raise_descriptor_limit() {
+    let limit = getrlimit(Resource::Nofile);
+    // If it fails, large measurements run out of file descriptors and report that.
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
+}
+
+impl Build {
+    /// The same with more settings.
+    pub(crate) fn with(&self, settings: &[&str]) -> Self {
+        let mut build = self.clone();
+        build.settings.extend(settings.iter().map(|setting| (*setting).to_owned()));
+        build
     }
 
-    /// Runs a command of the binary, with the configuration of [`Self::rookery`], and returns its output.
-    pub(crate) fn run_command(
-        binary: &Path,
-        what: &[&str],
-        more: &[&str],
-        folder: &Path,
-        settings: &[String],
-    ) -> Result<String> {
-        let done = Self::command(binary, what, folder, settings)?.args(more).output()?;
-        ensure!(done.status.success(), "{what:?}: {}", String::from_utf8_lossy(&done.stderr));
-        Ok(String::from_utf8_lossy(&done.stdout).into_owned())
+    /// The same with settings that the command line may replace.
+    pub(crate) fn with_defaults(&self, settings: &[&str]) -> Self {
+        let mut build = self.with(settings);
+        build.settings.rotate_right(settings.len());
+        build
     }
 
-    fn command(binary: &Path, what: &[&str], folder: &Path, settings: &[String]) -> Result<Command> {
-        let configuration = folder.join("rookery.toml");
+    /// The same with an empty folder of its own.
+    pub(crate) fn apart(&self) -> Result<Self> {
+        Ok(Self { folder: Rc::new(TempDir::new()?), ..self.clone() })
+    }
+
+    /// Starts the server, with the data of its earlier runs.
+    pub(crate) fn start(&self) -> Result<ServerProcess> {
+        ServerProcess::start(self.command("serve")?)
+            .with_context(|| format!("{} does not start", self.binary.display()))
+    }
+
+    /// Runs another command of the binary, and returns its output.
+    pub(crate) fn run(&self, command: &str, arguments: &[&str]) -> Result<Vec<u8>> {
+        let done = self.command(command)?.args(arguments).output()?;
+        ensure!(done.status.success(), "{command}: {}", String::from_utf8_lossy(&done.stderr));
+        Ok(done.stdout)
+    }
+
+    fn command(&self, name: &str) -> Result<Command> {
+        let configuration = self.folder.path().join("rookery.toml");
         std::fs::write(&configuration, CONFIGURATION)?;
-        let mut command = Command::new(binary);
-        command.args(what).arg("--config").arg(&configuration);
-        command.env("ROOKERY__STORE__FOLDER", folder.join("data"));
-        for setting in settings {
+        let mut command = Command::new(&self.binary);
+        command.arg(name).arg("--config").arg(&configuration);
+        command.env("ROOKERY__STORE__FOLDER", self.folder.path().join("data"));
+        for setting in &self.settings {
             let (key, value) = setting.split_once('=').context("a setting is KEY=VALUE")?;
             command.env(format!("ROOKERY__{}", key.replace('.', "__").to_uppercase()), value);
         }
         Ok(command)
     }
+}
 
-    /// Starts the baseline server: this program in another process.
-    pub(crate) fn bare() -> Result<Self> {
-        let mut command = Command::new(std::env::current_exe()?);
-        command.arg("bare");
-        Self::start(command).context("the bare server does not start")
-    }
-
+impl ServerProcess {
     /// Starts a server that prints its address, `http://…`, in the first line.
     pub(crate) fn start(mut command: Command) -> Result<Self> {
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
@@ -164,35 +194,20 @@ impl ServerProcess {
         Ok(server)
     }
 
-    /// Counts the CPU time and memory of its database as the server's.
-    pub(crate) fn with_database(mut self, database: Rc<Self>) -> Self {
-        self.database = Some(database);
-        self
+    /// Where clients connect to.
+    pub(crate) fn endpoint(&self) -> Server {
+        Server::at(&format!("http://{}", self.address)).expect("a socket address is a host and a port")
     }
 
-    /// Its process id.
-    pub(crate) fn pid(&self) -> u32 {
-        self.child.id()
-    }
-
-    /// CPU time that it has used.
-    pub(crate) fn cpu(&self) -> Result<Duration> {
-        let database = self.database.as_ref().map_or(Ok(Duration::ZERO), |database| database.cpu())?;
-        Ok(process::cpu(self.pid())? + database)
-    }
-
-    /// Resident memory in KiB.
-    pub(crate) fn resident_kib(&self) -> Result<u64> {
-        let database = self.database.as_ref().map_or(Ok(0), |database| database.resident_kib())?;
-        Ok(process::resident_kib(self.pid())? + database)
+    /// Measures its CPU time and memory.
+    pub(crate) fn probe(&self) -> ResourceProbe {
+        ResourceProbe(
+            [self].into_iter().chain(self.database.as_deref()).map(|process| process.child.id()).collect(),
+        )
     }
 
     /// Stops it, and waits until it has ended.
-    pub(crate) fn stop(mut self) -> Result<()> {
-        self.terminate()
-    }
-
-    fn terminate(&mut self) -> Result<()> {
+    pub(crate) fn stop(&mut self) -> Result<()> {
         if self.child.try_wait()?.is_some() {
             return Ok(());
         }
@@ -211,7 +226,7 @@ impl ServerProcess {
 impl Drop for ServerProcess {
     fn drop(&mut self) {
         if self.stops_gracefully {
-            let _ = self.terminate(); // if that fails, it is killed
+            let _ = self.stop(); // if that fails, it is killed
         }
         // It may have ended already.
         let _ = self.child.kill();

@@ -4,12 +4,10 @@ use std::{path::Path, process::Command};
 
 use anyhow::Result;
 use memchr::memmem;
-use protocol::WriterId;
 
 use crate::{
-    chat_protocol::{ChatProtocol, FrameKind},
+    engine::dialect::{Dialect, FrameKind, RoomLogin},
     server::ServerProcess,
-    socket::RoomLogin,
 };
 
 pub(super) fn start(installed: &Path, _: &Path) -> Result<ServerProcess> {
@@ -17,37 +15,26 @@ pub(super) fn start(installed: &Path, _: &Path) -> Result<ServerProcess> {
 }
 
 /// JSON objects; several in one frame are separated by line breaks.
-#[derive(Debug)]
-pub(super) struct Centrifuge;
-
-impl ChatProtocol for Centrifuge {
-    fn path(&self, _: &RoomLogin) -> String {
-        "/connection/websocket".to_owned()
-    }
-
-    fn handshake(&self, RoomLogin { token, room }: &RoomLogin) -> Vec<String> {
+pub(super) const DIALECT: Dialect = Dialect {
+    path: |_| "/connection/websocket".to_owned(),
+    handshake: |RoomLogin { token, room }| {
         vec![
             format!(r#"{{"id":1,"connect":{{"token":"{token}"}}}}"#),
             format!(r#"{{"id":2,"subscribe":{{"channel":"{room}"}}}}"#),
         ]
-    }
+    },
+    message: |room, n, body| format!(r#"{{"id":{},"publish":{{"channel":"{room}","data":{body}}}}}"#, n + 2),
+    classify,
+    pong: |payload| (payload.starts_with(b"{}") || payload.ends_with(b"\n{}")).then_some("{}"),
+};
 
-    fn message(&self, room: &str, _: WriterId, n: u64, body: &str) -> String {
-        format!(r#"{{"id":{},"publish":{{"channel":"{room}","data":{body}}}}}"#, n + 2)
-    }
-
-    fn classify(&self, payload: &[u8]) -> FrameKind {
-        let has = |what: &str| memmem::find(payload, what.as_bytes()).is_some();
-        if has(r#""error""#) || has(r#""disconnect""#) {
-            FrameKind::Unexpected
-        } else if has(r#""subscribe":"#) {
-            FrameKind::Subscribed
-        } else {
-            FrameKind::Ignored
-        }
-    }
-
-    fn pong(&self, payload: &[u8]) -> Option<&'static str> {
-        (payload.starts_with(b"{}") || payload.ends_with(b"\n{}")).then_some("{}")
+fn classify(payload: &[u8]) -> FrameKind {
+    let has = |what: &str| memmem::find(payload, what.as_bytes()).is_some();
+    if has(r#""error""#) || has(r#""disconnect""#) {
+        FrameKind::Unexpected
+    } else if has(r#""subscribe":"#) {
+        FrameKind::Subscribed
+    } else {
+        FrameKind::Ignored
     }
 }

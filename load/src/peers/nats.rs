@@ -3,12 +3,10 @@
 use std::{fs, path::Path, process::Command};
 
 use anyhow::Result;
-use protocol::WriterId;
 
 use crate::{
-    chat_protocol::{ChatProtocol, FrameKind},
+    engine::dialect::{Dialect, FrameKind, RoomLogin},
     server::{ServerProcess, free_address},
-    socket::RoomLogin,
 };
 
 pub(super) fn start(installed: &Path, run: &Path) -> Result<ServerProcess> {
@@ -22,34 +20,25 @@ pub(super) fn start(installed: &Path, run: &Path) -> Result<ServerProcess> {
 }
 
 /// Text lines; messages follow their length. A frame may have several.
-#[derive(Debug)]
-pub(super) struct Nats;
-
-impl ChatProtocol for Nats {
-    fn path(&self, _: &RoomLogin) -> String {
-        "/".to_owned()
-    }
-
-    fn handshake(&self, RoomLogin { token, room }: &RoomLogin) -> Vec<String> {
+pub(super) const DIALECT: Dialect = Dialect {
+    path: |_| "/".to_owned(),
+    handshake: |RoomLogin { token, room }| {
         let connect = format!(r#"CONNECT {{"verbose":false,"auth_token":"{token}","protocol":1}}"#);
         vec![format!("{connect}\r\nSUB {room} 1\r\nPING\r\n")]
-    }
-
-    fn message(&self, room: &str, _: WriterId, _: u64, body: &str) -> String {
-        format!("PUB {room} {}\r\n{body}\r\n", body.len())
-    }
-
-    fn classify(&self, payload: &[u8]) -> FrameKind {
-        if payload.starts_with(b"PONG") {
-            FrameKind::Subscribed
-        } else if payload.starts_with(b"INFO") {
-            FrameKind::Ignored
-        } else {
-            FrameKind::Unexpected
-        }
-    }
-
-    fn pong(&self, payload: &[u8]) -> Option<&'static str> {
+    },
+    message: |room, _, body| format!("PUB {room} {}\r\n{body}\r\n", body.len()),
+    classify,
+    pong: |payload| {
         (payload.starts_with(b"PING\r\n") || payload.ends_with(b"\r\nPING\r\n")).then_some("PONG\r\n")
+    },
+};
+
+fn classify(payload: &[u8]) -> FrameKind {
+    if payload.starts_with(b"PONG") {
+        FrameKind::Subscribed
+    } else if payload.starts_with(b"INFO") {
+        FrameKind::Ignored
+    } else {
+        FrameKind::Unexpected
     }
 }

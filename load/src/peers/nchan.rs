@@ -3,12 +3,10 @@
 use std::{fs, path::Path, process::Command};
 
 use anyhow::Result;
-use protocol::WriterId;
 
 use crate::{
-    chat_protocol::{ChatProtocol, FrameKind},
+    engine::dialect::{Dialect, FrameKind},
     server::{ServerProcess, free_address},
-    socket::RoomLogin,
 };
 
 /// nginx runs in the foreground, and nchan buffers enough messages for the slowest reader.
@@ -52,23 +50,10 @@ pub(super) fn start(installed: &Path, run: &Path) -> Result<ServerProcess> {
 }
 
 /// Only messages, without any other frames.
-#[derive(Debug)]
-pub(super) struct Nchan;
-
-impl ChatProtocol for Nchan {
-    fn path(&self, login: &RoomLogin) -> String {
-        format!("/room/{}", login.room)
-    }
-
-    fn handshake(&self, _: &RoomLogin) -> Vec<String> {
-        Vec::new()
-    }
-
-    fn message(&self, _: &str, _: WriterId, _: u64, body: &str) -> String {
-        body.to_owned()
-    }
-
-    fn classify(&self, _: &[u8]) -> FrameKind {
-        FrameKind::Unexpected
-    }
-}
+pub(super) const DIALECT: Dialect = Dialect {
+    path: |room| format!("/room/{room}"),
+    handshake: |_| Vec::new(),
+    message: |_, _, body| body.to_owned(),
+    classify: |_| FrameKind::Unexpected,
+    pong: |_| None,
+};

@@ -3,12 +3,10 @@
 use std::{path::Path, process::Command};
 
 use anyhow::Result;
-use protocol::WriterId;
 
 use crate::{
-    chat_protocol::{ChatProtocol, FrameKind},
+    engine::dialect::{Dialect, FrameKind, RoomLogin},
     server::ServerProcess,
-    socket::RoomLogin,
 };
 
 pub(super) fn start(installed: &Path, _: &Path) -> Result<ServerProcess> {
@@ -18,31 +16,18 @@ pub(super) fn start(installed: &Path, _: &Path) -> Result<ServerProcess> {
 }
 
 /// One digit for the type of the Engine.IO packet, one for that of Socket.IO, then JSON.
-#[derive(Debug)]
-pub(super) struct SocketIo;
+pub(super) const DIALECT: Dialect = Dialect {
+    path: |_| "/socket.io/?EIO=4&transport=websocket".to_owned(),
+    handshake: |RoomLogin { token, room }| vec![format!(r#"40{{"token":"{token}","room":"{room}"}}"#)],
+    message: |_, _, body| format!(r#"42["message",{body}]"#),
+    classify,
+    pong: |payload| (payload == b"2").then_some("3"),
+};
 
-impl ChatProtocol for SocketIo {
-    fn path(&self, _: &RoomLogin) -> String {
-        "/socket.io/?EIO=4&transport=websocket".to_owned()
-    }
-
-    fn handshake(&self, RoomLogin { token, room }: &RoomLogin) -> Vec<String> {
-        vec![format!(r#"40{{"token":"{token}","room":"{room}"}}"#)]
-    }
-
-    fn message(&self, _: &str, _: WriterId, _: u64, body: &str) -> String {
-        format!(r#"42["message",{body}]"#)
-    }
-
-    fn classify(&self, payload: &[u8]) -> FrameKind {
-        match payload {
-            [b'4', b'0', ..] => FrameKind::Subscribed,
-            [b'0', ..] => FrameKind::Ignored,
-            _ => FrameKind::Unexpected,
-        }
-    }
-
-    fn pong(&self, payload: &[u8]) -> Option<&'static str> {
-        (payload == b"2").then_some("3")
+fn classify(payload: &[u8]) -> FrameKind {
+    match payload {
+        [b'4', b'0', ..] => FrameKind::Subscribed,
+        [b'0', ..] => FrameKind::Ignored,
+        _ => FrameKind::Unexpected,
     }
 }

@@ -12,20 +12,15 @@ use std::{
 use anyhow::{Context, Result, ensure};
 use data_encoding::BASE64;
 use memchr::memmem;
-use protocol::WriterId;
 use serde_json::{Value, json};
-use tokio::{
-    io::{AsyncReadExt, AsyncWriteExt},
-    net::TcpStream,
-};
 
-use super::ServerSetup;
 use crate::{
-    chat_protocol::{ChatProtocol, FrameKind},
-    comparison_table::ServerColumn,
-    prepared_servers::RoomLayouts,
+    engine::{
+        dialect::{Dialect, FrameKind, RoomLogin},
+        frame_socket::FrameSocket,
+    },
     server::{ServerProcess, free_address},
-    socket::{self, RoomLogin, first_frame},
+    target::{RoomLayouts, Target},
 };
 
 /// The API key of Tinode's demonstration, signed with the salt below.
@@ -39,12 +34,7 @@ const ACCOUNTS: usize = 100;
 const PATIENCE: Duration = Duration::from_secs(30);
 
 /// Starts the database, and creates users and rooms.
-pub(super) async fn prepare(
-    name: &str,
-    version: String,
-    installed: &Path,
-    rooms: usize,
-) -> Result<ServerSetup> {
+pub(super) async fn prepare(installed: &Path, rooms: usize) -> Result<Target> {
     let run = tempfile::tempdir()?;
     let database = Rc::new(database(installed, run.path())?);
     let installed = installed.to_owned();
@@ -53,12 +43,12 @@ pub(super) async fn prepare(
         let configuration = configure(run.path(), &database, &address.to_string())?;
         let mut command = Command::new(installed.join("server"));
         command.arg("--config").arg(configuration).args(["--static_data", "-"]);
-        Ok(ServerProcess::start_at(command, address, &run.path().join("log"))?
-            .with_database(database.clone()))
+        let mut server = ServerProcess::start_at(command, address, &run.path().join("log"))?;
+        server.database = Some(Rc::clone(&database));
+        Ok(server)
     };
     let layouts = create_layouts(&start()?, rooms).await?;
-    let column = ServerColumn { name: name.to_owned(), version, stored: Some("PostgreSQL, synced") };
-    Ok(ServerSetup { column, layouts, protocol: &Tinode, start: Box::new(start) })
+    Ok(Target { stored: Some("PostgreSQL, synced"), ..Target::new("Tinode", Some(&DIALECT), layouts, start) })
 }
 
 /// A new database, with Tinode's tables.
@@ -77,14 +67,8 @@ fn database(installed: &Path, run: &Path) -> Result<ServerProcess> {
         as_other("initdb").args(["-U", "postgres", "-A", "trust", "--no-locale", "-E", "UTF8"]).output()?;
     ensure!(made.status.success(), "no database: {}", String::from_utf8_lossy(&made.stderr));
     let mut command = as_other("postgres");
-    command.args([
-        "-p",
-        &address.port().to_string(),
-        "-c",
-        "listen_addresses=127.0.0.1",
-        "-c",
-        "unix_socket_directories=",
-    ]);
+    command.args(["-p", &address.port().to_string()]);
+    command.args(["-c", "listen_addresses=127.0.0.1", "-c", "unix_socket_directories="]);
     let database = ServerProcess::start_at(command, address, &run.join("postgresql.log"))?;
     let configuration = configure(run, &database, "")?;
     let deadline = Instant::now() + PATIENCE;
@@ -157,15 +141,14 @@ async fn create_layouts(server: &ServerProcess, rooms: usize) -> Result<RoomLayo
 
 /// A user with a connection.
 struct TinodeUser {
-    stream: TcpStream,
-    bytes: Vec<u8>,
+    socket: FrameSocket,
     token: String,
 }
 
 impl TinodeUser {
     async fn register(server: &ServerProcess, number: usize) -> Result<Self> {
-        let stream = socket::upgrade(server.address, PATH).await?;
-        let mut user = Self { stream, bytes: Vec::new(), token: String::new() };
+        let socket = FrameSocket::connect(&server.endpoint(), PATH).await?;
+        let mut user = Self { socket, token: String::new() };
         user.request("hi", json!({ "ver": "0.25" })).await?;
         let secret = BASE64.encode(format!("person{number}:a long password").as_bytes());
         let account = json!({ "user": "new", "scheme": "basic", "secret": secret, "login": true });
@@ -183,55 +166,42 @@ impl TinodeUser {
     /// Sends a request and returns the answer, unless it is a refusal.
     async fn request(&mut self, what: &str, mut request: Value) -> Result<Value> {
         request["id"] = json!(what);
-        self.stream.write_all(&socket::frame(&json!({ what: request }).to_string())).await?;
-        loop {
-            while let Some((_, payload)) = first_frame(&self.bytes) {
-                let end = payload.end;
-                let mut frame: Value = serde_json::from_slice(&self.bytes[payload]).unwrap_or_default();
-                self.bytes.drain(..end);
-                let answer = frame["ctrl"].take();
-                if answer["id"] == what {
-                    ensure!(answer["code"].as_u64().is_some_and(|code| code < 400), "{what}: {answer}");
-                    return Ok(answer);
-                }
-            }
-            ensure!(self.stream.read_buf(&mut self.bytes).await? > 0, "the server closed the connection");
-        }
+        self.socket.send(&json!({ what: request }).to_string());
+        let pick = |payload: &[u8]| {
+            let frame: Value = serde_json::from_slice(payload).ok()?;
+            frame.get("ctrl").filter(|answer| answer["id"] == what).cloned()
+        };
+        let answer = self.socket.find(pick).await?;
+        ensure!(answer["code"].as_u64().is_some_and(|code| code < 400), "{what}: {answer}");
+        Ok(answer)
     }
 }
 
 /// JSON objects with one field, which names the type.
-#[derive(Debug)]
-pub(super) struct Tinode;
-
-impl ChatProtocol for Tinode {
-    fn path(&self, _: &RoomLogin) -> String {
-        PATH.to_owned()
-    }
-
-    fn handshake(&self, RoomLogin { token, room }: &RoomLogin) -> Vec<String> {
+pub(super) const DIALECT: Dialect = Dialect {
+    path: |_| PATH.to_owned(),
+    handshake: |RoomLogin { token, room }| {
         vec![
             r#"{"hi":{"id":"hi","ver":"0.25"}}"#.to_owned(),
             format!(r#"{{"login":{{"id":"login","scheme":"token","secret":"{token}"}}}}"#),
             format!(r#"{{"sub":{{"id":"sub","topic":"{room}"}}}}"#),
         ]
-    }
+    },
+    message: |room, n, body| format!(r#"{{"pub":{{"id":"{n}","topic":"{room}","content":{body}}}}}"#),
+    classify,
+    pong: |_| None,
+};
 
-    fn message(&self, room: &str, _: WriterId, n: u64, body: &str) -> String {
-        format!(r#"{{"pub":{{"id":"{n}","topic":"{room}","content":{body}}}}}"#)
-    }
-
-    fn classify(&self, payload: &[u8]) -> FrameKind {
-        let has = |what: &str| memmem::find(payload, what.as_bytes()).is_some();
-        if has(r#""code":503,"text":"locked""#) {
-            // Another client has just made the server load this room.
-            FrameKind::Retry
-        } else if has(r#""code":4"#) || has(r#""code":5"#) {
-            FrameKind::Unexpected
-        } else if has(r#"{"ctrl":{"id":"sub""#) {
-            FrameKind::Subscribed
-        } else {
-            FrameKind::Ignored
-        }
+fn classify(payload: &[u8]) -> FrameKind {
+    let has = |what: &str| memmem::find(payload, what.as_bytes()).is_some();
+    if has(r#""code":503,"text":"locked""#) {
+        // Another client has just made the server load this room.
+        FrameKind::Retry
+    } else if has(r#""code":4"#) || has(r#""code":5"#) {
+        FrameKind::Unexpected
+    } else if has(r#"{"ctrl":{"id":"sub""#) {
+        FrameKind::Subscribed
+    } else {
+        FrameKind::Ignored
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::{Args, ValueEnum};
 use rand::{RngExt, SeedableRng, rngs::SmallRng, seq::index};
 
-use super::schedule::ArrivalPattern;
+use crate::engine::schedule::{ActionMix, ArrivalPattern, SEND_ONLY};
 
 /// What the users do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -72,29 +72,6 @@ fn overload_factor(text: &str) -> Result<f64, String> {
     factor.ok_or_else(|| "a number from 1 to 1000 is needed".to_owned())
 }
 
-/// How often users do what, as parts of the sum.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) struct ActionMix {
-    pub(crate) send: u32,
-    pub(crate) join: u32,
-    pub(crate) leave: u32,
-    pub(crate) read_history: u32,
-    /// Disconnects for a moment.
-    pub(crate) disconnect: u32,
-    pub(crate) ping: u32,
-}
-
-/// An action of a user.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum UserAction {
-    Send,
-    Join,
-    Leave,
-    ReadHistory,
-    Disconnect,
-    Ping,
-}
-
 /// What happens to many users at once.
 #[derive(Debug, Clone, Copy, PartialEq)]
 pub(crate) enum Disruption {
@@ -128,19 +105,14 @@ pub(crate) struct Plan {
     pub(crate) length: Duration,
 }
 
-const SEND_ONLY: ActionMix = ActionMix { send: 1, ..NO_ACTIONS };
-const NO_ACTIONS: ActionMix =
-    ActionMix { send: 0, join: 0, leave: 0, read_history: 0, disconnect: 0, ping: 0 };
-/// The actions of the user that measures pings.
-pub(crate) const PING_ONLY: ActionMix = ActionMix { ping: 1, ..NO_ACTIONS };
 /// Rooms of each user in `rooms` and the scenarios based on it.
 const ROOMS_PER_USER: usize = 5;
 /// Zipf's law: the room of rank r has 1/r of the members of the largest one.
 const ZIPF_EXPONENT: f64 = 1.0;
 
 /// The channels of the published test, and how many of them each user is in.
-pub(crate) const CHANNELS: usize = 10;
-pub(crate) const CHANNELS_EACH: std::ops::RangeInclusive<usize> = 3..=CHANNELS;
+const CHANNELS: usize = 10;
+const CHANNELS_EACH: std::ops::RangeInclusive<usize> = 3..=CHANNELS;
 /// Longest time for which a slow reader stops: below the default deadlines of the server.
 const STALL: Duration = Duration::from_secs(10);
 /// How many times what the server can take is sent in an `overload`.
@@ -294,31 +266,10 @@ impl ScenarioDefaults {
     }
 }
 
-impl ActionMix {
-    /// Chooses a random action.
-    pub(crate) fn draw(&self, random: &mut SmallRng) -> UserAction {
-        let parts = [
-            (UserAction::Send, self.send),
-            (UserAction::Join, self.join),
-            (UserAction::Leave, self.leave),
-            (UserAction::ReadHistory, self.read_history),
-            (UserAction::Disconnect, self.disconnect),
-            (UserAction::Ping, self.ping),
-        ];
-        let mut drawn = random.random_range(0..parts.iter().map(|(_, part)| part).sum());
-        for (action, part) in parts {
-            if drawn < part {
-                return action;
-            }
-            drawn -= part;
-        }
-        UserAction::Send
-    }
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::engine::schedule::UserAction;
 
     fn plan(scenario: Scenario, options: PlanOptions) -> Plan {
         scenario.plan(&options, 1)

@@ -10,7 +10,7 @@ use std::{
 use anyhow::{Context, Result};
 use serde::{Deserialize, Serialize};
 
-use super::{resources::ResourceUsage, run_stats::EventCounts};
+use crate::engine::run_stats::{EventCounts, Latency};
 
 /// With more cores than this, the program itself causes latency. It has one.
 const OWN_LIMIT: f64 = 0.85;
@@ -70,18 +70,6 @@ pub(crate) struct Trial {
     pub(crate) told: Vec<String>,
 }
 
-/// Quantiles of a latency in milliseconds.
-#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
-pub(crate) struct Latency {
-    pub(crate) count: u64,
-    pub(crate) p50: f64,
-    pub(crate) p90: f64,
-    pub(crate) p95: f64,
-    pub(crate) p99: f64,
-    pub(crate) p999: f64,
-    pub(crate) max: f64,
-}
-
 /// The values of one second.
 #[derive(Debug, Clone, Copy, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Second {
@@ -95,6 +83,17 @@ pub(crate) struct Second {
     #[serde(default)]
     pub(crate) answers: Latency,
     pub(crate) usage: ResourceUsage,
+}
+
+/// Average cores in a second, and the memory at its end.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Serialize, Deserialize)]
+pub(crate) struct ResourceUsage {
+    pub(crate) server: f64,
+    pub(crate) server_mib: f64,
+    /// This program. It has one core: close to 1, latencies are partly its own.
+    pub(crate) own: f64,
+    /// All other processes on this machine.
+    pub(crate) others: f64,
 }
 
 /// The values of one room.
@@ -140,11 +139,9 @@ impl Trial {
             let Latency { p50, p95, p99, max, .. } = self.latency(name);
             cells.push(format!("{p50:.2} / {p95:.2} / {p99:.2} / {max:.2}"));
         }
-        let [server, own, others] = [
-            self.mean(|second| second.usage.server),
-            self.mean(|second| second.usage.own),
-            self.mean(|second| second.usage.others),
-        ];
+        let server = self.mean(|second| second.usage.server);
+        let own = self.mean(|second| second.usage.own);
+        let others = self.mean(|second| second.usage.others);
         cells.push(format!("{server:.2} / {own:.2} / {others:.2}"));
         cells
     }
