@@ -6,7 +6,7 @@
 //! * `service`: carries them out, on a running server or on the database of a stopped one;
 //! * `invites`, `retention`, `nodes`, `user_sockets`, `activity`, `profile` and `support`: the commands about links to create accounts
 //!   with, deleting messages, the cluster, a user's sockets, the activity log, CPU time, and help from afar; `names`: makes their
-//!   output readable; `pager`: reads the store's lists for them;
+//!   output readable;
 //! * `server`: HTTP over a Unix socket, and over TCP for health checks, metrics and the status page in `page.html`;
 //! * `caller`: the client, `rookery admin`; `flame_graph`: draws what `profile` has sampled;
 //! * `copying`: copies one database to another; `backup`: copies the embedded one to a file, and back.
@@ -26,7 +26,6 @@ mod invites;
 mod names;
 mod nodes;
 mod owners;
-mod pager;
 mod profile;
 pub(crate) mod request;
 mod retention;

@@ -12,11 +12,11 @@ use store::{
     audit::{AuditQuery, AuditRecord, audit_names_of},
     fold,
     members::RoomRecord,
+    paging::Pager,
 };
 
 use super::{
     names::{Names, readable_time},
-    pager::Pager,
     service::{AdminService, OutputSender, PAGE, send_item},
 };
 

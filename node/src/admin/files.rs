@@ -13,12 +13,10 @@ use serde_json::json;
 use store::{
     accounts::UserRecord,
     files::{FileOwner, FileSpace, FileState},
+    paging::Pager,
 };
 
-use super::{
-    pager::Pager,
-    service::{AdminService, OutputSender, PAGE, send_item},
-};
+use super::service::{AdminService, OutputSender, PAGE, send_item};
 
 /// Users whose files are counted at the same time.
 const CONCURRENT: usize = 16;

@@ -3,12 +3,12 @@
 use anyhow::{Result, anyhow, bail};
 use protocol::{RoomId, entry::Role};
 use serde_json::json;
-use store::members::{MemberRecord, MemberState};
-
-use super::{
-    pager::Pager,
-    service::{AdminService, OutputSender, PAGE, send_item},
+use store::{
+    members::{MemberRecord, MemberState},
+    paging::Pager,
 };
+
+use super::service::{AdminService, OutputSender, PAGE, send_item};
 
 impl AdminService {
     /// Makes a member owner of a room in the name of an owner whose account is disabled or erased.

@@ -10,13 +10,11 @@ use store::{
     group_names,
     log::BUCKET_ROWS,
     notifications::{RoomNotifications, UserNotifications},
+    paging::Pager,
     retention::RetentionPolicy,
 };
 
-use super::{
-    pager::Pager,
-    service::{AdminService, OutputSender, PAGE, send_item},
-};
+use super::service::{AdminService, OutputSender, PAGE, send_item};
 use crate::{erased_names, settings};
 
 impl AdminService {

@@ -12,13 +12,11 @@ use store::{
     Store,
     accounts::{NewUser, UserRecord},
     audit::AuditRecord,
+    paging::Pager,
 };
 use tokio::sync::mpsc;
 
-use super::{
-    pager::Pager,
-    request::{AdminRequest, OutputLine},
-};
+use super::request::{AdminRequest, OutputLine};
 use crate::{
     clock_check::ClockCheck, cluster_view::ClusterView, config::Config, context::NodeContext,
     metrics::Metrics, settings,
