@@ -5,8 +5,10 @@
 //!
 //! * `text`: the encodings that editors save text in;
 //! * `pem`: certificates and private keys; `reloading`: loads them again when their files change;
+//! * `client`: the certificate authorities that a TLS client trusts;
 //! * `secret`: secrets that all servers share.
 
+mod client;
 mod pem;
 mod reloading;
 mod secret;
@@ -19,6 +21,7 @@ use std::{
     path::{Path, PathBuf},
 };
 
+pub use client::client_config;
 pub use pem::{Identity, read_certificates};
 pub use reloading::Reloading;
 pub use secret::SharedSecret;

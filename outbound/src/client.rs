@@ -1,16 +1,9 @@
 //! The client for addresses that users supply.
 
-use std::{
-    error::Error,
-    fmt,
-    hash::Hash,
-    path::{Path, PathBuf},
-    pin::Pin,
-    sync::Arc,
-    time::Duration,
-};
+use std::{error::Error, fmt, hash::Hash, pin::Pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use credentials::CredentialError;
 use http::{Request, Response, Uri, uri::Scheme};
 use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder, MaybeHttpsStream};
@@ -18,13 +11,13 @@ use hyper_util::{
     client::legacy::Client,
     rt::{TokioExecutor, TokioIo, TokioTimer},
 };
-use rustls::{ClientConfig, RootCertStore};
 use tokio::{net::TcpStream, time::timeout};
 use tower::util::MapFuture;
 
 use crate::{
+    AddressFilter, OutboundSettings,
     addresses::is_public,
-    connector::{AddressFilter, ConnectError, GuardedConnector},
+    connector::{ConnectError, GuardedConnector},
     limits::{ConnectionLimit, RequestLimits},
 };
 
@@ -37,76 +30,6 @@ const MAX_HEAD_BYTES: usize = 16 * 1024;
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
 /// How long an unused connection is kept for the next request to the same destination.
 const IDLE_TIMEOUT: Duration = Duration::from_secs(30);
-
-/// Settings of the client.
-#[derive(Clone)]
-pub struct OutboundSettings {
-    /// Which addresses may be reached besides public ones. Default none.
-    pub allowed: AddressFilter,
-    /// A PEM file with certificate authorities that are trusted besides those of the system. Default none.
-    pub ca_file: Option<PathBuf>,
-    /// Timeout of a request, from the first attempt to connect to the end of the response. Default 10 s.
-    pub timeout: Duration,
-    /// Requests to one host and port each second. Further ones wait. Default 100.
-    pub per_second: u32,
-    /// Requests to one host and port at the same time. Further ones wait. Default 16.
-    pub at_once: usize,
-    /// Requests for one user at the same time. Further ones wait. Default 8.
-    pub per_user: usize,
-    /// All requests at the same time. Further ones wait. Default 1,024.
-    pub total: usize,
-    /// How long a request may wait because of these limits. Default 2 minutes.
-    pub max_wait: Duration,
-    /// New connections to one IP address each minute. Requests that need further ones fail. Default 300.
-    pub connections_per_minute: u32,
-}
-
-impl Default for OutboundSettings {
-    fn default() -> Self {
-        Self {
-            allowed: Arc::new(|_| false),
-            ca_file: None,
-            timeout: Duration::from_secs(10),
-            per_second: 100,
-            at_once: 16,
-            per_user: 8,
-            total: 1_024,
-            max_wait: Duration::from_secs(2 * 60),
-            connections_per_minute: 300,
-        }
-    }
-}
-
-impl fmt::Debug for OutboundSettings {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("OutboundSettings")
-            .field("ca_file", &self.ca_file)
-            .field("timeout", &self.timeout)
-            .field("per_second", &self.per_second)
-            .field("at_once", &self.at_once)
-            .field("per_user", &self.per_user)
-            .field("total", &self.total)
-            .field("max_wait", &self.max_wait)
-            .field("connections_per_minute", &self.connections_per_minute)
-            .finish_non_exhaustive()
-    }
-}
-
-/// Why the client can't be created.
-#[derive(Debug, thiserror::Error)]
-pub enum ClientError {
-    /// The file with certificate authorities can't be read, or has none.
-    #[error("{path}: {reason}")]
-    CaFile {
-        /// The file.
-        path: PathBuf,
-        /// What is wrong with it.
-        reason: String,
-    },
-    /// TLS can't be set up.
-    #[error(transparent)]
-    Tls(#[from] rustls::Error),
-}
 
 /// Why there is no response.
 #[derive(Debug, thiserror::Error)]
@@ -171,11 +94,8 @@ impl GuardedClient {
     ///
     /// # Errors
     /// When that file can't be used.
-    pub fn new(settings: &OutboundSettings) -> Result<Self, ClientError> {
-        let tls = ClientConfig::builder_with_provider(rustls::crypto::ring::default_provider().into())
-            .with_safe_default_protocol_versions()?
-            .with_root_certificates(roots(settings.ca_file.as_deref())?)
-            .with_no_client_auth();
+    pub fn new(settings: &OutboundSettings) -> Result<Self, CredentialError> {
+        let tls = credentials::client_config(settings.ca_file.as_deref())?;
         let allowed = Arc::clone(&settings.allowed);
         let allowed: AddressFilter = Arc::new(move |address| is_public(address) || allowed(address));
         let limit = ConnectionLimit::new(settings.connections_per_minute);
@@ -239,16 +159,4 @@ fn failed(error: &(dyn Error + 'static)) -> RequestError {
         next = cause.source();
     }
     RequestError::Failed(causes.join(": "))
-}
-
-/// The certificate authorities of the system, as far as they can be read, and those of the file.
-fn roots(file: Option<&Path>) -> Result<RootCertStore, ClientError> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    let Some(path) = file else { return Ok(roots) };
-    let wrong = |reason: String| ClientError::CaFile { path: path.to_owned(), reason };
-    for certificate in credentials::read_certificates(path).map_err(|error| wrong(error.reason))? {
-        roots.add(certificate).map_err(|error| wrong(error.to_string()))?;
-    }
-    Ok(roots)
 }

@@ -3,7 +3,7 @@
 
 use std::{
     io,
-    net::{IpAddr, SocketAddr},
+    net::SocketAddr,
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
@@ -18,15 +18,12 @@ use tokio::{
 };
 use tower::Service;
 
-use crate::limits::ConnectionLimit;
+use crate::{AddressFilter, limits::ConnectionLimit};
 
 /// Addresses of one host that are tried, one after the other.
 const MAX_ADDRESSES: usize = 4;
 /// Time limit for each. The deadline of the request limits them together.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
-
-/// Says which addresses may be reached although they are not public.
-pub type AddressFilter = Arc<dyn Fn(IpAddr) -> bool + Send + Sync>;
 
 /// Why there is no connection.
 #[derive(Debug, thiserror::Error)]

@@ -3,6 +3,7 @@
 //!
 //! In reading order:
 //!
+//! * [`settings`]: what an operator can set;
 //! * [`client`]: the client that all such requests use, with its deadlines and limits;
 //! * [`connector`]: resolves a host name and connects only to addresses that are allowed;
 //! * [`addresses`]: which addresses are public;
@@ -18,6 +19,7 @@ pub mod addresses;
 pub mod client;
 mod connector;
 mod limits;
+mod settings;
 
-pub use client::{ClientError, GuardedClient, OutboundSettings, RequestError};
-pub use connector::AddressFilter;
+pub use client::{GuardedClient, RequestError};
+pub use settings::{AddressFilter, OutboundSettings};

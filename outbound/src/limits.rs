@@ -10,7 +10,7 @@ use std::{
 use governor::{DefaultKeyedRateLimiter, Quota, RateLimiter};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
-use crate::client::OutboundSettings;
+use crate::OutboundSettings;
 
 /// Users and destinations are hashed to one of so many places, so that their number does not use up the memory. Those with the same
 /// place share its limits.

@@ -14,7 +14,7 @@ use std::{
 
 use bytes::Bytes;
 use http::{Request, Response, StatusCode, header};
-use rookery_outbound::{ClientError, GuardedClient, OutboundSettings, RequestError};
+use rookery_outbound::{GuardedClient, OutboundSettings, RequestError};
 use tokio::{
     io::AsyncReadExt,
     net::{TcpListener, TcpStream},
@@ -226,5 +226,5 @@ fn a_file_without_certificates_is_an_error_that_names_it() {
     let file = tempfile::NamedTempFile::new().unwrap();
     let settings = OutboundSettings { ca_file: Some(file.path().to_owned()), ..OutboundSettings::default() };
     let error = GuardedClient::new(&settings).unwrap_err();
-    assert!(matches!(&error, ClientError::CaFile { path, .. } if path == file.path()), "{error}");
+    assert_eq!(error.path, file.path(), "{error}");
 }

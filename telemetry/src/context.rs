@@ -1,7 +1,8 @@
 //! The W3C trace context in 25 bytes. Each message carries it from the sender's frame to the flush to its receivers.
 
-use std::fmt;
+use std::{fmt, slice};
 
+use data_encoding::HEXLOWER;
 use opentelemetry::{
     Context, ContextGuard,
     trace::{SpanContext, SpanId, TraceContextExt as _, TraceFlags, TraceId, TraceState},
@@ -28,7 +29,7 @@ impl TraceContext {
     pub fn parse(header: &str) -> Option<Self> {
         let (bytes, added) = header.as_bytes().split_at_checked(55)?;
         let mut version = [0];
-        unhex(&bytes[..2], &mut version)?;
+        HEXLOWER.decode_mut(&bytes[..2], &mut version).ok()?;
         let may_follow = match version {
             [0] => added.is_empty(),
             [0xff] => false,
@@ -38,11 +39,9 @@ impl TraceContext {
             return None;
         }
         let mut context = Self::NONE;
-        unhex(&bytes[3..35], &mut context.trace)?;
-        unhex(&bytes[36..52], &mut context.span)?;
-        let mut flags = [0];
-        unhex(&bytes[53..], &mut flags)?;
-        context.flags = flags[0];
+        HEXLOWER.decode_mut(&bytes[3..35], &mut context.trace).ok()?;
+        HEXLOWER.decode_mut(&bytes[36..52], &mut context.span).ok()?;
+        HEXLOWER.decode_mut(&bytes[53..], slice::from_mut(&mut context.flags)).ok()?;
         (context.trace != [0; 16] && context.span != [0; 8]).then_some(context)
     }
 
@@ -120,18 +119,6 @@ impl From<&SpanContext> for TraceContext {
             flags: context.trace_flags().to_u8(),
         }
     }
-}
-
-fn unhex(text: &[u8], into: &mut [u8]) -> Option<()> {
-    let digit = |byte: u8| match byte {
-        b'0'..=b'9' => Some(byte - b'0'),
-        b'a'..=b'f' => Some(byte - b'a' + 10),
-        _ => None,
-    };
-    for (pair, byte) in text.chunks_exact(2).zip(into) {
-        *byte = digit(pair[0])? << 4 | digit(pair[1])?;
-    }
-    Some(())
 }
 
 /// The `traceparent` header.

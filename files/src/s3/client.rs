@@ -23,7 +23,6 @@ use object_store::{
         HttpResponseBody, HttpService,
     },
 };
-use rustls::{ClientConfig, RootCertStore};
 use tokio::time::timeout;
 use tower_http::timeout::TimeoutBody;
 
@@ -51,12 +50,8 @@ pub(super) struct BucketClient {
 
 impl BucketClient {
     pub(super) fn new(ca_file: Option<&Path>) -> Result<Self, FileError> {
-        let provider = rustls::crypto::ring::default_provider();
-        let tls = ClientConfig::builder_with_provider(provider.into())
-            .with_safe_default_protocol_versions()
-            .map_err(|error| FileError::Settings(error.to_string()))?
-            .with_root_certificates(roots(ca_file)?)
-            .with_no_client_auth();
+        let tls =
+            credentials::client_config(ca_file).map_err(|error| FileError::Settings(error.to_string()))?;
         let mut tcp = TcpConnector::new();
         tcp.enforce_http(false);
         tcp.set_connect_timeout(Some(CONNECT_TIMEOUT));
@@ -117,16 +112,4 @@ fn has_kept_a_version(headers: &http::HeaderMap) -> bool {
 fn failed(error: hyper_util::client::legacy::Error) -> HttpError {
     let kind = if error.is_connect() { HttpErrorKind::Connect } else { HttpErrorKind::Interrupted };
     HttpError::new(kind, error)
-}
-
-/// The certificate authorities of the system, as far as they can be read, and those of the file.
-fn roots(file: Option<&Path>) -> Result<RootCertStore, FileError> {
-    let mut roots = RootCertStore::empty();
-    roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-    let Some(path) = file else { return Ok(roots) };
-    let wrong = |reason: String| FileError::Settings(format!("{}: {reason}", path.display()));
-    for certificate in credentials::read_certificates(path).map_err(|error| wrong(error.reason))? {
-        roots.add(certificate).map_err(|error| wrong(error.to_string()))?;
-    }
-    Ok(roots)
 }

@@ -8,6 +8,7 @@ use hyper::{
     Uri,
     header::{HeaderName, HeaderValue},
 };
+use percent_encoding::percent_decode_str;
 
 use super::{
     Destination, HiddenText, OtlpProtocol, TelemetryConfig,
@@ -215,26 +216,8 @@ fn headers(text: &str) -> Option<Vec<(String, HiddenText)>> {
 
 /// The `name=value` pairs of a list whose values are percent-encoded.
 fn pairs(text: &str) -> Vec<(String, String)> {
+    let decoded = |value: &str| percent_decode_str(value.trim()).decode_utf8_lossy().into_owned();
     let pairs = text.split(',').filter_map(|pair| pair.split_once('='));
     let pairs = pairs.filter(|(name, _)| !name.trim().is_empty());
-    pairs.map(|(name, value)| (name.trim().to_owned(), decoded(value.trim()))).collect()
-}
-
-fn decoded(text: &str) -> String {
-    let mut bytes = Vec::with_capacity(text.len());
-    let mut rest = text.as_bytes();
-    while let Some((&byte, after)) = rest.split_first() {
-        let code = after.get(..2).and_then(|digits| std::str::from_utf8(digits).ok());
-        match code.and_then(|digits| u8::from_str_radix(digits, 16).ok()) {
-            Some(code) if byte == b'%' => {
-                bytes.push(code);
-                rest = &after[2..];
-            }
-            Some(_) | None => {
-                bytes.push(byte);
-                rest = after;
-            }
-        }
-    }
-    String::from_utf8_lossy(&bytes).into_owned()
+    pairs.map(|(name, value)| (name.trim().to_owned(), decoded(value))).collect()
 }

@@ -1,15 +1,12 @@
 //! The text of a mail with its headers (RFC 5322).
 
-use std::{fmt::Write, time::SystemTime};
+use std::time::SystemTime;
 
-use data_encoding::BASE64;
+use data_encoding::BASE64_MIME;
 use gateway::mail::Mail;
 use lettre::Address;
 
 use crate::config::Sender;
-
-/// Characters in a line of base64.
-const BASE64_LINE: usize = 76;
 
 /// The mail as the mail server gets it. `id` is random.
 pub(super) fn compose(mail: &Mail, to: &Address, sender: &Sender, date: SystemTime, id: u128) -> String {
@@ -48,20 +45,15 @@ fn ascii_url(url: &str) -> Option<String> {
 
 /// ASCII stays readable; only a public URL can have other characters.
 fn encode(text: &str) -> (&'static str, String) {
-    if text.is_ascii() {
-        return ("7bit", text.replace('\n', "\r\n"));
-    }
-    let encoded = BASE64.encode(text.replace('\n', "\r\n").as_bytes());
-    let mut lines = String::with_capacity(encoded.len() + encoded.len() / 32);
-    for line in encoded.as_bytes().chunks(BASE64_LINE) {
-        let _ = write!(lines, "{}\r\n", String::from_utf8_lossy(line));
-    }
-    ("base64", lines)
+    let text = text.replace('\n', "\r\n");
+    if text.is_ascii() { ("7bit", text) } else { ("base64", BASE64_MIME.encode(text.as_bytes())) }
 }
 
 #[cfg(test)]
 mod tests {
     use std::time::{Duration, UNIX_EPOCH};
+
+    use data_encoding::BASE64;
 
     use super::*;
 

@@ -10,7 +10,6 @@ use hyper_util::{
     client::legacy::{Client as HttpClient, connect::HttpConnector},
     rt::TokioExecutor,
 };
-use rustls::{ClientConfig, RootCertStore};
 use serde::{
     Deserialize,
     de::{DeserializeOwned, IgnoredAny},
@@ -79,20 +78,8 @@ pub(super) struct Client {
 impl Client {
     pub(super) fn new(options: OpenSearchOptions) -> Result<Self, IndexError> {
         let invalid = |what: String| IndexError::Unavailable(what);
-        let mut roots = RootCertStore::empty();
-        roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);
-        if let Some(file) = &options.ca_file {
-            let named = |error: &dyn std::fmt::Display| invalid(format!("{}: {error}", file.display()));
-            for certificate in credentials::read_certificates(file).map_err(|error| named(&error.reason))? {
-                roots.add(certificate).map_err(|error| named(&error))?;
-            }
-        }
-        let provider = std::sync::Arc::new(rustls::crypto::ring::default_provider());
-        let tls = ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
-        let tls = tls
-            .map_err(|error| invalid(error.to_string()))?
-            .with_root_certificates(roots)
-            .with_no_client_auth();
+        let tls = credentials::client_config(options.ca_file.as_deref());
+        let tls = tls.map_err(|error| invalid(error.to_string()))?;
         let connector =
             HttpsConnectorBuilder::new().with_tls_config(tls).https_or_http().enable_http1().build();
         let authorization = options.credentials.as_ref().map(|(user, password)| {
