@@ -5,7 +5,7 @@
 use std::{convert::Infallible, hint::black_box, time::Duration};
 
 use bytes::Bytes;
-use criterion::{BatchSize, Criterion, Throughput, criterion_group, criterion_main};
+use criterion::{BatchSize, Bencher, Criterion, Throughput, criterion_group, criterion_main};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use image::{ExtendedColorType, ImageEncoder, RgbImage, codecs::jpeg::JpegEncoder};
 use rookery_files::{FileStorage, ProcessingOptions, S3Options, StorageOptions, UploadId, Variant};
@@ -95,16 +95,18 @@ fn files(criterion: &mut Criterion) {
             runtime.block_on(receive(&storage, upload, bytes));
             upload
         };
-        group.bench_function("finish 64 MiB", |bencher| {
+        let finish = |bencher: &mut Bencher<'_>, bytes: &Bytes, is_picture: bool| {
             bencher.iter_batched(
-                || received(&bytes),
+                || received(bytes),
                 |upload| {
-                    runtime.block_on(storage.finish(upload, LENGTH as u64)).unwrap();
+                    let finished = runtime.block_on(storage.finish(upload, bytes.len() as u64)).unwrap();
+                    assert_eq!(finished.picture.is_some(), is_picture);
                     runtime.block_on(discard(&storage, upload));
                 },
                 BatchSize::PerIteration,
             );
-        });
+        };
+        group.bench_function("finish 64 MiB", |bencher| finish(bencher, &bytes, false));
 
         let upload = received(&bytes);
         let content = runtime.block_on(storage.finish(upload, LENGTH as u64)).unwrap().content;
@@ -120,17 +122,7 @@ fn files(criterion: &mut Criterion) {
         });
 
         group.throughput(Throughput::Elements(12_000_000));
-        group.bench_function("finish a photo of 12 megapixels", |bencher| {
-            bencher.iter_batched(
-                || received(&photo),
-                |upload| {
-                    let finished = runtime.block_on(storage.finish(upload, photo.len() as u64)).unwrap();
-                    assert!(finished.picture.is_some());
-                    runtime.block_on(discard(&storage, upload));
-                },
-                BatchSize::PerIteration,
-            );
-        });
+        group.bench_function("finish a photo of 12 megapixels", |bencher| finish(bencher, &photo, true));
         group.finish();
     }
 }

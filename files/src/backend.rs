@@ -2,19 +2,18 @@
 //! bucket.
 
 use std::{
+    fmt::Debug,
     hash::{BuildHasher, Hasher, RandomState},
     ops::Range,
+    sync::Arc,
     time::SystemTime,
 };
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::{TryStreamExt, stream::BoxStream};
 
-use crate::{
-    FileError, StorageOptions,
-    folder::{Folder, FolderDraft},
-    s3::{Bucket, S3Draft, S3Part},
-};
+use crate::FileError;
 
 /// Bytes after which a part of an upload is stored and the next begins. If a server is killed, a client repeats at most so many.
 /// S3 accepts no smaller parts of a file, except the last one.
@@ -40,34 +39,36 @@ pub(crate) struct Opened {
     pub(crate) bytes: BoxStream<'static, Result<Bytes, FileError>>,
 }
 
-#[derive(Debug, Clone)]
-pub(crate) enum Backend {
-    Folder(Folder),
-    S3(Bucket),
-}
+/// The storage that is in use.
+pub(crate) type Backend = Arc<dyn ObjectStorage>;
 
 /// A piece of an upload that is being written. It gets its name at the end, when its length is known.
-pub(crate) enum PartDraft {
-    Folder { draft: FolderDraft, length: usize },
-    S3(S3Part),
+#[async_trait]
+pub(crate) trait PartDraft: Send {
+    /// Makes room for at most [`PIECE_BYTES`] more. False if the part must be saved first.
+    fn reserve(&mut self, bytes: usize) -> bool;
+
+    /// Writes what there is room for.
+    async fn write(&mut self, bytes: Bytes) -> Result<(), FileError>;
+
+    /// Makes the part durable, and replaces one with the same name.
+    async fn save(self: Box<Self>, name: &str) -> Result<(), FileError>;
 }
 
 /// A file that is being written. It appears under its name when it is complete, or not at all.
-pub(crate) enum Draft {
-    Folder { draft: FolderDraft, name: String },
-    S3(S3Draft),
+#[async_trait]
+pub(crate) trait Draft: Send {
+    async fn write(&mut self, bytes: Bytes) -> Result<(), FileError>;
+
+    /// Makes the file durable, and replaces one with the same name.
+    async fn save(self: Box<Self>) -> Result<(), FileError>;
 }
 
-impl Backend {
-    pub(crate) async fn open(options: StorageOptions) -> Result<Self, FileError> {
-        match options {
-            StorageOptions::Folder(folder) => Folder::open(folder).await.map(Self::Folder),
-            StorageOptions::S3(options) => Bucket::open(&options).map(Self::S3),
-        }
-    }
-
+/// Files with names, in folders.
+#[async_trait]
+pub(crate) trait ObjectStorage: Debug + Send + Sync {
     /// Checks that the storage can write, read and delete.
-    pub(crate) async fn check(&self) -> Result<(), FileError> {
+    async fn check(&self) -> Result<(), FileError> {
         const TEXT: &[u8] = b"Written when a server starts.";
         // Several servers may start at the same time, so each uses another name.
         let random = RandomState::new().build_hasher().finish();
@@ -81,138 +82,33 @@ impl Backend {
     }
 
     /// Whether a deletion has left an old version behind.
-    pub(crate) fn keeps_deleted_files(&self) -> bool {
-        match self {
-            Self::Folder(_) => false,
-            Self::S3(storage) => storage.keeps_deleted_files(),
-        }
-    }
+    fn keeps_deleted_files(&self) -> bool;
 
     /// Begins a piece of an upload.
-    pub(crate) async fn part(&self) -> Result<PartDraft, FileError> {
-        match self {
-            Self::Folder(storage) => Ok(PartDraft::Folder { draft: storage.draft().await?, length: 0 }),
-            Self::S3(storage) => storage.part().await.map(PartDraft::S3),
-        }
-    }
+    async fn part(&self) -> Result<Box<dyn PartDraft>, FileError>;
 
     /// Begins a file of `length` bytes.
-    pub(crate) async fn draft(&self, name: &str, length: u64) -> Result<Draft, FileError> {
-        match self {
-            Self::Folder(storage) => {
-                Ok(Draft::Folder { draft: storage.draft().await?, name: name.to_owned() })
-            }
-            Self::S3(storage) => storage.draft(name, length).await.map(Draft::S3),
-        }
-    }
+    async fn draft(&self, name: &str, length: u64) -> Result<Box<dyn Draft>, FileError>;
 
     /// Writes a file that is in memory, and replaces one with the same name.
-    pub(crate) async fn put(&self, name: &str, bytes: Bytes) -> Result<(), FileError> {
-        match self {
-            Self::Folder(storage) => {
-                let draft = storage.draft().await?;
-                draft.write(bytes).await?;
-                draft.save(name).await
-            }
-            Self::S3(storage) => storage.put(name, bytes.into()).await,
-        }
-    }
+    async fn put(&self, name: &str, bytes: Bytes) -> Result<(), FileError>;
 
     /// Removes what processes have left that were killed, if they began it before `before`.
-    pub(crate) async fn discard_drafts(&self, before: SystemTime) -> Result<(), FileError> {
-        match self {
-            Self::Folder(storage) => storage.discard_drafts(before).await,
-            Self::S3(storage) => storage.discard_drafts(before).await,
-        }
-    }
+    async fn discard_drafts(&self, before: SystemTime) -> Result<(), FileError>;
 
     /// The files directly in a folder, in any order. None if it does not exist.
-    pub(crate) async fn list(&self, folder: &str) -> Result<Vec<Object>, FileError> {
-        match self {
-            Self::Folder(storage) => storage.list(folder).await,
-            Self::S3(storage) => storage.list(folder).await,
-        }
-    }
+    async fn list(&self, folder: &str) -> Result<Vec<Object>, FileError>;
 
     /// The names of the folders in a folder, sorted.
-    pub(crate) async fn folders(&self, folder: &str) -> Result<Vec<String>, FileError> {
-        match self {
-            Self::Folder(storage) => storage.folders(folder).await,
-            Self::S3(storage) => storage.folders(folder).await,
-        }
-    }
+    async fn folders(&self, folder: &str) -> Result<Vec<String>, FileError>;
 
-    pub(crate) async fn read(&self, name: &str, range: Option<Range<u64>>) -> Result<Opened, FileError> {
-        match self {
-            Self::Folder(storage) => storage.read(name, range).await,
-            Self::S3(storage) => storage.read(name, range).await,
-        }
-    }
+    async fn read(&self, name: &str, range: Option<Range<u64>>) -> Result<Opened, FileError>;
 
     /// Removes a file, and does nothing if there is none.
-    pub(crate) async fn delete(&self, name: &str) -> Result<(), FileError> {
-        match self {
-            Self::Folder(storage) => storage.delete(name).await,
-            Self::S3(storage) => storage.delete(name).await,
-        }
-    }
+    async fn delete(&self, name: &str) -> Result<(), FileError>;
 
     /// Removes a folder with its files, and does nothing if there is none.
-    pub(crate) async fn delete_folder(&self, folder: &str) -> Result<(), FileError> {
-        match self {
-            Self::Folder(storage) => storage.delete_folder(folder).await,
-            Self::S3(storage) => storage.delete_folder(folder).await,
-        }
-    }
-}
-
-impl PartDraft {
-    /// Makes room for at most [`PIECE_BYTES`] more. False if the part must be saved first.
-    pub(crate) fn reserve(&mut self, bytes: usize) -> bool {
-        match self {
-            Self::Folder { length, .. } => *length + bytes <= PART_BYTES,
-            Self::S3(part) => part.reserve(bytes),
-        }
-    }
-
-    /// Writes what there is room for.
-    pub(crate) async fn write(&mut self, bytes: Bytes) -> Result<(), FileError> {
-        match self {
-            Self::Folder { draft, length } => {
-                *length += bytes.len();
-                draft.write(bytes).await
-            }
-            Self::S3(part) => {
-                part.write(&bytes);
-                Ok(())
-            }
-        }
-    }
-
-    /// Makes the part durable, and replaces one with the same name.
-    pub(crate) async fn save(self, name: &str) -> Result<(), FileError> {
-        match self {
-            Self::Folder { draft, .. } => draft.save(name).await,
-            Self::S3(part) => part.save(name).await,
-        }
-    }
-}
-
-impl Draft {
-    pub(crate) async fn write(&mut self, bytes: Bytes) -> Result<(), FileError> {
-        match self {
-            Self::Folder { draft, .. } => draft.write(bytes).await,
-            Self::S3(draft) => draft.write(bytes).await,
-        }
-    }
-
-    /// Makes the file durable, and replaces one with the same name.
-    pub(crate) async fn save(self) -> Result<(), FileError> {
-        match self {
-            Self::Folder { draft, name } => draft.save(&name).await,
-            Self::S3(draft) => draft.save().await,
-        }
-    }
+    async fn delete_folder(&self, folder: &str) -> Result<(), FileError>;
 }
 
 /// The part of `range` that a file of `size` bytes has.

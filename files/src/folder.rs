@@ -14,13 +14,14 @@ use std::{
     time::SystemTime,
 };
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use tokio::{sync::Semaphore, task::spawn_blocking};
 
 use crate::{
     FileError,
-    backend::{Object, Opened, clip},
+    backend::{Draft, Object, ObjectStorage, Opened, PART_BYTES, PartDraft, clip},
 };
 
 const PRIVATE_FILE: u32 = 0o600;
@@ -43,12 +44,19 @@ pub(crate) struct Folder {
     writes: Arc<Semaphore>,
 }
 
-/// A file that is being written. Removed if it is dropped before [`save`](Self::save).
+/// A file that is being written. Removed if it is dropped before it is saved.
 #[derive(Debug)]
-pub(crate) struct FolderDraft {
+struct FolderDraft {
     folder: Folder,
     temporary: Temporary,
     file: Arc<File>,
+    length: usize,
+}
+
+/// A draft whose name is known from the beginning.
+struct NamedDraft {
+    draft: FolderDraft,
+    name: String,
 }
 
 /// The temporary name of a file, until it is renamed. After that, another file may have the name.
@@ -86,7 +94,7 @@ impl Folder {
     }
 
     /// Begins a file that nobody sees until it is saved.
-    pub(crate) async fn draft(&self) -> Result<FolderDraft, FileError> {
+    async fn begin(&self) -> Result<FolderDraft, FileError> {
         let folder = self.clone();
         blocking(move || {
             let temporary = folder.root.join(TEMPORARY);
@@ -96,7 +104,7 @@ impl Folder {
                 match OpenOptions::new().write(true).create_new(true).mode(PRIVATE_FILE).open(&path) {
                     Ok(file) => {
                         let file = Arc::new(file);
-                        return Ok(FolderDraft { folder, temporary: Temporary(Some(path)), file });
+                        return Ok(FolderDraft { folder, temporary: Temporary(Some(path)), file, length: 0 });
                     }
                     // Left by a process that was killed.
                     Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {}
@@ -107,8 +115,39 @@ impl Folder {
         .await
     }
 
+    /// Runs `remove` for a path that may not exist.
+    async fn remove(&self, name: &str, remove: fn(&Path) -> io::Result<()>) -> Result<(), FileError> {
+        let path = self.root.join(name);
+        blocking(move || match remove(&path) {
+            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed("remove", &path)(error)),
+            Ok(()) | Err(_) => Ok(()),
+        })
+        .await
+    }
+}
+
+#[async_trait]
+impl ObjectStorage for Folder {
+    fn keeps_deleted_files(&self) -> bool {
+        false
+    }
+
+    async fn part(&self) -> Result<Box<dyn PartDraft>, FileError> {
+        Ok(Box::new(self.begin().await?))
+    }
+
+    async fn draft(&self, name: &str, _length: u64) -> Result<Box<dyn Draft>, FileError> {
+        Ok(Box::new(NamedDraft { draft: self.begin().await?, name: name.to_owned() }))
+    }
+
+    async fn put(&self, name: &str, bytes: Bytes) -> Result<(), FileError> {
+        let mut draft = self.part().await?;
+        draft.write(bytes).await?;
+        draft.save(name).await
+    }
+
     /// Removes what processes have left that were killed, if nothing was written to it since `before`.
-    pub(crate) async fn discard_drafts(&self, before: SystemTime) -> Result<(), FileError> {
+    async fn discard_drafts(&self, before: SystemTime) -> Result<(), FileError> {
         for file in self.list(TEMPORARY).await? {
             if file.modified < before {
                 self.delete(&format!("{TEMPORARY}/{}", file.name)).await?;
@@ -117,19 +156,17 @@ impl Folder {
         Ok(())
     }
 
-    /// The files directly in a folder, in any order. None if it does not exist.
-    pub(crate) async fn list(&self, folder: &str) -> Result<Vec<Object>, FileError> {
+    async fn list(&self, folder: &str) -> Result<Vec<Object>, FileError> {
         let path = self.root.join(folder);
         blocking(move || files_in(&path).map_err(failed("list", &path))).await
     }
 
-    /// The names of the folders in a folder, sorted.
-    pub(crate) async fn folders(&self, folder: &str) -> Result<Vec<String>, FileError> {
+    async fn folders(&self, folder: &str) -> Result<Vec<String>, FileError> {
         let path = self.root.join(folder);
         blocking(move || folders_in(&path).map_err(failed("list", &path))).await
     }
 
-    pub(crate) async fn read(&self, name: &str, range: Option<Range<u64>>) -> Result<Opened, FileError> {
+    async fn read(&self, name: &str, range: Option<Range<u64>>) -> Result<Opened, FileError> {
         let path = self.root.join(name);
         let (file, size, range) = blocking(move || {
             let mut file = File::open(&path).map_err(failed("read", &path))?;
@@ -155,29 +192,34 @@ impl Folder {
         Ok(Opened { size, range, bytes: bytes.boxed() })
     }
 
-    /// Removes a file, and does nothing if there is none.
-    pub(crate) async fn delete(&self, name: &str) -> Result<(), FileError> {
-        let path = self.root.join(name);
-        blocking(move || match fs::remove_file(&path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed("remove", &path)(error)),
-            Ok(()) | Err(_) => Ok(()),
-        })
-        .await
+    async fn delete(&self, name: &str) -> Result<(), FileError> {
+        self.remove(name, |path| fs::remove_file(path)).await
     }
 
-    /// Removes a folder with its files.
-    pub(crate) async fn delete_folder(&self, folder: &str) -> Result<(), FileError> {
-        let path = self.root.join(folder);
-        blocking(move || match fs::remove_dir_all(&path) {
-            Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed("remove", &path)(error)),
-            Ok(()) | Err(_) => Ok(()),
-        })
-        .await
+    async fn delete_folder(&self, folder: &str) -> Result<(), FileError> {
+        self.remove(folder, |path| fs::remove_dir_all(path)).await
     }
 }
 
-impl FolderDraft {
-    pub(crate) async fn write(&self, bytes: Bytes) -> Result<(), FileError> {
+#[async_trait]
+impl Draft for NamedDraft {
+    async fn write(&mut self, bytes: Bytes) -> Result<(), FileError> {
+        self.draft.write(bytes).await
+    }
+
+    async fn save(self: Box<Self>) -> Result<(), FileError> {
+        Box::new(self.draft).save(&self.name).await
+    }
+}
+
+#[async_trait]
+impl PartDraft for FolderDraft {
+    fn reserve(&mut self, bytes: usize) -> bool {
+        self.length + bytes <= PART_BYTES
+    }
+
+    async fn write(&mut self, bytes: Bytes) -> Result<(), FileError> {
+        self.length += bytes.len();
         let file = Arc::clone(&self.file);
         let turn = Arc::clone(&self.folder.writes).acquire_owned().await;
         blocking(move || {
@@ -187,8 +229,7 @@ impl FolderDraft {
         .await
     }
 
-    /// Makes the file durable under its name, and replaces one that has it.
-    pub(crate) async fn save(self, name: &str) -> Result<(), FileError> {
+    async fn save(self: Box<Self>, name: &str) -> Result<(), FileError> {
         let path = self.folder.root.join(name);
         let turn = Arc::clone(&self.folder.syncs).acquire_owned().await;
         blocking(move || {
@@ -210,10 +251,9 @@ impl FolderDraft {
 async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, FileError> + Send + 'static,
 ) -> Result<T, FileError> {
-    match spawn_blocking(work).await {
-        Ok(result) => result,
-        Err(error) => Err(FileError::Unavailable(format!("the server stops: {error}"))),
-    }
+    spawn_blocking(work)
+        .await
+        .map_err(|error| FileError::Unavailable(format!("the server stops: {error}")))?
 }
 
 fn create_folder(folder: &Path) -> io::Result<()> {

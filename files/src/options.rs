@@ -1,11 +1,9 @@
 //! Settings. The program that uses this crate reads them from its configuration.
 
-use std::{fmt, path::PathBuf};
-
-use crate::{s3, scanner};
+use std::path::PathBuf;
 
 /// Where the files are.
-#[derive(Debug, Clone)]
+#[derive(Clone)]
 pub enum StorageOptions {
     /// In a folder, for a single server. It is created if it does not exist.
     Folder(PathBuf),
@@ -13,14 +11,7 @@ pub enum StorageOptions {
     S3(S3Options),
 }
 
-impl StorageOptions {
-    /// Bytes of the largest file that this storage can keep, if it has a limit.
-    pub fn max_file_bytes(&self) -> Option<u64> {
-        matches!(self, Self::S3(_)).then_some(s3::MAX_FILE_BYTES)
-    }
-}
-
-/// Access to a bucket.
+/// Access to a bucket. It has no `Debug`, which would show the secret key.
 #[derive(Clone)]
 pub struct S3Options {
     /// URL of the service, such as `https://s3.eu-central-1.amazonaws.com`.
@@ -43,21 +34,6 @@ pub struct S3Options {
     pub ca_file: Option<PathBuf>,
 }
 
-impl fmt::Debug for S3Options {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.debug_struct("S3Options")
-            .field("endpoint", &self.endpoint)
-            .field("region", &self.region)
-            .field("bucket", &self.bucket)
-            .field("prefix", &self.prefix)
-            .field("access_key", &self.access_key)
-            .field("path_style", &self.path_style)
-            .field("allow_http", &self.allow_http)
-            .field("ca_file", &self.ca_file)
-            .finish_non_exhaustive()
-    }
-}
-
 /// What happens to a file when it is complete.
 #[derive(Debug, Clone)]
 pub struct ProcessingOptions {
@@ -67,13 +43,6 @@ pub struct ProcessingOptions {
     pub threads: usize,
     /// The virus scanner that every file must pass.
     pub scanner: Option<ScannerAddress>,
-}
-
-impl ProcessingOptions {
-    /// Bytes of the largest file that the virus scanner can read, if there is one.
-    pub fn max_file_bytes(&self) -> Option<u64> {
-        self.scanner.is_some().then_some(scanner::MAX_FILE_BYTES)
-    }
 }
 
 impl Default for ProcessingOptions {

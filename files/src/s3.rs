@@ -6,6 +6,7 @@ mod memory;
 
 use std::{net::IpAddr, ops::Range, sync::Arc, time::Duration, time::SystemTime};
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use futures_util::{StreamExt, TryStreamExt, stream, stream::BoxStream};
 use http::{Uri, uri::Scheme};
@@ -17,15 +18,18 @@ use object_store::{
 };
 use tokio::time::sleep;
 
-pub(crate) use self::draft::{S3Draft, S3Part};
-use self::{client::BucketClient, memory::PartMemory};
+use self::{
+    client::BucketClient,
+    draft::{S3Draft, S3Part},
+    memory::PartMemory,
+};
 use crate::{
-    FileError, S3Options,
-    backend::{Object, Opened, PART_BYTES},
+    FileError, S3Options, StorageOptions,
+    backend::{Draft, Object, ObjectStorage, Opened, PART_BYTES, PartDraft},
 };
 
 /// S3 takes 10,000 parts of a file: 48.8 GiB.
-pub(crate) const MAX_FILE_BYTES: u64 = 10_000 * PART_BYTES as u64;
+const MAX_FILE_BYTES: u64 = 10_000 * PART_BYTES as u64;
 /// Records of multipart uploads that are not complete.
 const TEMPORARY: &str = "temporary";
 /// How often a request is repeated, within [`RETRY_TIMEOUT`].
@@ -34,6 +38,13 @@ const RETRIES: usize = 10;
 const RETRY_TIMEOUT: Duration = Duration::from_secs(20);
 /// First and longest pause before a request is repeated.
 const PAUSES: [Duration; 2] = [Duration::from_millis(100), Duration::from_secs(3)];
+
+impl StorageOptions {
+    /// Bytes of the largest file that this storage can keep, if it has a limit.
+    pub fn max_file_bytes(&self) -> Option<u64> {
+        matches!(self, Self::S3(_)).then_some(MAX_FILE_BYTES)
+    }
+}
 
 /// The bucket that has all files.
 #[derive(Debug, Clone)]
@@ -76,33 +87,38 @@ impl Bucket {
         Ok(Self { store: Arc::new(store), client: Arc::new(client), prefix, memory: PartMemory::new() })
     }
 
-    pub(crate) fn keeps_deleted_files(&self) -> bool {
-        self.client.has_seen_versioning()
-    }
-
-    /// Begins a file of one part that gets its name at the end.
-    pub(crate) async fn part(&self) -> Result<S3Part, FileError> {
-        Ok(S3Part { bucket: self.clone(), buffer: self.memory.growing().await? })
-    }
-
-    /// Begins a file of `length` bytes.
-    pub(crate) async fn draft(&self, name: &str, length: u64) -> Result<S3Draft, FileError> {
-        if length > MAX_FILE_BYTES {
-            return Err(FileError::TooLargeToStore { most: MAX_FILE_BYTES });
-        }
-        Ok(S3Draft::new(self.clone(), self.path(name), length, self.memory.whole().await?))
-    }
-
-    pub(crate) async fn put(&self, name: &str, payload: PutPayload) -> Result<(), FileError> {
-        self.put_path(&self.path(name), payload).await
+    fn path(&self, name: &str) -> Path {
+        self.prefix.parts().chain(Path::from(name).parts()).collect()
     }
 
     async fn put_path(&self, path: &Path, payload: PutPayload) -> Result<(), FileError> {
         self.store.put(path, payload).await.map(drop).map_err(failed)
     }
+}
+
+#[async_trait]
+impl ObjectStorage for Bucket {
+    fn keeps_deleted_files(&self) -> bool {
+        self.client.has_seen_versioning()
+    }
+
+    async fn part(&self) -> Result<Box<dyn PartDraft>, FileError> {
+        Ok(Box::new(S3Part { bucket: self.clone(), buffer: self.memory.growing().await? }))
+    }
+
+    async fn draft(&self, name: &str, length: u64) -> Result<Box<dyn Draft>, FileError> {
+        if length > MAX_FILE_BYTES {
+            return Err(FileError::TooLargeToStore { most: MAX_FILE_BYTES });
+        }
+        Ok(Box::new(S3Draft::new(self.clone(), self.path(name), length, self.memory.whole().await?)))
+    }
+
+    async fn put(&self, name: &str, bytes: Bytes) -> Result<(), FileError> {
+        self.put_path(&self.path(name), bytes.into()).await
+    }
 
     /// Aborts multipart uploads that were not completed, if they were begun before `before`.
-    pub(crate) async fn discard_drafts(&self, before: SystemTime) -> Result<(), FileError> {
+    async fn discard_drafts(&self, before: SystemTime) -> Result<(), FileError> {
         for record in self.list(TEMPORARY).await? {
             if record.modified >= before {
                 continue;
@@ -121,7 +137,7 @@ impl Bucket {
         Ok(())
     }
 
-    pub(crate) async fn list(&self, folder: &str) -> Result<Vec<Object>, FileError> {
+    async fn list(&self, folder: &str) -> Result<Vec<Object>, FileError> {
         let listed = self.store.list_with_delimiter(Some(&self.path(folder))).await.map_err(failed)?;
         let objects = listed.objects.into_iter();
         Ok(objects
@@ -133,7 +149,7 @@ impl Bucket {
             .collect())
     }
 
-    pub(crate) async fn folders(&self, folder: &str) -> Result<Vec<String>, FileError> {
+    async fn folders(&self, folder: &str) -> Result<Vec<String>, FileError> {
         let listed = self.store.list_with_delimiter(Some(&self.path(folder))).await.map_err(failed)?;
         let mut folders: Vec<String> =
             listed.common_prefixes.iter().filter_map(|path| path.filename().map(str::to_owned)).collect();
@@ -141,7 +157,7 @@ impl Bucket {
         Ok(folders)
     }
 
-    pub(crate) async fn read(&self, name: &str, range: Option<Range<u64>>) -> Result<Opened, FileError> {
+    async fn read(&self, name: &str, range: Option<Range<u64>>) -> Result<Opened, FileError> {
         let path = self.path(name);
         if range.as_ref().is_some_and(Range::is_empty) {
             let size = self.store.head(&path).await.map_err(read_failed)?.size;
@@ -174,22 +190,18 @@ impl Bucket {
         Ok(Opened { size, range, bytes: bytes.boxed() })
     }
 
-    pub(crate) async fn delete(&self, name: &str) -> Result<(), FileError> {
+    async fn delete(&self, name: &str) -> Result<(), FileError> {
         match self.store.delete(&self.path(name)).await {
             Ok(()) | Err(object_store::Error::NotFound { .. }) => Ok(()),
             Err(error) => Err(failed(error)),
         }
     }
 
-    pub(crate) async fn delete_folder(&self, folder: &str) -> Result<(), FileError> {
+    async fn delete_folder(&self, folder: &str) -> Result<(), FileError> {
         for object in self.list(folder).await? {
             self.delete(&format!("{folder}/{}", object.name)).await?;
         }
         Ok(())
-    }
-
-    fn path(&self, name: &str) -> Path {
-        self.prefix.parts().chain(Path::from(name).parts()).collect()
     }
 }
 

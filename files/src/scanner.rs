@@ -8,7 +8,7 @@ use tokio::{
     time::timeout,
 };
 
-use crate::{FileError, ScannerAddress};
+use crate::{FileError, ProcessingOptions, ScannerAddress};
 
 /// Time limit of a new connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -19,7 +19,7 @@ const VERDICT_TIMEOUT: Duration = Duration::from_secs(150);
 /// Longest answer. It has the name of what was found.
 const MAX_ANSWER_BYTES: u64 = 4 * 1024;
 /// ClamAV skips files of 2 GiB and more whatever its settings are, and some versions then answer `OK`.
-pub(crate) const MAX_FILE_BYTES: u64 = 2_047 * 1024 * 1024;
+const MAX_FILE_BYTES: u64 = 2_047 * 1024 * 1024;
 /// With `AlertExceedsMax yes`, it "finds" this, and the name of a limit, in a file that it has not read to the end. Without that setting it
 /// answers `OK`.
 const LIMIT_EXCEEDED: &str = "Heuristics.Limits.Exceeded";
@@ -111,4 +111,11 @@ async fn within<T>(limit: Duration, work: impl Future<Output = io::Result<T>>) -
 
 fn unavailable(reason: &str) -> FileError {
     FileError::Unavailable(format!("the virus scanner: {reason}"))
+}
+
+impl ProcessingOptions {
+    /// Bytes of the largest file that the virus scanner can read, if there is one.
+    pub fn max_file_bytes(&self) -> Option<u64> {
+        self.scanner.is_some().then_some(MAX_FILE_BYTES)
+    }
 }

@@ -11,7 +11,9 @@ use crate::{
     backend::Backend,
     contents,
     finish::Finisher,
+    folder::Folder,
     kind, metadata,
+    s3::Bucket,
     uploads::{self, Receiver, parts},
 };
 
@@ -52,7 +54,10 @@ impl FileStorage {
     /// # Errors
     /// [`FileError::Settings`] if the settings can't work; otherwise the storage can't be used now.
     pub async fn open(storage: StorageOptions, processing: ProcessingOptions) -> Result<Self, FileError> {
-        let backend = Backend::open(storage).await?;
+        let backend: Backend = match storage {
+            StorageOptions::Folder(folder) => Arc::new(Folder::open(folder).await?),
+            StorageOptions::S3(options) => Arc::new(Bucket::open(&options)?),
+        };
         backend.check().await.map_err(FileError::missing_is_temporary)?;
         let tasks = TaskTracker::new();
         let finisher = Finisher::new(backend.clone(), processing, tasks.clone())?;
@@ -64,7 +69,7 @@ impl FileStorage {
     /// # Errors
     /// [`FileError::Settings`].
     pub fn check_s3(options: &crate::S3Options) -> Result<(), FileError> {
-        crate::s3::Bucket::open(options).map(drop)
+        Bucket::open(options).map(drop)
     }
 
     /// Whether the storage is a bucket with versioning, in which deleted files stay until a lifecycle rule removes them.
@@ -104,10 +109,8 @@ impl FileStorage {
         }
         let Inner { backend, tasks, stop, .. } = &*self.0;
         let receiver = Receiver { backend: backend.clone(), upload, offset, length, stop: stop.clone() };
-        match tasks.spawn(receiver.run(bytes)).await {
-            Ok(result) => result,
-            Err(error) => Err(FileError::Unavailable(format!("an upload was interrupted: {error}"))),
-        }
+        let received = tasks.spawn(receiver.run(bytes)).await;
+        received.map_err(|error| FileError::Unavailable(format!("an upload was interrupted: {error}")))?
     }
 
     /// Makes a file of a complete upload. May be repeated, on other servers too, until the upload is discarded.

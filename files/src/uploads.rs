@@ -70,9 +70,9 @@ impl Source {
         range: Range<u64>,
     ) -> impl Stream<Item = Result<Bytes, FileError>> + Send + use<> {
         let source = self.clone();
-        let mut pieces = (0..self.pieces.len()).map(move |index| source.part(index, &range));
+        let parts = (0..self.pieces.len()).filter_map(move |index| source.part(index, &range));
         let source = self.clone();
-        stream::iter(std::iter::from_fn(move || pieces.find_map(|piece| piece)))
+        stream::iter(parts)
             .then(move |(part, range)| {
                 let source = source.clone();
                 async move {
@@ -118,7 +118,7 @@ pub(crate) struct Receiver {
 
 struct OpenPart {
     offset: u64,
-    draft: PartDraft,
+    draft: Box<dyn PartDraft>,
 }
 
 impl Receiver {

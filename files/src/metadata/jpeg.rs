@@ -61,14 +61,10 @@ pub(super) fn clean(bytes: &[u8]) -> Result<Cleaned, Broken> {
                     _ => {}
                 }
             }
-            marker @ (0x02..=0xbf | SOI) => return Err(invalid(marker)),
+            0x02..=0xbf | SOI => return Err(Broken),
             marker => copy(&mut output, marker, segment(&mut input)?),
         }
     }
-}
-
-const fn invalid(_marker: u8) -> Broken {
-    Broken
 }
 
 /// The next marker, before which there may be any number of bytes `ff`.

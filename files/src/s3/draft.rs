@@ -1,5 +1,6 @@
 //! Files on their way into the bucket.
 
+use async_trait::async_trait;
 use bytes::Bytes;
 use object_store::{
     MultipartId, ObjectStoreExt, PutPayload,
@@ -8,33 +9,36 @@ use object_store::{
 };
 
 use super::{Bucket, failed, memory::PartBuffer, multipart_record};
-use crate::{FileError, backend::PART_BYTES};
+use crate::{
+    FileError,
+    backend::{Draft, ObjectStorage, PART_BYTES, PartDraft},
+};
 
 /// A file that fits into memory, and gets its name at the end.
-pub(crate) struct S3Part {
+pub(super) struct S3Part {
     pub(super) bucket: Bucket,
     pub(super) buffer: PartBuffer,
 }
 
-impl S3Part {
-    /// Makes room for so many more bytes. False if the part must be saved first.
-    pub(crate) fn reserve(&mut self, bytes: usize) -> bool {
+#[async_trait]
+impl PartDraft for S3Part {
+    fn reserve(&mut self, bytes: usize) -> bool {
         self.buffer.reserve(bytes)
     }
 
-    pub(crate) fn write(&mut self, bytes: &Bytes) {
-        self.buffer.push(bytes);
+    async fn write(&mut self, bytes: Bytes) -> Result<(), FileError> {
+        self.buffer.push(&bytes);
+        Ok(())
     }
 
-    pub(crate) async fn save(mut self, name: &str) -> Result<(), FileError> {
-        let payload = self.buffer.take();
-        self.bucket.put(name, payload).await
+    async fn save(mut self: Box<Self>, name: &str) -> Result<(), FileError> {
+        self.bucket.put_path(&self.bucket.path(name), self.buffer.take()).await
     }
 }
 
 /// A file of any length. If it has more than one part, it is a multipart upload, which the bucket keeps until it is completed or
 /// aborted. So a record of it is written first.
-pub(crate) struct S3Draft {
+pub(super) struct S3Draft {
     bucket: Bucket,
     name: Path,
     /// Bytes of the whole file.
@@ -54,7 +58,31 @@ impl S3Draft {
         Self { bucket, name, length, buffer, multipart: None }
     }
 
-    pub(crate) async fn write(&mut self, mut bytes: Bytes) -> Result<(), FileError> {
+    async fn write_part(&mut self) -> Result<(), FileError> {
+        let payload: PutPayload = self.buffer.take();
+        let multipart = match &mut self.multipart {
+            Some(multipart) => multipart,
+            None => {
+                let begun = self.begin().await?;
+                self.multipart.insert(begun)
+            }
+        };
+        let part = self.bucket.store.put_part(&self.name, &multipart.id, multipart.parts.len(), payload);
+        multipart.parts.push(part.await.map_err(failed)?);
+        Ok(())
+    }
+
+    async fn begin(&self) -> Result<Multipart, FileError> {
+        let id = self.bucket.store.create_multipart(&self.name).await.map_err(failed)?;
+        let record = multipart_record(&id);
+        self.bucket.put(&record, format!("{}\n{id}", self.name).into()).await?;
+        Ok(Multipart { id, parts: Vec::new(), record })
+    }
+}
+
+#[async_trait]
+impl Draft for S3Draft {
+    async fn write(&mut self, mut bytes: Bytes) -> Result<(), FileError> {
         while !bytes.is_empty() {
             // Before the buffer is full, it is not known whether this part is the last one.
             if self.buffer.len() == PART_BYTES {
@@ -67,7 +95,7 @@ impl S3Draft {
     }
 
     /// Completes the file, which is invisible until then.
-    pub(crate) async fn save(mut self) -> Result<(), FileError> {
+    async fn save(mut self: Box<Self>) -> Result<(), FileError> {
         if self.multipart.is_none() {
             let payload = self.buffer.take();
             return self.bucket.put_path(&self.name, payload).await;
@@ -84,30 +112,5 @@ impl S3Draft {
             Err(error) => return Err(failed(error)),
         }
         self.bucket.delete(&multipart.record).await
-    }
-
-    async fn write_part(&mut self) -> Result<(), FileError> {
-        let payload: PutPayload = self.buffer.take();
-        if self.multipart.is_none() {
-            self.multipart = Some(self.begin().await?);
-        }
-        if let Some(multipart) = &mut self.multipart {
-            let number = multipart.parts.len();
-            let part = self
-                .bucket
-                .store
-                .put_part(&self.name, &multipart.id, number, payload)
-                .await
-                .map_err(failed)?;
-            multipart.parts.push(part);
-        }
-        Ok(())
-    }
-
-    async fn begin(&self) -> Result<Multipart, FileError> {
-        let id = self.bucket.store.create_multipart(&self.name).await.map_err(failed)?;
-        let record = multipart_record(&id);
-        self.bucket.put(&record, format!("{}\n{id}", self.name).into()).await?;
-        Ok(Multipart { id, parts: Vec::new(), record })
     }
 }
