@@ -52,11 +52,13 @@ pub enum Ending {
 #[derive(Debug)]
 pub(crate) struct EventSender(Option<broadcast::Sender<Event>>);
 
-impl EventSender {
-    pub(crate) fn new() -> Self {
+impl Default for EventSender {
+    fn default() -> Self {
         Self(Some(broadcast::Sender::new(BEHIND)))
     }
+}
 
+impl EventSender {
     /// Sends the event that `event` makes, if anybody reads.
     pub(crate) fn send(&self, event: impl FnOnce() -> Event) {
         if let Some(events) = self.0.as_ref().filter(|events| events.receiver_count() > 0) {
@@ -107,7 +109,7 @@ mod tests {
 
     #[tokio::test]
     async fn a_slow_reader_learns_how_much_it_has_missed() {
-        let mut sender = EventSender::new();
+        let mut sender = EventSender::default();
         let mut events = sender.subscribe();
         for _ in 0..BEHIND + 3 {
             sender.send(|| Event::Disconnected);

@@ -37,11 +37,6 @@ pub(crate) struct Unsettled {
 }
 
 impl Unsettled {
-    pub(crate) fn add(&mut self, message: PendingMessage) {
-        self.messages.insert(message.message, message);
-        self.is_unsaved = true;
-    }
-
     pub(crate) fn settle(&mut self, message: usize, outcome: Outcome) {
         self.is_unsaved = true;
         match outcome {

@@ -13,7 +13,7 @@ use protocol::{
 };
 
 /// The record of one client.
-#[derive(Debug, Clone)]
+#[derive(Debug, Clone, Default)]
 pub struct Record {
     /// The user whose client it is.
     pub user: UserId,
@@ -31,21 +31,6 @@ pub struct Record {
     pub postponed: u64,
     /// Received `error` frames and close frames: code and message.
     pub told: Vec<(String, String)>,
-}
-
-impl Default for Record {
-    fn default() -> Self {
-        Self {
-            user: UserId::from_u128(0),
-            messages: Vec::new(),
-            acks: Vec::new(),
-            rooms: BTreeMap::new(),
-            connections: 0,
-            resends: 0,
-            postponed: 0,
-            told: Vec::new(),
-        }
-    }
 }
 
 /// A message that the application has queued.

@@ -19,8 +19,9 @@ use crate::{
     inbox::Inbox,
     observe::{Observed, Observer},
     pacer::{Pacer, RateKind},
-    pending::{PendingMessage, Unsettled},
-    record::{Fingerprint, Message, Outcome, Record, Seen},
+    pending::Unsettled,
+    queue_file::Content,
+    record::{Outcome, Record, Seen},
     send_queue::{SendQueue, Settled, Verdict},
 };
 
@@ -31,6 +32,7 @@ const TRACEPARENT_BYTES: usize = 256;
 const REQUESTS: usize = 64;
 
 /// Everything that one client knows.
+#[derive(Default)]
 pub(crate) struct ClientState {
     pub(crate) record: Record,
     user: UserId,
@@ -110,24 +112,7 @@ impl RoomState {
 impl ClientState {
     pub(crate) fn new(user: UserId, writer: WriterId) -> Self {
         let record = Record { user, ..Record::default() };
-        Self {
-            record,
-            user,
-            writer,
-            retired: 0,
-            rooms: BTreeMap::new(),
-            limits: Limits::default(),
-            pacer: Pacer::default(),
-            is_connected: false,
-            connect_error: None,
-            ending: None,
-            last_request: 0,
-            last_served: None,
-            requests: VecDeque::new(),
-            observer: None,
-            events: EventSender::new(),
-            unsettled: None,
-        }
+        Self { record, user, writer, ..Self::default() }
     }
 
     pub(crate) fn set_observer(&mut self, observer: Observer) {
@@ -196,33 +181,16 @@ impl ClientState {
     /// Queues a message; returns its index in the record. One that every server would refuse is refused here: it gets no
     /// number, and nothing waits for it.
     pub(crate) fn send(&mut self, room: RoomId, kind: Kind, target: Option<Seq>, body: Body) -> usize {
-        let message = self.record.messages.len();
-        let print = Fingerprint::of(self.user, &kind, target, &body);
-        let refusal = refusal_of(&kind, target, &body);
+        let outcome = refusal_of(&kind, target, &body).map_or(Outcome::Open, Outcome::Refused);
+        let (writer, content) = (self.room(room).sends.writer(), Content { kind, target, body });
+        // It gets its number when it is sent.
+        let message = self.remember(room, writer, 0, &content, outcome);
         if let Some(unsettled) = &mut self.unsettled {
-            unsettled.add(PendingMessage {
-                message,
-                room,
-                kind: kind.clone(),
-                target,
-                body: body.clone(),
-                outcome: refusal.map_or(Outcome::Open, Outcome::Refused),
-            });
+            unsettled.is_unsaved = true;
         }
-        let sends = &mut self.room(room).sends;
-        if refusal.is_none() {
-            sends.push(message, kind, target, body);
+        if outcome == Outcome::Open {
+            self.room(room).sends.push(message, content.kind, target, content.body);
         }
-        let writer = sends.writer();
-        self.record.messages.push(Message {
-            room,
-            writer,
-            n: 0,
-            print,
-            asked_at: None,
-            settled_at: None,
-            outcome: refusal.map_or(Outcome::Open, Outcome::Refused),
-        });
         message
     }
 

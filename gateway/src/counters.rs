@@ -15,7 +15,7 @@ pub const METHODS: [&str; 5] = ["GET", "POST", "PUT", "PATCH", "DELETE"];
 pub const STATUSES: [&str; 5] = ["1xx", "2xx", "3xx", "4xx", "5xx"];
 
 /// Counts since the gateway started.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct Counters {
     /// The clock of the sessions, to measure acknowledgements with.
     pub(crate) uptime: Uptime,
@@ -54,33 +54,6 @@ pub struct Counters {
     /// Time from an HTTP request to the headers of the response, without WebSockets.
     pub request_times: Histogram,
     requests: [[Counter; STATUSES.len()]; METHODS.len() + 1],
-}
-
-impl Default for Counters {
-    fn default() -> Self {
-        Self {
-            uptime: Uptime::start(),
-            connections: Gauge::default(),
-            sessions: Gauge::default(),
-            sockets: Counter::default(),
-            turned_away: Counter::default(),
-            upgrades_refused: Counter::default(),
-            frames_in: Counter::default(),
-            bytes_in: Counter::default(),
-            frames_out: Counter::default(),
-            bytes_out: Counter::default(),
-            slow_drops: Counter::default(),
-            catch_ups: Counter::default(),
-            catch_up_pages: Counter::default(),
-            sends: Counter::default(),
-            ack_times: Histogram::of_times(),
-            resends: Counter::default(),
-            refusals: Default::default(),
-            closes: Default::default(),
-            request_times: Histogram::of_times(),
-            requests: Default::default(),
-        }
-    }
 }
 
 impl Counters {

@@ -8,6 +8,12 @@ use tokio::time::Instant;
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Uptime(Instant);
 
+impl Default for Uptime {
+    fn default() -> Self {
+        Self::start()
+    }
+}
+
 impl Uptime {
     pub(crate) fn start() -> Self {
         Self(Instant::now())

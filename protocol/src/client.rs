@@ -291,7 +291,7 @@ pub struct Status {
 }
 
 /// The presence of a user.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PresenceStatus {
     /// Connected.
@@ -303,6 +303,7 @@ pub enum PresenceStatus {
     /// Connected, and shown to others as offline.
     Invisible,
     /// Not connected. Only the server sends this.
+    #[default]
     Offline,
 }
 

@@ -7,7 +7,7 @@ use telemetry::metrics::{Counter, Histogram};
 use crate::StoreError;
 
 /// Measurements since the store was opened.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct StoreMetrics {
     /// Duration of reads, including the wait for a free thread or connection.
     pub reads: Histogram,
@@ -59,12 +59,6 @@ impl From<&StoreError> for ErrorClass {
             | StoreError::MissingTables
             | StoreError::Invalid(_) => Self::Invalid,
         }
-    }
-}
-
-impl Default for StoreMetrics {
-    fn default() -> Self {
-        Self { reads: Histogram::of_times(), writes: Histogram::of_times(), errors: Default::default() }
     }
 }
 

@@ -76,15 +76,7 @@ pub struct LoggedProblem {
 impl LogThrottle {
     /// The warnings and errors since the start, the latest first.
     pub fn problems(&self) -> Vec<LoggedProblem> {
-        let sites = self.lock();
-        let problem = |site: &CallSite| LoggedProblem {
-            is_error: site.is_error,
-            at: site.at.clone(),
-            message: site.message.clone(),
-            times: site.count,
-            ago: site.since.elapsed(),
-        };
-        let mut problems: Vec<LoggedProblem> = sites.values().map(problem).collect();
+        let mut problems: Vec<_> = self.lock().values().map(|site| site.problem(site.count)).collect();
         problems.sort_unstable_by_key(|problem| problem.ago);
         problems
     }
@@ -105,7 +97,7 @@ impl LogThrottle {
     /// Logs for each statement how many lines were suppressed since the last call.
     pub fn log_suppressed(&self) {
         let suppressed = self.lock().values_mut().filter_map(CallSite::take_suppressed).collect::<Vec<_>>();
-        for Suppressed { is_error, times, at, message } in suppressed {
+        for LoggedProblem { is_error, times, at, message, .. } in suppressed {
             if is_error {
                 tracing::error!(times, at, message, "more of the same");
             } else {
@@ -152,14 +144,6 @@ impl<S> Filter<S> for LogThrottle {
     }
 }
 
-/// Lines of one statement that were suppressed.
-struct Suppressed {
-    is_error: bool,
-    times: u64,
-    at: String,
-    message: String,
-}
-
 impl CallSite {
     fn new(metadata: &'static Metadata<'static>, content: &EventContent, now: Instant) -> Self {
         Self {
@@ -190,15 +174,14 @@ impl CallSite {
         is_new
     }
 
-    fn take_suppressed(&mut self) -> Option<Suppressed> {
+    fn take_suppressed(&mut self) -> Option<LoggedProblem> {
         let times = std::mem::take(&mut self.suppressed);
-        let suppressed = || Suppressed {
-            is_error: self.is_error,
-            times,
-            at: self.at.clone(),
-            message: self.message.clone(),
-        };
-        (times > 0).then(suppressed)
+        (times > 0).then(|| self.problem(times))
+    }
+
+    fn problem(&self, times: u64) -> LoggedProblem {
+        let (at, message) = (self.at.clone(), self.message.clone());
+        LoggedProblem { is_error: self.is_error, at, message, times, ago: self.since.elapsed() }
     }
 }
 

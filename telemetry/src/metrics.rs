@@ -76,6 +76,13 @@ pub struct Histogram {
     sum: AtomicU64,
 }
 
+/// A histogram of times, which most are.
+impl Default for Histogram {
+    fn default() -> Self {
+        Self::of_times()
+    }
+}
+
 impl Histogram {
     /// For durations, exported in seconds; see [`TIMES_US`].
     pub fn of_times() -> Self {

@@ -27,7 +27,7 @@ pub struct SpanExportCounts {
 }
 
 /// Counts queued, exported and dropped spans.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(crate) struct ExportState {
     capacity: usize,
     waiting: AtomicUsize,
@@ -39,8 +39,7 @@ pub(crate) struct ExportState {
 
 impl ExportState {
     pub(crate) fn new(capacity: usize) -> Self {
-        let (waiting, sent, dropped) = (AtomicUsize::new(0), AtomicU64::new(0), AtomicU64::new(0));
-        Self { capacity, waiting, sent, dropped, is_warned: AtomicBool::new(false) }
+        Self { capacity, ..Self::default() }
     }
 
     pub(crate) fn counts(&self) -> SpanExportCounts {

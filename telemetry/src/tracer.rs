@@ -5,7 +5,7 @@ use std::{borrow::Cow, fmt, sync::Arc, time::Duration};
 
 use opentelemetry::{
     KeyValue, Value,
-    trace::{Span as _, SpanBuilder, SpanKind as OtelSpanKind, Status, Tracer as _, TracerProvider as _},
+    trace::{Span as _, SpanBuilder, SpanKind, Status, Tracer as _, TracerProvider as _},
 };
 use opentelemetry_sdk::trace::{
     IdGenerator as _, RandomIdGenerator, SdkTracer, SdkTracerProvider, Span as SdkSpan,
@@ -33,19 +33,6 @@ pub struct SamplingConfig {
     /// As OpenTelemetry's parent-based samplers: a client's trace that is not sampled stays so, and refusals and slow messages get
     /// no further traces.
     pub parent_based: bool,
-}
-
-/// The role of a span, as OpenTelemetry defines it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum SpanKind {
-    /// Serves a request from outside.
-    Server,
-    /// Sends a request to another system.
-    Client,
-    /// Processes a message.
-    Consumer,
-    /// Publishes a message.
-    Producer,
 }
 
 /// Creates spans. Without a collector it creates none, and costs one branch per call. Cheap to clone.
@@ -153,12 +140,6 @@ impl Inner {
         parent: TraceContext,
         ago: Duration,
     ) -> Span {
-        let kind = match kind {
-            SpanKind::Server => OtelSpanKind::Server,
-            SpanKind::Client => OtelSpanKind::Client,
-            SpanKind::Consumer => OtelSpanKind::Consumer,
-            SpanKind::Producer => OtelSpanKind::Producer,
-        };
         let mut builder = SpanBuilder::from_name(name).with_kind(kind);
         if !ago.is_zero() {
             builder = builder.with_start_time(opentelemetry::time::now() - ago);

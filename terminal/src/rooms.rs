@@ -39,6 +39,14 @@ pub(crate) struct Room {
     pub(crate) people: Option<Vec<Profile>>,
 }
 
+/// What is needed of a room that was searched for or created.
+#[derive(Deserialize)]
+pub(crate) struct Found {
+    pub(crate) id: RoomId,
+    #[serde(default)]
+    pub(crate) name: String,
+}
+
 impl Room {
     /// What people call it.
     pub(crate) fn title(&self) -> String {
@@ -99,10 +107,6 @@ pub(crate) async fn find(session: &Session, name: &str) -> Result<RoomId> {
 
 /// The direct room with a person.
 async fn direct(session: &Session, name: &str) -> Result<RoomId> {
-    #[derive(Deserialize)]
-    struct Found {
-        id: RoomId,
-    }
     let path = format!("/v1/users?limit=100&prefix={}", encoded(name));
     let people: Items<Profile> = session.call(HttpMethod::GET, &path, None).await?;
     let person = people.items.iter().find(|person| person.name.to_lowercase() == name.to_lowercase());

@@ -37,7 +37,7 @@ impl ClientState {
         }
     }
 
-    fn remember(
+    pub(super) fn remember(
         &mut self,
         room: RoomId,
         writer: WriterId,
@@ -49,10 +49,9 @@ impl ClientState {
         let print = Fingerprint::of(self.user, kind, *target, body);
         let (asked_at, settled_at) = (None, None);
         self.record.messages.push(Message { room, writer, n, print, asked_at, settled_at, outcome });
-        let (kind, target, body) = (kind.clone(), *target, body.clone());
-        let pending = PendingMessage { message, room, kind, target, body, outcome };
         if let Some(unsettled) = &mut self.unsettled {
-            unsettled.messages.insert(message, pending);
+            let (kind, target, body) = (kind.clone(), *target, body.clone());
+            unsettled.messages.insert(message, PendingMessage { message, room, kind, target, body, outcome });
         }
         message
     }

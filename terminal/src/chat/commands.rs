@@ -1,12 +1,13 @@
 //! What happens at Enter: messages and `/commands`.
 
-use client::messages::{ShownMessage, is_same_emoji};
+use client::messages::is_same_emoji;
 use protocol::{Body, Kind, Millis, RoomId, Seq, client::PresenceStatus, entry::BodyError, markup, mentions};
 use serde_json::{Map, Value, json};
 
 use super::{
     Next,
     completion::with_emoji,
+    layout::MessageKey,
     state::{Action, ChatState, Output, Request},
 };
 
@@ -79,7 +80,8 @@ impl ChatState {
             }
             (Action::Edit(seq), _) => {
                 // Other fields of the body, such as files, stay.
-                let body = self.by_seq(seq).and_then(|message| message.body?.parse().ok());
+                let body =
+                    self.message(MessageKey::Stored(seq)).and_then(|message| message.body?.parse().ok());
                 let mut body: Map<String, Value> = body.unwrap_or_default();
                 body.insert("text".to_owned(), text.into());
                 (Kind::Edit, Some(seq), body)
@@ -88,7 +90,7 @@ impl ChatState {
                 let name = text.trim().trim_matches(':');
                 let emoji = emojis::get_by_shortcode(name).or_else(|| emojis::get(name));
                 let emoji = emoji.map_or(name, emojis::Emoji::as_str);
-                let chosen = self.by_seq(seq).is_some_and(|message| {
+                let chosen = self.message(MessageKey::Stored(seq)).is_some_and(|message| {
                     message
                         .reactions
                         .iter()
@@ -102,10 +104,6 @@ impl ChatState {
             }
         };
         Ok((kind, target, Body::new(&Value::Object(body))?))
-    }
-
-    fn by_seq(&self, seq: Seq) -> Option<ShownMessage> {
-        self.shown().into_iter().find(|message| message.seq == Some(seq))
     }
 
     /// A text with those whom it mentions.

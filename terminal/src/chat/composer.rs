@@ -71,9 +71,7 @@ impl Composer {
     }
 
     pub(crate) fn backspace(&mut self) {
-        let start = self.previous();
-        self.text.replace_range(start..self.cursor, "");
-        self.cursor = start;
+        self.replace_before(self.cursor - self.previous(), "");
     }
 
     pub(crate) fn delete(&mut self) {
@@ -96,8 +94,7 @@ impl Composer {
         let start = trimmed.rfind(char::is_whitespace).map_or(0, |at| at + 1);
         // The space may have several bytes.
         let start = (start..=self.cursor).find(|at| self.text.is_char_boundary(*at)).unwrap_or(self.cursor);
-        self.text.replace_range(start..self.cursor, "");
-        self.cursor = start;
+        self.replace_before(self.cursor - start, "");
     }
 
     pub(crate) fn delete_to_start(&mut self) {

@@ -19,7 +19,7 @@ use super::{
 use crate::{
     accounts::replace_file,
     files,
-    rooms::{self, Room},
+    rooms::{self, Found, Room},
     session::{Items, Profile, Session, encoded},
 };
 
@@ -219,13 +219,6 @@ async fn answer(session: &Session, request: Request) -> Result<Answer> {
             Answer::Left(room)
         }
     })
-}
-
-#[derive(Deserialize)]
-struct Found {
-    id: RoomId,
-    #[serde(default)]
-    name: String,
 }
 
 async fn room(session: &Session, id: RoomId) -> Result<Answer> {

@@ -1,7 +1,7 @@
 //! What the server says.
 
 use protocol::{
-    Entry, Kind, Millis, RoomId, ServerFrame,
+    Body, Entry, Kind, Millis, RoomId, ServerFrame,
     entry::RoomChange,
     markup,
     mentions::Mentions,
@@ -37,7 +37,7 @@ impl ChatState {
             ServerFrame::Reset(reset) => _ = self.timeline(reset.room).apply(frame),
             ServerFrame::Page(page) => {
                 self.page_ended(page.id);
-                if let Some(timeline) = self.known_timeline(page.room) {
+                if let Some(timeline) = self.timelines.get_mut(&page.room) {
                     timeline.apply(frame);
                 }
                 self.meet(page.entries.iter().map(|entry| entry.from));
@@ -123,11 +123,8 @@ impl ChatState {
         let Some(room) = self.rooms.get_mut(&id) else { return };
         let is_new = entry.seq > room.head;
         room.head = room.head.max(entry.seq);
-        if let Some(RoomChange { name, topic, .. }) = entry
-            .body
-            .as_ref()
-            .and_then(|body| (entry.kind == Kind::Room).then(|| body.parse::<RoomChange>().ok()).flatten())
-        {
+        let change = entry.body.as_ref().filter(|_| entry.kind == Kind::Room);
+        if let Some(Ok(RoomChange { name, topic, .. })) = change.map(Body::parse) {
             room.name = name.unwrap_or_else(|| std::mem::take(&mut room.name));
             room.topic = topic.unwrap_or_else(|| std::mem::take(&mut room.topic));
         }

@@ -112,6 +112,7 @@ pub(crate) enum Action {
 }
 
 /// Everything that one account's screen shows.
+#[derive(Default)]
 pub(crate) struct ChatState {
     pub(crate) me: UserId,
     pub(crate) label: String,
@@ -172,46 +173,12 @@ impl ChatState {
             me,
             label,
             accounts,
-            rooms: BTreeMap::new(),
-            has_rooms: false,
-            current: None,
-            thread: None,
-            timelines: HashMap::new(),
-            people: HashMap::new(),
-            asked_people: HashSet::new(),
-            presence: HashMap::new(),
-            typing: Vec::new(),
-            pending: Vec::new(),
-            drafts: HashMap::new(),
-            last_room: None,
-            transfers: Vec::new(),
-            last_transfer: 0,
-            is_warned: false,
-            composer: Composer::default(),
-            action: Action::Message,
-            interrupted: None,
-            suggestion: 0,
-            typed_at: 0,
-            selected: None,
-            is_deleting: false,
-            switcher: None,
-            shows_help: false,
-            layout: Layout::default(),
-            unread_after: None,
-            is_online: false,
-            has_ended: false,
-            server_offset: 0,
             status: PresenceStatus::Online,
-            is_away: false,
-            used_at: 0,
             has_focus: true,
-            notice: None,
-            page: None,
             last_request: FIRST_REQUEST,
-            read_at: 0,
-            rooms_asked_at: 0,
             is_changed: true,
             outputs: vec![Output::Request(Request::Rooms)],
+            ..Self::default()
         }
     }
 
@@ -280,10 +247,6 @@ impl ChatState {
 
     pub(crate) fn timeline(&mut self, room: RoomId) -> &mut Timeline {
         self.timelines.entry(room).or_insert_with(|| Timeline::new(room))
-    }
-
-    pub(crate) fn known_timeline(&mut self, room: RoomId) -> Option<&mut Timeline> {
-        self.timelines.get_mut(&room)
     }
 
     /// The messages of the screen: those of the room, or those of the thread.
