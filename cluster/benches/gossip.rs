@@ -98,9 +98,7 @@ impl TestCluster {
         for index in 0..count * USERS {
             cluster.nodes[(index % count) as usize].0.change(user(index, count), PresenceStatus::Online, now);
         }
-        cluster.until("all users are known", |node, _| {
-            node.cluster.presence().online_users.load(Relaxed) == count * USERS
-        });
+        cluster.until("all users are known", |node, _| node.cluster.presence().online_users == count * USERS);
         cluster
     }
 
@@ -176,8 +174,8 @@ impl TestCluster {
         for (node, _) in &self.nodes {
             let (gossip, presence) = (node.cluster.gossip(), node.cluster.presence());
             usage.sent.push(gossip.bytes_out.load(Relaxed));
-            usage.gaps += presence.gaps.load(Relaxed);
-            usage.snapshot_requests += presence.snapshot_requests.load(Relaxed);
+            usage.gaps += presence.sync.gaps;
+            usage.snapshot_requests += presence.sync.asked;
             usage.dropped += gossip.values_dropped.load(Relaxed) + gossip.unsent.load(Relaxed);
             usage.dropped += RejectReason::ALL.into_iter().map(|reason| gossip.rejected(reason)).sum::<u64>();
         }

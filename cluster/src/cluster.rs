@@ -10,19 +10,22 @@ mod event_loop;
 use std::{
     collections::HashMap,
     net::{IpAddr, SocketAddr},
-    sync::{Arc, atomic::Ordering},
+    sync::{Arc, PoisonError, atomic::Ordering},
     time::Duration,
 };
 
 use actors::{Clock, ClusterHandler, SecureRandom};
 use tokio::{
     sync::{Notify, mpsc},
-    task::JoinHandle,
     time::Instant,
 };
+use tokio_util::task::AbortOnDropHandle;
 
-use self::event_loop::{EventLoop, LINK_EVENTS, LinkEventForwarder, MonotonicClock};
-pub use self::{counters::PresenceCounters, event_loop::LoadSource};
+use self::{
+    counters::NodeCounters,
+    event_loop::{EventLoop, LINK_EVENTS, LinkEventForwarder},
+};
+pub use self::{counters::PresenceStats, event_loop::LoadSource};
 use crate::{
     ClusterPeers, NodeName,
     advice::{GatewayEndpoint, gateway_endpoints},
@@ -90,17 +93,9 @@ pub enum JoinError {
 pub struct Cluster {
     gossip: Gossip,
     peers: Arc<ClusterPeers>,
-    presence: Arc<PresenceCounters>,
+    counters: Arc<NodeCounters>,
     database_responses: Arc<Notify>,
-    task: Arc<Task>,
-}
-
-struct Task(JoinHandle<()>);
-
-impl Drop for Task {
-    fn drop(&mut self) {
-        self.0.abort();
-    }
+    task: Arc<AbortOnDropHandle<()>>,
 }
 
 impl Cluster {
@@ -129,10 +124,10 @@ impl Cluster {
         let (events, gossip_events) = mpsc::channel(gossip::EVENTS);
         let interval = settings.interval;
         let directory = Directory::new(&settings.name, settings.random.bits() as u64);
-        let clock = MonotonicClock(Arc::clone(&settings.clock));
+        let clock = Arc::clone(&settings.clock);
         let gossip = Gossip::start(gossip_settings(settings, links.local_addr()), events)?;
         peers.set_links(Some(links));
-        let presence = Arc::new(PresenceCounters::default());
+        let counters = Arc::new(NodeCounters::default());
         let database_responses = Arc::new(Notify::new());
         let event_loop = EventLoop {
             gossip: gossip.clone(),
@@ -146,15 +141,16 @@ impl Cluster {
             suspects: SuspectedPeers::default(),
             early_states: EarlyStates::default(),
             told_state: NodeState::Joining,
-            counters: Arc::clone(&presence),
+            counters: Arc::clone(&counters),
             load,
             readiness: ReadinessPolicy::new(Duration::ZERO),
             database: DatabaseWatch::default(),
             database_responses: Arc::clone(&database_responses),
             started_at: Instant::now(),
         };
-        let task = Arc::new(Task(tokio::spawn(event_loop.run(gossip_events, link_events, interval))));
-        Ok(Self { gossip, peers, presence, database_responses, task })
+        let task = tokio::spawn(event_loop.run(gossip_events, link_events, interval));
+        let task = Arc::new(AbortOnDropHandle::new(task));
+        Ok(Self { gossip, peers, counters, database_responses, task })
     }
 
     /// The bound address of gossip.
@@ -178,14 +174,14 @@ impl Cluster {
     }
 
     /// Counters and gauges of presence.
-    pub fn presence(&self) -> &PresenceCounters {
-        &self.presence
+    pub fn presence(&self) -> PresenceStats {
+        *self.counters.presence.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Whether this node may serve clients: it is linked to enough other nodes, has the presence of their users, is not
     /// isolated from the majority or cut off from the database, and its event loop runs.
     pub fn is_ready(&self) -> bool {
-        self.presence.is_ready.load(Ordering::Relaxed) && !self.view().isolated && !self.task.0.is_finished()
+        self.counters.is_ready.load(Ordering::Relaxed) && !self.view().isolated && !self.task.is_finished()
     }
 
     /// The database has responded to this node. From the first call on, it has to be repeated about twice a second while
@@ -196,7 +192,7 @@ impl Cluster {
 
     /// Whether this node is not ready because it was cut off from the database while others reached it.
     pub fn has_lost_database(&self) -> bool {
-        self.presence.has_lost_database.load(Ordering::Relaxed)
+        self.counters.has_lost_database.load(Ordering::Relaxed)
     }
 
     /// The node on which a key is placed. `None` while this node is isolated, or if no node is ready.

@@ -62,7 +62,8 @@ pub use self::{
 };
 use self::{
     secrets::GossipKeys,
-    state::{GossipShared, ThreadArguments},
+    state::{GossipCore, GossipShared},
+    transport::GossipSocket,
 };
 
 /// Valid gossip intervals. Shorter ones cost more than they gain; with longer ones, a node that pauses briefly would be
@@ -91,7 +92,7 @@ impl Gossip {
     /// When the interval is out of range, the address can't be bound, the thread can't start, or `meta` is longer than
     /// 16 KiB.
     pub fn start(
-        settings: GossipSettings,
+        mut settings: GossipSettings,
         events: mpsc::Sender<GossipEvent>,
     ) -> Result<Self, GossipStartError> {
         if !INTERVALS.contains(&settings.interval) {
@@ -102,11 +103,16 @@ impl Gossip {
         let address = socket.local_addr().map_err(|error| GossipStartError::Bind(settings.listen, error))?;
         let keys = Arc::new(GossipKeys::new(&settings.cluster_id, &settings.secrets));
         let (secrets, keys) = watch::channel(keys);
-        let metrics = Arc::new(GossipMetrics::default());
+        if settings.advertise.port() == 0 {
+            settings.advertise.set_port(address.port());
+        }
+        let socket = GossipSocket::new(socket, &settings, keys);
+        let metrics = socket.metrics.clone();
         let interval = settings.interval;
         let cluster_id = settings.cluster_id.as_str().into();
-        let start = ThreadArguments { settings, socket, address, keys, events, metrics: metrics.clone() };
-        let (shared, view) = thread::start(start)?;
+        let shared = GossipShared::new(thread::initial_keys(&settings.meta).map_err(GossipStartError::Meta)?);
+        let (core, view) = GossipCore::new(settings, socket, events, shared.clone());
+        thread::start(core).map_err(GossipStartError::Thread)?;
         let end = Arc::new(shared.stop.clone().drop_guard());
         let secrets = Arc::new(secrets);
         Ok(Self { shared, view, secrets, metrics, address, interval, cluster_id, _end: end })

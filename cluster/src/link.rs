@@ -21,12 +21,7 @@
 //! the nodes. ractor_cluster has no backpressure, does not reconnect and does not detect a silent peer, so this module
 //! does. It also creates a proxy for every remotable actor on every node, which is why there is only one such actor.
 
-use std::{
-    io,
-    net::SocketAddr,
-    sync::{Arc, atomic::Ordering},
-    time::Duration,
-};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use actors::{
     PeerId,
@@ -144,7 +139,7 @@ impl Links {
         trace: TraceContext,
     ) -> Result<(), LinkUnavailable> {
         if message.len() > MAX_PAYLOAD_BYTES {
-            self.shared.totals.oversized.fetch_add(1, Ordering::Relaxed);
+            self.shared.totals().oversized += 1;
             return Err(LinkUnavailable);
         }
         let peer = self.shared.peers.get(&to).ok_or(LinkUnavailable)?;
@@ -210,7 +205,9 @@ impl Links {
 
     /// Current statistics of all links.
     pub fn stats(&self) -> LinksStats {
-        stats::stats(&self.shared)
+        let mut peers: Vec<_> = self.shared.peers.iter().map(|peer| stats::of(&peer)).collect();
+        peers.sort_by(|a, b| a.name.cmp(&b.name));
+        LinksStats { peers, ..self.shared.totals().clone() }
     }
 }
 

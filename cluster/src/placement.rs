@@ -113,11 +113,6 @@ impl Placement {
         };
         home.map(|node| node.peer)
     }
-
-    /// Whether there is no node that keys can be placed on.
-    pub fn is_empty(&self) -> bool {
-        self.nodes.is_empty()
-    }
 }
 
 /// The first node with the highest score.
@@ -186,8 +181,8 @@ mod tests {
     #[test]
     fn without_nodes_a_key_has_no_home() {
         assert_eq!(Placement::default().home(1), None);
-        assert!(Placement::new([Candidate { weight: 0.0, ..node(1, 1) }]).is_empty());
-        assert!(Placement::new([Candidate { weight: f64::NAN, ..node(1, 1) }]).is_empty());
+        assert!(Placement::new([Candidate { weight: 0.0, ..node(1, 1) }]).nodes.is_empty());
+        assert!(Placement::new([Candidate { weight: f64::NAN, ..node(1, 1) }]).nodes.is_empty());
     }
 
     #[test]

@@ -1,13 +1,11 @@
 //! The state of this server and its cluster, for operators and metrics.
 
-use std::{
-    collections::BTreeMap,
-    sync::{Arc, atomic::Ordering},
-};
+use std::{collections::BTreeMap, sync::Arc};
 
 use actors::{Rooms, Users};
 use cluster::{
     Cluster, NodeName,
+    cluster::PresenceStats,
     gossip::{ClusterMember, GossipMetrics, MembershipView, NodeLoad, NodeState},
     link::{LinkPhase, LinkStats, LinksStats},
 };
@@ -45,15 +43,6 @@ pub(crate) struct ClusterStatus {
     pub(crate) gossip: Arc<GossipMetrics>,
     pub(crate) presence: PresenceStats,
     pub(crate) has_lost_database: bool,
-}
-
-/// How complete this server's knowledge of online users is.
-#[derive(Default)]
-pub(crate) struct PresenceStats {
-    pub(crate) shown: u64,
-    pub(crate) unknown: u64,
-    pub(crate) gaps: u64,
-    pub(crate) mismatches: u64,
 }
 
 /// The node on which a room or a user is placed.
@@ -97,13 +86,7 @@ pub(crate) fn own_load(rooms: &Rooms, users: &Users) -> NodeLoad {
 
 impl ClusterStatus {
     fn of(cluster: &Cluster) -> Self {
-        let counters = cluster.presence();
-        let presence = PresenceStats {
-            shown: counters.online_users.load(Ordering::Relaxed),
-            unknown: counters.incomplete_nodes.load(Ordering::Relaxed),
-            gaps: counters.gaps.load(Ordering::Relaxed),
-            mismatches: counters.mismatches.load(Ordering::Relaxed),
-        };
+        let presence = cluster.presence();
         let links = cluster.links().unwrap_or_default();
         let has_lost_database = cluster.has_lost_database();
         Self { view: cluster.view(), links, gossip: cluster.gossip(), presence, has_lost_database }
@@ -156,8 +139,8 @@ impl ClusterSnapshot {
         json!({
             "at": at, "alone": others.is_none(), "isolated": others.is_some_and(|others| others.view.isolated),
             "presence": others.map(|ClusterStatus { presence, .. }| json!({
-                "shown": presence.shown, "unknown": presence.unknown, "gaps": presence.gaps,
-                "mismatches": presence.mismatches,
+                "shown": presence.online_users, "unknown": presence.incomplete_nodes, "gaps": presence.sync.gaps,
+                "mismatches": presence.sync.mismatches,
             })),
             "nodes": self.nodes(),
         })
@@ -234,7 +217,8 @@ pub(crate) mod tests {
             rtt: Some(Duration::from_micros(1_500)),
         };
         let links = LinksStats { peers: vec![link("b.10", 8), link("b.20", 9)], ..LinksStats::default() };
-        let presence = PresenceStats { shown: 6, unknown: 0, gaps: 1, mismatches: 0 };
+        let sync = cluster::presence::SyncCounters { gaps: 1, ..Default::default() };
+        let presence = PresenceStats { online_users: 6, incomplete_nodes: 0, sync };
         let others = ClusterStatus {
             view: Arc::new(view),
             links,

@@ -3,7 +3,7 @@
 
 use std::{
     collections::HashMap,
-    sync::{Arc, atomic::Ordering},
+    sync::{Arc, PoisonError, atomic::Ordering},
     time::Duration,
 };
 
@@ -18,7 +18,7 @@ use tokio::{
     time::{Instant, MissedTickBehavior, interval},
 };
 
-use super::counters::PresenceCounters;
+use super::counters::{NodeCounters, PresenceStats};
 use crate::{
     ClusterPeers, NodeName,
     database_watch::DatabaseWatch,
@@ -109,15 +109,6 @@ impl LinkHandler for LinkEventForwarder {
     }
 }
 
-/// The time for everything that the event loop waits for.
-pub(super) struct MonotonicClock(pub(super) Arc<dyn Clock>);
-
-impl MonotonicClock {
-    fn now(&self) -> u64 {
-        self.0.uptime().as_millis() as u64
-    }
-}
-
 /// The state of the event loop.
 pub(super) struct EventLoop {
     pub(super) gossip: Gossip,
@@ -125,7 +116,7 @@ pub(super) struct EventLoop {
     pub(super) handler: Arc<dyn ClusterHandler>,
     pub(super) forwarder: Arc<LinkEventForwarder>,
     pub(super) link_settings: LinkSettings,
-    pub(super) clock: MonotonicClock,
+    pub(super) clock: Arc<dyn Clock>,
     pub(super) directory: Directory,
     /// The latest presence values of each node by key. Kept, because they may arrive before the node becomes a member.
     pub(super) values: HashMap<NodeName, HashMap<Box<str>, Box<str>>>,
@@ -133,7 +124,7 @@ pub(super) struct EventLoop {
     pub(super) early_states: EarlyStates,
     /// The state that this node has told the others over their links.
     pub(super) told_state: NodeState,
-    pub(super) counters: Arc<PresenceCounters>,
+    pub(super) counters: Arc<NodeCounters>,
     pub(super) load: LoadSource,
     pub(super) readiness: ReadinessPolicy,
     pub(super) database: DatabaseWatch,
@@ -166,7 +157,7 @@ impl EventLoop {
                 Some(event) = link_events.recv() => self.handle_link_event(event),
                 () = self.database_responses.notified() => self.database.responded(self.started_at.elapsed()),
                 _ = flushes.tick() => self.tick(),
-                _ = load_reports.tick() => self.publish_load(),
+                _ = load_reports.tick() => self.gossip.set_load((self.load)()),
             }
             self.poll_directory();
         }
@@ -202,7 +193,7 @@ impl EventLoop {
     /// Places rooms and users on the ready members that are not suspected to be dead.
     fn update_placement(&mut self, view: &MembershipView) {
         let suspected = self.suspects.among(view.members.iter().map(|member| member.name.peer()));
-        let view = self.early_states.apply(view, self.clock.now());
+        let view = self.early_states.apply(view, self.now());
         if self.peers.update(&view, &suspected) {
             self.handler.placement_changed();
         }
@@ -219,7 +210,7 @@ impl EventLoop {
             LinkEvent::Down(peer) => self.probe(peer),
             LinkEvent::ConnectionRefused(peer) => {
                 tracing::warn!(%peer, "the node refuses connections after its link broke: treating it as dead before gossip reports it");
-                self.suspects.add(peer, self.clock.now());
+                self.suspects.add(peer, self.now());
                 self.update_placement(&self.gossip.view());
             }
         }
@@ -241,7 +232,7 @@ impl EventLoop {
         match event {
             GossipEvent::Membership(change) => self.handle_membership_change(change),
             GossipEvent::Value { node, key, value } => {
-                let now = self.clock.now();
+                let now = self.now();
                 self.directory.update(&node, [(&*key, &*value)], now);
                 self.values.entry(node).or_default().insert(key, value);
             }
@@ -250,7 +241,7 @@ impl EventLoop {
     }
 
     fn handle_membership_change(&mut self, change: MembershipChange) {
-        let now = self.clock.now();
+        let now = self.now();
         match change {
             MembershipChange::Joined(member) => {
                 let values = self.values.entry(member.name.clone()).or_default();
@@ -271,7 +262,8 @@ impl EventLoop {
 
     fn remove_node(&mut self, name: &NodeName, remove: fn(&mut Directory, &NodeName, u64)) {
         self.values.remove(name);
-        remove(&mut self.directory, name, self.clock.now());
+        let now = self.now();
+        remove(&mut self.directory, name, now);
         self.handler.peer_gone(name.peer());
     }
 
@@ -295,12 +287,12 @@ impl EventLoop {
         self.directory.restart(&new);
         self.peers.presence(|presence| presence.restart(&new));
         self.tick();
-        self.directory.left(old, self.clock.now());
+        self.directory.left(old, self.now());
     }
 
     /// Expires suspicions, publishes presence changes and checks readiness.
     fn tick(&mut self) {
-        let now = self.clock.now();
+        let now = self.now();
         if self.suspects.expire(now, |peer| self.gossip.heartbeat(peer)) {
             self.update_placement(&self.gossip.view());
         }
@@ -374,8 +366,9 @@ impl EventLoop {
         self.counters.is_ready.store(false, Ordering::Relaxed);
     }
 
-    fn publish_load(&self) {
-        self.gossip.set_load((self.load)());
+    /// Milliseconds on the monotonic clock.
+    fn now(&self) -> u64 {
+        self.clock.uptime().as_millis() as u64
     }
 
     /// Handles a message that is not for the actors: about the users, the state or the database of a node.
@@ -384,12 +377,12 @@ impl EventLoop {
             REQUEST => self.send_snapshot(peer, bytes),
             RESPONSE => {
                 if let Some(name) = self.peers.name(peer) {
-                    self.directory.receive_page(&name, bytes, self.clock.now());
+                    self.directory.receive_page(&name, bytes, self.now());
                 }
             }
             STATE => {
                 if let Some(state) = str::from_utf8(bytes).ok().and_then(NodeState::parse) {
-                    self.early_states.add(peer, state, self.clock.now());
+                    self.early_states.add(peer, state, self.now());
                     self.update_placement(&self.gossip.view());
                 }
             }
@@ -427,7 +420,7 @@ impl EventLoop {
     }
 
     fn poll_directory(&mut self) {
-        let now = self.clock.0.read();
+        let now = self.clock.read();
         let uptime = now.uptime.as_millis() as u64;
         self.directory.set_wall_clock(now.wall, uptime);
         let polled = self.directory.poll(uptime);
@@ -442,7 +435,11 @@ impl EventLoop {
                 }
             }
         }
-        self.counters.update(self.directory.counters(), self.directory.users(), self.directory.unknown());
+        *self.counters.presence.lock().unwrap_or_else(PoisonError::into_inner) = PresenceStats {
+            online_users: self.directory.users() as u64,
+            incomplete_nodes: self.directory.unknown() as u64,
+            sync: self.directory.counters(),
+        };
     }
 }
 

@@ -53,13 +53,8 @@ impl Codec {
     /// # Errors
     /// When the loopback interface failed. The sockets are replaced, so the next call can't return this message.
     pub(crate) async fn encode(&mut self, envelope: ChitchatEnvelope) -> anyhow::Result<Vec<u8>> {
-        let bytes = timeout(STEP_TIMEOUT, self.try_encode(envelope))
-            .await
-            .context("timeout while encoding a gossip message");
-        match bytes.and_then(|bytes| bytes) {
-            Ok(bytes) => Ok(bytes),
-            Err(error) => self.reopen(error).await,
-        }
+        let bytes = timeout(STEP_TIMEOUT, self.try_encode(envelope)).await;
+        self.reopen_on_error(bytes.context("timeout while encoding a gossip message").flatten()).await
     }
 
     /// Decodes a message. The bytes must have been authenticated, because chitchat trusts them.
@@ -69,10 +64,7 @@ impl Codec {
     /// call can't return this message.
     pub(crate) async fn decode(&mut self, bytes: &[u8]) -> anyhow::Result<ChitchatEnvelope> {
         let envelope = timeout(STEP_TIMEOUT, self.try_decode(bytes)).await.context("invalid gossip message");
-        match envelope.and_then(|envelope| envelope) {
-            Ok(envelope) => Ok(envelope),
-            Err(error) => self.reopen(error).await,
-        }
+        self.reopen_on_error(envelope.flatten()).await
     }
 
     async fn try_encode(&mut self, envelope: ChitchatEnvelope) -> anyhow::Result<Vec<u8>> {
@@ -92,9 +84,11 @@ impl Codec {
     }
 
     /// Replaces the sockets after a failure, because a datagram may still be queued in the old ones.
-    async fn reopen<T>(&mut self, error: anyhow::Error) -> anyhow::Result<T> {
-        *self = Self::open().await?;
-        Err(error)
+    async fn reopen_on_error<T>(&mut self, result: anyhow::Result<T>) -> anyhow::Result<T> {
+        if result.is_err() {
+            *self = Self::open().await?;
+        }
+        result
     }
 }
 

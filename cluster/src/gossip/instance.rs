@@ -78,7 +78,7 @@ impl GossipInstance {
 
     async fn run(mut self) -> InstanceEnd {
         let core = self.core.clone();
-        let mut ticks = tokio::time::interval(core.interval);
+        let mut ticks = tokio::time::interval(core.settings.interval);
         ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let task_ended = self.chitchat.termination_watcher();
         tokio::pin!(task_ended);
@@ -137,7 +137,7 @@ impl GossipInstance {
             GossipSnapshot {
                 at: self.core.uptime(),
                 late,
-                detection_time: detection_time(&chitchat, self.core.interval),
+                detection_time: detection_time(&chitchat, self.core.settings.interval),
                 alive: chitchat.live_nodes().filter_map(|node| observed_node(&chitchat, node)).collect(),
             }
         };
@@ -157,7 +157,7 @@ async fn injected_failures(_: &GossipCore, _: &ChitchatHandle) {
 async fn injected_failures(core: &GossipCore, chitchat: &ChitchatHandle) {
     tokio::select! {
         () = core.shared.kill.notified() => chitchat.abort(),
-        () = core.shared.freeze.notified() => std::thread::sleep(2 * detection_time(&*chitchat.chitchat().lock().await, core.interval)),
+        () = core.shared.freeze.notified() => std::thread::sleep(2 * detection_time(&*chitchat.chitchat().lock().await, core.settings.interval)),
     }
 }
 
@@ -166,18 +166,18 @@ fn gauge(gauge: &std::sync::atomic::AtomicU64, value: u128) {
 }
 
 fn config(core: &Arc<GossipCore>, me: &NodeName) -> ChitchatConfig {
-    let metrics = core.metrics.clone();
+    let (settings, metrics) = (&core.settings, core.metrics.clone());
     ChitchatConfig {
-        chitchat_id: ChitchatId::new(me.id(), me.generation(), core.advertise),
-        cluster_id: core.cluster_id.clone(),
-        gossip_interval: core.interval,
-        listen_addr: core.advertise,
-        seed_nodes: seeds::addresses(&core.seeds),
+        chitchat_id: ChitchatId::new(me.id(), me.generation(), settings.advertise),
+        cluster_id: settings.cluster_id.clone(),
+        gossip_interval: settings.interval,
+        listen_addr: settings.advertise,
+        seed_nodes: seeds::addresses(&settings.seeds),
         failure_detector_config: FailureDetectorConfig {
             phi_threshold: PHI_THRESHOLD,
             sampling_window_size: SAMPLE_WINDOW,
-            initial_interval: assumed_interval(core.interval),
-            max_interval: max_interval(core.interval),
+            initial_interval: assumed_interval(settings.interval),
+            max_interval: max_interval(settings.interval),
             dead_node_grace_period: DEAD_NODE_MEMORY,
         },
         marked_for_deletion_grace_period: DEAD_NODE_MEMORY,

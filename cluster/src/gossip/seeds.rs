@@ -35,7 +35,7 @@ fn is_address(seed: &str) -> bool {
 /// Resolves the names again and again, and starts gossip with addresses that belong to no node that is alive. Never
 /// returns if there are names.
 pub(super) async fn discover(core: Arc<GossipCore>, chitchat: Arc<ChitchatHandle>) {
-    let names: Vec<_> = core.seeds.iter().filter(|seed| !is_address(seed)).collect();
+    let names: Vec<_> = core.settings.seeds.iter().filter(|seed| !is_address(seed)).collect();
     if names.is_empty() {
         return;
     }
@@ -65,7 +65,5 @@ async fn lookup(name: &str) -> Vec<SocketAddr> {
 
 /// The addresses of all nodes that are alive, including this one.
 async fn alive(chitchat: &ChitchatHandle) -> HashSet<SocketAddr> {
-    let chitchat = chitchat.chitchat();
-    let chitchat = chitchat.lock().await;
-    chitchat.live_nodes().map(|node| node.gossip_advertise_addr).collect()
+    chitchat.with_chitchat(|state| state.live_nodes().map(|node| node.gossip_advertise_addr).collect()).await
 }

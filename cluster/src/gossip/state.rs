@@ -3,12 +3,11 @@
 
 use std::{
     collections::{HashMap, VecDeque},
-    net::{SocketAddr, UdpSocket},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
 
-use actors::{Clock, PeerId};
+use actors::PeerId;
 use tokio::{
     sync::{Notify, mpsc, watch},
     time::Instant,
@@ -20,7 +19,6 @@ use super::{
     local_keys::LocalKeys,
     membership::{GossipSnapshot, Membership},
     metrics::count,
-    secrets::GossipKeys,
     transport::{self, GossipSocket},
 };
 use crate::NodeName;
@@ -29,17 +27,8 @@ use crate::NodeName;
 /// limit is only reached if the receiver hangs. Then the oldest are dropped and counted; the view contains them.
 const PENDING_EVENTS: usize = 1_024;
 
-/// The arguments of the gossip thread.
-pub(super) struct ThreadArguments {
-    pub(super) settings: GossipSettings,
-    pub(super) socket: UdpSocket,
-    pub(super) address: SocketAddr,
-    pub(super) keys: watch::Receiver<Arc<GossipKeys>>,
-    pub(super) events: mpsc::Sender<GossipEvent>,
-    pub(super) metrics: Arc<GossipMetrics>,
-}
-
 /// The state that the handles and the gossip thread share.
+#[derive(Default)]
 pub(super) struct GossipShared {
     local_keys: Mutex<LocalKeys>,
     /// The latest heartbeats of the nodes that are alive.
@@ -57,17 +46,7 @@ pub(super) struct GossipShared {
 
 impl GossipShared {
     pub(super) fn new(local_keys: LocalKeys) -> Arc<Self> {
-        Arc::new(Self {
-            local_keys: Mutex::new(local_keys),
-            heartbeats: Mutex::default(),
-            keys_changed: Notify::new(),
-            stop: CancellationToken::new(),
-            ended: CancellationToken::new(),
-            #[cfg(test)]
-            kill: Notify::new(),
-            #[cfg(test)]
-            freeze: Notify::new(),
-        })
+        Arc::new(Self { local_keys: Mutex::new(local_keys), ..Self::default() })
     }
 
     fn local_keys(&self) -> MutexGuard<'_, LocalKeys> {
@@ -108,14 +87,9 @@ impl GossipShared {
 pub(super) struct GossipCore {
     pub(super) shared: Arc<GossipShared>,
     pub(super) socket: Arc<GossipSocket>,
-    pub(super) advertise: SocketAddr,
-    pub(super) seeds: Vec<String>,
-    pub(super) cluster_id: String,
-    pub(super) interval: Duration,
+    pub(super) settings: GossipSettings,
     pub(super) metrics: Arc<GossipMetrics>,
     pub(super) events: mpsc::Sender<GossipEvent>,
-    pub(super) name: NodeName,
-    clock: Arc<dyn Clock>,
     started_at: Instant,
     published: Mutex<PublishedView>,
 }
@@ -130,35 +104,16 @@ struct PublishedView {
 impl GossipCore {
     /// Returns the state, and a receiver of its membership views.
     pub(super) fn new(
-        start: ThreadArguments,
+        settings: GossipSettings,
+        socket: GossipSocket,
+        events: mpsc::Sender<GossipEvent>,
         shared: Arc<GossipShared>,
     ) -> (Arc<Self>, watch::Receiver<Arc<MembershipView>>) {
-        let membership = Membership::new(start.settings.name.clone());
+        let membership = Membership::new(settings.name.clone());
         let (views, view) = watch::channel(Arc::new(membership.view()));
-        let published = PublishedView { membership, views, pending: VecDeque::new() };
-        let ThreadArguments { settings, socket, address, keys, events, metrics } = start;
-        let mut advertise = settings.advertise;
-        if advertise.port() == 0 {
-            advertise.set_port(address.port());
-        }
-        let clock = settings.clock;
-        let socket =
-            GossipSocket::new(socket, advertise, keys, metrics.clone(), clock.clone(), settings.random);
-        let core = Self {
-            shared,
-            socket: Arc::new(socket),
-            advertise,
-            seeds: settings.seeds,
-            cluster_id: settings.cluster_id,
-            interval: settings.interval,
-            metrics,
-            events,
-            name: settings.name,
-            clock,
-            started_at: Instant::now(),
-            published: Mutex::new(published),
-        };
-        (Arc::new(core), view)
+        let published = Mutex::new(PublishedView { membership, views, pending: VecDeque::new() });
+        let (metrics, socket, started_at) = (socket.metrics.clone(), Arc::new(socket), Instant::now());
+        (Arc::new(Self { shared, socket, settings, metrics, events, started_at, published }), view)
     }
 
     pub(super) fn transport(&self) -> transport::SealedTransport {
@@ -220,7 +175,7 @@ impl GossipCore {
 
     /// The name of this node for the next restart of gossip.
     pub(super) fn next_generation(&self, me: &NodeName) -> NodeName {
-        let now = self.clock.now().saturating_mul(1_000);
+        let now = self.settings.clock.now().saturating_mul(1_000);
         let generation = now.max(me.generation().saturating_add(1));
         NodeName::new(me.id(), generation).expect("the id comes from a valid name")
     }

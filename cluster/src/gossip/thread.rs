@@ -5,17 +5,17 @@
 //! earlier one writes again from the start. To them it looks like a restart of the node: the view's `me` changes, and
 //! [`super::GossipEvent::Restarted`] reports it.
 
-use std::{sync::Arc, thread, time::Duration};
+use std::{io, sync::Arc, thread, time::Duration};
 
-use tokio::{runtime, sync::watch, time::Instant};
+use tokio::{runtime, time::Instant};
 
 use super::{
-    GossipStartError, InvalidEntry, MembershipView,
+    InvalidEntry,
     announcement::{self, NodeLoad, NodeMetadata, NodeState},
     instance::{self, InstanceEnd},
     local_keys::LocalKeys,
     metrics::count,
-    state::{GossipCore, GossipShared, ThreadArguments},
+    state::GossipCore,
 };
 
 /// Longest pause before a restart, after several short-lived instances.
@@ -28,21 +28,14 @@ const STABLE_AFTER: Duration = Duration::from_secs(10);
 const RESOLVER_TIMEOUT: Duration = Duration::from_millis(100);
 
 /// Starts the thread.
-pub(super) fn start(
-    start: ThreadArguments,
-) -> Result<(Arc<GossipShared>, watch::Receiver<Arc<MembershipView>>), GossipStartError> {
-    let local_keys = initial_keys(&start.settings.meta).map_err(GossipStartError::Meta)?;
-    let shared = GossipShared::new(local_keys);
-    let (core, view) = GossipCore::new(start, shared.clone());
-    let runtime =
-        runtime::Builder::new_current_thread().enable_all().build().map_err(GossipStartError::Thread)?;
+pub(super) fn start(core: Arc<GossipCore>) -> io::Result<()> {
+    let runtime = runtime::Builder::new_current_thread().enable_all().build()?;
     let run = move || {
         let _ended = core.shared.ended.clone().drop_guard();
         runtime.block_on(run_instances(&core));
         runtime.shutdown_timeout(RESOLVER_TIMEOUT);
     };
-    thread::Builder::new().name("gossip".into()).spawn(run).map_err(GossipStartError::Thread)?;
-    Ok((shared, view))
+    thread::Builder::new().name("gossip".into()).spawn(run).map(drop)
 }
 
 /// The keys that a node publishes when it starts.
@@ -55,8 +48,8 @@ pub(super) fn initial_keys(meta: &NodeMetadata) -> Result<LocalKeys, InvalidEntr
 }
 
 async fn run_instances(core: &Arc<GossipCore>) {
-    let mut me = core.name.clone();
-    let mut pause = core.interval;
+    let (mut me, interval) = (core.settings.name.clone(), core.settings.interval);
+    let mut pause = interval;
     loop {
         let started_at = Instant::now();
         // Runs in its own task, so that a panic ends only this instance.
@@ -67,11 +60,8 @@ async fn run_instances(core: &Arc<GossipCore>) {
             Err(error) => tracing::error!(%error, "gossip panicked"),
         }
         count(&core.metrics.restarts);
-        pause = if started_at.elapsed() > STABLE_AFTER {
-            core.interval
-        } else {
-            (pause * 2).min(MAX_RESTART_PAUSE)
-        };
+        pause =
+            if started_at.elapsed() > STABLE_AFTER { interval } else { (pause * 2).min(MAX_RESTART_PAUSE) };
         tokio::select! {
             () = core.shared.stop.cancelled() => return,
             () = tokio::time::sleep(pause) => {}

@@ -25,6 +25,7 @@ use tokio::sync::{mpsc, watch};
 use tokio_util::task::AbortOnDropHandle;
 
 use super::{
+    GossipSettings,
     codec::Codec,
     metrics::{GossipMetrics, add, count},
     peer_keys::PeerKeys,
@@ -53,7 +54,7 @@ pub(crate) struct GossipSocket {
     opener: Mutex<Opener>,
     peer_keys: Mutex<PeerKeys>,
     keys: watch::Receiver<Arc<GossipKeys>>,
-    metrics: Arc<GossipMetrics>,
+    pub(super) metrics: Arc<GossipMetrics>,
     clock: Arc<dyn Clock>,
     random: Arc<dyn SecureRandom>,
 }
@@ -76,14 +77,13 @@ impl GossipSocket {
     /// `advertise` is the address under which other nodes reach the socket.
     pub(crate) fn new(
         socket: UdpSocket,
-        advertise: SocketAddr,
+        settings: &GossipSettings,
         keys: watch::Receiver<Arc<GossipKeys>>,
-        metrics: Arc<GossipMetrics>,
-        clock: Arc<dyn Clock>,
-        random: Arc<dyn SecureRandom>,
     ) -> Self {
+        let (advertise, clock, random) =
+            (settings.advertise, settings.clock.clone(), settings.random.clone());
         let (opener, peer_keys) = (Mutex::new(Opener::new(advertise)), Mutex::default());
-        Self { socket, advertise, opener, peer_keys, keys, metrics, clock, random }
+        Self { socket, advertise, opener, peer_keys, keys, metrics: Arc::default(), clock, random }
     }
 
     fn keys(&self) -> Arc<GossipKeys> {
@@ -222,18 +222,14 @@ impl DatagramReceiver {
     async fn handle(&mut self, datagram: &[u8], from: SocketAddr) {
         count(&self.gossip_socket.metrics.datagrams_in);
         add(&self.gossip_socket.metrics.bytes_in, datagram.len());
-        let result = match self.gossip_socket.open(datagram, from) {
-            Ok(Some(message)) => self.deliver(&message, from).await,
-            Ok(None) => Ok(()),
-            Err(reason) => Err(reason),
-        };
-        if let Err(reason) = result {
+        if let Err(reason) = self.deliver(datagram, from).await {
             self.gossip_socket.metrics.reject(reason);
         }
     }
 
-    async fn deliver(&mut self, message: &[u8], from_addr: SocketAddr) -> Result<(), RejectReason> {
-        let envelope = self.codec.decode(message).await.map_err(|_| RejectReason::Unreadable)?;
+    async fn deliver(&mut self, datagram: &[u8], from_addr: SocketAddr) -> Result<(), RejectReason> {
+        let Some(message) = self.gossip_socket.open(datagram, from_addr)? else { return Ok(()) };
+        let envelope = self.codec.decode(&message).await.map_err(|_| RejectReason::Unreadable)?;
         let outcome = RecvOutcome { from_addr, envelope, num_bytes_received: message.len() };
         self.inbox.try_send(outcome).map_err(|_| RejectReason::Overrun)
     }

@@ -179,7 +179,7 @@ impl LinkActorState {
     }
 
     fn other_version(&mut self, version: u8, hello: &Hello) {
-        self.shared.totals.other_version.fetch_add(1, Ordering::Relaxed);
+        self.shared.totals().other_version += 1;
         tracing::error!(
             peer = hello.name,
             build = hello.build,
@@ -193,11 +193,11 @@ impl LinkActorState {
     }
 
     fn stale(&self) {
-        self.shared.totals.stale.fetch_add(1, Ordering::Relaxed);
+        self.shared.totals().stale += 1;
     }
 
     fn unreadable(&self, error: &dyn std::fmt::Display) {
-        self.shared.totals.unreadable.fetch_add(1, Ordering::Relaxed);
+        self.shared.totals().unreadable += 1;
         tracing::warn!(%error, "a frame from another node can't be decoded");
     }
 
@@ -330,7 +330,7 @@ impl LinkActorState {
     }
 
     fn close(&self, connection: ConnectionId, why: CloseReason) {
-        self.shared.totals.closed.fetch_add(1, Ordering::Relaxed);
+        self.shared.totals().closed += 1;
         tracing::info!(connection, ?why, "closing a connection to another node");
         // Both are needed: stopping the session ends its actors, and cancelling the stream unblocks pending reads and
         // writes.

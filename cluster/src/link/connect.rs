@@ -1,14 +1,6 @@
 //! Accepts and dials connections, with TLS and timeouts. The library's own listener and dialer have neither.
 
-use std::{
-    io,
-    net::SocketAddr,
-    sync::{
-        Arc,
-        atomic::{AtomicU64, Ordering},
-    },
-    time::Duration,
-};
+use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use ractor_cluster::NodeServerMessage;
 use tokio::{
@@ -38,14 +30,13 @@ const ACCEPT_ERROR_PAUSE: Duration = Duration::from_millis(100);
 /// Accepts connections until the links stop.
 pub(crate) async fn accept(shared: Arc<LinkContext>, listener: TcpListener) {
     let permits = Arc::new(Semaphore::new(MAX_ACCEPTED));
-    let numbers = AtomicU64::new(1);
+    let mut connection: ConnectionId = 1;
     let stop = shared.stop.clone();
     while let Some(Ok(permit)) = stop.run_until_cancelled(Arc::clone(&permits).acquire_owned()).await {
         match stop.run_until_cancelled(listener.accept()).await {
             Some(Ok((socket, from))) => {
-                let connection = numbers.fetch_add(2, Ordering::Relaxed);
-                let handshake = accept_handshake(Arc::clone(&shared), connection, socket, from, permit);
-                shared.tasks.spawn(stop.clone().run_until_cancelled_owned(handshake));
+                shared.spawn(accept_handshake(Arc::clone(&shared), connection, socket, from, permit));
+                connection += 2;
             }
             Some(Err(error)) => {
                 tracing::warn!(%error, "a link connection could not be accepted");
@@ -79,7 +70,7 @@ async fn accept_handshake(
             open(&shared, stream, true);
         }
         Err(error) => {
-            shared.totals.handshakes_failed.fetch_add(1, Ordering::Relaxed);
+            shared.totals().handshakes_failed += 1;
             tracing::warn!(%from, %error, "a link connection was refused: its TLS handshake failed");
         }
     }
@@ -92,9 +83,8 @@ pub(crate) fn spawn_dial(
     (name, address): (NodeName, SocketAddr),
     via: Option<Relay>,
 ) {
-    let (shared, stop) = (Arc::clone(shared), shared.stop.clone());
-    let tasks = shared.tasks.clone();
-    tasks.spawn(stop.run_until_cancelled_owned(async move {
+    let shared = Arc::clone(shared);
+    Arc::clone(&shared).spawn(async move {
         let relay = via.as_ref().map(|(relay, _)| tracing::field::display(relay.clone()));
         match dial(&shared, &name, address, via.as_ref()).await {
             Ok(stream) => {
@@ -110,12 +100,12 @@ pub(crate) fn spawn_dial(
                 open(&shared, stream, false);
             }
             Err(error) => {
-                shared.totals.dials_failed.fetch_add(1, Ordering::Relaxed);
+                shared.totals().dials_failed += 1;
                 tracing::info!(peer = %name, %address, relay, %error, "the node can't be reached");
                 shared.cast(LinkMessage::DialFailed(connection, is_unreachable(&error)));
             }
         }
-    }));
+    });
 }
 
 /// Whether the error suggests that there is no network path to the node, rather than that the node refused.
@@ -126,14 +116,13 @@ fn is_unreachable(error: &io::Error) -> bool {
 
 /// Checks in a background task whether a node can be reached directly. Reports only success.
 pub(crate) fn spawn_probe(shared: &Arc<LinkContext>, name: NodeName, address: SocketAddr) {
-    let (shared, stop) = (Arc::clone(shared), shared.stop.clone());
-    let tasks = shared.tasks.clone();
-    tasks.spawn(stop.run_until_cancelled_owned(async move {
+    let shared = Arc::clone(shared);
+    Arc::clone(&shared).spawn(async move {
         if dial(&shared, &name, address, None).await.is_ok() {
             tracing::info!(peer = %name, "the node can be reached directly again");
             shared.cast(LinkMessage::Reachable(name.peer()));
         }
-    }));
+    });
 }
 
 async fn dial(

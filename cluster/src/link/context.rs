@@ -3,8 +3,8 @@
 use std::{
     net::SocketAddr,
     sync::{
-        Arc, Mutex, OnceLock, PoisonError,
-        atomic::{AtomicBool, AtomicU64, Ordering},
+        Arc, Mutex, MutexGuard, OnceLock, PoisonError,
+        atomic::{AtomicBool, Ordering},
     },
     time::{Duration, Instant},
 };
@@ -21,6 +21,7 @@ use super::{
     peer::Peer,
     settings::{LinkHandler, LinkSettings},
     state::ConnectionId,
+    stats::LinksStats,
     stream::ConnectionInfo,
 };
 use crate::NodeName;
@@ -48,25 +49,14 @@ pub(crate) struct LinkContext {
     pub(crate) stop: CancellationToken,
     /// Cancelled when the links have ended, for whatever reason.
     pub(crate) ended: CancellationToken,
-    pub(crate) totals: LinkTotals,
+    /// The counts of rare events. Its list of peers stays empty.
+    totals: Mutex<LinksStats>,
 }
 
 /// The actors of the links. Set once all of them have started.
 pub(crate) struct LinkActors {
     pub(crate) link: ActorRef<LinkMessage>,
     pub(crate) server: ActorRef<NodeServerMessage>,
-}
-
-/// Counters over all peers.
-#[derive(Default)]
-pub(crate) struct LinkTotals {
-    pub(crate) unreadable: AtomicU64,
-    pub(crate) stale: AtomicU64,
-    pub(crate) other_version: AtomicU64,
-    pub(crate) handshakes_failed: AtomicU64,
-    pub(crate) dials_failed: AtomicU64,
-    pub(crate) closed: AtomicU64,
-    pub(crate) oversized: AtomicU64,
 }
 
 impl LinkContext {
@@ -85,13 +75,22 @@ impl LinkContext {
             tasks: TaskTracker::new(),
             stop: CancellationToken::new(),
             ended: CancellationToken::new(),
-            totals: LinkTotals::default(),
+            totals: Mutex::default(),
         })
     }
 
     /// Time since the links were started. All times in this module use this clock.
     pub(crate) fn now(&self) -> Duration {
         self.started.elapsed()
+    }
+
+    pub(crate) fn totals(&self) -> MutexGuard<'_, LinksStats> {
+        self.totals.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Runs a task that ends when the links stop.
+    pub(crate) fn spawn(&self, task: impl Future<Output = ()> + Send + 'static) {
+        self.tasks.spawn(self.stop.clone().run_until_cancelled_owned(task));
     }
 
     pub(crate) fn cast(&self, message: LinkMessage) {

@@ -59,6 +59,7 @@ impl QueuedMessage {
 }
 
 /// The send queue of one session.
+#[derive(Default)]
 pub(crate) struct LinkQueue {
     limits: LinkLimits,
     version: u8,
@@ -77,18 +78,7 @@ pub(crate) struct LinkQueue {
 
 impl LinkQueue {
     pub(crate) fn new(limits: LinkLimits, version: u8, to: u64) -> Self {
-        Self {
-            limits,
-            version,
-            to,
-            queue: VecDeque::new(),
-            queued: 0,
-            best_effort: 0,
-            sent: 0,
-            acked: 0,
-            last_batch: None,
-            evicted: 0,
-        }
+        Self { limits, version, to, ..Self::default() }
     }
 
     /// Queues a message.

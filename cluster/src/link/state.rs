@@ -408,16 +408,13 @@ impl LinkTable {
         let deadline = now + self.timeouts.authenticate;
         let Some(link) = self.links.get_mut(&peer) else { return };
         let was_up = matches!(link.phase, Phase::Up { .. });
-        match link.phase {
-            Phase::Down | Phase::Closing { .. } => return,
-            Phase::Dialing { connection, .. }
-            | Phase::Authenticated { connection, .. }
-            | Phase::Up { connection, .. } => {
-                link.choose_route(why == CloseReason::TimedOut);
-                link.phase = Phase::Closing { connection, deadline };
-                out.push(LinkAction::Close { connection, why });
-            }
+        if matches!(link.phase, Phase::Closing { .. }) {
+            return;
         }
+        let Some(connection) = link.phase.connection() else { return };
+        link.choose_route(why == CloseReason::TimedOut);
+        link.phase = Phase::Closing { connection, deadline };
+        out.push(LinkAction::Close { connection, why });
         if was_up {
             out.push(LinkAction::Down { peer });
         }

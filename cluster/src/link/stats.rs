@@ -2,7 +2,7 @@
 
 use std::{sync::atomic::Ordering, time::Duration};
 
-use super::{context::LinkContext, peer::Peer, state::LinkPhase};
+use super::{peer::Peer, state::LinkPhase};
 
 /// Statistics of one peer. Counters cover all sessions with its current generation; bytes cover the current connection
 /// only.
@@ -57,23 +57,7 @@ pub struct LinksStats {
     pub oversized: u64,
 }
 
-pub(super) fn stats(shared: &LinkContext) -> LinksStats {
-    let mut peers: Vec<_> = shared.peers.iter().map(|peer| of(&peer)).collect();
-    peers.sort_by(|a, b| a.name.cmp(&b.name));
-    let totals = &shared.totals;
-    LinksStats {
-        peers,
-        unreadable: totals.unreadable.load(Ordering::Relaxed),
-        stale: totals.stale.load(Ordering::Relaxed),
-        other_version: totals.other_version.load(Ordering::Relaxed),
-        handshakes_failed: totals.handshakes_failed.load(Ordering::Relaxed),
-        dials_failed: totals.dials_failed.load(Ordering::Relaxed),
-        closed: totals.closed.load(Ordering::Relaxed),
-        oversized: totals.oversized.load(Ordering::Relaxed),
-    }
-}
-
-fn of(peer: &Peer) -> LinkStats {
+pub(super) fn of(peer: &Peer) -> LinkStats {
     let (gauges, counters, status) = (peer.gauges(), &peer.counters, peer.status());
     LinkStats {
         name: peer.name.to_string(),

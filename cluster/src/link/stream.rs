@@ -49,7 +49,7 @@ pub(crate) struct ConnectionInfo {
     pub(crate) bytes_out: AtomicU64,
     /// Ends the stream in both directions.
     pub(crate) closed: CancellationToken,
-    permit: Option<OwnedSemaphorePermit>,
+    _permit: Option<OwnedSemaphorePermit>,
 }
 
 impl ConnectionInfo {
@@ -68,18 +68,8 @@ impl ConnectionInfo {
             bytes_in: AtomicU64::new(0),
             bytes_out: AtomicU64::new(0),
             closed: CancellationToken::new(),
-            permit,
+            _permit: permit,
         })
-    }
-}
-
-impl std::fmt::Debug for ConnectionInfo {
-    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        let holds = self.permit.is_some();
-        f.debug_struct("ConnectionInfo")
-            .field("connection", &self.connection)
-            .field("permit", &holds)
-            .finish()
     }
 }
 
@@ -114,8 +104,8 @@ pub(crate) struct MonitoredStream {
 impl ClusterBidiStream for MonitoredStream {
     fn split(self: Box<Self>) -> (BoxRead, BoxWrite) {
         let (read, write) = tokio::io::split(self.stream);
-        let reader = MonitoredReader { half: read, monitor: StallMonitor::new(&self.info, self.stall) };
-        let writer = MonitoredWriter { half: write, monitor: StallMonitor::new(&self.info, self.stall) };
+        let reader = Monitored { half: read, monitor: StallMonitor::new(&self.info, self.stall) };
+        let writer = Monitored { half: write, monitor: StallMonitor::new(&self.info, self.stall) };
         (Box::new(BufReader::with_capacity(READ_BUFFER, reader)), Box::new(writer))
     }
 
@@ -161,12 +151,13 @@ fn aborted() -> io::Error {
     io::Error::new(io::ErrorKind::ConnectionAborted, "the connection was closed by this node")
 }
 
-struct MonitoredReader {
-    half: ReadHalf<TlsStream<ByteStream>>,
+/// The reading or the writing half of a connection.
+struct Monitored<H> {
+    half: H,
     monitor: StallMonitor,
 }
 
-impl AsyncRead for MonitoredReader {
+impl AsyncRead for Monitored<ReadHalf<TlsStream<ByteStream>>> {
     fn poll_read(
         mut self: Pin<&mut Self>,
         cx: &mut Context<'_>,
@@ -180,12 +171,7 @@ impl AsyncRead for MonitoredReader {
     }
 }
 
-struct MonitoredWriter {
-    half: WriteHalf<TlsStream<ByteStream>>,
-    monitor: StallMonitor,
-}
-
-impl AsyncWrite for MonitoredWriter {
+impl AsyncWrite for Monitored<WriteHalf<TlsStream<ByteStream>>> {
     fn poll_write(mut self: Pin<&mut Self>, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<io::Result<usize>> {
         let result = Pin::new(&mut self.half).poll_write(cx, bytes);
         if let Poll::Ready(Ok(written)) = result {

@@ -15,7 +15,6 @@ use rustls::{
         danger::{HandshakeSignatureValid, ServerCertVerified, ServerCertVerifier},
         verify_server_name,
     },
-    crypto::CryptoProvider,
     pki_types::{CertificateDer, ServerName, UnixTime},
     server::{ParsedCertificate, WebPkiClientVerifier},
 };
@@ -121,10 +120,10 @@ fn load(files: &NodeTlsFiles) -> Result<TlsConfigs, TlsError> {
         .with_client_cert_verifier(clients)
         .with_single_cert(chain.clone(), key.clone_key())?;
     server.alpn_protocols = [RELAY_REQUEST, RELAYED].map(<[u8]>::to_vec).into();
-    let client = ClientConfig::builder_with_provider(Arc::clone(&provider))
+    let client = ClientConfig::builder_with_provider(provider)
         .with_protocol_versions(&[&rustls::version::TLS13])?
         .dangerous()
-        .with_custom_certificate_verifier(Arc::new(NodeCertificateVerifier { servers, provider }))
+        .with_custom_certificate_verifier(Arc::new(NodeCertificateVerifier { servers }))
         .with_client_auth_cert(chain, key)?;
     Ok(TlsConfigs { server: Arc::new(server), client: Arc::new(client) })
 }
@@ -133,7 +132,6 @@ fn load(files: &NodeTlsFiles) -> Result<TlsConfigs, TlsError> {
 #[derive(Debug)]
 struct NodeCertificateVerifier {
     servers: Arc<WebPkiServerVerifier>,
-    provider: Arc<CryptoProvider>,
 }
 
 impl ServerCertVerifier for NodeCertificateVerifier {
@@ -178,7 +176,7 @@ impl ServerCertVerifier for NodeCertificateVerifier {
     }
 
     fn supported_verify_schemes(&self) -> Vec<SignatureScheme> {
-        self.provider.signature_verification_algorithms.supported_schemes()
+        self.servers.supported_verify_schemes()
     }
 }
 

@@ -6,7 +6,7 @@
 //! Otherwise it sends a request, and [`PresencePublisher::answer`] returns the changes since its last known batch, or a
 //! full snapshot.
 
-use std::collections::{VecDeque, hash_map::Entry};
+use std::collections::VecDeque;
 
 use protocol::{Millis, UserId, client::PresenceStatus};
 
@@ -55,6 +55,7 @@ impl Default for PublisherLimits {
 const LOG_RETENTION: Millis = 5 * 60 * 1000;
 
 /// Collects and publishes the changes of this node's users. Each generation of a node has its own sequence numbers.
+#[derive(Default)]
 pub struct PresencePublisher {
     generation: u64,
     limits: PublisherLimits,
@@ -105,16 +106,7 @@ impl PresencePublisher {
     }
 
     pub(super) fn with_limits(node: &NodeName, limits: PublisherLimits) -> Self {
-        Self {
-            generation: node.generation(),
-            limits,
-            pending: UserMap::default(),
-            set: UserMap::default(),
-            head: PresenceHead::default(),
-            log: VecDeque::new(),
-            logged_records: 0,
-            head_published: false,
-        }
+        Self { generation: node.generation(), limits, ..Self::default() }
     }
 
     /// Sets the status of a user whose home is this node, effective since `at` in milliseconds since 1970. Use
@@ -125,23 +117,14 @@ impl PresencePublisher {
         let published = self.set.get(&user).map_or(PresenceStatus::Offline, |state| state.status());
         if published == status {
             self.pending.remove(&user);
-            return;
-        }
-        match self.pending.entry(user) {
-            Entry::Occupied(pending) if pending.get().status() == status => {}
-            Entry::Occupied(mut pending) => drop(pending.insert(TimedStatus::new(status, at))),
-            Entry::Vacant(vacant) => drop(vacant.insert(TimedStatus::new(status, at))),
+        } else if self.pending.get(&user).is_none_or(|pending| pending.status() != status) {
+            self.pending.insert(user, TimedStatus::new(status, at));
         }
     }
 
     /// Whether a flush would publish anything.
     pub fn is_due(&self) -> bool {
         !self.pending.is_empty() || !self.head_published
-    }
-
-    /// Number of users on this node that are not offline, as of the last flush.
-    pub fn users(&self) -> u64 {
-        self.head.sum.users
     }
 
     /// Publishes the collected changes; the result is empty if there are none. Call it twice per gossip interval.
@@ -257,13 +240,6 @@ pub struct SnapshotPages {
     sent: usize,
 }
 
-impl SnapshotPages {
-    /// Number of records in all pages.
-    pub fn users(&self) -> usize {
-        self.records.len()
-    }
-}
-
 impl Iterator for SnapshotPages {
     type Item = Vec<u8>;
 
@@ -331,7 +307,7 @@ mod tests {
         publisher.change(user(0), PresenceStatus::Online, 400);
         publisher.change(user(0), PresenceStatus::Dnd, 401);
         assert!(publisher.flush(500).values.is_empty());
-        assert_eq!(publisher.users(), 1);
+        assert_eq!(publisher.head.sum.users, 1);
     }
 
     #[test]

@@ -1,8 +1,6 @@
 //! The records of all users from all nodes. Each user is on one node, except while their home moves. Then the records
 //! of both nodes are kept, and the greatest [`TimedStatus`] wins.
 
-use std::collections::hash_map::Entry;
-
 use super::record::{TimedStatus, UserKey, UserMap, UserRecord};
 
 /// Number of maps in the table. Each map grows on its own, so no call has to rehash all users, and peak memory stays
@@ -99,37 +97,17 @@ impl PresenceTable {
     pub(super) fn put(&mut self, replica: ReplicaId, mark: SnapshotMark, record: UserRecord) -> RecordChange {
         let UserRecord { user, state } = record;
         let entry = (!state.is_offline()).then(|| PackedStatus::new(state, replica, mark));
-        if self.shadowed.contains_key(&user) {
+        let winners = &mut self.shards[shard(user)];
+        let is_of_another = winners.get(&user).is_some_and(|winner| winner.replica() != replica);
+        if is_of_another || self.shadowed.contains_key(&user) {
             return self.put_among_several(replica, user, entry);
         }
-        match (self.shards[shard(user)].entry(user), entry) {
-            (Entry::Vacant(_), None) => {
-                RecordChange { previous: None, winner_before: None, winner_after: None }
-            }
-            (Entry::Vacant(vacant), Some(entry)) => {
-                vacant.insert(entry);
-                RecordChange { previous: None, winner_before: None, winner_after: Some(state) }
-            }
-            (Entry::Occupied(winner), entry) if winner.get().replica() != replica => {
-                let others = winner.get().state();
-                match entry {
-                    None => RecordChange {
-                        previous: None,
-                        winner_before: Some(others),
-                        winner_after: Some(others),
-                    },
-                    Some(_) => self.put_among_several(replica, user, entry),
-                }
-            }
-            (Entry::Occupied(mut winner), Some(entry)) => {
-                let previous = Some(winner.insert(entry).state());
-                RecordChange { previous, winner_before: previous, winner_after: Some(state) }
-            }
-            (Entry::Occupied(winner), None) => {
-                let previous = Some(winner.remove().state());
-                RecordChange { previous, winner_before: previous, winner_after: None }
-            }
-        }
+        let previous = match entry {
+            Some(entry) => winners.insert(user, entry),
+            None => winners.remove(&user),
+        };
+        let previous = previous.map(PackedStatus::state);
+        RecordChange { previous, winner_before: previous, winner_after: entry.map(PackedStatus::state) }
     }
 
     fn put_among_several(

@@ -58,21 +58,21 @@ fn members(others: &ClusterStatus) -> [Family; 3] {
 fn presence(others: &ClusterStatus) -> [Family; 4] {
     let known = &others.presence;
     [
-        Family::gauge("rookery_presence_users", "Users online in the whole cluster", known.shown),
+        Family::gauge("rookery_presence_users", "Users online in the whole cluster", known.online_users),
         Family::gauge(
             "rookery_presence_unknown_nodes",
             "Servers whose online users are not completely known here",
-            known.unknown,
+            known.incomplete_nodes,
         ),
         Family::total(
             "rookery_presence_gaps",
             "Presence updates that were lost and requested again",
-            known.gaps,
+            known.sync.gaps,
         ),
         Family::total(
             "rookery_presence_mismatches",
             "Times that the online users of a server differed from its own list and were corrected",
-            known.mismatches,
+            known.sync.mismatches,
         ),
     ]
 }
