@@ -24,7 +24,10 @@ mod space;
 pub(crate) mod transfers;
 mod uploads;
 
-use std::sync::{Arc, OnceLock};
+use std::{
+    ops::Deref,
+    sync::{Arc, OnceLock},
+};
 
 use actors::{Clock, Rooms, SecureRandom};
 use files::{ContentKey, FileStorage, UploadId};
@@ -78,16 +81,10 @@ pub struct FileParts {
 
 /// Files of users.
 pub struct FileService {
-    pub(crate) store: Arc<dyn Store>,
-    pub(crate) storage: FileStorage,
-    pub(crate) rooms: Rooms,
-    pub(crate) clock: Arc<dyn Clock>,
-    pub(crate) random: Arc<dyn SecureRandom>,
-    pub(crate) settings: FileSettings,
+    parts: FileParts,
     pub(crate) addresses: Addresses,
     pub(crate) uploading: TransferLimiter,
     pub(crate) downloading: TransferLimiter,
-    pub(crate) tasks: TaskTracker,
     /// By user.
     new_files: KeyedRateLimiter,
     counters: Arc<FileCounters>,
@@ -127,7 +124,7 @@ impl FileAccess {
 }
 
 /// Counts since the server started.
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub struct FileCounters {
     /// Uploads that have become files.
     pub accepted: Counter,
@@ -147,53 +144,31 @@ pub struct FileCounters {
     pub processing_times: Histogram,
 }
 
-impl Default for FileCounters {
-    fn default() -> Self {
-        Self {
-            accepted: Counter::default(),
-            refused: Counter::default(),
-            failures: Counter::default(),
-            removed: Counter::default(),
-            bytes_in: Counter::default(),
-            bytes_out: Counter::default(),
-            processing: Gauge::default(),
-            processing_times: Histogram::of_times(),
-        }
+impl Deref for FileService {
+    type Target = FileParts;
+
+    fn deref(&self) -> &FileParts {
+        &self.parts
     }
 }
 
 impl FileService {
     /// The service. Run [`Self::remove_unused`] beside it.
     pub fn new(parts: FileParts) -> Arc<Self> {
-        let FileParts { store, storage, rooms, clock, random, tasks, key, settings } = parts;
+        let clock = Arc::clone(&parts.clock);
         Arc::new(Self {
-            new_files: KeyedRateLimiter::one_every(
-                space::FILE_INTERVAL,
-                space::FILES_AT_ONCE,
-                Arc::clone(&clock),
-            ),
-            store,
-            storage,
-            rooms,
-            clock,
-            random,
-            settings,
-            addresses: Addresses::new(key),
+            new_files: KeyedRateLimiter::one_every(space::FILE_INTERVAL, space::FILES_AT_ONCE, clock),
+            addresses: Addresses::new(parts.key),
             uploading: TransferLimiter::new(transfers::UPLOADS, transfers::UPLOADS_OF_USER),
             downloading: TransferLimiter::new(transfers::DOWNLOADS, transfers::DOWNLOADS_OF_USER),
-            tasks,
             counters: Arc::default(),
+            parts,
         })
     }
 
     /// Ends uploads that are under way. Their clients go on where they are, on another server.
     pub async fn close(&self) {
         self.storage.close().await;
-    }
-
-    /// Where the bytes are.
-    pub fn storage(&self) -> &FileStorage {
-        &self.storage
     }
 
     /// Counters for metrics.

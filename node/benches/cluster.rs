@@ -51,18 +51,12 @@ enum Fault {
     Spared,
 }
 
-impl Fault {
-    const ALL: [Self; 4] = [Self::Killed, Self::Silent, Self::Drained, Self::Spared];
-
-    fn word(self) -> &'static str {
-        match self {
-            Self::Killed => "killed",
-            Self::Silent => "silent",
-            Self::Drained => "drained",
-            Self::Spared => "spared",
-        }
-    }
-}
+const FAULTS: [(&str, Fault); 4] = [
+    ("killed", Fault::Killed),
+    ("silent", Fault::Silent),
+    ("drained", Fault::Drained),
+    ("spared", Fault::Spared),
+];
 
 fn main() {
     let arguments: Vec<String> = std::env::args().collect();
@@ -81,12 +75,12 @@ fn main() {
             latency(&workload, sends).await;
         }
         println!("\n| the room's node is | trials | {HEADS}");
-        for fault in Fault::ALL.into_iter().filter(|fault| is_wanted(fault.word())) {
+        for (word, fault) in FAULTS.into_iter().filter(|(word, _)| is_wanted(word)) {
             let mut times = Vec::new();
             for trial in 0..trials {
                 times.push(trial_of(fault, &mut nodes, &workload, trial % 3).await);
             }
-            println!("| {} | {trials} | {}", fault.word(), percentiles(&mut times));
+            println!("| {word} | {trials} | {}", percentiles(&mut times));
         }
         workload.finish(&nodes).await;
     };

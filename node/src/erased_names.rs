@@ -2,12 +2,12 @@
 //!
 //! Runs after every start, because a released server may have had the database since the last one.
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
 use actors::{Rooms, rooms::is_group};
 use anyhow::{Result, anyhow, ensure};
 use protocol::{RoomId, Seq, UserId};
-use store::{Listing, Store, group_names, strangers::rooms_ever_of};
+use store::{Store, group_names, paging::Pager, strangers::rooms_ever_of};
 use tokio::time::sleep;
 
 /// How long a server waits for this before it is ready. That is enough for a small one to show no erased name at all.
@@ -50,22 +50,18 @@ async fn attempt(store: &dyn Store, rooms: &Rooms, left: &mut Option<Vec<RoomId>
 }
 
 async fn groups_of_erased(store: &dyn Store) -> Result<Vec<RoomId>> {
-    let (mut groups, mut cursor) = (Vec::new(), None);
-    loop {
-        let Listing { items, next } = store.all_users(cursor.as_deref(), PAGE).await?;
-        for user in items {
+    let (mut groups, mut pager) = (BTreeSet::new(), Pager::default());
+    while pager.has_more() {
+        if pager.cursor().is_some() {
+            sleep(PAUSE).await;
+        }
+        for user in pager.advance(store.all_users(pager.cursor(), PAGE).await?) {
             if user.is_erased() {
                 groups.extend(groups_of(store, user.user).await?);
             }
         }
-        cursor = next;
-        if cursor.is_none() {
-            groups.sort_unstable();
-            groups.dedup();
-            return Ok(groups);
-        }
-        sleep(PAUSE).await;
     }
+    Ok(Vec::from_iter(groups))
 }
 
 /// The group conversations in which a user is or was a member or invited.

@@ -16,13 +16,18 @@ pub const MAX_JOINED: usize = 1_000;
 #[derive(Debug, Default)]
 pub struct Pager {
     cursor: Option<String>,
-    has_ended: bool,
+    pages: usize,
 }
 
 impl Pager {
     /// Whether there is a page left to read.
     pub fn has_more(&self) -> bool {
-        !self.has_ended
+        self.pages == 0 || self.cursor.is_some()
+    }
+
+    /// How many pages were read.
+    pub fn pages(&self) -> usize {
+        self.pages
     }
 
     /// The cursor of that page.
@@ -32,7 +37,7 @@ impl Pager {
 
     /// Moves behind a page, and returns its items.
     pub fn advance<T>(&mut self, page: Listing<T>) -> Vec<T> {
-        *self = Self { has_ended: page.next.is_none(), cursor: page.next };
+        *self = Self { cursor: page.next, pages: self.pages + 1 };
         page.items
     }
 }

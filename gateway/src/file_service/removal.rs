@@ -12,8 +12,8 @@ use std::{
 
 use protocol::{FileId, Millis, RoomId, UserId};
 use store::{
-    Listing,
     files::{FileCheck, FileOwner, FileRecord, FileState, UNUSED, is_shown},
+    paging::Pager,
 };
 use tokio_util::sync::CancellationToken;
 
@@ -139,9 +139,9 @@ impl FileService {
         } else {
             return Ok(Next::Done);
         };
-        let (mut cursor, mut next) = (None, Next::Done);
-        loop {
-            let Listing { items, next: more } = self.store.files_of(owner, cursor.as_deref(), PAGE).await?;
+        let (mut pager, mut next) = (Pager::default(), Next::Done);
+        while pager.has_more() {
+            let items = pager.advance(self.store.files_of(owner, pager.cursor(), PAGE).await?);
             for file in self.store.files(&items).await?.into_iter().flatten() {
                 // The upload of somebody who is gone is not continued.
                 let file = FileRecord { created_at: 0, ..file };
@@ -149,11 +149,8 @@ impl FileService {
                     next = Next::Later;
                 }
             }
-            cursor = more;
-            if cursor.is_none() {
-                return Ok(next);
-            }
         }
+        Ok(next)
     }
 
     async fn remove_unless_used(&self, file: FileRecord) -> Result<Next, FileServiceError> {

@@ -95,10 +95,8 @@ impl<T: DeserializeOwned + Send> FromRequestParts<Rest> for Path<T> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, rest: &Rest) -> Result<Self, Problem> {
-        match axum::extract::Path::from_request_parts(parts, rest).await {
-            Ok(axum::extract::Path(value)) => Ok(Self(value)),
-            Err(rejection) => Err(Problem::new(ErrorCode::Invalid, rejection.body_text())),
-        }
+        let path = axum::extract::Path::from_request_parts(parts, rest).await;
+        Ok(Self(path.map_err(|rejection| Problem::new(ErrorCode::Invalid, rejection.body_text()))?.0))
     }
 }
 
@@ -113,10 +111,8 @@ impl<T: DeserializeOwned> FromRequestParts<Rest> for Query<T> {
         let pairs: Vec<&str> = parts.uri.query().unwrap_or_default().split('&').filter(has_value).collect();
         let uri = Uri::try_from(format!("/?{}", pairs.join("&")))
             .map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))?;
-        match axum::extract::Query::try_from_uri(&uri) {
-            Ok(axum::extract::Query(value)) => Ok(Self(value)),
-            Err(rejection) => Err(Problem::new(ErrorCode::Invalid, rejection.body_text())),
-        }
+        let query = axum::extract::Query::try_from_uri(&uri);
+        Ok(Self(query.map_err(|rejection| Problem::new(ErrorCode::Invalid, rejection.body_text()))?.0))
     }
 }
 

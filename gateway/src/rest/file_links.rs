@@ -115,9 +115,10 @@ async fn links(
     let found = rest.readable_files(files, caller.user, room, &wanted).await?;
     let prefix = rest.settings.files_url.as_deref().unwrap_or(rest.settings.path_prefix());
     let now = rest.clock.now();
-    let found = stream::iter(found).map(|(shown, file)| with_animation(files, shown, file));
+    let found = stream::iter(found)
+        .map(|(shown, file)| async move { (is_animated(files, &file).await, shown, file) });
     let found: Vec<_> = found.buffered(CONCURRENT).collect().await;
-    let link = |(shown, file, animated): (MessageFile, FileRecord, bool)| {
+    let link = |(animated, shown, file): (bool, MessageFile, FileRecord)| {
         let FileState::Ready(content) = &file.state else { return None };
         let address = |size| files.addresses.path(file.file, size, &file.name, caller.user, now);
         let (path, expires_at) = address(Size::Original);
@@ -135,26 +136,17 @@ async fn links(
     Ok(Answer(FileLinkList { links: found.into_iter().filter_map(link).collect() }))
 }
 
-/// Adds whether a file is a picture that moves. Of those from older servers, the first bytes say it.
-async fn with_animation(
-    files: &FileService,
-    shown: MessageFile,
-    file: FileRecord,
-) -> (MessageFile, FileRecord, bool) {
-    let is_animated = match &file.state {
-        FileState::Ready(FileContent { picture: Some(picture), key, media_type, .. }) => {
-            match picture.is_animated {
-                Some(is_animated) => is_animated,
-                None if media_type == "image/jpeg" => false,
-                // If the storage fails, so does the download, which says why.
-                None => files.storage.may_move(key_of(*key), file.size).await.unwrap_or(false),
-            }
-        }
-        FileState::Ready(_) | FileState::Receiving | FileState::Refused { .. } | FileState::Removed(_) => {
-            false
-        }
+/// Whether a file is a picture that moves. Of those from older servers, the first bytes say it.
+async fn is_animated(files: &FileService, file: &FileRecord) -> bool {
+    let FileState::Ready(FileContent { picture: Some(picture), key, media_type, .. }) = &file.state else {
+        return false;
     };
-    (shown, file, is_animated)
+    match picture.is_animated {
+        Some(is_animated) => is_animated,
+        None if media_type == "image/jpeg" => false,
+        // If the storage fails, so does the download, which says why.
+        None => files.storage.may_move(key_of(*key), file.size).await.unwrap_or(false),
+    }
 }
 
 /// The size that a picture is kept in if it is too small for the wanted one. So it is not loaded twice.

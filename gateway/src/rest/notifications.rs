@@ -7,9 +7,12 @@ use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use http::{StatusCode, Uri};
 use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
-use store::notifications::{
-    MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours, RoomNotifications,
-    SUBSCRIPTIONS_OF_A_SIGN_IN, UserNotifications,
+use store::{
+    notifications::{
+        MAX_ROOM_CHOICES, NotificationLevel, PushSubscription, QuietHours, RoomNotifications,
+        SUBSCRIPTIONS_OF_A_SIGN_IN, UserNotifications,
+    },
+    paging::Pager,
 };
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
@@ -292,16 +295,11 @@ impl RestContext {
         if chosen.len() < MAX_ROOM_CHOICES || chosen.iter().any(|(of, _)| *of == room) {
             return Ok(());
         }
-        let (mut unused, mut cursor): (HashSet<RoomId>, _) =
-            (chosen.iter().map(|(of, _)| *of).collect(), None);
-        loop {
-            let page = self.store.rooms_of(user, cursor.as_deref(), MAX_ROOM_CHOICES).await?;
-            for mine in &page.items {
+        let mut unused: HashSet<RoomId> = chosen.iter().map(|(of, _)| *of).collect();
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for mine in pager.advance(self.store.rooms_of(user, pager.cursor(), MAX_ROOM_CHOICES).await?) {
                 unused.remove(&mine.room.room);
-            }
-            cursor = page.next;
-            if cursor.is_none() {
-                break;
             }
         }
         // Released servers have stored the default, too.

@@ -81,14 +81,6 @@ enum Fate {
     Refused,
 }
 
-/// A conditional write that can take effect later.
-#[derive(Clone)]
-enum Write {
-    Create(RoomId, u64, BucketHeader),
-    TakeOver(RoomId, u64, u64, Option<Seq>, u64, u128),
-    Append(Box<Append>),
-}
-
 impl Database {
     pub(super) fn new(seed: u64) -> Arc<Self> {
         let state = DatabaseState {
@@ -133,18 +125,6 @@ impl Database {
     /// Epochs that two servers have claimed: there must be none.
     pub(super) fn shared_epochs(&self) -> Vec<(RoomId, u64)> {
         self.state().shared_epochs.clone()
-    }
-
-    async fn carry_out(&self, write: &Write) -> Result<(), StoreError> {
-        match write {
-            Write::Create(room, bucket, header) => {
-                self.memory.create_bucket(*room, *bucket, *header).await.map(drop)
-            }
-            Write::TakeOver(room, bucket, expected, last, epoch, owner) => {
-                self.memory.take_over(*room, *bucket, *expected, *last, *epoch, *owner).await.map(drop)
-            }
-            Write::Append(append) => self.memory.append(append).await.map(drop),
-        }
     }
 }
 
@@ -194,57 +174,51 @@ impl DatabaseClient {
         if !state.random.percent(faults) {
             return Fate::Normal;
         }
-        let fate = match state.random.below(5) {
-            0 => Fate::Late,
-            1 => Fate::Twice,
-            2 => Fate::Never,
-            3 => Fate::AnswerLost,
-            _ => Fate::Refused,
+        let DatabaseState { random, happened, .. } = &mut *state;
+        let (fate, count) = match random.below(5) {
+            0 => (Fate::Late, &mut happened.late),
+            1 => (Fate::Twice, &mut happened.twice),
+            2 => (Fate::Never, &mut happened.never),
+            3 => (Fate::AnswerLost, &mut happened.answer_lost),
+            _ => (Fate::Refused, &mut happened.refused),
         };
-        let happened = &mut state.happened;
-        *match fate {
-            Fate::Late => &mut happened.late,
-            Fate::Twice => &mut happened.twice,
-            Fate::Never => &mut happened.never,
-            Fate::AnswerLost => &mut happened.answer_lost,
-            Fate::Refused | Fate::Normal => &mut happened.refused,
-        } += 1;
+        *count += 1;
         fate
     }
 
-    async fn write<T>(
-        &self,
-        write: Write,
-        answer: impl Future<Output = Result<T, StoreError>>,
-    ) -> Result<T, StoreError> {
+    /// A conditional write, which may take effect later or twice.
+    async fn write<T, F>(&self, write: impl Fn(Arc<MemoryStore>) -> F) -> Result<T, StoreError>
+    where
+        F: Future<Output = Result<T, StoreError>> + Send + 'static,
+    {
         if self.reach().await.is_err() {
             return Err(StoreError::Unknown("the database is away".to_owned()));
         }
         let unknown = || StoreError::Unknown("no answer in time".to_owned());
+        let write = move || write(Arc::clone(&self.database.memory));
         let answer = match self.fate() {
-            Fate::Normal => answer.await,
+            Fate::Normal => write().await,
             Fate::Twice => {
-                self.repeat_later(write);
-                answer.await
+                self.repeat_later(write());
+                write().await
             }
             Fate::Late => {
-                self.repeat_later(write);
+                self.repeat_later(write());
                 Err(unknown())
             }
             Fate::Never => Err(unknown()),
-            Fate::AnswerLost => answer.await.and(Err(unknown())),
+            Fate::AnswerLost => write().await.and(Err(unknown())),
             Fate::Refused => Err(StoreError::Unavailable("overloaded".to_owned())),
         };
         self.travel().await;
         answer
     }
 
-    fn repeat_later(&self, write: Write) {
-        let database = Arc::clone(&self.database);
-        let after = Duration::from_millis(database.state().random.below(LATE_MS));
+    fn repeat_later(&self, write: impl Future + Send + 'static) {
+        let after = Duration::from_millis(self.database.state().random.below(LATE_MS));
         tokio::spawn(async move {
             sleep(after).await;
-            let _ = database.carry_out(&write).await; // nobody waits for the answer
+            write.await; // nobody waits for the answer
         });
     }
 
@@ -273,14 +247,13 @@ macro_rules! pass_on {
         }
     };
     (@ create_bucket $self:ident $room:ident $bucket:ident $header:ident) => {{
-        let answer = $self.database.memory.create_bucket($room, $bucket, $header);
-        let outcome = $self.write(Write::Create($room, $bucket, $header), answer).await;
+        let outcome = $self.write(|memory| async move { memory.create_bucket($room, $bucket, $header).await }).await;
         $self.claimed($room, $header.epoch, &outcome);
         outcome
     }};
     (@ take_over $self:ident $room:ident $bucket:ident $old:ident $last:ident $epoch:ident $owner:ident) => {{
-        let answer = $self.database.memory.take_over($room, $bucket, $old, $last, $epoch, $owner);
-        let outcome = $self.write(Write::TakeOver($room, $bucket, $old, $last, $epoch, $owner), answer).await;
+        let write = |memory: Arc<MemoryStore>| async move { memory.take_over($room, $bucket, $old, $last, $epoch, $owner).await };
+        let outcome = $self.write(write).await;
         $self.claimed($room, $epoch, &outcome);
         outcome
     }};
@@ -291,8 +264,11 @@ macro_rules! pass_on {
         if lags {
             append.derived = DerivedUpdates::default();
         }
-        let answer = $self.database.memory.append(&append);
-        let outcome = $self.write(Write::Append(Box::new(append.clone())), answer).await?;
+        let write = |memory: Arc<MemoryStore>| {
+            let append = append.clone();
+            async move { memory.append(&append).await }
+        };
+        let outcome = $self.write(write).await?;
         Ok(match outcome {
             CasOutcome::Applied(_) if lags => CasOutcome::Applied(Appended { derived_upto: append.marks_upto }),
             outcome => outcome,

@@ -163,10 +163,7 @@ impl World {
             Event::StallClient { who, time } => {
                 let Some(connection) = self.people[who].connection() else { return };
                 connection.stall();
-                self.tasks.spawn(async move {
-                    sleep(time).await;
-                    connection.release();
-                });
+                self.after(time, move || connection.release());
             }
             Event::Kill { place, with_machine, away } => {
                 let Some(server) = servers.take(place) else { return };
@@ -202,21 +199,23 @@ impl World {
             }
             Event::SlowNetwork { latency_ms, time } => {
                 network.set_latency(latency_ms);
-                self.tasks.spawn(async move {
-                    sleep(time).await;
-                    network.set_latency(1);
-                });
+                self.after(time, move || network.set_latency(1));
             }
             Event::Database { faults, latency_ms, time } => {
                 servers.database.disturb(faults, latency_ms);
-                self.tasks.spawn(async move {
-                    sleep(time).await;
-                    servers.database.disturb(0, 2);
-                });
+                self.after(time, move || servers.database.disturb(0, 2));
             }
             Event::NoDatabase { time } => servers.database.fail_for(time),
         }
         self.watch_all();
+    }
+
+    /// Ends a fault when its time is over.
+    fn after(&mut self, time: Duration, end: impl FnOnce() + Send + 'static) {
+        self.tasks.spawn(async move {
+            sleep(time).await;
+            end();
+        });
     }
 
     fn say(&mut self, who: usize, room: usize, kind: Kind, which: u64, bytes: usize) {

@@ -28,7 +28,7 @@ pub(super) async fn back_up(config: &Config, file: &Path, files: Option<&Path>) 
     backup::back_up(&config.store.folder, file, SteadyClock::start().now(), &mut |progress| {
         printer.report(progress)
     })?;
-    printer.end()?;
+    printer.printed?;
     // After the database: so the copy has all files that it names, but those that were deleted meanwhile.
     let files = match config.file_store() {
         FileStore::Folder(folder) if folder.exists() => {
@@ -62,7 +62,7 @@ pub(super) async fn restore(config: &Config, file: &Path, files: Option<&Path>) 
     let folder = &config.store.folder;
     let made_at =
         backup::restore(file, folder, SteadyClock::start().now(), &mut |progress| printer.report(progress))?;
-    printer.end()?;
+    printer.printed?;
     let source = folder_of(file, files);
     let files = match config.file_store() {
         FileStore::Folder(folder) if source.exists() => {
@@ -103,9 +103,5 @@ impl ProgressPrinter {
             self.next = now + REPORT_INTERVAL;
             self.printed = print(&json!({ "copied": copied, "total": total }));
         }
-    }
-
-    fn end(self) -> Result<()> {
-        self.printed
     }
 }

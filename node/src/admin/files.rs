@@ -55,7 +55,7 @@ impl AdminService {
     /// Deletes bytes that belong to no file, and names files whose bytes are missing. Both can be after a restore.
     pub(super) async fn clean_files(&self, output: &OutputSender) -> Result<()> {
         let files = self.files.get().context("this server has no files, or can't reach them now")?;
-        let storage = files.storage();
+        let storage = &files.storage;
         let trusted_now = self.clock.trusted_now();
         let now = trusted_now.unwrap_or_else(|| self.clock.now());
         let before = UNIX_EPOCH + Duration::from_millis(now.saturating_sub(SETTLED));

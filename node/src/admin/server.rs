@@ -3,10 +3,13 @@
 
 use std::{
     convert::Infallible,
+    future::poll_fn,
+    io,
     net::SocketAddr,
     os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     sync::Arc,
+    task::{self, Poll},
     time::Duration,
 };
 
@@ -21,7 +24,7 @@ use hyper::{
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{
     io::{AsyncRead, AsyncWrite},
-    net::{TcpListener, UnixListener},
+    net::TcpListener,
     sync::{Semaphore, mpsc},
     time::{sleep, timeout},
 };
@@ -92,30 +95,11 @@ impl Drop for SocketFile {
     }
 }
 
-/// Where connections of operators are accepted.
-enum Listener {
-    Socket(UnixListener),
-    Tcp(TcpListener),
-}
-
-trait OperatorStream: AsyncRead + AsyncWrite + Send + Unpin {}
-
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> OperatorStream for T {}
-
-impl Listener {
-    async fn accept(&self) -> std::io::Result<Box<dyn OperatorStream>> {
-        match self {
-            Self::Socket(listener) => Ok(Box::new(listener.accept().await?.0)),
-            Self::Tcp(listener) => Ok(Box::new(listener.accept().await?.0)),
-        }
-    }
-}
-
 impl AdminServer {
     /// Serves everything on a Unix socket. This server holds the lock of the data folder, so an existing socket is a leftover.
     pub(crate) fn serve_socket(&self, path: &Path) -> Result<()> {
         if let Err(error) = std::fs::remove_file(path)
-            && error.kind() != std::io::ErrorKind::NotFound
+            && error.kind() != io::ErrorKind::NotFound
         {
             return Err(error).with_context(|| format!("admin.socket {} can't be replaced", path.display()));
         }
@@ -126,7 +110,7 @@ impl AdminServer {
         let server = self.clone();
         self.tasks.spawn(async move {
             let _file = file;
-            server.accept(&Listener::Socket(listener), Access::Full).await;
+            server.accept(|cx| listener.poll_accept(cx), Access::Full).await;
         });
         Ok(())
     }
@@ -146,16 +130,20 @@ impl AdminServer {
         let access = Access::Restricted(Arc::new(Restrictions { token, hosts }));
         let server = self.clone();
         self.tasks.spawn(async move {
-            server.accept(&Listener::Tcp(listener), access).await;
+            server.accept(|cx| listener.poll_accept(cx), access).await;
         });
         Ok(address)
     }
 
-    async fn accept(&self, listener: &Listener, access: Access) {
+    async fn accept<S: AsyncRead + AsyncWrite + Send + Unpin + 'static, A>(
+        &self,
+        poll_accept: impl Fn(&mut task::Context<'_>) -> Poll<io::Result<(S, A)>>,
+        access: Access,
+    ) {
         let places = Arc::new(Semaphore::new(CONNECTIONS));
         loop {
             let place = Arc::clone(&places).acquire_owned();
-            let next = async { (place.await, listener.accept().await) };
+            let next = async { (place.await, poll_fn(&poll_accept).await.map(|(stream, _)| stream)) };
             let (place, stream) = tokio::select! {
                 next = next => next,
                 () = self.stop.cancelled() => return,
@@ -173,7 +161,7 @@ impl AdminServer {
         }
     }
 
-    async fn converse(&self, stream: Box<dyn OperatorStream>, access: Access) {
+    async fn converse(&self, stream: impl AsyncRead + AsyncWrite + Unpin, access: Access) {
         let service =
             service_fn(|request| async { Ok::<_, Infallible>(self.answer(request, &access).await) });
         let mut http = http1::Builder::new();

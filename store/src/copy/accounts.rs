@@ -189,20 +189,15 @@ async fn copy_read_marks(from: &dyn Store, to: &dyn Store, user: UserId) -> Resu
 /// Copies the audit log in its order. Records that an earlier attempt has copied are skipped by counting.
 async fn copy_acts(from: &dyn Store, to: &dyn Store) -> Result<u64, StoreError> {
     let there = pages(to).await?.iter().map(|(_, count)| count).sum::<u64>();
-    let (mut passed, mut count) = (0, 0);
+    let mut count = 0;
     for (cursor, length) in pages(from).await?.into_iter().rev() {
+        let known = there.saturating_sub(count);
         count += length;
-        if passed + length <= there {
-            passed += length;
-            continue;
-        }
-        let part = from.audit(cursor.as_deref(), PAGE_ITEMS).await?;
-        for act in part.items.iter().rev() {
-            if passed < there {
-                passed += 1;
-                continue;
+        if known < length {
+            let part = from.audit(cursor.as_deref(), PAGE_ITEMS).await?;
+            for act in part.items.iter().rev().skip(known as usize) {
+                to.record(act).await?;
             }
-            to.record(act).await?;
         }
     }
     Ok(count)

@@ -74,12 +74,7 @@ impl Files for MemoryStore {
     }
 
     async fn file_space(&self, owner: FileOwner) -> Result<FileSpace, StoreError> {
-        let state = self.state();
-        let files = state.files.values().filter(|file| owner.owns(file));
-        Ok(files.fold(FileSpace::default(), |space, file| FileSpace {
-            files: space.files + 1,
-            bytes: space.bytes + file.size,
-        }))
+        Ok(self.file_usage(owner).await?.space)
     }
 
     async fn file_usage(&self, owner: FileOwner) -> Result<FileUsage, StoreError> {

@@ -14,7 +14,7 @@ use search::{
     query::{Name, Term},
     words::words,
 };
-use store::{accounts::UserRecord, members::UserRoom};
+use store::{accounts::UserRecord, members::UserRoom, paging::Pager};
 
 use crate::rest::{context::RestContext, problem::Problem};
 
@@ -68,19 +68,14 @@ impl RestContext {
     }
 
     async fn searchable_rooms(&self, user: UserId) -> Result<Vec<UserRoom>, Problem> {
-        let (mut rooms, mut cursor) = (Vec::new(), None);
-        loop {
-            let page = self.store.rooms_of(user, cursor.as_deref(), PAGE).await?;
-            rooms.extend(
-                page.items
-                    .into_iter()
-                    .filter(|mine| mine.member.is_joined() && mine.room.durability == Durability::Durable),
-            );
-            cursor = page.next;
-            if cursor.is_none() || rooms.len() >= MAX_ROOMS {
-                return Ok(rooms);
-            }
+        let is_searchable =
+            |mine: &UserRoom| mine.member.is_joined() && mine.room.durability == Durability::Durable;
+        let (mut rooms, mut pager) = (Vec::new(), Pager::default());
+        while pager.has_more() && rooms.len() < MAX_ROOMS {
+            let page = pager.advance(self.store.rooms_of(user, pager.cursor(), PAGE).await?);
+            rooms.extend(page.into_iter().filter(is_searchable));
         }
+        Ok(rooms)
     }
 
     /// The rooms that `in:` means, and how many further words their name has. The user's own come before public ones.
@@ -112,14 +107,10 @@ impl RestContext {
     async fn public_rooms_with(&self, text: &str) -> Result<Vec<(RoomId, String)>, Problem> {
         let mut found = Vec::new();
         for text in spellings(text) {
-            let mut cursor = None;
-            for _ in 0..MAX_PAGES {
-                let page = self.store.search_rooms(&text, cursor.as_deref(), PAGE).await?;
-                found.extend(page.items.iter().map(|room| (room.room, room_key(&room.name))));
-                cursor = page.next;
-                if cursor.is_none() {
-                    break;
-                }
+            let mut pager = Pager::default();
+            while pager.has_more() && pager.pages() < MAX_PAGES {
+                let page = pager.advance(self.store.search_rooms(&text, pager.cursor(), PAGE).await?);
+                found.extend(page.iter().map(|room| (room.room, room_key(&room.name))));
             }
         }
         Ok(found)
@@ -156,20 +147,15 @@ impl RestContext {
         let folded = store::fold(text);
         let mut found = HashSet::new();
         for text in spellings(text) {
-            let mut cursor = None;
-            for _ in 0..MAX_PAGES {
-                let page = self.store.users_by_prefix(&text, cursor.as_deref(), PAGE).await?;
-                for one in page.items {
+            let mut pager = Pager::default();
+            while pager.has_more() && pager.pages() < MAX_PAGES {
+                for one in pager.advance(self.store.users_by_prefix(&text, pager.cursor(), PAGE).await?) {
                     if store::fold(&one.name) == folded || !term.find(&words(&one.display_name)).is_empty() {
                         found.insert(one.user);
                     }
                 }
-                cursor = page.next;
-                if cursor.is_none() {
-                    break;
-                }
             }
-            if cursor.is_some() {
+            if pager.has_more() {
                 return Err(too_common());
             }
         }
