@@ -128,13 +128,7 @@ pub(crate) struct Faults {
     pub(crate) is_refusing: bool,
     pub(crate) counts: Counts,
     /// Requests that were passed on and whose answers are not to pass simply, by connection and stream.
-    awaited: HashMap<(ConnectionId, i16), Awaited>,
-}
-
-#[derive(Debug)]
-struct Awaited {
-    fault: Fault,
-    refuses: bool,
+    awaited: HashMap<(ConnectionId, i16), Rule>,
 }
 
 impl Faults {
@@ -155,13 +149,13 @@ impl Faults {
 
     /// A client asks something.
     pub(crate) fn request(&mut self, connection: ConnectionId, frame: &Frame) -> Verdict {
-        if let Some(Rule { fault, refuses, .. }) = self.apply_rule(frame) {
-            if fault == Fault::LoseRequest {
+        if let Some(rule) = self.apply_rule(frame) {
+            if rule.fault == Fault::LoseRequest {
                 self.counts.requests_lost += 1;
-                self.is_refusing |= refuses;
+                self.is_refusing |= rule.refuses;
                 return Verdict::Cut;
             }
-            self.awaited.insert((connection, frame.stream()), Awaited { fault, refuses });
+            self.awaited.insert((connection, frame.stream()), rule);
         }
         self.counts.requests += 1;
         Verdict::Pass
@@ -178,7 +172,7 @@ impl Faults {
     /// The node answers, or tells an event.
     pub(crate) fn answer(&mut self, connection: ConnectionId, frame: &Frame) -> Verdict {
         self.counts.answers += 1;
-        let Some(Awaited { fault, refuses }) = self.awaited.remove(&(connection, frame.stream())) else {
+        let Some(Rule { fault, refuses, .. }) = self.awaited.remove(&(connection, frame.stream())) else {
             return Verdict::Pass;
         };
         match fault {

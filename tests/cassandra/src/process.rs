@@ -139,21 +139,16 @@ impl Process {
 
     /// Waits until it answers CQL.
     pub(crate) fn await_ready(&self) -> Result<(), HarnessError> {
-        let deadline = Instant::now() + START_PATIENCE;
-        loop {
+        let is_ready = await_that(START_PATIENCE, || {
             if let Some(life) = &mut *self.life()
                 && let Ok(Some(status)) = life.child.try_wait()
             {
                 return Err(self.not_ready(format!("ended, {status}")));
             }
-            if self.is_ready()? {
-                return Ok(());
-            }
-            if Instant::now() > deadline {
-                return Err(self.not_ready(format!("did not answer within {} s", START_PATIENCE.as_secs())));
-            }
-            thread::sleep(LOOK_EVERY);
-        }
+            self.is_ready()
+        })?;
+        let late = || self.not_ready(format!("did not answer within {} s", START_PATIENCE.as_secs()));
+        is_ready.then_some(()).ok_or_else(late)
     }
 
     fn is_ready(&self) -> Result<bool, HarnessError> {

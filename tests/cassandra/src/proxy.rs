@@ -16,7 +16,7 @@ use std::{
     net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
     thread::{self, JoinHandle, Scope},
-    time::{Duration, Instant},
+    time::Duration,
 };
 
 use crate::{
@@ -208,12 +208,7 @@ impl Shared {
 
     /// Waits so long, or until the proxy stops.
     fn delay(&self, duration: Duration) {
-        let until = Instant::now() + duration;
-        let mut state = self.state();
-        while let Some(rest) = until.checked_duration_since(Instant::now()).filter(|_| !state.is_stopping) {
-            let waited = self.changed.wait_timeout(state, rest);
-            (state, _) = waited.unwrap_or_else(PoisonError::into_inner);
-        }
+        drop(self.changed.wait_timeout_while(self.state(), duration, |state| !state.is_stopping));
     }
 }
 

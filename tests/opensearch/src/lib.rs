@@ -19,7 +19,6 @@ use std::{
     fs,
     io::{self, BufRead, BufReader, Read, Write},
     net::{Ipv4Addr, SocketAddr, TcpListener, TcpStream},
-    path::Path,
     process::{Child, Command, Stdio},
     sync::{Mutex, PoisonError},
     thread,
@@ -193,7 +192,7 @@ impl OpenSearch {
         // It listens a little earlier.
         while !self.ask("GET /_cluster/health").is_ok_and(|answer| answer.starts_with("HTTP/1.1 200")) {
             if Instant::now() > deadline {
-                return Err(HarnessError::NotReady(log(path)));
+                return Err(HarnessError::NotReady(fs::read_to_string(path.join("log")).unwrap_or_default()));
             }
             thread::sleep(LOOK_EVERY);
         }
@@ -248,8 +247,4 @@ fn send(address: SocketAddr, request: &str, body: &[u8]) -> io::Result<TcpStream
     let head = format!("{request} HTTP/1.1\r\n{headers}\r\nContent-Length: {}\r\n\r\n", body.len());
     connection.write_all(&[head.as_bytes(), body].concat())?;
     Ok(connection)
-}
-
-fn log(folder: &Path) -> String {
-    fs::read_to_string(folder.join("log")).unwrap_or_default()
 }

@@ -20,8 +20,7 @@
 //! # Ok::<(), rookery_test_s3::HarnessError>(())
 //! ```
 //!
-//! A server takes 40 MB of memory and starts in 0.3 s; the first start on a machine builds it, which takes some minutes. The program
-//! `rookery-test-s3 COMMAND` runs a command beside a server, whose address is in `ROOKERY_TEST_S3`.
+//! A server takes 40 MB of memory and starts in 0.3 s; the first start on a machine builds it, which takes some minutes.
 
 mod relay;
 mod server;

@@ -4,7 +4,6 @@ use std::{
     fs,
     io::{self, BufRead, BufReader, Read, Write},
     net::TcpStream,
-    path::Path,
     process::{Child, Command, Stdio},
     sync::{Mutex, OnceLock, PoisonError},
     thread,
@@ -120,7 +119,7 @@ impl S3Server {
         let deadline = Instant::now() + START_PATIENCE;
         while !answers(&self.relay)? {
             if Instant::now() > deadline {
-                return Err(HarnessError::NotReady(log(path)));
+                return Err(HarnessError::NotReady(fs::read_to_string(path.join("log")).unwrap_or_default()));
             }
             thread::sleep(LOOK_EVERY);
         }
@@ -188,8 +187,4 @@ fn answers(relay: &Relay) -> io::Result<bool> {
     let mut answer = String::new();
     let read = BufReader::new(connection.take(1_024)).read_line(&mut answer);
     Ok(asked.is_ok() && read.is_ok() && answer.starts_with("HTTP/1.1 "))
-}
-
-fn log(folder: &Path) -> String {
-    fs::read_to_string(folder.join("log")).unwrap_or_default()
 }
