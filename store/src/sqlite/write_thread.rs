@@ -258,3 +258,82 @@ fn transaction(buffered_log: &mut BufferedLog, group: &mut [Box<dyn WriteJob>]) 
     }
     buffered_log.db().run("COMMIT", ()).map_err(SqliteError::at_commit)
 }
+
+#[cfg(test)]
+mod tests {
+    use std::{cell::RefCell, path::Path};
+
+    use protocol::{Body, Kind, RoomId, UserId, WriterId};
+    use rusqlite::{
+        Connection,
+        trace::{TraceEvent, TraceEventCodes},
+    };
+
+    use super::*;
+    use crate::{
+        log::{Append, CasOutcome, Row},
+        members::DerivedUpdates,
+        sqlite::schema,
+    };
+
+    thread_local! {
+        /// The first word of each statement that has run.
+        static STATEMENTS: RefCell<Vec<String>> = const { RefCell::new(Vec::new()) };
+    }
+
+    fn note(event: TraceEvent<'_>) {
+        if let TraceEvent::Stmt(_, sql) = event {
+            STATEMENTS.with_borrow_mut(|all| all.extend(sql.split_whitespace().next().map(str::to_owned)));
+        }
+    }
+
+    fn message(room: RoomId) -> Append {
+        let row = Row {
+            seq: 1,
+            epoch: 1,
+            writer: WriterId::from_u128(1),
+            n: 1,
+            from: UserId::from_u128(1),
+            at: 1,
+            kind: Kind::Message,
+            target: None,
+            body: Some(Body::text("hello").unwrap()),
+            counts: None,
+        };
+        let (marks, author_marks) =
+            (row.mark().into_iter().collect(), row.author_mark().into_iter().collect());
+        let derived = DerivedUpdates { marks, author_marks, ..DerivedUpdates::default() };
+        Append {
+            room,
+            epoch: 1,
+            expected_last: 0,
+            write_id: 1,
+            marks_upto: 0,
+            member_seq: 0,
+            rows: vec![row],
+            derived,
+        }
+    }
+
+    #[test]
+    fn a_message_takes_four_statements_and_changes_one_row() {
+        let (mut db, room) = (Connection::open_in_memory().unwrap(), RoomId::from_u128(7));
+        schema::migrate(&mut db, Path::new("")).unwrap();
+        let bucket = "INSERT INTO room_bucket VALUES (?1, 0, 1, 0, zeroblob(16), zeroblob(16), 0, 0)";
+        db.execute(bucket, [room.to_bytes()]).unwrap();
+        db.trace_v2(TraceEventCodes::SQLITE_TRACE_STMT, Some(note));
+        let mut log = BufferedLog::new(db, Arc::default(), Arc::default()).unwrap();
+        let changes = log.db().total_changes();
+        STATEMENTS.take();
+
+        let (reply, mut result) = oneshot::channel();
+        let job = Some(move |log: &mut BufferedLog| log.append(&message(room)));
+        let mut group: Vec<Box<dyn WriteJob>> = vec![Box::new(PendingWrite { job, outcome: None, reply })];
+        let committed = commit(&mut log, &mut group);
+        send_results(&mut group, committed, None);
+
+        assert!(matches!(result.try_recv(), Ok(Ok(CasOutcome::Applied(_)))));
+        assert_eq!(STATEMENTS.take(), ["BEGIN", "SELECT", "INSERT", "COMMIT"]);
+        assert_eq!(log.db().total_changes() - changes, 1);
+    }
+}
