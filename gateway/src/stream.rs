@@ -2,7 +2,7 @@
 //! through the outbox like everything else, so that frames keep their order.
 
 use std::{
-    io,
+    io::{self, Read},
     pin::Pin,
     sync::Arc,
     task::{Context, Poll, ready},
@@ -12,8 +12,9 @@ use std::{
 use actors::session::PushOutcome;
 use bytes::{Buf, Bytes};
 use protocol::limits;
+use socket2::SockRef;
 use tokio::{
-    io::{AsyncRead, AsyncWrite, ReadBuf},
+    io::{AsyncRead, AsyncWrite, Interest, ReadBuf},
     net::TcpStream,
 };
 use tokio_rustls::server::TlsStream;
@@ -53,13 +54,21 @@ impl PlainSocket for TcpStream {
     fn poll_read(&self, context: &mut Context<'_>, buffer: &mut ReadBuf<'_>) -> Poll<io::Result<()>> {
         loop {
             ready!(self.poll_read_ready(context))?;
-            match self.try_read(buffer.initialize_unfilled()) {
-                Ok(count) => {
+            let (space, mut read) = (buffer.initialize_unfilled(), None);
+            let attempt = self.try_io(Interest::READABLE, || {
+                let count = *read.insert((&*SockRef::from(self)).read(space)?);
+                // A short read has emptied the socket. To say so here saves the system call that would find it out.
+                if (1..space.len()).contains(&count) { Err(io::ErrorKind::WouldBlock.into()) } else { Ok(()) }
+            });
+            match (read, attempt) {
+                (Some(count), _) => {
                     buffer.advance(count);
                     return Poll::Ready(Ok(()));
                 }
-                Err(error) if error.kind() == io::ErrorKind::WouldBlock => {}
-                Err(error) => return Poll::Ready(Err(error)),
+                (None, Err(error)) if error.kind() != io::ErrorKind::WouldBlock => {
+                    return Poll::Ready(Err(error));
+                }
+                (None, _) => {}
             }
         }
     }
@@ -70,12 +79,12 @@ impl PlainSocket for TcpStream {
 
     fn shut_down(&self) {
         // It fails if the client has gone already.
-        let _ = socket2::SockRef::from(self).shutdown(std::net::Shutdown::Write);
+        let _ = SockRef::from(self).shutdown(std::net::Shutdown::Write);
     }
 
     fn reset_on_drop(&self) {
         // If it fails, the kernel frees the bytes after a timeout.
-        let _ = socket2::SockRef::from(self).set_linger(Some(Duration::ZERO));
+        let _ = SockRef::from(self).set_linger(Some(Duration::ZERO));
     }
 }
 
