@@ -13,7 +13,6 @@ mod delivery;
 
 use std::{
     collections::{HashMap, hash_map::Entry},
-    pin::pin,
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -38,6 +37,9 @@ use crate::{
 /// Groups of committed messages that wait for the notifier, and bytes of bodies in them. Beyond it, nobody is notified of further ones.
 const QUEUE: usize = 16_384;
 const QUEUE_BYTES: usize = 16 << 20;
+/// How long groups collect in that queue after others were taken. Otherwise each message would wake the notifier, and with it
+/// another thread.
+const COLLECT: Duration = Duration::from_millis(50);
 /// Notifications that wait, are being prepared or sent. Those for users who are connected wait, too. Each takes less than 1 KiB while
 /// it waits. Beyond it, further ones are dropped.
 const MAX_UNDER_WAY: usize = 50_000;
@@ -130,21 +132,22 @@ impl Notifier {
     async fn notify_of_all(self: &Arc<Self>, rooms: Rooms) {
         let mut queue = rooms.committed_messages(QUEUE, QUEUE_BYTES);
         let watchers = Watchers::default();
-        let lookups = stream::poll_fn(|context| queue.poll_recv(context))
-            .map(|committed| self.candidates(committed, &watchers))
-            .buffered(CONCURRENT_LOOKUPS); // keeps the order: the newest message counts
-        let mut lookups = pin!(lookups);
-        let mut tasks = JoinSet::new();
-        while let Some(candidates) = lookups.next().await {
+        let (mut groups, mut tasks) = (Vec::new(), JoinSet::new());
+        while queue.recv_many(&mut groups, QUEUE).await > 0 {
+            let next = Instant::now() + COLLECT;
             while tasks.try_join_next().is_some() {} // only those that still run are kept
-            match candidates {
-                Ok(candidates) => {
-                    for candidate in candidates {
-                        self.add(candidate, &rooms, &mut tasks);
+            let mut lookups = stream::iter(std::mem::take(&mut groups))
+                .map(|committed| self.candidates(committed, &watchers))
+                .buffered(CONCURRENT_LOOKUPS); // keeps the order: the newest message counts
+            while let Some(candidates) = lookups.next().await {
+                match candidates {
+                    Ok(candidates) => {
+                        candidates.for_each(|candidate| self.add(candidate, &rooms, &mut tasks))
                     }
+                    Err(error) => tracing::warn!(%error, "can't look up whom to notify of a message"),
                 }
-                Err(error) => tracing::warn!(%error, "can't look up whom to notify of a message"),
             }
+            sleep_until(next).await;
         }
     }
 

@@ -314,10 +314,11 @@ impl Scene {
     }
 
     /// A socket of the user's, without an end.
-    pub(crate) async fn connect(&self, user: UserId) {
+    pub(crate) async fn connect(&self, user: UserId) -> Session {
         let (id, device) = (SessionId::from_u128(user.as_u128()), DeviceId::from_u128(user.as_u128()));
         let session = Session { id, user, device, outbox: Arc::new(NullOutbox) };
-        self.actors.users.connect(session).await.unwrap();
+        self.actors.users.connect(session.clone()).await.unwrap();
+        session
     }
 
     /// A public room of the first of these users, joined by the others.

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test that panics says where")]
 
 mod support;
+mod wake_ups;
 
 use actors::rooms::RoomCommand;
 use protocol::{Kind, entry::HistoryAccess};
