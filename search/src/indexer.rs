@@ -39,6 +39,9 @@ use crate::{
 
 /// Rows per query: with the longest messages, 3 MB.
 const ROWS: usize = 200;
+/// Most rooms have few new rows. So many are read of so many rooms together: with the longest messages, 8 MB.
+const FIRST_ROWS: usize = 8;
+const ROOMS_AT_ONCE: usize = 64;
 /// Rooms that are compared with the index together.
 const ROOMS: usize = 500;
 /// How long changes are collected. New messages are found after this time and that of writing them.
@@ -263,17 +266,16 @@ impl Indexer {
         stop: &CancellationToken,
         changes: mpsc::Sender<Change>,
     ) -> Result<bool, SearchError> {
-        let (positions, current) =
-            tokio::try_join!(self.index.positions(rooms), self.index.current_positions(rooms))?;
-        // An older server that forgets a room knows only of the first.
-        let positions = std::iter::zip(positions, current).map(|(any, current)| any.min(current));
-        let positions: Vec<Seq> = positions.collect();
+        let mut positions = self.positions(rooms).await?.into_iter();
         let (mut batch, mut size, mut bytes) = (Vec::new(), 0, 0);
-        let mut pace = self.next_pace();
-        for (room, mut position) in rooms.iter().copied().zip(positions) {
-            if position == 0 && !self.store.room(room).await?.as_ref().is_some_and(has_messages) {
-                continue;
+        let (mut pace, mut first_pages) = (self.next_pace(), Vec::new().into_iter());
+        while let rest @ &[(room, mut position), ..] = positions.as_slice() {
+            if first_pages.as_slice().is_empty() {
+                let next = &rest[..rest.len().min(ROOMS_AT_ONCE)];
+                first_pages = self.store.rows_after_each(next, FIRST_ROWS).await?.into_iter();
             }
+            positions.next();
+            let mut first_page = first_pages.next();
             let mut is_last = false;
             while !is_last {
                 if self.is_interrupted(stop) {
@@ -282,7 +284,13 @@ impl Indexer {
                 }
                 let before = bytes;
                 let rows;
-                (rows, is_last) = self.rows_after(room, position, pace, (size, &mut bytes)).await?;
+                (rows, is_last) = match first_page.take().filter(|page| page.len() < FIRST_ROWS) {
+                    Some(page) => {
+                        bytes += bytes_of(&page);
+                        (page, true)
+                    }
+                    None => self.rows_after(room, position, pace, (size, &mut bytes)).await?,
+                };
                 let Some(last) = rows.last().map(|row| row.seq) else {
                     batch.extend(self.removed_by_retention(room, position).await?);
                     break;
@@ -310,6 +318,21 @@ impl Indexer {
         Ok(batch.is_empty() || changes.send(Change::Update(batch, pace)).await.is_ok())
     }
 
+    /// Those of the rooms that may have messages, each with its position in the index.
+    async fn positions(&self, rooms: &[RoomId]) -> Result<Vec<(RoomId, Seq)>, SearchError> {
+        let (any, current) =
+            tokio::try_join!(self.index.positions(rooms), self.index.current_positions(rooms))?;
+        let mut positions = Vec::with_capacity(rooms.len());
+        for (room, (any, current)) in rooms.iter().copied().zip(std::iter::zip(any, current)) {
+            // An older server that forgets a room knows only of the first.
+            let position = any.min(current);
+            if position > 0 || self.store.room(room).await?.as_ref().is_some_and(has_messages) {
+                positions.push((room, position));
+            }
+        }
+        Ok(positions)
+    }
+
     fn next_pace(&self) -> Pace {
         Pace::next(self.index.is_on_this_machine(), self.changed.as_ref())
     }
@@ -327,11 +350,7 @@ impl Indexer {
             let after = rows.last().map_or(position, |row: &Row| row.seq);
             let page = self.store.rows_after(room, after, MAX_COUNTER, ROWS).await?;
             let is_last = page.len() < ROWS;
-            *bytes += page
-                .iter()
-                .filter_map(|row| row.body.as_ref())
-                .map(|body| body.as_json().len())
-                .sum::<usize>();
+            *bytes += bytes_of(&page);
             rows.extend(page);
             if is_last {
                 return Ok((rows, true));
@@ -403,6 +422,10 @@ async fn until_lost(index: &dyn MessageIndex, known: u64) {
             _ = check => {} // an outage is logged when there is something to index
         }
     }
+}
+
+fn bytes_of(rows: &[Row]) -> usize {
+    rows.iter().filter_map(|row| row.body.as_ref()).map(|body| body.as_json().len()).sum()
 }
 
 fn has_messages(room: &RoomRecord) -> bool {

@@ -57,6 +57,7 @@ enum Script {
 impl Script {
     fn of(c: char) -> Option<Self> {
         match c {
+            _ if c.is_ascii() => c.is_ascii_alphanumeric().then_some(Self::Spaced),
             _ if is_unspaced(c) => Some(Self::Unspaced),
             _ if is_symbol(c) => Some(Self::Symbol),
             _ if c.is_alphanumeric() => Some(Self::Spaced),
@@ -74,7 +75,7 @@ impl Script {
 
 /// Marks, and characters that are not seen: they neither begin nor end a word.
 fn is_attached(c: char) -> bool {
-    is_combining_mark(c) || matches!(c, '\u{ad}' | '\u{200c}' | '\u{200d}' | '\u{2060}')
+    !c.is_ascii() && (is_combining_mark(c) || matches!(c, '\u{ad}' | '\u{200c}' | '\u{200d}' | '\u{2060}'))
 }
 
 /// Emoji, and other signs that mean something by themselves: currencies, arrows, mathematics, shapes.
@@ -106,7 +107,10 @@ fn is_unspaced(c: char) -> bool {
 }
 
 fn add_word(text: &str, span: Range<usize>, found: &mut Vec<Word>) {
-    let folded: String = folded_chars(&text[span.clone()]).take(WORD_CHARS).collect();
+    let folded: String = match &text[span.clone()] {
+        word if word.is_ascii() => word[..word.len().min(WORD_CHARS)].to_ascii_lowercase(),
+        word => folded_chars(word).take(WORD_CHARS).collect(),
+    };
     if !folded.is_empty() {
         found.push(Word { folded, first_end: span.end, span, is_unspaced: false });
     }

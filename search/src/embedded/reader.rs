@@ -29,6 +29,8 @@ pub(super) fn room_number(db: &Connection, room: RoomId) -> rusqlite::Result<Opt
 }
 
 pub(super) fn positions(db: &Connection, rooms: &[RoomId]) -> rusqlite::Result<Vec<Seq>> {
+    // Otherwise each statement would lock the file.
+    let db = db.unchecked_transaction()?;
     let mut position = db.prepare_cached("SELECT upto FROM rooms WHERE room = ?1")?;
     let position =
         |room: &RoomId| position.query_row([room.to_bytes()], |row| row.get::<_, i64>(0)).optional();

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, pin::Pin, sync::Arc};
 
 use async_trait::async_trait;
-use protocol::{Body, Millis, RoomId, Seq, WriterId};
+use protocol::{Body, Millis, RoomId, Seq, WriterId, limits::MAX_COUNTER};
 
 use super::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark};
 use crate::{StoreError, members::DerivedUpdates, row_ranges};
@@ -108,6 +108,19 @@ pub trait RoomLog: Send + Sync {
         upto: Seq,
         limit: usize,
     ) -> Result<Vec<Row>, StoreError>;
+
+    /// For each of several rooms, the lowest `limit` rows above its position, as [`Self::rows_after`].
+    async fn rows_after_each(
+        &self,
+        positions: &[(RoomId, Seq)],
+        limit: usize,
+    ) -> Result<Vec<Vec<Row>>, StoreError> {
+        let mut pages = Vec::with_capacity(positions.len());
+        for (room, after) in positions {
+            pages.push(self.rows_after(*room, *after, MAX_COUNTER, limit).await?);
+        }
+        Ok(pages)
+    }
 
     /// The highest `limit` rows below `before`, in rising order. None below the oldest readable bucket.
     async fn rows_before(&self, room: RoomId, before: Seq, limit: usize) -> Result<Vec<Row>, StoreError>;

@@ -14,7 +14,7 @@ use super::{
     read_pool::thread_connection,
     retention::{self, DELETED_UPTO},
     row_cache::{BLOCK_ROWS, block_of},
-    write_buffer::{LastAppend, RowSelection, with_buffered_rows},
+    write_buffer::{LastAppend, RowSelection, in_snapshot, with_buffered_rows},
 };
 use crate::{
     RoomLog, StoreError,
@@ -116,13 +116,27 @@ impl RoomLog for SqliteStore {
         limit: usize,
     ) -> Result<Vec<Row>, StoreError> {
         let ids = self.write_buffer.ids(room, after.saturating_add(1)..=upto, limit, RowSelection::Lowest);
-        self.read(move |db| {
-            let mut rows =
-                with_buffered_rows(db, room, &ids, |db| rows_after(db, room, (after, upto), limit))?;
-            rows.truncate(limit);
-            Ok(rows)
-        })
-        .await
+        self.read(move |db| all_rows_after(db, room, (after, upto), limit, &ids)).await
+    }
+
+    /// In one transaction: each would take locks, and read the file's pages again if anything was written meanwhile.
+    async fn rows_after_each(
+        &self,
+        positions: &[(RoomId, Seq)],
+        limit: usize,
+    ) -> Result<Vec<Vec<Row>>, StoreError> {
+        let buffered = |&(room, after): &(RoomId, Seq)| {
+            (
+                room,
+                after,
+                self.write_buffer.ids(room, after.saturating_add(1)..=Seq::MAX, limit, RowSelection::Lowest),
+            )
+        };
+        let logs: Vec<_> = positions.iter().map(buffered).collect();
+        let page = move |db: &Connection, (room, after, ids): &(RoomId, Seq, Vec<i64>)| {
+            all_rows_after(db, *room, (*after, Seq::MAX), limit, ids)
+        };
+        self.read(move |db| in_snapshot(db, || logs.iter().map(|log| page(db, log)).collect())).await
     }
 
     async fn committed_rows_after(
@@ -310,6 +324,19 @@ fn position(seq: Seq) -> i64 {
 /// Whether an entry behind this one is deleted.
 fn has_deletions(db: &Connection, room: RoomId, after: Seq) -> Result<bool, SqliteError> {
     db.exists("SELECT 1 FROM mask WHERE room = ?1 AND target > ?2", (room.to_bytes(), position(after)))
+}
+
+/// As [`rows_after`], followed by the buffered rows with these ids.
+fn all_rows_after(
+    db: &Connection,
+    room: RoomId,
+    range: (Seq, Seq),
+    limit: usize,
+    ids: &[i64],
+) -> Result<Vec<Row>, SqliteError> {
+    let mut rows = with_buffered_rows(db, room, ids, |db| rows_after(db, room, range, limit))?;
+    rows.truncate(limit);
+    Ok(rows)
 }
 
 fn rows_after(

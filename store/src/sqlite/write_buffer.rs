@@ -154,17 +154,26 @@ pub(super) fn with_buffered_rows(
     if ids.is_empty() {
         return read_log(db);
     }
-    let transaction = db.unchecked_transaction()?;
-    let mut rows = read_log(&transaction)?;
-    // Rows may have been moved to the log since the ids were read.
-    let above = rows.last().map_or(0, |row| row.seq);
-    let sql = format!("SELECT {LOG_COLUMNS} FROM arrival WHERE id = ?2 AND room = ?1");
-    let mut query = transaction.prepare_cached(&sql)?;
-    for id in ids {
-        let row = codec::first(query.query(params![room.to_bytes(), id])?, |row| codec::log_row(room, row))?;
-        rows.extend(row.filter(|row| row.seq > above));
-    }
-    drop(query);
-    transaction.finish()?;
-    Ok(rows)
+    in_snapshot(db, || {
+        let mut rows = read_log(db)?;
+        // Rows may have been moved to the log since the ids were read.
+        let above = rows.last().map_or(0, |row| row.seq);
+        let mut query =
+            db.prepare_cached(&format!("SELECT {LOG_COLUMNS} FROM arrival WHERE id = ?2 AND room = ?1"))?;
+        for id in ids {
+            let row =
+                codec::first(query.query(params![room.to_bytes(), id])?, |row| codec::log_row(room, row))?;
+            rows.extend(row.filter(|row| row.seq > above));
+        }
+        Ok(rows)
+    })
+}
+
+/// Runs queries in one transaction, unless one has begun already. All ids of buffered rows must have been read before.
+pub(super) fn in_snapshot<T>(
+    db: &Connection,
+    queries: impl FnOnce() -> Result<T, SqliteError>,
+) -> Result<T, SqliteError> {
+    let _transaction = db.is_autocommit().then(|| db.unchecked_transaction()).transpose()?;
+    queries()
 }

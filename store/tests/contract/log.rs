@@ -127,6 +127,8 @@ pub(crate) async fn ranges_are_bounded_on_both_sides(store: Arc<dyn Store>) {
     assert!(after(9, 3, 5).await.is_empty());
     assert!(after(u64::MAX, u64::MAX, 5).await.is_empty());
     assert!(after(0, 10, 0).await.is_empty());
+    let pages = store.rows_after_each(&[(ROOM, 0), (OTHER, 0), (ROOM, 8), (ROOM, 10)], 3).await.unwrap();
+    assert_eq!(pages.into_iter().map(seqs).collect::<Vec<_>>(), [&[1, 2, 3][..], &[], &[9, 10], &[]]);
     let before = async |before, limit| seqs(store.rows_before(ROOM, before, limit).await.unwrap());
     assert_eq!(before(u64::MAX, 3).await, [8, 9, 10], "the highest, in rising order");
     assert_eq!(before(3, 10).await, [1, 2]);
