@@ -221,6 +221,8 @@ pub(crate) struct RoomActorState {
     audience: Option<AudienceHandle>,
     /// The permit for the next append, while the state decides what to append.
     append_permit: Option<AppendPermit>,
+    /// The id of the last append. It begins at a random number, so no other owner has it.
+    write_id: u128,
     remote_subscribers: RemoteSubscribers,
     commit_times: CommitTimes,
     bucket_indexer: store::log_index::BucketIndexer,
@@ -258,6 +260,7 @@ impl Actor for RoomActor {
             waiting_claim: None,
             audience: None,
             append_permit: None,
+            write_id: self.context.environment.random.bits(),
             remote_subscribers: RemoteSubscribers::default(),
             commit_times: CommitTimes::default(),
             bucket_indexer: store::log_index::BucketIndexer::default(),

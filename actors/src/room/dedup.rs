@@ -4,7 +4,10 @@
 //! Each writer counts its sends from 1 without gaps. For its newest [`MAX_SENDS`] sends the room keeps the answer and
 //! a hash of the content. Of older ones it only knows that they are in the log.
 
-use std::collections::{HashMap, VecDeque};
+use std::{
+    collections::{HashMap, VecDeque},
+    hash::{BuildHasher, BuildHasherDefault, DefaultHasher},
+};
 
 use protocol::{Kind, Millis, Seq, UserId, WriterId};
 use store::log::{Row, WriterMark};
@@ -35,12 +38,8 @@ impl ContentHash {
     fn new(kind: &str, target: Option<Seq>, body: &str) -> Self {
         // Earlier versions have stored what clients sent with a deletion.
         let body = if kind == Kind::Deletion.as_str() { "{}" } else { body };
-        let mut hasher = blake3::Hasher::new();
-        hasher.update(&(kind.len() as u64).to_be_bytes()).update(kind.as_bytes());
-        hasher.update(&target.unwrap_or(0).to_be_bytes()).update(body.as_bytes());
-        let mut first = [0; 8];
-        first.copy_from_slice(&hasher.finalize().as_bytes()[..8]);
-        Self(u64::from_be_bytes(first))
+        // Not a cryptographic hash: whoever makes two contents collide only loses their own second send.
+        Self(BuildHasherDefault::<DefaultHasher>::default().hash_one((kind, target, body)))
     }
 }
 

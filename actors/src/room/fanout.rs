@@ -61,7 +61,7 @@ impl RoomActor {
     /// Announces what follows from the newest entries: the last owner may have ended before it did.
     fn announce_newest(&self, state: &RoomState, derived: &DerivedUpdates) {
         for mark in &derived.author_marks {
-            self.context.author_marks.sent(mark.user, self.id, mark.seq);
+            self.context.author_marks.sent(mark.user, self.id, mark.seq, 0);
         }
         for reply in &derived.participants {
             self.context.threads.replied(self.id, reply.root, reply.seq, reply.author);
@@ -152,10 +152,10 @@ impl RoomActor {
     }
 
     /// Has authors told that they have read these entries, and followers of replies in their threads.
-    fn tell_users(&self, entries: &[Entry]) {
+    fn tell_users(&self, entries: &[Entry], derived_upto: Seq) {
         for entry in entries {
             if ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref()) {
-                self.context.author_marks.sent(entry.from, self.id, entry.seq);
+                self.context.author_marks.sent(entry.from, self.id, entry.seq, derived_upto);
             }
             self.context.threads.sent(self.id, entry);
         }
@@ -174,14 +174,14 @@ impl RoomActor {
     }
 
     pub(super) fn deliver(&self, actor: &mut RoomActorState, mut delivery: Delivery) {
-        let Phase::Serving { state, .. } = &actor.phase else { return };
+        let Phase::Serving { state, ownership } = &actor.phase else { return };
         let epoch = state.epoch();
         spans::link_order_spans(&mut delivery);
         let mentioned = std::mem::take(&mut delivery.mentioned);
         let deletions = std::mem::take(&mut delivery.deletions);
         let head = RoomCounts::new(state.head(), state.counts());
         if state.durability() == Durability::Durable {
-            self.tell_users(&delivery.entries);
+            self.tell_users(&delivery.entries, ownership.as_ref().map_or(0, |owner| owner.marks_upto()));
             self.index(&mut actor.bucket_indexer, &delivery.entries);
             self.context.changed_rooms.add(self.id);
         }

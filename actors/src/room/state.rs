@@ -72,6 +72,8 @@ pub(crate) struct Recovery {
 #[derive(Debug)]
 pub(crate) struct RoomState {
     id: RoomId,
+    /// Whether it is a group conversation. Its id says so, but to find that out takes a hash.
+    is_group: bool,
     incarnation_offset: u64,
     epoch: u64,
     /// `None` until the room is created.
@@ -148,6 +150,7 @@ impl RoomState {
         let head = if durable { recovery.log_head } else { 0 };
         Self {
             id,
+            is_group: store::groups::is_group(id),
             incarnation_offset: recovery.incarnation_offset,
             epoch: recovery.epoch,
             record,

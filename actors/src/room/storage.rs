@@ -61,13 +61,14 @@ impl RoomActor {
     ) {
         let Phase::Serving { ownership, .. } = &mut actor.phase else { return };
         let ownership = ownership.take().expect("the state has one append in flight at most");
-        let (environment, myself) = (self.context.environment.clone(), myself.clone());
-        let batch = AppendBatch { rows, write_id: environment.random.bits(), derived };
+        let (store, myself) = (Arc::clone(&self.context.environment.store), myself.clone());
+        actor.write_id = actor.write_id.wrapping_add(1);
+        let batch = AppendBatch { rows, write_id: actor.write_id, derived };
         let (permit, span) = (actor.append_permit.take(), self.begin_append_span(traces, batch.rows.len()));
         let counters = Arc::clone(&self.context.audiences.counters);
         tokio::spawn(async move {
             let (entries, began) = (batch.rows.len(), Instant::now());
-            let end = ownership.append(&*environment.store, batch).await;
+            let end = ownership.append(&*store, batch).await;
             drop(permit);
             counters.appended(entries, began.elapsed(), &end);
             let trace = span.context();

@@ -106,6 +106,7 @@ impl Rooms {
             store.put_read_mark(user, room, mark).await.map_err(|error| store_is_away(&error))?
         };
         users.show_read_mark(user, room, seq);
+        self.context.author_marks.told(user, room, seq);
         Ok(())
     }
 }

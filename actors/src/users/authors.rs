@@ -25,20 +25,28 @@ pub(crate) struct AuthorMarks(Arc<DashMap<(UserId, RoomId), Untold>>);
 struct Untold {
     oldest: Seq,
     newest: Seq,
+    /// The store has derived the marks of all entries up to this one.
+    derived_upto: Seq,
     /// Whether the store has had the time to derive the oldest one's mark.
     is_due: bool,
 }
 
 impl AuthorMarks {
-    /// Notes a stored message.
-    pub(crate) fn sent(&self, author: UserId, room: RoomId, seq: Seq) {
-        self.add((author, room), Untold { oldest: seq, newest: seq, is_due: false });
+    /// Notes a stored message. The store is known to have derived the marks of entries up to `derived_upto`.
+    pub(crate) fn sent(&self, author: UserId, room: RoomId, seq: Seq, derived_upto: Seq) {
+        self.add((author, room), Untold { oldest: seq, newest: seq, derived_upto, is_due: false });
+    }
+
+    /// The user's sessions were told of a stored mark, which may make their own messages no news.
+    pub(crate) fn told(&self, user: UserId, room: RoomId, mark: Seq) {
+        self.0.remove_if(&(user, room), |_, untold| untold.newest <= mark);
     }
 
     fn add(&self, key: (UserId, RoomId), new: Untold) {
         let mut known = self.0.entry(key).or_insert(new);
         known.oldest = known.oldest.min(new.oldest);
         known.newest = known.newest.max(new.newest);
+        known.derived_upto = known.derived_upto.max(new.derived_upto);
         known.is_due |= new.is_due;
     }
 
@@ -82,7 +90,10 @@ impl Users {
     /// Tells an author of their stored mark if it is one of these messages. Returns the mark.
     async fn tell_author(&self, (author, room): (UserId, RoomId), untold: Untold) -> Result<Seq, StoreError> {
         let store = &self.environment.store;
-        let mut mark = store.read_marks(author, &[room]).await?.first().copied().unwrap_or(0);
+        let mut mark = match untold.newest <= untold.derived_upto {
+            true => untold.newest,
+            false => store.read_marks(author, &[room]).await?.first().copied().unwrap_or(0),
+        };
         if mark < untold.oldest && untold.is_due {
             mark = store.put_read_mark(author, room, untold.newest).await?;
         }

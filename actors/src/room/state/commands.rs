@@ -12,7 +12,6 @@ use telemetry::{Span, TraceContext};
 
 use super::{RoomState, direct::joined, io::RoomOutput};
 use crate::{
-    groups::is_group,
     messages::{CommandResponder, NewEntry, NewRoom, RoomCommand},
     room::{
         pending::{EntryEffect, PendingEntry},
@@ -156,7 +155,7 @@ impl RoomState {
                     *uses = invite.uses.max(*uses) + 1;
                     change.invite = Some(invite.invite);
                 }
-                if self.is_direct() || is_group(self.id) {
+                if self.is_direct() || self.is_group {
                     change.role = Some(Role::Owner);
                 }
             }

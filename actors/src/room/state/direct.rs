@@ -10,7 +10,7 @@ use protocol::{
 use store::members::MemberState;
 
 use super::RoomState;
-use crate::{groups::is_group, messages::NewEntry};
+use crate::messages::NewEntry;
 
 impl RoomState {
     /// Whether the others in the room may see that this user is typing.
@@ -26,7 +26,7 @@ impl RoomState {
 
     /// Whether administrators decide about what others have written.
     pub(super) fn is_moderated(&self) -> bool {
-        !self.is_direct() && !is_group(self.id)
+        !self.is_direct() && !self.is_group
     }
 
     /// The members of a direct room or group conversation; nobody in other rooms.

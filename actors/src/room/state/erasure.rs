@@ -10,7 +10,6 @@ use protocol::{
 use store::{
     erasure::{self, EraseError},
     group_names::GroupNames,
-    groups::is_group,
 };
 use telemetry::TraceContext;
 
@@ -101,7 +100,7 @@ impl RoomState {
 
     /// Whether this is a group conversation that may have got a name above `upto`.
     fn has_changed_group(&self, upto: Seq) -> bool {
-        self.room_changed_seq > upto && is_group(self.id)
+        self.room_changed_seq > upto && self.is_group
     }
 
     /// Takes the next step: starts the next erasure, searches newer entries, or ends. Entries that are not durable
