@@ -16,6 +16,7 @@
 //! * [`marks`], [`audit`]: read marks and last-seen times; the audit log;
 //! * [`people`]: status texts, and reports of messages;
 //! * [`unread`]: unread messages, without deleted ones; [`preferences`]: what clients keep for a user;
+//! * [`log_summary`]: what a server keeps of a log to count unread messages without the database;
 //! * [`threads`]: replies beside a room;
 //! * [`files`]: files and pictures;
 //! * [`notifications`]: what users want to be notified of, and where;
@@ -47,6 +48,7 @@ pub mod groups;
 mod listing;
 pub mod log;
 pub mod log_index;
+pub mod log_summary;
 pub mod marks;
 pub mod members;
 pub mod memory;

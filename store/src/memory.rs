@@ -89,6 +89,7 @@ struct State {
     preferences: HashMap<UserId, PreferenceValues>,
     server_keys: HashMap<String, Vec<u8>>,
     audit: Vec<AuditRecord>,
+    accesses: usize,
 }
 
 impl MemoryStore {
@@ -101,6 +102,11 @@ impl MemoryStore {
     /// confirms or extends a room's log, or asks whom to notify.
     pub fn shared(&self, delay: Delay) -> Self {
         Self { state: Arc::clone(&self.state), delay: Some(delay) }
+    }
+
+    /// How often all servers have read or written the data. Each room of [`crate::Members::rooms`] counts.
+    pub fn accesses(&self) -> usize {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner).accesses
     }
 
     async fn delay(&self) {
@@ -119,7 +125,9 @@ impl MemoryStore {
 
     fn state(&self) -> MutexGuard<'_, State> {
         // No code panics between changes that belong together, so the state is consistent.
-        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+        let mut state = self.state.lock().unwrap_or_else(PoisonError::into_inner);
+        state.accesses += 1;
+        state
     }
 }
 

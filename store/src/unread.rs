@@ -54,6 +54,17 @@ impl DeletedMessages {
         MessageCounts { messages: count(&self.messages), room_mentions: count(&self.room_mentions) }
     }
 
+    /// How many they are.
+    pub fn count(&self) -> usize {
+        self.messages.len()
+    }
+
+    /// Those above this entry, each with whether it mentioned everybody.
+    pub fn after(&self, after: Seq) -> impl Iterator<Item = (Seq, bool)> {
+        let later = &self.messages[count_upto(&self.messages, after)..];
+        later.iter().map(|seq| (*seq, self.room_mentions.binary_search(seq).is_ok()))
+    }
+
     /// Adds others. Returns the newest one that was not here.
     pub fn merge(&mut self, others: &Self) -> Option<Seq> {
         let newest = others.messages.iter().copied().rfind(|seq| !self.contains(*seq))?;

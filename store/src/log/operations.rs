@@ -5,7 +5,9 @@ use std::{collections::BTreeSet, pin::Pin, sync::Arc};
 use async_trait::async_trait;
 use protocol::{Body, Millis, RoomId, Seq, WriterId, limits::MAX_COUNTER};
 
-use super::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark};
+use super::{
+    Append, Appended, BucketHeader, CasOutcome, LogCounts, RECENT_ROWS, RetentionState, Row, WriterMark,
+};
 use crate::{StoreError, members::DerivedUpdates, row_ranges};
 
 /// A task that reads from the store several times in sequence. It returns its result through a channel of its own.
@@ -160,6 +162,17 @@ pub trait RoomLog: Send + Sync {
     /// The messages in these rooms up to their newest entries and up to the given ones, with the deleted ones in between, in
     /// the same order. Like [`Self::heads`], only for display.
     async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError>;
+
+    /// Up to [`RECENT_ROWS`] of the newest rows in rising order, at least one if there are any, and an entry up to which the derived
+    /// tables were complete before. Like [`Self::heads`], only for display. `near` is an entry of the log: if it is in the newest
+    /// bucket, a store need not look for that.
+    async fn log_tail(&self, room: RoomId, _near: Seq) -> Result<(Vec<Row>, Seq), StoreError> {
+        let header = self.committed_header(room, self.bucket_hint(room).await?).await?;
+        Ok((
+            self.rows_before(room, Seq::MAX, RECENT_ROWS).await?,
+            header.map_or(0, |header| header.marks_upto),
+        ))
+    }
 
     /// A writer's mark. May lag behind the log by the rows above [`BucketHeader::marks_upto`].
     async fn writer_mark(&self, room: RoomId, writer: WriterId) -> Result<Option<WriterMark>, StoreError>;

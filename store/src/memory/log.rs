@@ -9,8 +9,8 @@ use super::{MemoryStore, State};
 use crate::{
     RoomLog, StoreError,
     log::{
-        Append, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark,
-        check_erasure,
+        Append, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, LogCounts, RECENT_ROWS, RetentionState, Row,
+        WriterMark, check_erasure,
     },
     members::DerivedUpdates,
     unread::{NEWEST_ROWS, counts_from},
@@ -184,6 +184,14 @@ impl RoomLog for MemoryStore {
             counts.push(counts_from(self, *room, newest, derived_upto, *mark).await?);
         }
         Ok(counts)
+    }
+
+    async fn log_tail(&self, room: RoomId, _near: Seq) -> Result<(Vec<Row>, Seq), StoreError> {
+        let state = self.state();
+        let Some(log) = state.log(room) else { return Ok((Vec::new(), 0)) };
+        let after = log.head().saturating_sub(RECENT_ROWS as u64);
+        let rows = log.rows.range(log.kept.first().max(after + 1)..).map(|(_, row)| row.clone());
+        Ok((rows.collect(), log.marks_upto()))
     }
 
     async fn writer_mark(&self, room: RoomId, writer: WriterId) -> Result<Option<WriterMark>, StoreError> {

@@ -77,7 +77,8 @@ impl Members for MemoryStore {
     }
 
     async fn rooms(&self, rooms: &[RoomId]) -> Result<Vec<RoomRecord>, StoreError> {
-        let state = self.state();
+        let mut state = self.state();
+        state.accesses += rooms.len().saturating_sub(1);
         Ok(rooms.iter().filter_map(|room| state.rooms.get(room).cloned()).collect())
     }
 
@@ -163,6 +164,22 @@ impl Members for MemoryStore {
             listed.then(|| UserRoom { room: room.clone(), member: *member })
         });
         Ok(listing::first_page(rooms, limit, |room| room.room.room.to_string()))
+    }
+
+    async fn joins_of(
+        &self,
+        user: UserId,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<(RoomId, Seq)>, StoreError> {
+        let from = RoomId::from_u128(id_after(cursor)?);
+        let state = self.state();
+        let rooms = state.rooms_of.range((user, from)..).take_while(|(who, _)| *who == user);
+        let joins = rooms.filter_map(|(_, room)| {
+            let member = state.members.get(&(*room, user))?;
+            member.is_joined().then_some((*room, member.joined_seq))
+        });
+        Ok(listing::first_page(joins, limit, |(room, _)| room.to_string()))
     }
 
     async fn rooms_ever_of(

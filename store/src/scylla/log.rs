@@ -16,8 +16,8 @@ use super::{
 use crate::{
     RoomLog, StoreError,
     log::{
-        Append, AppendPermit, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, LogCounts, RetentionState,
-        Row, WriterMark, bucket_of, check_erasure,
+        Append, AppendPermit, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, LogCounts, RECENT_ROWS,
+        RetentionState, Row, WriterMark, bucket_of, check_erasure,
     },
     members::DerivedUpdates,
     unread::{NEWEST_ROWS, counts_from},
@@ -144,16 +144,16 @@ impl Core {
     }
 
     /// The newest rows that a quorum knows, in order, and the entry up to which the derived tables are complete.
-    async fn log_end(&self, room: RoomId) -> Result<(Vec<Row>, Seq), StoreError> {
+    async fn log_end(&self, room: RoomId, most: usize) -> Result<(Vec<Row>, Seq), StoreError> {
         let mut bucket = self.head(room).await?.bucket;
         let mut full = None;
         loop {
-            let end = self.bucket_end(room, bucket).await?;
+            let end = self.bucket_end(room, bucket, most).await?;
             match end.0.last().map(|row| row.seq) {
                 Some(last) if last.is_multiple_of(BUCKET_ROWS) => full = Some(end),
                 Some(_) => return Ok(end),
                 // An owner creates a bucket before it appends to it.
-                None if full.is_none() && bucket > 0 => return self.bucket_end(room, bucket - 1).await,
+                None if full.is_none() && bucket > 0 => return self.bucket_end(room, bucket - 1, most).await,
                 None => return Ok(full.unwrap_or_default()),
             }
             bucket += 1;
@@ -161,8 +161,13 @@ impl Core {
     }
 
     /// As [`Self::log_end`], within one bucket.
-    async fn bucket_end(&self, room: RoomId, bucket: u64) -> Result<(Vec<Row>, Seq), StoreError> {
-        let values = (room.to_bytes(), int(bucket), limit(NEWEST_ROWS));
+    async fn bucket_end(
+        &self,
+        room: RoomId,
+        bucket: u64,
+        most: usize,
+    ) -> Result<(Vec<Row>, Seq), StoreError> {
+        let values = (room.to_bytes(), int(bucket), limit(most));
         let (mut rows, marks_upto) = log_rows(room, self.rows(&self.statements.log_end, values).await?)?;
         rows.reverse();
         Ok((rows, marks_upto))
@@ -347,10 +352,22 @@ impl RoomLog for ScyllaStore {
 
     async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError> {
         let count = |(room, mark)| async move {
-            let (newest, derived_upto) = self.core.log_end(room).await?;
+            let (newest, derived_upto) = self.core.log_end(room, NEWEST_ROWS).await?;
             counts_from(self, room, newest, derived_upto, mark).await
         };
         read_each(marks.to_vec(), |mark| self.count_limiter.run(count(mark))).await
+    }
+
+    async fn log_tail(&self, room: RoomId, near: Seq) -> Result<(Vec<Row>, Seq), StoreError> {
+        let read = async {
+            let end = self.core.bucket_end(room, bucket_of(near.max(1)), RECENT_ROWS).await?;
+            // A bucket that is neither empty nor full is the newest one.
+            if end.0.last().is_some_and(|row| !row.seq.is_multiple_of(BUCKET_ROWS)) {
+                return Ok(end);
+            }
+            self.core.log_end(room, RECENT_ROWS).await
+        };
+        self.count_limiter.run(Box::pin(read)).await
     }
 
     async fn writer_mark(&self, room: RoomId, writer: WriterId) -> Result<Option<WriterMark>, StoreError> {

@@ -171,6 +171,26 @@ impl Members for ScyllaStore {
         }
     }
 
+    async fn joins_of(
+        &self,
+        user: UserId,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<(RoomId, Seq)>, StoreError> {
+        let (mut after, limit) = listing::page_by_id(cursor, limit)?;
+        let mut items = Vec::new();
+        loop {
+            let part = self.core.rooms_after(user, &after, PAGE_ROWS).await?;
+            let is_last = part.len() < PAGE_ROWS;
+            after = part.last().map_or_else(Vec::new, |(room, _)| room.to_bytes().to_vec());
+            let joined = part.into_iter().filter(|(_, member)| member.is_joined());
+            items.extend(joined.map(|(room, member)| (room, member.joined_seq)));
+            if is_last || items.len() > limit {
+                return Ok(listing::paginate(items, limit, |(room, _)| room.to_string()));
+            }
+        }
+    }
+
     async fn rooms_ever_of(
         &self,
         user: UserId,

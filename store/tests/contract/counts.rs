@@ -6,6 +6,7 @@ use protocol::{Body, Kind, RoomId, Seq};
 use rookery_store::{
     Store, erasure,
     log::{Append, BUCKET_ROWS, LogCounts, MessageCounts, Row},
+    log_summary::{LogSummary, read_tail},
     marks::count_unread,
     members::{DerivedUpdates, Mention},
     owner,
@@ -112,6 +113,47 @@ pub(crate) async fn deleted_messages_behind_the_mark_are_not_unread(store: Arc<d
     assert_eq!(unread(&*store, &marks).await, expected, "without their bodies");
     store.set_oldest_bucket(ROOM, 1).await.unwrap();
     assert_eq!(unread(&*store, &[0]).await[0].messages, 1, "what retention has removed is subtracted once");
+}
+
+pub(crate) async fn a_summary_counts_as_the_store_does(store: Arc<dyn Store>) {
+    let (mut random, base) = (SeededRandom(1), BUCKET_ROWS - 6);
+    let ownership = fill(&*store, owner_of(&*store, ROOM).await, base, &mut random).await;
+    let epoch = ownership.epoch();
+    let ownership = committed(ownership.append(&*store, batch(talk(base + 1, epoch, 6), &mut random)).await);
+    let mut rows = talk(base + 7, epoch, 9);
+    let targets = [5, base + 2, base + 7, base + 10, base + 11, base + 12, base + 12];
+    rows.extend(
+        targets.iter().zip(base + 16..).map(|(target, seq)| about(seq, epoch, Kind::Deletion, *target)),
+    );
+    let head = committed(ownership.append(&*store, batch(rows, &mut random)).await).head();
+    erasure::run_deleted(&*store, ROOM, &targets, head, 0).await.unwrap();
+    for (oldest, near) in [(0, 0), (0, head), (1, 1)] {
+        store.set_oldest_bucket(ROOM, oldest).await.unwrap();
+        let (rows, derived_upto) = read_tail(&*store, ROOM, near).await.unwrap();
+        let mut summary = LogSummary::of(&rows, derived_upto);
+        for mark in (base..=head + 1).rev().chain([0, 5, 4]) {
+            let stored = store.log_counts(&[(ROOM, mark)]).await.unwrap().remove(0);
+            if summary.counts(mark).is_none() {
+                assert!(mark <= BUCKET_ROWS, "{mark} is among the newest rows");
+                summary.learn(mark, &stored);
+            }
+            let known = summary.counts(mark).unwrap();
+            let parts = |log: LogCounts| (log.head, log.total, log.read, log.removed_upto, log.deleted);
+            assert_eq!(parts(known), parts(stored), "behind {mark}, from bucket {oldest} on");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_end_of_a_log_is_one_partition_over_cql() {
+    let keyspace = Keyspace::take().await;
+    let (store, mut random) = (ScyllaStore::open(keyspace.options()).await.unwrap(), SeededRandom(1));
+    let ownership = owner_of(&store, ROOM).await;
+    let rows = talk(1, ownership.epoch(), 30);
+    drop(committed(ownership.append(&store, batch(rows, &mut random)).await));
+    let before = store.stats().reads;
+    assert_eq!(read_tail(&store, ROOM, 3).await.unwrap().0.len(), 30);
+    assert_eq!(store.stats().reads - before, 1);
 }
 
 #[tokio::test]

@@ -87,6 +87,7 @@ macro_rules! suite {
                 deletions_of_the_first_release_are_not_unread,
                 deletions_and_own_messages_count_before_the_tables_have_them,
                 mentions_are_kept_until_they_are_read,
+                a_summary_counts_as_the_store_does,
             }
             derived {
                 a_reply_in_a_thread_is_acknowledged_with_its_followers,
