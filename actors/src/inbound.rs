@@ -74,6 +74,7 @@ impl ClusterHandler for Inbound {
         remote.calls.link_lost(peer);
         self.users.socket_reports.calls.link_lost(peer);
         self.users.link_lost(peer);
+        self.users.unread.link_lost(peer);
         for room in remote.subscriptions.rooms_of(peer) {
             self.cast_to_room(room, RoomMessage::Unsubscribe(peer));
         }
@@ -82,12 +83,13 @@ impl ClusterHandler for Inbound {
     fn peer_gone(&self, peer: PeerId) {
         self.link_lost(peer);
         self.remote().subscriptions.remove(peer);
-        self.users.peer_gone(peer);
+        self.users.peer_gone(peer, self.users.unread.peer_gone(peer));
         self.users.map.forget_peer(peer);
     }
 
     fn rejoined(&self) {
         self.users.check_sign_ins();
+        self.users.unread.outdate();
         self.placement_changed();
     }
 
@@ -105,6 +107,7 @@ impl ClusterHandler for Inbound {
         for (_, room) in self.rooms.context.rooms.all() {
             let _ = room.actor.cast(RoomMessage::Abandon); // it has ended already
         }
+        self.users.unread.rooms_abandoned();
     }
 
     fn status_changed(&self, user: UserId, status: PresenceStatus, at: Millis) {

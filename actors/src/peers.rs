@@ -52,7 +52,7 @@ pub struct LinkUnavailable;
 
 /// The newest messages between nodes that this program knows, as it announces them to the others. Rises with each group of
 /// new messages; 0 is version 0.1.0.
-pub const KNOWN_MESSAGES: u32 = FIRST_READABLE;
+pub const KNOWN_MESSAGES: u32 = SUMMARIES;
 /// From this number on, a node knows the heads of rooms with message counts.
 pub(crate) const COUNTED_HEADS: u32 = 1;
 /// From this number on, a node knows threads.
@@ -71,6 +71,8 @@ pub(crate) const CHANGES: u32 = 7;
 pub(crate) const SOCKET_REPORTS: u32 = 8;
 /// From this number on, a node learns with an admission from which entry on its session may read.
 pub(crate) const FIRST_READABLE: u32 = 9;
+/// From this number on, a node counts unread messages for others, and tells them whether they have all its announcements.
+pub(crate) const SUMMARIES: u32 = 10;
 
 /// The cluster as this node sees it. Never blocks.
 pub trait Peers: Send + Sync + 'static {

@@ -27,7 +27,10 @@ pub(crate) mod rpc;
 pub(crate) mod subscriptions;
 pub(crate) mod wire;
 
-use std::sync::Arc;
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
 
 use bytes::Bytes;
 use dashmap::DashSet;
@@ -72,6 +75,7 @@ pub(crate) struct RemoteNodes {
     /// Rooms whose audience here gets its stream from another node.
     pub(crate) received_rooms: DashSet<RoomId>,
     pub(crate) receipt_sampler: ReceiptSampler,
+    has_announced: AtomicBool,
 }
 
 impl RemoteNodes {
@@ -86,6 +90,7 @@ impl RemoteNodes {
             lost_subscriptions: Retries::default(),
             received_rooms: DashSet::new(),
             receipt_sampler: ReceiptSampler::default(),
+            has_announced: AtomicBool::new(false),
         })
     }
 
@@ -146,6 +151,16 @@ impl RemoteNodes {
         let _ = self.send_bytes(peer, Priority::BestEffort, message.encode().into(), TraceContext::NONE);
     }
 
+    /// To be called before something is sent that nothing repeats, as all broadcasts do.
+    pub(crate) fn note_announcement(&self) {
+        self.has_announced.store(true, Ordering::SeqCst);
+    }
+
+    /// Whether a node that was not reached until now may have missed something.
+    pub(crate) fn has_announced(&self) -> bool {
+        self.has_announced.load(Ordering::SeqCst)
+    }
+
     /// Sends a message to all other nodes.
     pub(crate) fn broadcast(&self, worth: Priority, message: &PeerMessage<'_>) {
         self.broadcast_to(|_| true, worth, message);
@@ -159,6 +174,7 @@ impl RemoteNodes {
         message: &PeerMessage<'_>,
     ) {
         let Some(peers) = &self.peers else { return };
+        self.note_announcement();
         let others = peers.others();
         let mut others = others.iter().filter(|peer| knows(peers.known_messages(**peer))).peekable();
         if others.peek().is_none() {

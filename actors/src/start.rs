@@ -76,9 +76,9 @@ impl Actors {
         let rooms = start_rooms(&environment, &parent, audiences, (unread.clone(), presence.clone())).await?;
         // Weak, because rooms hold the handle: otherwise neither would ever be dropped, nor the store.
         let asked = Arc::downgrade(&rooms.context);
-        unread.ask_owners_by(Box::new(move |user, mine| {
+        unread.ask_owners_by(Box::new(move |user, room| {
             let rooms = asked.upgrade().map(|context| Rooms { context });
-            Box::pin(async move { rooms?.read_position(user, &mine).await.ok() })
+            Box::pin(async move { rooms?.ephemeral_position(user, room).await.ok() })
         }));
         let users = start_users(environment, &parent, remote, presence, unread).await?;
         let sweeper = tokio::spawn(sweep(rooms.clone()));
@@ -93,11 +93,17 @@ impl Actors {
     pub async fn stop(self, deadline: Duration) {
         self.sweeper.abort();
         drop(self.ticking);
+        // Rooms that were not handed over may commit more than is announced.
+        let is_handed_over = self.users.remote.peers().is_some() && self.rooms.active() == 0;
+        let has_told_heads = is_handed_over && self.users.unread.flush(deadline).await;
         let children = self.root.get_cell();
         children.drain_children_and_wait(Some(deadline)).await;
         self.marking.abort();
         self.telling.abort();
-        self.rooms.context.author_marks.finish(&self.users, deadline).await;
+        let has_told_authors = self.rooms.context.author_marks.finish(&self.users, deadline).await;
+        if has_told_heads && has_told_authors {
+            self.users.unread.announce_end();
+        }
         self.root.stop(None);
     }
 }
@@ -134,10 +140,11 @@ async fn start_rooms(
     (unread, presence): (UnreadHandle, PresenceHandle),
 ) -> Result<Rooms, SpawnErr> {
     let map = Children::new();
-    let told = audiences.clone();
+    let (told, counted) = (audiences.clone(), unread.clone());
     // Messages in the mailbox of a failed room are lost: whoever waits for an answer asks again.
     let supervisor = map.supervisor("room", move |room, failed| {
         if failed {
+            counted.summaries().forget(room);
             told.room_failed(room);
         }
     });

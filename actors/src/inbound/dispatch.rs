@@ -101,6 +101,11 @@ impl Inbound {
             PeerMessage::Deletions { head, messages, is_incomplete } => {
                 users.unread.deletions_received(head, messages, is_incomplete);
             }
+            PeerMessage::RequestCounts { call, user, marks } => {
+                users.unread.counts_requested(peer, call, user.0, marks);
+            }
+            PeerMessage::Counts { call, rooms } => users.unread.counts_received(peer, call, rooms),
+            PeerMessage::Announcements(told) => users.unread.announcements_received(peer, told),
             PeerMessage::ProfileChanged { user } => users.show_changed_profile(user.0),
             PeerMessage::PreferencesChanged { user } => users.show_changed_preferences(user.0),
             PeerMessage::RequestSocketReport { call, user } => users.send_socket_report(peer, call, user.0),

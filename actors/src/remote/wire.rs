@@ -136,6 +136,42 @@ pub(crate) enum PeerMessage<'a> {
     SocketReport { call: u64, report: &'a [u8] },
     /// As `Admit`, for a node that knows [`crate::peers::FIRST_READABLE`]: the session may read the log from `first` on.
     AdmitFrom { admission: WireAdmission, first: Seq },
+    /// To a node that knows [`crate::peers::SUMMARIES`], on which these rooms are placed: count behind these marks of a user.
+    RequestCounts { call: u64, user: User, marks: Vec<(Room, Seq)> },
+    /// The answer to `RequestCounts`, in its order.
+    Counts { call: u64, rooms: Vec<WireCounts> },
+    /// To a node that knows [`crate::peers::SUMMARIES`]: whether it has all that the sender had to tell it once.
+    Announcements(Announcements),
+}
+
+/// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.
+#[derive(Debug, PartialEq, Serialize, Deserialize)]
+pub(crate) enum WireCounts {
+    /// Read the store.
+    Unknown,
+    /// Ask again.
+    Pending,
+    Deleted,
+    Ephemeral,
+    /// A [`store::log::LogCounts`]. Totals are the messages, and those of them that mention everybody.
+    Durable {
+        head: Seq,
+        total: (u64, u64),
+        read: (u64, u64),
+        removed_upto: Seq,
+        deleted: Vec<(Seq, bool)>,
+    },
+}
+
+/// What a node says of the heads, memberships, read marks and sign-outs that it has sent.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Announcements {
+    /// There were none since it started.
+    NoneYet,
+    /// The receiver may lack some.
+    Incomplete,
+    /// It stops, and has sent all.
+    Ended,
 }
 
 /// A [`crate::room_counts::HeadUpdate`] without its deletions, in a fixed layout. `users/unread/exchange.rs` converts it.

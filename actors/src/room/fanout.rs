@@ -185,7 +185,9 @@ impl RoomActor {
             self.index(&mut actor.bucket_indexer, &delivery.entries);
             self.context.changed_rooms.add(self.id);
         }
-        self.context.unread.head_changed(self.id, HeadUpdate { head, mentioned, deletions });
+        let update = HeadUpdate { head, mentioned, deletions };
+        self.context.unread.summaries().committed(self.id, state.durability(), &update, &delivery.entries);
+        self.context.unread.head_changed(self.id, update);
         self.pass_on_messages(state, &delivery.entries);
         self.context.audiences.counters.entries.add(delivery.entries.len() as u64);
         let remote_acks = take_remote_acks(&mut delivery.acks);
@@ -334,6 +336,7 @@ impl RoomActor {
     /// Tells everybody who receives the room that older entries are gone.
     pub(super) fn drop_below(&self, actor: &mut RoomActorState, below: Seq) {
         self.context.changed_rooms.add(self.id);
+        self.context.unread.summaries().forget(self.id);
         if let Some(link) = &actor.audience {
             link.drop_below(below);
         }

@@ -111,6 +111,8 @@ impl RoomActor {
         }
         match result {
             Ok(ClaimedRoom { ownership, recovery, derived }) => {
+                let record = recovery.roster.as_ref().map(|roster| &roster.room);
+                self.context.unread.summaries().claimed(self.id, record, &recovery.rows, recovery.log_head);
                 let state = Box::new(RoomState::new(self.id, recovery));
                 tracing::debug!(room.id = %self.id, epoch = state.epoch(), head = state.head(), "room claimed");
                 self.announce_owner(actor, &state, &derived);

@@ -53,7 +53,7 @@ impl Rooms {
         let is_shown =
             |entry: &&Entry| ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref());
         let last = page.entries.iter().rfind(is_shown).map(|message| current(message, &page.entries));
-        Ok((self.position_in_page(user, mine, &page).await?, last))
+        Ok((self.position_in_page(user, room, &page).await?, last))
     }
 
     async fn readable(&self, user: UserId, room: RoomId) -> Result<Readable<'_>, Refusal> {

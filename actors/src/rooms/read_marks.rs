@@ -23,25 +23,33 @@ impl Rooms {
     /// # Errors
     /// When the store fails, or the owner of an ephemeral room can't be reached.
     pub async fn read_position(&self, user: UserId, mine: &UserRoom) -> Result<ReadPosition, Refusal> {
-        let room = mine.room.room;
         if mine.room.durability == Durability::Ephemeral {
-            let page = self.recent_page(user, room, None, 1).await?;
-            return self.position_in_page(user, mine, &page).await;
+            return self.ephemeral_position(user, mine.room.room).await;
         }
         self.durable_position(user, mine).await.map_err(|error| store_is_away(&error))
     }
 
-    /// The same in an ephemeral room, for a caller who has just read the newest page.
+    /// The same in an ephemeral room.
+    pub(crate) async fn ephemeral_position(
+        &self,
+        user: UserId,
+        room: RoomId,
+    ) -> Result<ReadPosition, Refusal> {
+        let page = self.recent_page(user, room, None, 1).await?;
+        self.position_in_page(user, room, &page).await
+    }
+
+    /// The same for a caller who has just read the newest page.
     ///
     /// # Errors
     /// When the store fails.
     pub(super) async fn position_in_page(
         &self,
         user: UserId,
-        mine: &UserRoom,
+        room: RoomId,
         page: &Page,
     ) -> Result<ReadPosition, Refusal> {
-        let mark = self.stored_mark(user, marks_of(mine.room.room)).await;
+        let mark = self.stored_mark(user, marks_of(room)).await;
         let read = from_stored(page.incarnation, mark.map_err(|error| store_is_away(&error))?).min(page.head);
         Ok(ReadPosition { head: page.head, read, unread: page.head - read, mentions: 0 })
     }

@@ -9,6 +9,7 @@ mod rooms;
 mod storm;
 mod subscriptions;
 mod traces;
+mod unread;
 mod users;
 
 use std::sync::Arc;

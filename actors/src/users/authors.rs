@@ -1,7 +1,13 @@
 //! Whoever sends a message has read the room up to it. The store derives these read marks from the log; the owner of the room tells
 //! the authors' sessions. It tells only of marks that are stored, so that no session sees one go back.
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
+    time::Duration,
+};
 
 use dashmap::DashMap;
 use futures_util::{StreamExt, stream};
@@ -18,7 +24,11 @@ const CONCURRENT: usize = 32;
 
 /// The messages of each author in the rooms of this node, until their sessions were told.
 #[derive(Clone, Default)]
-pub(crate) struct AuthorMarks(Arc<DashMap<(UserId, RoomId), Untold>>);
+pub(crate) struct AuthorMarks {
+    untold: Arc<DashMap<(UserId, RoomId), Untold>>,
+    /// Rounds that have taken marks out, and have not ended. One that is cancelled has lost them.
+    open_rounds: Arc<AtomicUsize>,
+}
 
 /// Messages of one author in one room.
 #[derive(Clone, Copy)]
@@ -39,11 +49,11 @@ impl AuthorMarks {
 
     /// The user's sessions were told of a stored mark, which may make their own messages no news.
     pub(crate) fn told(&self, user: UserId, room: RoomId, mark: Seq) {
-        self.0.remove_if(&(user, room), |_, untold| untold.newest <= mark);
+        self.untold.remove_if(&(user, room), |_, untold| untold.newest <= mark);
     }
 
     fn add(&self, key: (UserId, RoomId), new: Untold) {
-        let mut known = self.0.entry(key).or_insert(new);
+        let mut known = self.untold.entry(key).or_insert(new);
         known.oldest = known.oldest.min(new.oldest);
         known.newest = known.newest.max(new.newest);
         known.derived_upto = known.derived_upto.max(new.derived_upto);
@@ -59,17 +69,22 @@ impl AuthorMarks {
         }
     }
 
-    /// Tells of the last marks before the node stops, without waiting for the store to derive them.
-    pub(crate) async fn finish(&self, users: &Users, deadline: Duration) {
-        self.0.alter_all(|_, untold| Untold { oldest: untold.newest, is_due: true, ..untold });
+    /// Tells of the last marks before the node stops, without waiting for the store to derive them. Returns whether all
+    /// were told.
+    pub(crate) async fn finish(&self, users: &Users, deadline: Duration) -> bool {
+        self.untold.alter_all(|_, untold| Untold { oldest: untold.newest, is_due: true, ..untold });
         if timeout(deadline, self.tell_all(users)).await.is_err() {
-            tracing::debug!("some authors find their last messages unread until they connect again");
+            tracing::debug!(
+                "some authors find their last messages unread until their servers load them again"
+            );
         }
+        self.untold.is_empty() && self.open_rounds.load(Ordering::Relaxed) == 0
     }
 
     async fn tell_all(&self, users: &Users) {
+        self.open_rounds.fetch_add(1, Ordering::Relaxed);
         let mut all = Vec::new();
-        self.0.retain(|key, untold| {
+        self.untold.retain(|key, untold| {
             all.push((*key, *untold));
             false
         });
@@ -83,6 +98,7 @@ impl AuthorMarks {
             }
         };
         stream::iter(all).for_each_concurrent(CONCURRENT, tell).await;
+        self.open_rounds.fetch_sub(1, Ordering::Relaxed);
     }
 }
 

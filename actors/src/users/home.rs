@@ -95,7 +95,7 @@ impl Users {
         let Err(refusal) = self.remote.sessions.registration_answered(session, refusal) else { return };
         let Some(refusal) = refusal else {
             // A renewal was new to the home. Until then it has passed no read marks on to this node.
-            self.unread.outdate_user(user);
+            self.unread.outdate_marks(user);
             return;
         };
         tracing::debug!(user.id = %user, session.id = %session, %refusal, "too many connections of a user: one is closed");
@@ -137,11 +137,12 @@ impl Users {
     pub(crate) fn register_at_linked(&self, peer: PeerId) {
         self.register_at(|home| home == peer);
         self.unregister_closed(|home| home == peer, None);
-        self.unread.outdate();
+        self.unread.link_up(peer);
     }
 
     /// Sends a read mark to the user's other nodes.
     pub(super) fn announce_read(&self, user: UserId, room: RoomId, seq: Seq) {
+        self.remote.note_announcement();
         match self.remote.home_location(user) {
             Location::Local => self.map.read(user, room, seq, None),
             Location::Remote(home) => {
@@ -193,12 +194,24 @@ impl Users {
     pub(crate) fn placement_changed(&self) {
         self.register_at(|_| true);
         self.take_home();
-        self.unread.outdate();
+        self.outdate_moved();
+        self.unread.placement_changed();
         let users = self.clone();
         tokio::spawn(async move {
             sleep(HANDOVER_PAUSE).await;
             users.map.release(|user| matches!(users.remote.home_location(user), Location::Remote(_)));
         });
+    }
+
+    /// A home may move on, or back, before it has answered a registration. It has passed no read marks on then.
+    fn outdate_moved(&self) {
+        let Some(peers) = self.remote.peers() else { return };
+        for user in self.remote.sessions.users() {
+            let key = user.as_u128();
+            if peers.last_home(key).is_some_and(|last| Some(last) != peers.home(key)) {
+                self.unread.outdate_marks(user);
+            }
+        }
     }
 
     /// Registers local sessions of users whose home is here now.
@@ -213,6 +226,7 @@ impl Users {
                 }
                 let id = session.id;
                 self.map.connect(session, status, ConnectReply::Nobody);
+                self.unread.outdate_marks(user);
                 if self.remote.sessions.session(id).is_none() {
                     self.map.disconnect(user, id); // it has closed while it was listed
                 }

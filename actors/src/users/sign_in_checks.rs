@@ -47,10 +47,12 @@ impl Users {
         }
     }
 
-    /// A node is gone. It may have signed somebody out before it could tell.
-    pub(crate) fn peer_gone(&self, peer: PeerId) {
+    /// A node is gone. If it `has_failed`, it may have signed somebody out before it could tell.
+    pub(crate) fn peer_gone(&self, peer: PeerId, has_failed: bool) {
         self.sign_in_checks.set_link(peer, true);
-        self.check_sign_ins();
+        if has_failed {
+            self.check_sign_ins();
+        }
     }
 
     /// Looks up the sign-ins of all sessions of this node, one after the other, so that the store has time for the rest.

@@ -5,11 +5,21 @@
 //!
 //! * [`state`] decides, and this file acts;
 //! * [`query`]: all that the state asks the store and the owners of rooms, and their answers;
-//! * [`exchange`]: heads on their way between nodes.
+//! * [`owners`]: the request for counts to the nodes on which rooms are placed;
+//! * [`summaries`] and their [`cache`]: what these nodes answer from;
+//! * [`exchange`]: heads on their way between nodes;
+//! * [`cluster`] and [`losses`]: which events of the cluster have users loaded again;
+//! * [`passes`]: how frames are written to many sessions.
 
+mod cache;
+mod cluster;
 mod exchange;
+mod losses;
+mod owners;
+mod passes;
 mod query;
 mod state;
+mod summaries;
 
 use std::{sync::Arc, time::Duration};
 
@@ -17,11 +27,15 @@ use dashmap::{DashMap, Entry};
 use protocol::{RoomId, Seq, SessionId, UserId, server::ThreadHead};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr};
 use store::members::MemberState;
-use tokio::time::Instant;
+use tokio::{sync::oneshot, time::Instant};
 
 use self::{
+    losses::Losses,
+    owners::Owners,
+    passes::{Due, Passes, Write},
     query::{Answer, OwnerLookup, Sources},
     state::{Output, UnreadState},
+    summaries::Summaries,
 };
 use crate::{environment::Environment, remote::RemoteNodes, room_counts::HeadUpdate, session::Session};
 
@@ -42,6 +56,7 @@ pub(crate) struct UnreadHandle {
     actor: ActorRef<UnreadMessage>,
     changed_heads: ChangedHeads,
     sources: Arc<Sources>,
+    losses: Arc<Losses>,
 }
 
 /// A message to the actor.
@@ -54,20 +69,26 @@ enum UnreadMessage {
     Left(UserId),
     /// A session has opened a room, whose stream it gets from now on, or closed it.
     Open { user: UserId, session: SessionId, room: RoomId, open: bool },
-    /// A room on another node has new entries. `tells_deletions`: whether that node tells of deleted messages.
-    RemoteHead { room: RoomId, update: HeadUpdate, tells_deletions: bool },
+    /// Rooms on another node have new entries. `tells_deletions`: whether that node tells of deleted messages.
+    RemoteHeads { updates: Vec<(RoomId, HeadUpdate)>, tells_deletions: bool },
     /// A user has read up to this entry.
     ReadMark { user: UserId, room: RoomId, seq: Seq },
     /// Something is new in a thread, for these users.
     Thread { users: Vec<UserId>, thread: ThreadHead },
     /// A user's membership has changed.
     Member { user: UserId, room: RoomId, state: MemberState, head: Seq },
-    /// This node may have missed something of any user, or of this one.
-    Outdated(Option<UserId>),
+    /// This node may have missed something of any user.
+    Outdated,
+    /// This node may have missed read marks of a user.
+    MarksOutdated(UserId),
     /// The answer to a query of the state.
     Answer(Answer),
     /// Send the collected heads.
     Notify,
+    /// The tasks of a pass have written everything.
+    PassEnded,
+    /// Send the collected heads to other nodes now, and say so.
+    Flush(oneshot::Sender<()>),
 }
 
 /// Never leaves this process.
@@ -81,20 +102,29 @@ impl UnreadHandle {
         parent: ActorCell,
     ) -> Result<Self, SpawnErr> {
         let changed_heads = Arc::new(DashMap::with_shard_amount(HEADS_SHARDS));
-        let sources = Arc::new(Sources::new(Arc::clone(&environment.store)));
+        let summaries = Arc::new(Summaries::new(Arc::clone(&environment.store), Arc::clone(&remote)));
+        let owners = Owners::new(Arc::clone(&remote), summaries);
+        let sources = Arc::new(Sources::new(Arc::clone(&environment.store), owners));
+        let losses = Arc::new(Losses::new(Arc::clone(&remote)));
         let actor = UnreadActor {
             environment,
             remote,
             changed_heads: changed_heads.clone(),
             sources: sources.clone(),
+            losses: losses.clone(),
         };
         let (actor, _) = UnreadActor::spawn_linked(None, actor, (), parent).await?;
-        Ok(Self { actor, changed_heads, sources })
+        Ok(Self { actor, changed_heads, sources, losses })
     }
 
     /// Sets how owners are asked. Rooms start after this actor, which they tell of new entries.
     pub(crate) fn ask_owners_by(&self, lookup: OwnerLookup) {
-        let _ = self.sources.owners.set(lookup); // it is set once, at the start
+        let _ = self.sources.ephemeral.set(lookup); // it is set once, at the start
+    }
+
+    /// What this node knows of the rooms that are placed on it.
+    pub(crate) fn summaries(&self) -> &Summaries {
+        &self.sources.owners.summaries
     }
 
     fn tell(&self, message: UnreadMessage) {
@@ -134,17 +164,21 @@ impl UnreadHandle {
     }
 
     pub(crate) fn member(&self, user: UserId, room: RoomId, state: MemberState, head: Seq) {
+        if user == EVERYBODY {
+            self.summaries().deleted(room);
+        }
         self.tell(UnreadMessage::Member { user, room, state, head });
     }
 
     /// This node may have missed something that happened on others: all users are loaded again.
     pub(crate) fn outdate(&self) {
-        self.tell(UnreadMessage::Outdated(None));
+        self.summaries().outdate();
+        self.tell(UnreadMessage::Outdated);
     }
 
-    /// The same for one user.
-    pub(crate) fn outdate_user(&self, user: UserId) {
-        self.tell(UnreadMessage::Outdated(Some(user)));
+    /// A user's home did not know of this node, and so has passed no read marks on to it.
+    pub(crate) fn outdate_marks(&self, user: UserId) {
+        self.tell(UnreadMessage::MarksOutdated(user));
     }
 }
 
@@ -154,68 +188,98 @@ struct UnreadActor {
     remote: Arc<RemoteNodes>,
     changed_heads: ChangedHeads,
     sources: Arc<Sources>,
+    losses: Arc<Losses>,
 }
 
 impl Actor for UnreadActor {
     type Msg = UnreadMessage;
-    type State = UnreadState;
+    type State = (UnreadState, Passes);
     type Arguments = ();
 
     async fn pre_start(
         &self,
         myself: ActorRef<UnreadMessage>,
         (): (),
-    ) -> Result<UnreadState, ActorProcessingErr> {
+    ) -> Result<Self::State, ActorProcessingErr> {
         myself.send_interval(NOTIFY_EVERY, || UnreadMessage::Notify);
-        Ok(UnreadState::new(self.remote.peers().is_none()))
+        Ok((UnreadState::new(self.remote.peers().is_none()), Passes::default()))
     }
 
     async fn handle(
         &self,
         myself: ActorRef<UnreadMessage>,
         message: UnreadMessage,
-        state: &mut UnreadState,
+        (state, passes): &mut Self::State,
     ) -> Result<(), ActorProcessingErr> {
         self.changed_heads.retain(|room, update| {
             state.local_head_changed(*room, std::mem::take(update));
             false
         });
-        let out = &mut Vec::new();
+        let (out, now) = (&mut Vec::new(), Instant::now());
         match message {
             UnreadMessage::Connect(session) => state.connect(session, out),
             UnreadMessage::Disconnect { user, session } => state.disconnect(user, session),
             UnreadMessage::Left(user) => state.left(user),
             UnreadMessage::Open { user, session, room, open } => state.open(user, session, room, open),
-            UnreadMessage::RemoteHead { room, update, tells_deletions } => {
-                state.remote_head_changed(room, update, tells_deletions);
+            UnreadMessage::RemoteHeads { updates, tells_deletions } => {
+                for (room, update) in updates {
+                    state.remote_head_changed(room, update, tells_deletions);
+                }
             }
             UnreadMessage::ReadMark { user, room, seq } => state.mark_read(user, room, seq, out),
             UnreadMessage::Thread { users, thread } => state.thread(&users, thread, out),
             UnreadMessage::Member { user: EVERYBODY, room, .. } => state.room_deleted(room, out),
             UnreadMessage::Member { user, room, state: to, head } => state.member(user, room, to, head, out),
-            UnreadMessage::Outdated(None) => state.outdate(Instant::now()),
-            UnreadMessage::Outdated(Some(user)) => state.outdate_user(user),
+            UnreadMessage::Outdated => state.outdate(now),
+            UnreadMessage::MarksOutdated(user) => state.outdate_marks(user, now),
             UnreadMessage::Answer(answer) => state.answered(answer, out),
-            UnreadMessage::Notify => {
+            UnreadMessage::Notify => self.tick(state, passes, now, out),
+            UnreadMessage::PassEnded => passes.ended(now),
+            UnreadMessage::Flush(done) => {
                 exchange::broadcast_heads(&self.remote, state.take_for_others());
-                state.look_up_deletions(out);
-                state.send_news(out);
-                state.reload_outdated(Instant::now(), out);
+                let _ = done.send(()); // the caller has stopped waiting
             }
         }
-        out.drain(..).for_each(|output| self.act(&myself, output));
+        out.drain(..).for_each(|output| self.act(&myself, passes, output));
+        self.write(&myself, passes.due(now));
         Ok(())
     }
 }
 
 impl UnreadActor {
-    fn act(&self, myself: &ActorRef<UnreadMessage>, output: Output) {
-        match output {
-            Output::Push(session, frame, class) => {
-                let bytes = self.environment.encode.encode(&frame, session.outbox.encoding());
-                let _ = session.outbox.push(&[bytes], class); // if it is full, the next heads say more
+    fn tick(&self, state: &mut UnreadState, passes: &mut Passes, now: Instant, out: &mut Vec<Output>) {
+        exchange::broadcast_heads(&self.remote, state.take_for_others());
+        let may_be_lost = self.losses.tick(now);
+        if may_be_lost || self.losses.is_partitioned(now) {
+            self.sources.owners.summaries.outdate();
+        }
+        if may_be_lost {
+            state.outdate(now);
+        }
+        state.look_up_deletions(out);
+        if passes.take_news(now) {
+            state.send_news(out);
+        }
+        state.reload_outdated(now, out);
+    }
+
+    fn write(&self, myself: &ActorRef<UnreadMessage>, due: Due) {
+        match due {
+            Due::Few(writes) => writes.into_iter().for_each(|write| write.perform(&*self.environment.encode)),
+            Due::Pass(shares) => {
+                let (encoder, myself) = (Arc::clone(&self.environment.encode), myself.clone());
+                tokio::spawn(async move {
+                    passes::run(shares, encoder).await;
+                    let _ = myself.cast(UnreadMessage::PassEnded); // fails only while the node stops
+                });
             }
-            Output::Notify(session, notice) => session.outbox.notify(notice),
+        }
+    }
+
+    fn act(&self, myself: &ActorRef<UnreadMessage>, passes: &mut Passes, output: Output) {
+        match output {
+            Output::Push(session, frame, class) => passes.add(Write::Frame(session, frame, class)),
+            Output::Notify(session, notice) => passes.add(Write::Notice(session, notice)),
             Output::Query(query) => {
                 let (sources, myself) = (Arc::clone(&self.sources), myself.clone());
                 tokio::spawn(async move {

@@ -27,8 +27,8 @@ use crate::{
     remote::{
         rpc::{CallOutcome, RoomRequest, RoomResponse},
         wire::{
-            PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireHandOver, WireHead,
-            WireOpen, WireRegistration, WireSend, WireSendRefusal, WireSnapshot,
+            Announcements, PeerMessage, RawId, WireAck, WireAdmission, WireCounts, WireEntry, WireGroup,
+            WireHandOver, WireHead, WireOpen, WireRegistration, WireSend, WireSendRefusal, WireSnapshot,
         },
     },
     room_counts::{HeadUpdate, RoomCounts},
@@ -58,7 +58,12 @@ profile changed: 241002020000000000000000000000000003
 preferences changed: 251002020000000000000000000000000003
 request socket report: 26b1091002020000000000000000000000000003
 socket report: 27b109027b7d
-admit from: 281001010000000000000000000000000002f503100505000000000000000000000000000600f70301f803f903010000fd03fe03";
+admit from: 281001010000000000000000000000000002f503100505000000000000000000000000000600f70301f803f903010000fd03fe03
+request counts: 29950a1002020000000000000000000000000003011001010000000000000000000000000002960a
+counts: 2a950a050001020304970a980a990a9a0a9b0a9c0a019d0a01
+announcements, none yet: 2b00
+announcements, incomplete: 2b01
+announcements, ended: 2b02";
 
 fn messages() -> BTreeMap<&'static str, &'static str> {
     let mut messages = fixtures(include_str!("../../../fixtures/peer-messages.txt"));
@@ -333,6 +338,11 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
                 first: 510,
             },
         ),
+        ("request counts", PeerMessage::RequestCounts { call: 1_301, user, marks: vec![(room, 1_302)] }),
+        ("counts", PeerMessage::Counts { call: 1_301, rooms: counts() }),
+        ("announcements, none yet", PeerMessage::Announcements(Announcements::NoneYet)),
+        ("announcements, incomplete", PeerMessage::Announcements(Announcements::Incomplete)),
+        ("announcements, ended", PeerMessage::Announcements(Announcements::Ended)),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))
@@ -343,6 +353,12 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         all.push((name, PeerMessage::RoomClosed { room, session, id: Some(901), code }));
     }
     all
+}
+
+fn counts() -> Vec<WireCounts> {
+    let (total, read, deleted) = ((1_304, 1_305), (1_306, 1_307), vec![(1_309, true)]);
+    let durable = WireCounts::Durable { head: 1_303, total, read, removed_upto: 1_308, deleted };
+    vec![WireCounts::Unknown, WireCounts::Pending, WireCounts::Deleted, WireCounts::Ephemeral, durable]
 }
 
 #[test]

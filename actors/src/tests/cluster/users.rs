@@ -227,7 +227,7 @@ async fn members_learn_of_a_message_whose_owner_has_ended_before_it_told_of_it()
     cluster.at(2).users.connect(bob).await.unwrap();
     until(|| bob_sees.has(|frame| matches!(frame, ServerFrame::Heads(_)))).await;
     until(|| cluster.at(1).rooms.active() == 0).await;
-    // After the start, this node reads again what it may have missed.
+    // Whatever follows from the start is over by then.
     sleep(Duration::from_secs(10)).await;
 
     let store = &*cluster.net.store;
@@ -263,7 +263,7 @@ async fn deleted_messages_stop_counting_on_other_nodes() {
     cluster.room(Durability::Durable).await;
     let (bob, bob_sees) = session(BOB, 3);
     cluster.at(2).users.connect(bob).await.unwrap();
-    // After the start, this node reads again what it may have missed.
+    // Whatever follows from the start is over by then.
     sleep(Duration::from_secs(10)).await;
     let mut sent = 0;
     let mut post = async |kind: Kind, target: Option<Seq>| {

@@ -46,23 +46,23 @@ pub(super) fn broadcast_heads(remote: &RemoteNodes, updates: impl Iterator<Item 
 
 impl UnreadHandle {
     pub(crate) fn heads_received(&self, rooms: Vec<(RawId<RoomId>, Seq)>) {
-        for (RawId(room), seq) in rooms {
-            let update = HeadUpdate::new(RoomCounts::without_totals(seq));
-            self.tell(UnreadMessage::RemoteHead { room, update, tells_deletions: false });
-        }
+        let update = |(RawId(room), seq)| (room, HeadUpdate::new(RoomCounts::without_totals(seq)));
+        self.updates_received(rooms.into_iter().map(update).collect(), false);
     }
 
     /// `tells_deletions`: whether the sender knows [`peers::CHANGES`].
     pub(crate) fn counted_heads_received(&self, heads: Vec<WireHead>, tells_deletions: bool) {
-        for head in heads {
-            let (room, update) = head.into_update(Deletions::default());
-            self.tell(UnreadMessage::RemoteHead { room, update, tells_deletions });
-        }
+        let updates = heads.into_iter().map(|head| head.into_update(Deletions::default()));
+        self.updates_received(updates.collect(), tells_deletions);
     }
 
     pub(crate) fn deletions_received(&self, head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool) {
-        let (room, update) = head.into_update(Deletions { messages, is_incomplete });
-        self.tell(UnreadMessage::RemoteHead { room, update, tells_deletions: true });
+        self.updates_received(vec![head.into_update(Deletions { messages, is_incomplete })], true);
+    }
+
+    fn updates_received(&self, updates: Vec<(RoomId, HeadUpdate)>, tells_deletions: bool) {
+        self.summaries().grown_elsewhere(updates.iter().map(|(room, update)| (*room, update.head.seq)));
+        self.tell(UnreadMessage::RemoteHeads { updates, tells_deletions });
     }
 }
 

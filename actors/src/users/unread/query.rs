@@ -7,9 +7,18 @@ use std::{
 
 use futures_util::future::BoxFuture;
 use protocol::{RoomId, Seq, UserId, entry::Durability};
-use store::{Store, StoreError, log::LogCounts, marks, members::UserRoom, paging::joined_rooms};
+use store::{
+    Store, StoreError,
+    log::LogCounts,
+    marks,
+    paging::{MAX_EXAMINED, MAX_JOINED, Pager, joined_rooms},
+};
 use tokio::time::{sleep, timeout};
 
+use super::{
+    cache::Counted,
+    owners::{MAX_ROOMS, Owners},
+};
 use crate::messages::ReadPosition;
 
 /// How long the owner of an ephemeral room may take to answer. The user's other rooms wait for it.
@@ -19,7 +28,7 @@ const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
 /// Asks the owner of an ephemeral room for its head: the store has none. `None` if there is no answer.
 pub(crate) type OwnerLookup =
-    Box<dyn Fn(UserId, UserRoom) -> BoxFuture<'static, Option<ReadPosition>> + Send + Sync>;
+    Box<dyn Fn(UserId, RoomId) -> BoxFuture<'static, Option<ReadPosition>> + Send + Sync>;
 
 /// What the state needs to know.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -30,6 +39,8 @@ pub(super) enum Query {
     Marks(Vec<MarkLookup>),
     /// The deleted messages of these rooms.
     Deletions(Vec<DeletionLookup>),
+    /// The read marks of a user in these durable rooms.
+    ReadMarks(UserId, Vec<RoomId>),
 }
 
 /// A [`Query`] with its result, which is `None` if the store has failed. Each lookup has one [`LogCounts`].
@@ -37,6 +48,7 @@ pub(super) enum Answer {
     Rooms { user: UserId, number: u64, loaded: Option<LoadedRooms> },
     Marks(Vec<MarkLookup>, Option<Vec<LogCounts>>),
     Deletions(Vec<DeletionLookup>, Option<Vec<LogCounts>>),
+    ReadMarks(UserId, Option<Vec<(RoomId, Seq)>>),
 }
 
 /// A read mark whose unread count does not follow from what this node knows.
@@ -76,15 +88,32 @@ pub(super) struct LoadedRoom {
     pub(super) is_ephemeral: bool,
 }
 
+/// Rooms of a user by what is still to be done for them.
+#[derive(Default)]
+struct SortedRooms {
+    counted: Vec<LoadedRoom>,
+    /// Durable ones that the store has to count, with the marks.
+    uncounted: Vec<(RoomId, Seq)>,
+    ephemeral: Vec<RoomId>,
+    are_all: bool,
+}
+
+impl SortedRooms {
+    fn len(&self) -> usize {
+        self.counted.len() + self.uncounted.len() + self.ephemeral.len()
+    }
+}
+
 /// Who answers queries.
 pub(super) struct Sources {
     store: Arc<dyn Store>,
-    pub(super) owners: OnceLock<OwnerLookup>,
+    pub(super) owners: Owners,
+    pub(super) ephemeral: OnceLock<OwnerLookup>,
 }
 
 impl Sources {
-    pub(super) fn new(store: Arc<dyn Store>) -> Self {
-        Self { store, owners: OnceLock::new() }
+    pub(super) fn new(store: Arc<dyn Store>, owners: Owners) -> Self {
+        Self { store, owners, ephemeral: OnceLock::new() }
     }
 
     pub(super) async fn answer(&self, query: Query) -> Answer {
@@ -112,36 +141,111 @@ impl Sources {
                 }
                 Answer::Deletions(lookups, logs.ok())
             }
+            Query::ReadMarks(user, rooms) => {
+                let marks = self.store.read_marks(user, &rooms).await;
+                if let Err(error) = &marks {
+                    tracing::debug!(%error, "can't read a user's read marks: trying again");
+                }
+                Answer::ReadMarks(user, marks.ok().map(|marks| rooms.into_iter().zip(marks).collect()))
+            }
         }
     }
 
     async fn rooms_of(&self, user: UserId) -> Result<LoadedRooms, StoreError> {
         let store = &*self.store;
-        let listing = joined_rooms(store, user, |_| true).await?;
-        let (ephemeral, durable): (Vec<_>, Vec<_>) =
-            listing.items.into_iter().partition(|item| item.room.durability == Durability::Ephemeral);
-        let (mut rooms, mut mentions) = (Vec::new(), Vec::new());
-        if !durable.is_empty() {
-            let ids: Vec<RoomId> = durable.iter().map(|item| item.room.room).collect();
-            let stored = store.read_marks(user, &ids).await?.into_iter().zip(&durable);
-            let marks: Vec<_> =
-                stored.map(|(mark, item)| (item.room.room, mark.max(item.unread_after()))).collect();
-            for (&room, (mark, log)) in ids.iter().zip(marks::count_unread(store, user, &marks).await?) {
+        let SortedRooms { counted: mut rooms, uncounted, ephemeral, are_all } =
+            match self.owners.summaries.is_enabled() {
+                true => self.sort_by_owners(user).await?,
+                false => self.sort_by_store(user).await?,
+            };
+        if !uncounted.is_empty() {
+            for (&(room, _), (mark, log)) in
+                uncounted.iter().zip(marks::count_unread(store, user, &uncounted).await?)
+            {
                 rooms.push(LoadedRoom { room, mark, log, is_ephemeral: false });
             }
-            mentions = marks::mentions_in_rooms(store, user, &ids).await?;
         }
+        let ids: Vec<RoomId> = rooms.iter().map(|loaded| loaded.room).collect();
+        let mentions =
+            if ids.is_empty() { Vec::new() } else { marks::mentions_in_rooms(store, user, &ids).await? };
         rooms.extend(self.ask_owners(user, ephemeral).await);
-        Ok(LoadedRooms { rooms, are_all: listing.next.is_none(), mentions })
+        Ok(LoadedRooms { rooms, are_all, mentions })
+    }
+
+    async fn sort_by_store(&self, user: UserId) -> Result<SortedRooms, StoreError> {
+        let listing = joined_rooms(&*self.store, user, |_| true).await?;
+        let (ephemeral, durable): (Vec<_>, Vec<_>) =
+            listing.items.into_iter().partition(|item| item.room.durability == Durability::Ephemeral);
+        let joins = durable.iter().map(|item| (item.room.room, item.unread_after())).collect();
+        Ok(SortedRooms {
+            counted: Vec::new(),
+            uncounted: self.marks(user, joins).await?,
+            ephemeral: ephemeral.iter().map(|item| item.room.room).collect(),
+            are_all: listing.next.is_none(),
+        })
+    }
+
+    /// Reads only what belongs to the user, unless the owner of a room does not say what it is.
+    async fn sort_by_owners(&self, user: UserId) -> Result<SortedRooms, StoreError> {
+        let (mut sorted, mut pager) = (SortedRooms::default(), Pager::default());
+        // Deleted rooms take none of the places.
+        for _ in 0..MAX_EXAMINED / MAX_ROOMS {
+            let limit = MAX_ROOMS.min(MAX_JOINED - sorted.len());
+            if limit == 0 || !pager.has_more() {
+                break;
+            }
+            let page = self.store.joins_of(user, pager.cursor(), limit).await?;
+            let marks = self.marks(user, pager.advance(page)).await?;
+            let mut unknown = Vec::new();
+            for (&(room, mark), counted) in marks.iter().zip(self.owners.count(user, &marks).await?) {
+                match counted {
+                    Counted::Durable(log) => {
+                        sorted.counted.push(LoadedRoom { room, mark, log, is_ephemeral: false })
+                    }
+                    Counted::Ephemeral => sorted.ephemeral.push(room),
+                    Counted::Deleted => {}
+                    Counted::Unknown | Counted::Pending => unknown.push((room, mark)),
+                }
+            }
+            self.sort_by_records(unknown, &mut sorted).await?;
+        }
+        Ok(SortedRooms { are_all: !pager.has_more(), ..sorted })
+    }
+
+    async fn sort_by_records(
+        &self,
+        marks: Vec<(RoomId, Seq)>,
+        sorted: &mut SortedRooms,
+    ) -> Result<(), StoreError> {
+        if marks.is_empty() {
+            return Ok(());
+        }
+        let ids: Vec<RoomId> = marks.iter().map(|(room, _)| *room).collect();
+        for record in self.store.rooms(&ids).await?.into_iter().filter(|record| !record.deleted) {
+            match record.durability {
+                Durability::Durable => {
+                    sorted.uncounted.extend(marks.iter().find(|(room, _)| *room == record.room))
+                }
+                Durability::Ephemeral => sorted.ephemeral.push(record.room),
+            }
+        }
+        Ok(())
+    }
+
+    /// The user's read marks in rooms that they have joined with these entries. Nothing before is unread.
+    async fn marks(&self, user: UserId, joins: Vec<(RoomId, Seq)>) -> Result<Vec<(RoomId, Seq)>, StoreError> {
+        if joins.is_empty() {
+            return Ok(joins);
+        }
+        let ids: Vec<RoomId> = joins.iter().map(|(room, _)| *room).collect();
+        let stored = self.store.read_marks(user, &ids).await?;
+        Ok(joins.into_iter().zip(stored).map(|((room, joined), mark)| (room, mark.max(joined))).collect())
     }
 
     /// Asks all owners at the same time. A room whose owner does not answer is new to the user until something happens in it.
-    async fn ask_owners(&self, user: UserId, ephemeral: Vec<UserRoom>) -> Vec<LoadedRoom> {
-        let ask = |item: UserRoom| {
-            (
-                item.room.room,
-                self.owners.get().map(|ask| tokio::spawn(timeout(OWNER_TIMEOUT, ask(user, item)))),
-            )
+    async fn ask_owners(&self, user: UserId, ephemeral: Vec<RoomId>) -> Vec<LoadedRoom> {
+        let ask = |room: RoomId| {
+            (room, self.ephemeral.get().map(|ask| tokio::spawn(timeout(OWNER_TIMEOUT, ask(user, room)))))
         };
         let asked: Vec<_> = ephemeral.into_iter().map(ask).collect();
         let mut rooms = Vec::with_capacity(asked.len());

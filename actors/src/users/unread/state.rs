@@ -121,6 +121,8 @@ impl UnreadState {
             Answer::Deletions(lookups, None) => {
                 self.deletion_lookups.extend(lookups.iter().map(|lookup| lookup.room));
             }
+            Answer::ReadMarks(user, Some(marks)) => self.read_marks_found(user, marks, out),
+            Answer::ReadMarks(user, None) => self.outdate_user(user),
         }
     }
 

@@ -1,8 +1,8 @@
 //! How users come and go, and how their rooms are loaded.
 //!
-//! In a cluster, a node can miss what happens on others: while a link is down, or while rooms and users move. So it
-//! loads a user's rooms for each new session, whose client may know more, and again for everybody after such an event
-//! ([`UnreadState::outdate`]).
+//! In a cluster, a node can miss what happens on others. So it loads a user's rooms for each new session, whose client may know
+//! more, and again for everybody after a link was down or a node has failed ([`UnreadState::outdate`]). While a user's home moves,
+//! it can miss only read marks ([`UnreadState::outdate_marks`]).
 
 use std::{
     collections::{HashMap, HashSet},
@@ -23,6 +23,8 @@ use crate::{
 const SETTLED: Duration = Duration::from_secs(3);
 /// Users who are loaded again at once, each second.
 const RELOADS_AT_ONCE: usize = 200;
+/// Users whose read marks are read again at once, each second: as many reads as [`RELOADS_AT_ONCE`].
+const MARK_READS_AT_ONCE: usize = 3 * RELOADS_AT_ONCE;
 /// How long changes are remembered of rooms that nobody here is known to be in: longer than a load takes.
 const MEMORY: Duration = Duration::from_secs(10);
 
@@ -43,6 +45,8 @@ pub(super) struct Outdated {
     all: Vec<UserId>,
     /// Single ones, who come first.
     single: HashSet<UserId>,
+    /// Users of whom only read marks may be missing, since this time.
+    marks: HashMap<UserId, Instant>,
     /// When the memory of unwatched rooms was last cleared.
     forgot_at: Option<Instant>,
 }
@@ -129,8 +133,9 @@ impl UnreadState {
         let serves_before = if self.is_alone { u64::MAX } else { number };
         match loaded {
             Some(loaded) => {
+                let marked: Vec<RoomId> = load.marks.keys().copied().collect();
                 self.apply_load(user, *load, loaded, out);
-                self.serve_waiting(user, serves_before, out);
+                self.serve_waiting(user, serves_before, &marked, out);
             }
             None => self.end_waiting(user, serves_before, out),
         }
@@ -140,13 +145,15 @@ impl UnreadState {
         }
     }
 
-    fn serve_waiting(&mut self, user: UserId, before: u64, out: &mut Vec<Output>) {
-        let frame = self.all_heads(user);
+    /// Sends the first counts, and then the marks that were set in these rooms while the sessions waited.
+    fn serve_waiting(&mut self, user: UserId, before: u64, marked: &[RoomId], out: &mut Vec<Output>) {
+        let mut frames = Vec::from_iter(self.all_heads(user));
+        frames.extend(marked.iter().filter_map(|room| self.mark_frame(user, *room)));
         let Some(connected) = self.users.get_mut(&user) else { return };
         connected.is_loaded = true;
         for session in &mut connected.sessions {
             if session.waits_since.take_if(|since| *since < before).is_some() {
-                out.extend(frame.as_ref().map(|frame| session.push(frame, FrameClass::Answer)));
+                out.extend(frames.iter().map(|frame| session.push(frame, FrameClass::Answer)));
             }
         }
     }
@@ -250,9 +257,49 @@ impl UnreadState {
         }
     }
 
+    /// This node may have missed read marks of one user.
+    pub(crate) fn outdate_marks(&mut self, user: UserId, now: Instant) {
+        if self.users.contains_key(&user) {
+            self.outdated.marks.insert(user, now);
+        }
+    }
+
+    fn read_outdated_marks(&mut self, now: Instant, out: &mut Vec<Output>) {
+        let Outdated { since, marks, .. } = &mut self.outdated;
+        if since.is_some() {
+            return marks.clear(); // everybody is loaded soon
+        }
+        let due = marks.extract_if(|_, since| now - *since >= SETTLED).take(MARK_READS_AT_ONCE);
+        for user in due.map(|(user, _)| user).collect::<Vec<_>>() {
+            let rooms: Vec<RoomId> = self.memberships(user).map(|membership| membership.room).collect();
+            // Only its owner can read a mark of an ephemeral room, and a load that is under way may be too old.
+            let has_ephemeral =
+                rooms.iter().any(|room| self.rooms.get(room).is_some_and(|it| it.is_ephemeral));
+            if has_ephemeral || self.users.get(&user).is_some_and(|connected| connected.load.is_some()) {
+                self.outdate_user(user);
+            } else if !rooms.is_empty() {
+                out.push(Output::Query(Query::ReadMarks(user, rooms)));
+            }
+        }
+    }
+
+    pub(super) fn read_marks_found(
+        &mut self,
+        user: UserId,
+        marks: Vec<(RoomId, Seq)>,
+        out: &mut Vec<Output>,
+    ) {
+        for (room, seq) in marks {
+            if self.membership(user, room).is_some_and(|membership| membership.mark.seq < seq) {
+                self.mark_read(user, room, seq, out);
+            }
+        }
+    }
+
     /// Loads the next outdated users. To be called each second.
     pub(crate) fn reload_outdated(&mut self, now: Instant, out: &mut Vec<Output>) {
-        let Outdated { since, all, single, forgot_at } = &mut self.outdated;
+        self.read_outdated_marks(now, out);
+        let Outdated { since, all, single, forgot_at, .. } = &mut self.outdated;
         if now - *forgot_at.get_or_insert(now) >= MEMORY {
             *forgot_at = Some(now);
             self.unwatched = [HashMap::new(), std::mem::take(&mut self.unwatched[0])];

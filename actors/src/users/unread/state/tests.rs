@@ -265,6 +265,16 @@ fn changes_during_a_request_are_newer_than_its_answer() {
 }
 
 #[test]
+fn a_mark_that_is_set_before_the_first_heads_follows_them() {
+    let mut state = UnreadState::new(false);
+    let load = connect(&mut state, 1).load();
+    assert_eq!(mark_read(&mut state, 5), Effects::default());
+    let told = finish_load(&mut state, load, view());
+    assert_eq!(told.heads().len(), 1);
+    assert_eq!(told.frames[1..], [(1, all_read_at(5))]);
+}
+
+#[test]
 fn in_a_cluster_each_session_gets_what_the_store_says_after_it_has_connected() {
     let mut state = UnreadState::new(false);
     let load = connect(&mut state, 1).load();
