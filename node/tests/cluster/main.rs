@@ -11,6 +11,7 @@
 //! * [`upgrade`]: operators update from a release to this build and back;
 //! * [`files`]: people upload files while a node fails;
 //! * [`connect_advice`]: clients are told which node to connect to;
+//! * [`unread`]: what unread counts cost the database;
 //! * [`traces`]: the spans of a message on all nodes;
 //! * [`untrusted_nodes`]: nodes that must not join;
 //! * [`secrets`]: the same secrets in different encodings;
@@ -47,6 +48,7 @@ mod restarts;
 mod search;
 mod secrets;
 mod traces;
+mod unread;
 mod untrusted_nodes;
 mod upgrade;
 mod workload;
