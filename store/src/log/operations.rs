@@ -16,12 +16,12 @@ pub type ReadTask = Pin<Box<dyn Future<Output = ()> + Send>>;
 /// A permit for one append, until it is dropped. A store whose conditional writes slow each other down issues few.
 #[derive(Debug, Default)]
 pub struct AppendPermit {
-    _permit: Option<tokio::sync::OwnedSemaphorePermit>,
+    _permit: Option<Box<dyn std::fmt::Debug + Send + Sync>>,
 }
 
 impl AppendPermit {
-    pub(crate) fn new(permit: tokio::sync::OwnedSemaphorePermit) -> Self {
-        Self { _permit: Some(permit) }
+    pub(crate) fn new(permit: impl std::fmt::Debug + Send + Sync + 'static) -> Self {
+        Self { _permit: Some(Box::new(permit)) }
     }
 }
 

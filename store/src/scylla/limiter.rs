@@ -2,7 +2,10 @@
 //! the limit is lowered. Rooms then collect messages while they wait, so appends become fewer and larger.
 
 use std::{
-    sync::{Arc, Mutex, PoisonError},
+    sync::{
+        Arc, Mutex, PoisonError,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -24,8 +27,32 @@ const MAX_CLAIMS: usize = 16;
 /// Limits the log's conditional writes, first come, first served.
 pub(super) struct AppendLimiter {
     appends: Arc<Semaphore>,
+    /// Permits in use beyond a lowered limit. So many are not given back.
+    excess: Arc<AtomicUsize>,
     claims: Arc<Semaphore>,
     limit: Mutex<AdaptiveLimit>,
+}
+
+/// The permit of an append. While rooms wait no permit is ever free, so the limit can only be lowered as they return.
+#[derive(Debug)]
+struct HeldPermit {
+    permit: Option<OwnedSemaphorePermit>,
+    excess: Arc<AtomicUsize>,
+}
+
+impl Drop for HeldPermit {
+    fn drop(&mut self) {
+        let is_excess = take_up_to(&self.excess, 1) == 1;
+        if let Some(permit) = self.permit.take_if(|_| is_excess) {
+            permit.forget();
+        }
+    }
+}
+
+/// Lowers a count by at most so much, and returns by how much.
+fn take_up_to(count: &AtomicUsize, most: usize) -> usize {
+    let lower = |count: usize| (count > 0).then(|| count.saturating_sub(most));
+    count.fetch_update(Relaxed, Relaxed, lower).unwrap_or(0).min(most)
 }
 
 /// Adapts the limit to the response times. Contains no clock.
@@ -83,17 +110,22 @@ impl AppendLimiter {
     pub(super) fn new(max: usize) -> Self {
         let limit = AdaptiveLimit::new(max);
         let appends = Arc::new(Semaphore::new(limit.current));
-        Self { appends, claims: Arc::new(Semaphore::new(MAX_CLAIMS)), limit: Mutex::new(limit) }
+        let claims = Arc::new(Semaphore::new(MAX_CLAIMS));
+        Self { appends, excess: Arc::default(), claims, limit: Mutex::new(limit) }
+    }
+
+    fn held(&self, permit: OwnedSemaphorePermit) -> AppendPermit {
+        AppendPermit::new(HeldPermit { permit: Some(permit), excess: Arc::clone(&self.excess) })
     }
 
     /// A permit for an append, if one is free.
     pub(super) fn try_permit(&self) -> Option<AppendPermit> {
-        self.appends.clone().try_acquire_owned().ok().map(AppendPermit::new)
+        self.appends.clone().try_acquire_owned().ok().map(|permit| self.held(permit))
     }
 
     /// Waits for a permit for an append.
     pub(super) async fn permit(&self) -> AppendPermit {
-        acquired(&self.appends).await.map_or_else(AppendPermit::default, AppendPermit::new)
+        acquired(&self.appends).await.map_or_else(AppendPermit::default, |permit| self.held(permit))
     }
 
     /// Waits for a permit for a claim or a new bucket.
@@ -106,11 +138,9 @@ impl AppendLimiter {
         let change = self.limit.lock().unwrap_or_else(PoisonError::into_inner).record_response(after);
         match change {
             LimitChange::None => {}
-            LimitChange::More(by) => self.appends.add_permits(by),
+            LimitChange::More(by) => self.appends.add_permits(by - take_up_to(&self.excess, by)),
             LimitChange::Fewer(by) => {
-                // Permits in use can't be removed. The rest is removed in the next round.
-                let forgotten = self.appends.forget_permits(by);
-                self.limit.lock().unwrap_or_else(PoisonError::into_inner).current += by - forgotten;
+                self.excess.fetch_add(by - self.appends.forget_permits(by), Relaxed);
             }
         }
     }
@@ -163,6 +193,30 @@ mod tests {
         let all = futures_util::future::join_all(waiting);
         tokio::join!(all, async { drop(first) });
         assert_eq!(*order.lock().unwrap(), [0, 1, 2, 3]);
+    }
+
+    /// Runs appends that all wait from the start and take so long each. Returns how many ran when the last one began.
+    async fn at_once_in_the_end(limiter: &AppendLimiter, each: Duration) -> usize {
+        let running = AtomicUsize::new(0);
+        let append = || async {
+            let _permit = limiter.permit().await;
+            let at_once = running.fetch_add(1, Relaxed) + 1;
+            tokio::time::sleep(each).await;
+            limiter.record_response(each);
+            running.fetch_sub(1, Relaxed);
+            at_once
+        };
+        let seen = futures_util::future::join_all((0..2_000).map(|_| append())).await;
+        seen[seen.len() - 1]
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_limit_is_lowered_while_rooms_wait() {
+        let limiter = AppendLimiter::new(64);
+        assert!(at_once_in_the_end(&limiter, ms(2_000)).await <= MIN_LIMIT);
+        assert_eq!(limiter.appends.available_permits(), MIN_LIMIT);
+        at_once_in_the_end(&limiter, ms(3)).await;
+        assert_eq!(limiter.appends.available_permits(), 64, "no permit is lost");
     }
 
     #[tokio::test]
