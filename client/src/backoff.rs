@@ -25,7 +25,7 @@ impl ReconnectBackoff {
         wait
     }
 
-    /// A connection was successful: the next wait is short again.
+    /// A connection has lasted: the next wait is short again.
     pub(crate) fn reset(&mut self) {
         self.bound = self.first.min(self.most);
     }

@@ -31,8 +31,8 @@ struct Disconnected {
     come_back: ComeBack,
     /// From `goodbye` or `Retry-After`: the server asks to wait this long before the next connection.
     not_before: Duration,
-    /// The server had sent `welcome`, so the backoff begins anew.
-    was_identified: bool,
+    /// When the server had sent `welcome`.
+    welcomed_at: Option<Instant>,
     /// The code of the close frame, if it is known.
     code: Option<CloseCode>,
     /// The code and reason of the close frame, as text.
@@ -43,7 +43,7 @@ impl Disconnected {
     const NETWORK: Self = Self {
         come_back: ComeBack::Resume,
         not_before: Duration::ZERO,
-        was_identified: false,
+        welcomed_at: None,
         code: None,
         reason: None,
     };
@@ -59,10 +59,12 @@ pub(crate) async fn run(settings: Settings, shared: Arc<ClientShared>) {
         let server = advised.clone().unwrap_or_else(|| settings.rest.server().clone());
         let mut token = settings.rest.current_session().access_token;
         let end = run_connection(&server, &settings, &mut token, &shared).await;
-        advice_failed = advised.is_some() && !end.was_identified;
+        advice_failed = advised.is_some() && end.welcomed_at.is_none();
         shared.state().lost(shared.now());
         shared.notify_changed();
-        if end.was_identified {
+        // A server that welcomes clients and then can't serve them must not get them back sooner than one that is down.
+        let has_lasted = end.welcomed_at.is_some_and(|at| at.elapsed() >= settings.backoff.1);
+        if has_lasted && end.code != Some(CloseCode::Overloaded) {
             backoff.reset();
         }
         match end.come_back {
@@ -127,7 +129,7 @@ async fn run_connection(
     if let Ok(Ok(())) = timeout(WELCOME, connection.socket.send(&identify)).await {
         connection.run(&settings.rest).await;
     }
-    if !connection.end.was_identified {
+    if connection.end.welcomed_at.is_none() {
         let reason = connection.end.reason.as_deref().unwrap_or("the server sends no welcome");
         report_failure(server, anyhow!("{reason}"), shared);
     }
@@ -246,7 +248,7 @@ impl Connection<'_> {
                 self.heartbeat = Some(Duration::from_millis(welcome.heartbeat_ms * 2));
                 self.clock = (welcome.server_time, Instant::now());
                 self.schedule_refresh(welcome.expires_at);
-                self.end.was_identified = true;
+                self.end.welcomed_at = Some(Instant::now());
                 self.shared.state().set_rates(self.socket.rates());
             }
             ServerFrame::Refreshed(refreshed) => self.schedule_refresh(refreshed.expires_at),
@@ -287,3 +289,6 @@ async fn at(due: Option<Instant>) {
         None => std::future::pending().await,
     }
 }
+
+#[cfg(test)]
+mod tests;

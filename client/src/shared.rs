@@ -25,7 +25,8 @@ pub struct Settings {
     pub writer: WriterId,
     /// Seeds the jitter of reconnects.
     pub seed: u64,
-    /// Upper bounds of the wait before a reconnect: of the first one, and of any. The bound doubles in between.
+    /// Upper bounds of the wait before a reconnect: of the first one, and of any. The bound doubles in between. It is the
+    /// first one again after a connection that has lasted as long as the second, unless it was closed as `overloaded`.
     pub backoff: (Duration, Duration),
     /// Ask `GET /v1/gateway` before each connection which server of a cluster to use. Without an answer, the client connects to
     /// the server that it asked.

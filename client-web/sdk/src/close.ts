@@ -1,6 +1,8 @@
 /** What a client does after a close code. */
 export type ComeBack = "resume" | "reauthenticate" | "no";
 
+/** The server has too much to do. */
+export const OVERLOADED = 4004;
 /** This device was signed out: in another tab, on another device, or by an administrator. */
 export const SIGNED_OUT = 4103;
 /** The account is disabled. */

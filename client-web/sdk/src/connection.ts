@@ -1,7 +1,7 @@
 /** Keeps a connection: connects, identifies, checks that the server still answers, reconnects. Knows nothing of rooms. */
 import type { Auth } from "./auth.js";
 import { backoff } from "./backoff.js";
-import { comeBack, DISABLED, SIGNED_OUT, SILENT } from "./close.js";
+import { comeBack, DISABLED, OVERLOADED, SIGNED_OUT, SILENT } from "./close.js";
 import { STALLED_MS, within } from "./deadline.js";
 import { decodeServer } from "./decode.js";
 import { defined } from "./defined.js";
@@ -17,7 +17,7 @@ const CONNECT_MS = 15_000;
 const ASK_MS = 3_000;
 /** Longest wait for the answer to a ping. */
 const PONG_MS = 8_000;
-/** After a connection of at least this length, the wait before the next one is short again. */
+/** After a connection of at least this length, the wait before the next one is short again, unless the server is overloaded. */
 const STOOD_MS = 5_000;
 /** Shortest time between two refreshes of the token, so that failures don't cause a busy loop. */
 const RENEW_AGAIN_MS = 2_000;
@@ -123,11 +123,10 @@ export class Connection extends Emitter<ConnectionEvents> {
 
   /** An attempt from before the computer slept or lost its network gets no answer any more. */
   #hurry(): void {
-    const isStalled = this.#socket !== null && this.platform.clock.now() - this.#dialledAt >= STALLED_MS;
-    if (!isStalled) return;
     const socket = this.#socket;
+    if (!socket || this.platform.clock.now() - this.#dialledAt < STALLED_MS) return;
     this.#release();
-    socket?.close(SILENT, "");
+    socket.close(SILENT, "");
     void this.#connect();
   }
 
@@ -250,7 +249,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     const stood = this.#state === "ready";
     const device = this.#welcome?.device;
     this.#release();
-    if (stood && this.platform.clock.now() - this.#readyAt >= STOOD_MS) this.#attempt = 0;
+    if (stood && code !== OVERLOADED && this.platform.clock.now() - this.#readyAt >= STOOD_MS) this.#attempt = 0;
     const wait = (this.#goodbye?.after_ms ?? 0) + this.#backoff();
     if (stood) this.emit("down", undefined);
     const way = this.#goodbye && !this.#goodbye.reconnect && comeBack(code) === "resume" ? "no" : comeBack(code);

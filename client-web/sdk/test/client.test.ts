@@ -544,6 +544,21 @@ describe("staying connected", () => {
     expect(waits.at(-1)).toBe(200);
   });
 
+  test.each([
+    ["end soon after welcome", 1006, 1_000],
+    ["are closed as overloaded", 4004, 6_000],
+  ])("reconnect delays grow while connections %s", async (_, code, lasts) => {
+    const alice = await opened();
+    const waits: number[] = [];
+    alice.connection.on("state", ({ retryAt }) => { if (retryAt) waits.push(retryAt - world.clock.now()); });
+    for (let closes = 1; closes <= 3; closes++) {
+      await world.clock.advance(lasts);
+      world.server.closeAll(code);
+      await until(() => waits.length === closes && alice.connection.state === "ready", "the return");
+    }
+    expect(waits).toEqual([200, 400, 800]);
+  });
+
   test("a refused connection that is never closed is tried again as soon as others", async () => {
     const alice = await opened();
     const waits: number[] = [];

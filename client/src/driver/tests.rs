@@ -1,0 +1,88 @@
+use futures_util::{SinkExt, StreamExt};
+use protocol::{DeviceId, SessionId, UserId, WriterId, limits::Limits, server::Welcome};
+use tokio::{io::duplex, sync::mpsc};
+use tokio_tungstenite::{
+    accept_hdr_async,
+    tungstenite::{
+        Message,
+        handshake::server::{Request, Response},
+        protocol::CloseFrame,
+    },
+};
+
+use super::*;
+use crate::{
+    Client,
+    net::{Connecting, Stream},
+    rest::{Person, SignedIn},
+};
+
+const FIRST: Duration = Duration::from_millis(100);
+const MOST: Duration = Duration::from_secs(5);
+
+/// The longest of a client's first ten pauses, if each of its connections is welcomed, and closed with this code after
+/// this time.
+async fn longest_pause(code: CloseCode, lasts: Duration) -> Duration {
+    let (accepted, mut streams) = mpsc::channel(1);
+    let server = Server::through(move || -> Connecting {
+        let (near, far) = duplex(4_096);
+        accepted.try_send(far).unwrap();
+        Box::pin(async { Ok(Box::new(near) as Box<dyn Stream>) })
+    });
+    let session = SignedIn {
+        user: Person { id: UserId::from_u128(1), name: "ada".into() },
+        device: DeviceId::from_u128(1),
+        access_token: "token".into(),
+        refresh_token: None,
+    };
+    let settings = Settings::new(Rest::new(server).signed_in(session), WriterId::from_u128(1));
+    let _client = Client::start(Settings { backoff: (FIRST, MOST), ..settings }, Instant::now());
+    let (mut longest, mut closed_at) = (Duration::ZERO, Instant::now());
+    for _ in 0..=10 {
+        let stream = streams.recv().await.unwrap();
+        longest = longest.max(closed_at.elapsed());
+        #[expect(clippy::result_large_err, reason = "tungstenite's type")]
+        let agree = |request: &Request, mut response: Response| {
+            let name = "sec-websocket-protocol";
+            response.headers_mut().insert(name, request.headers()[name].clone());
+            Ok(response)
+        };
+        let mut socket = accept_hdr_async(stream, agree).await.unwrap();
+        socket.next().await.unwrap().unwrap();
+        socket.send(Message::text(serde_json::to_string(&welcome()).unwrap())).await.unwrap();
+        sleep(lasts).await;
+        socket.close(Some(CloseFrame { code: code.code().into(), reason: "".into() })).await.unwrap();
+        closed_at = Instant::now();
+        while let Some(Ok(_)) = socket.next().await {}
+    }
+    longest
+}
+
+fn welcome() -> ServerFrame {
+    ServerFrame::Welcome(Welcome {
+        id: None,
+        version: protocol::PROTOCOL_VERSION,
+        user: UserId::from_u128(1),
+        device: DeviceId::from_u128(1),
+        session: SessionId::from_u128(1),
+        server_time: 0,
+        expires_at: 600_000,
+        heartbeat_ms: 25_000,
+        limits: Limits::default(),
+    })
+}
+
+#[tokio::test(start_paused = true)]
+async fn pauses_are_short_after_connections_that_lasted() {
+    assert!(longest_pause(CloseCode::GoingAway, MOST + FIRST).await < 2 * FIRST);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pauses_grow_while_connections_end_soon_after_welcome() {
+    assert!(longest_pause(CloseCode::Internal, 10 * FIRST).await > MOST / 2);
+}
+
+#[tokio::test(start_paused = true)]
+async fn pauses_grow_while_the_server_is_overloaded() {
+    assert!(longest_pause(CloseCode::Overloaded, MOST + FIRST).await > MOST / 2);
+}
