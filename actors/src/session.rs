@@ -207,6 +207,10 @@ pub(crate) fn store_is_away(error: &StoreError) -> Refusal {
     Refusal::unavailable(error)
 }
 
+/// Whatever counts a session as starting. It is dropped when the session has its first unread counts, or when it has
+/// ended and the reads for it have, too.
+pub type StartGuard = Option<Arc<dyn Send + Sync>>;
+
 /// One connection of a user, as actors hold it. Cheap to clone.
 #[derive(Clone)]
 pub struct Session {

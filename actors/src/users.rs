@@ -38,7 +38,7 @@ use crate::{
         Location, RemoteNodes,
         wire::{PeerMessage, RawId},
     },
-    session::{Refusal, Session, store_is_away},
+    session::{Refusal, Session, StartGuard, store_is_away},
 };
 
 /// All connected users. Cheap to clone.
@@ -60,7 +60,7 @@ impl Users {
     /// # Errors
     /// `too_many` when the user has as many connections as allowed.
     pub async fn connect(&self, session: Session) -> Result<Arc<Allowance>, Refusal> {
-        self.connect_if(session, std::future::ready(Ok(()))).await
+        self.connect_if(session, std::future::ready(Ok(())), None).await
     }
 
     /// Adds a session if `stands` confirms its sign-in. `stands` is awaited only if this node does not know the
@@ -72,6 +72,7 @@ impl Users {
         &self,
         session: Session,
         stands: impl Future<Output = Result<(), Refusal>>,
+        starting: StartGuard,
     ) -> Result<Arc<Allowance>, Refusal> {
         let Added { allowance, is_signed_in } = self.remote.sessions.add(&session);
         let entered = AddedSession { users: self, session: &session, stays: false };
@@ -80,7 +81,7 @@ impl Users {
             self.remote.sessions.confirm_sign_in(&session);
         }
         self.register(&session).await?;
-        self.unread.connect(session.clone());
+        self.unread.connect(session.clone(), starting);
         entered.keep();
         Ok(allowance)
     }

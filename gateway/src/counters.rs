@@ -23,6 +23,8 @@ pub struct Counters {
     pub connections: Gauge,
     /// Identified WebSocket sessions.
     pub sessions: Gauge,
+    /// Identified WebSockets that wait until their session may start.
+    pub sessions_waiting: Gauge,
     /// WebSockets opened.
     pub sockets: Counter,
     /// TCP connections refused by a limit or without a TLS handshake.

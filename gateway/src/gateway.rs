@@ -14,7 +14,7 @@ use crate::{
     limits::AddressLimiter,
     listener::{self, Listener},
     send_tracer::SendTracer,
-    session::{GatewayContext, Meter, SessionRegistry},
+    session::{GatewayContext, Meter, SessionRegistry, StartQueue},
     tls::{Certificates, TlsError},
 };
 
@@ -91,6 +91,7 @@ impl Gateway {
         let (settings, registry) = (Arc::new(settings), Arc::<SessionRegistry>::default());
         let send_tracer = Arc::new(SendTracer::new(tracer, counters.clone()));
         let scheduler = Arc::clone(rooms.scheduler());
+        let start_queue = StartQueue::new(&settings, counters.clone());
         let context = GatewayContext {
             rooms,
             users,
@@ -104,6 +105,7 @@ impl Gateway {
             uptime,
             timers,
             registry,
+            start_queue,
         };
         let gateway = Self {
             address,

@@ -2,15 +2,15 @@
 //! directly and wake it only for what it has to decide.
 //!
 //! ```text
-//!   unidentified ──identify──▶ active ──▶ closed
-//!        │                      ▲ │
-//!        └── refused ──▶ closed │ ▼
-//!                      frames, notices, time ──▶ state ──▶ actions
+//!   unidentified ──identify──▶ waiting ──welcome──▶ active ──▶ closed
+//!        │                        │                  ▲ │
+//!        └─────── refused ────────┴──▶ closed        │ ▼
+//!                                           frames, notices, time ──▶ state ──▶ actions
 //! ```
 //!
-//! In reading order: [`socket`], [`identify`], [`messages`], [`state`], and this file, which does what the state
-//! decides, with [`session_context`], [`sends`], [`send_numbers`] and [`lookups`]. [`registry`] lists all sockets;
-//! [`reports`], with `diagnostics`, shows those of one user.
+//! In reading order: [`socket`], [`identify`], [`waiting`] in the [`start_queue`], [`messages`], [`state`], and this
+//! file, which does what the state decides, with [`session_context`], [`sends`], [`send_numbers`] and [`lookups`].
+//! [`registry`] lists all sockets; [`reports`], with `diagnostics`, shows those of one user.
 
 mod diagnostics;
 mod gateway_context;
@@ -23,7 +23,9 @@ mod send_numbers;
 mod sends;
 mod session_context;
 mod socket;
+mod start_queue;
 mod state;
+mod waiting;
 
 use std::{
     collections::BTreeMap,
@@ -55,7 +57,7 @@ use self::{
     socket::{SessionSocket, SocketEvent},
     state::SessionState,
 };
-pub(crate) use self::{gateway_context::GatewayContext, registry::SessionRegistry};
+pub(crate) use self::{gateway_context::GatewayContext, registry::SessionRegistry, start_queue::StartQueue};
 use crate::{
     Frames,
     auth::{Identity, refusals::refusal_text},
@@ -108,12 +110,17 @@ fn idle_bytes() -> usize {
     idle_parts().iter().sum::<usize>() + READ_BUFFER
 }
 
-/// Identifies the client, registers the session with the user's home, and sends `welcome`.
+/// Identifies the client, waits for its turn, registers the session with the user's home, and sends `welcome`.
 async fn welcome(
     gateway: &Arc<GatewayContext>,
     unidentified: UnidentifiedSocket,
 ) -> Result<Box<ActiveSession>, ClosingSocket> {
-    let IdentifiedSocket { socket, identity, request } = unidentified.identify(&*gateway.identifier).await?;
+    let mut identified = unidentified.identify(&*gateway.identifier).await?;
+    let (place, early) = match identified.wait_for_start(gateway).await {
+        Ok(started) => started,
+        Err(end) => return Err((identified.socket, end)),
+    };
+    let IdentifiedSocket { socket, identity, request } = identified;
     let outbox = socket.outbox().clone();
     let session = Session {
         id: SessionId::from_u128(gateway.random.bits()),
@@ -123,7 +130,7 @@ async fn welcome(
     };
     let registration = HomeRegistration::new(gateway.clone(), session.clone());
     let is_signed_in = is_signed_in(gateway, identity);
-    let connecting = gateway.users.connect_if(session.clone(), is_signed_in);
+    let connecting = gateway.users.connect_if(session.clone(), is_signed_in, Some(Arc::new(place)));
     let allowance = match lookups::in_time(gateway.settings.work_timeout, connecting).await {
         Ok(allowance) => allowance,
         Err(refusal) => {
@@ -154,7 +161,7 @@ async fn welcome(
     let end = active.resume(request.resume).await;
     // The outbox has held everything back until now: `welcome` goes first.
     outbox.release(Some(welcome));
-    match end {
+    match end.or_else(|| early.into_iter().find_map(|event| active.handle_early(event))) {
         None => Ok(active),
         Some(end) => Err(active.close(end)),
     }
@@ -224,6 +231,12 @@ impl ActiveSession {
             tokio::task::yield_now().await;
         }
         end
+    }
+
+    /// Handles what the client has sent while it waited. Returns the reason if the session has to end.
+    fn handle_early(&mut self, event: SocketEvent) -> Option<SocketEnd> {
+        let now = self.context.gateway.now();
+        self.input(now, event).map_or_else(Some, |input| self.handle(now, input))
     }
 
     async fn run(mut self: Box<Self>) -> ClosingSocket {

@@ -48,8 +48,12 @@ pub struct SocketSettings {
     pub header_timeout: Duration,
     /// How long a connection stays open between two requests. Default 130 s: longer than most proxies use it again.
     pub keep_alive: Duration,
-    /// Timeout of the `identify` frame and of the answer to it. Default 5 s.
+    /// Timeout of the `identify` frame and of the check of its credentials. Default 5 s.
     pub identify_timeout: Duration,
+    /// Sessions that may be between `identify` and their first unread counts; the others wait. Default 64.
+    pub starting_sessions: usize,
+    /// Longest wait for that; then the client gets `overloaded`. Default 6 s: the SDKs wait 10 and 15 s for `welcome`.
+    pub start_wait: Duration,
 
     /// How much may wait for one client in the server's memory, in bytes. Default 256 KiB, at least 128 KiB.
     pub outbox_bytes: usize,
@@ -114,6 +118,8 @@ impl Default for SocketSettings {
             header_timeout: Duration::from_secs(5),
             keep_alive: Duration::from_secs(130),
             identify_timeout: Duration::from_secs(5),
+            starting_sessions: 64,
+            start_wait: Duration::from_secs(6),
             outbox_bytes: 256 * 1024,
             write_deadline: Duration::from_secs(30),
             heartbeat: Duration::from_secs(25),

@@ -37,7 +37,12 @@ use self::{
     state::{Output, UnreadState},
     summaries::Summaries,
 };
-use crate::{environment::Environment, remote::RemoteNodes, room_counts::HeadUpdate, session::Session};
+use crate::{
+    environment::Environment,
+    remote::RemoteNodes,
+    room_counts::HeadUpdate,
+    session::{Session, StartGuard},
+};
 
 /// Stands for all members of a room that was deleted. No user has this id: servers of version 0.1.0 ignore it.
 pub(crate) const EVERYBODY: UserId = UserId::from_u128(0);
@@ -62,7 +67,7 @@ pub(crate) struct UnreadHandle {
 /// A message to the actor.
 enum UnreadMessage {
     /// A session has connected.
-    Connect(Session),
+    Connect(Session, StartGuard),
     /// A session is gone.
     Disconnect { user: UserId, session: SessionId },
     /// A user has left, and the pause is over.
@@ -131,8 +136,8 @@ impl UnreadHandle {
         let _ = self.actor.cast(message); // fails only while the node stops
     }
 
-    pub(crate) fn connect(&self, session: Session) {
-        self.tell(UnreadMessage::Connect(session));
+    pub(crate) fn connect(&self, session: Session, starting: StartGuard) {
+        self.tell(UnreadMessage::Connect(session, starting));
     }
 
     pub(crate) fn disconnect(&self, user: UserId, session: SessionId) {
@@ -216,8 +221,14 @@ impl Actor for UnreadActor {
             false
         });
         let (out, now) = (&mut Vec::new(), Instant::now());
+        let mut starting = None;
         match message {
-            UnreadMessage::Connect(session) => state.connect(session, out),
+            UnreadMessage::Connect(session, guard) => {
+                let (user, id) = (session.user, session.id);
+                state.connect(session, out);
+                state.keep_until_told(user, id, guard.clone());
+                starting = guard;
+            }
             UnreadMessage::Disconnect { user, session } => state.disconnect(user, session),
             UnreadMessage::Left(user) => state.left(user),
             UnreadMessage::Open { user, session, room, open } => state.open(user, session, room, open),
@@ -240,7 +251,7 @@ impl Actor for UnreadActor {
                 let _ = done.send(()); // the caller has stopped waiting
             }
         }
-        out.drain(..).for_each(|output| self.act(&myself, passes, output));
+        out.drain(..).for_each(|output| self.act(&myself, passes, output, &starting));
         self.write(&myself, passes.due(now));
         Ok(())
     }
@@ -276,14 +287,22 @@ impl UnreadActor {
         }
     }
 
-    fn act(&self, myself: &ActorRef<UnreadMessage>, passes: &mut Passes, output: Output) {
+    fn act(
+        &self,
+        myself: &ActorRef<UnreadMessage>,
+        passes: &mut Passes,
+        output: Output,
+        starting: &StartGuard,
+    ) {
         match output {
             Output::Push(session, frame, class) => passes.add(Write::Frame(session, frame, class)),
             Output::Notify(session, notice) => passes.add(Write::Notice(session, notice)),
             Output::Query(query) => {
                 let (sources, myself) = (Arc::clone(&self.sources), myself.clone());
+                let starting = starting.clone();
                 tokio::spawn(async move {
                     let answer = sources.answer(query).await;
+                    drop(starting); // not earlier: the reads go on if the session ends
                     let _ = myself.cast(UnreadMessage::Answer(answer)); // fails only while the node stops
                 });
             }

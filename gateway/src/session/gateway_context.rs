@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::{Clock, FlushScheduler, Rooms, SecureRandom, Users};
 
-use super::{messages::Now, registry::SessionRegistry};
+use super::{messages::Now, registry::SessionRegistry, start_queue::StartQueue};
 use crate::{
     Counters, SocketSettings, auth::Identifier, heartbeat::TimerWheel, send_tracer::SendTracer,
     uptime::Uptime,
@@ -23,6 +23,7 @@ pub(crate) struct GatewayContext {
     pub(crate) uptime: Uptime,
     pub(crate) timers: Arc<TimerWheel>,
     pub(crate) registry: Arc<SessionRegistry>,
+    pub(crate) start_queue: Arc<StartQueue>,
 }
 
 impl GatewayContext {

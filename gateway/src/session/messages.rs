@@ -7,7 +7,7 @@ use actors::{Notice, session::Refusal, users::Allowance};
 use protocol::{
     ClientFrame, CloseCode, DecodeError, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, UserId, WriterId,
     client::{History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
-    server::{self, Closed, Page, Refused},
+    server::{self, Closed, Goodbye, Page, Refused},
 };
 
 use crate::auth::Identity;
@@ -167,4 +167,15 @@ pub(super) fn error_frame(id: Option<RequestId>, room: Option<RoomId>, refusal: 
 pub(super) fn refused_frame(room: RoomId, writer: WriterId, n: u64, refusal: Refusal) -> ServerFrame {
     let Refusal { code, message, retry_after_ms, definite, expected, seq } = refusal;
     ServerFrame::Refused(Refused { room, writer, n, code, message, definite, expected, seq, retry_after_ms })
+}
+
+/// Tells the client why it is closed, and when to reconnect.
+pub(super) fn goodbye_frame(code: CloseCode, after: Duration) -> ServerFrame {
+    let after_ms = after.as_millis() as u64;
+    ServerFrame::Goodbye(Goodbye {
+        code: code.code(),
+        reason: code.reason().into(),
+        reconnect: true,
+        after_ms,
+    })
 }

@@ -112,15 +112,8 @@ impl SessionSocket {
     pub(super) fn poll(&mut self, context: &mut Context<'_>) -> Poll<SocketEvent> {
         // What an earlier poll has written says nothing about this one.
         self.progress.written = 0;
-        if let Poll::Ready(signal) = self.outbox.poll_signal(context) {
-            return Poll::Ready(match signal {
-                Signal::Dead => SocketEvent::Ended(SocketEnd::Disconnected),
-                Signal::Stop(after) => SocketEvent::Stop(after),
-                Signal::End(code) => SocketEvent::Ended(SocketEnd::Close(code)),
-                Signal::Tick => SocketEvent::Tick,
-                Signal::Report => SocketEvent::Report,
-                Signal::Notice(notice) => SocketEvent::Notice(notice),
-            });
+        if let Poll::Ready(event) = self.poll_signal(context) {
+            return Poll::Ready(event);
         }
         // TLS may still hold bytes that the outbox has handed over.
         let was_blocked = std::mem::take(&mut self.progress).is_blocked;
@@ -129,6 +122,18 @@ impl SessionSocket {
             self.progress = WriteProgress { written, is_blocked: done.is_pending() };
         }
         self.poll_read(context)
+    }
+
+    /// Looks for the next event that does not come from the client.
+    pub(super) fn poll_signal(&self, context: &Context<'_>) -> Poll<SocketEvent> {
+        self.outbox.poll_signal(context).map(|signal| match signal {
+            Signal::Dead => SocketEvent::Ended(SocketEnd::Disconnected),
+            Signal::Stop(after) => SocketEvent::Stop(after),
+            Signal::End(code) => SocketEvent::Ended(SocketEnd::Close(code)),
+            Signal::Tick => SocketEvent::Tick,
+            Signal::Report => SocketEvent::Report,
+            Signal::Notice(notice) => SocketEvent::Notice(notice),
+        })
     }
 
     fn poll_read(&mut self, context: &mut Context<'_>) -> Poll<SocketEvent> {

@@ -19,11 +19,13 @@ use protocol::{
     ClientFrame, CloseCode, DecodeError, DeviceId, ErrorCode, Millis, RoomId, Seq, ServerFrame, SessionId,
     UserId,
     client::{PresenceStatus, RequestId},
-    server::{Goodbye, Pong},
+    server::Pong,
 };
 
 use self::{open_rooms::OpenRooms, pending_work::PendingWork};
-use super::messages::{Now, SessionAction, SessionInput, SocketEnd, Work, WriteProgress, refused_frame};
+use super::messages::{
+    Now, SessionAction, SessionInput, SocketEnd, Work, WriteProgress, goodbye_frame, refused_frame,
+};
 use crate::{SocketSettings, auth::Identity, limits::TokenBucket};
 
 /// Characters of a decoder's message that are sent to the client, which may have caused a long one.
@@ -284,9 +286,7 @@ fn undecodable(error: DecodeError) -> SessionAction {
 /// Tells the client when to reconnect, and closes.
 fn stop(after: Duration) -> Vec<SessionAction> {
     let code = CloseCode::GoingAway;
-    let after_ms = after.as_millis() as u64;
-    let goodbye = Goodbye { code: code.code(), reason: code.reason().into(), reconnect: true, after_ms };
-    vec![SessionAction::SendFrame(ServerFrame::Goodbye(goodbye)), SessionAction::End(SocketEnd::Close(code))]
+    vec![SessionAction::SendFrame(goodbye_frame(code, after)), SessionAction::End(SocketEnd::Close(code))]
 }
 
 fn refused(id: Option<RequestId>, code: ErrorCode, message: String) -> Vec<SessionAction> {

@@ -33,7 +33,7 @@ use crate::{
     heartbeat::TimerWheel,
     limits::{AddressLimiter, Rate},
     send_tracer::SendTracer,
-    session::{self, GatewayContext, SessionRegistry, UpgradedSocket},
+    session::{self, GatewayContext, SessionRegistry, StartQueue, UpgradedSocket},
     stream::Transport,
 };
 
@@ -119,6 +119,7 @@ impl Server {
             settings: Arc::new(settings()),
             send_tracer: Arc::new(SendTracer::new(telemetry::Tracer::off(), counters.clone())),
             scheduler: Arc::clone(actors.rooms.scheduler()),
+            start_queue: StartQueue::new(&settings(), counters.clone()),
             uptime: counters.uptime,
             counters,
             timers,

@@ -36,4 +36,5 @@ mod socket_identify;
 mod socket_rooms;
 mod socket_slow;
 mod socket_unread;
+mod socket_waiting;
 mod two_worlds;

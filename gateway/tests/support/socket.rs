@@ -30,6 +30,7 @@ use tokio_tungstenite::{
     WebSocketStream, client_async,
     tungstenite::{Error, Message, client::IntoClientRequest, handshake::client::Request},
 };
+use tokio_util::sync::CancellationToken;
 
 use super::{
     PATIENCE,
@@ -39,9 +40,13 @@ use super::{
 
 /// A sign-in that has ended.
 pub const ENDED: DeviceId = DeviceId::from_u128(99);
+/// A sign-in whose check waits for [`SocketServer::slow_sign_ins`].
+pub const SLOW: DeviceId = DeviceId::from_u128(9_898);
 
 /// A token is `<user>` or `<user>.<device>`, or the name of a refusal; a ticket is `ticket-<user>`.
-struct FakeIdentifier;
+struct FakeIdentifier {
+    slow_sign_ins: CancellationToken,
+}
 
 #[async_trait]
 impl Identifier for FakeIdentifier {
@@ -62,6 +67,9 @@ impl Identifier for FakeIdentifier {
     }
 
     async fn check_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {
+        if identity.device == SLOW {
+            self.slow_sign_ins.cancelled().await;
+        }
         if identity.device == ENDED { Err(ErrorCode::Unauthenticated) } else { Ok(()) }
     }
 }
@@ -72,6 +80,8 @@ pub struct SocketServer {
     pub actors: Actors,
     pub store: Arc<dyn Store>,
     pub clock: Arc<FakeClock>,
+    /// Ends the checks of [`SLOW`].
+    pub slow_sign_ins: CancellationToken,
 }
 
 /// Settings of a test: any port, nothing that takes long, and no rate that a test runs into by accident.
@@ -111,17 +121,18 @@ pub async fn server_of(settings: SocketSettings, actors: ActorSettings) -> Socke
     let actors = Actors::start(environment).await.unwrap();
     let whoami =
         |Extension(ClientAddress(address)): Extension<ClientAddress>| async move { address.to_string() };
+    let slow_sign_ins = CancellationToken::new();
     let parts = GatewayParts {
         rooms: actors.rooms.clone(),
         users: actors.users.clone(),
-        identifier: Arc::new(FakeIdentifier),
+        identifier: Arc::new(FakeIdentifier { slow_sign_ins: slow_sign_ins.clone() }),
         router: Router::new().route("/whoami", get(whoami)).route("/v1/files/{token}/{name}", get(whoami)),
         clock: clock.clone(),
         random,
         tracer: telemetry::Tracer::off(),
         settings,
     };
-    SocketServer { gateway: Gateway::start(parts).await.unwrap(), actors, store, clock }
+    SocketServer { gateway: Gateway::start(parts).await.unwrap(), actors, store, clock, slow_sign_ins }
 }
 
 /// A gateway for the users and rooms of a server with the REST API.

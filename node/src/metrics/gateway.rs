@@ -14,6 +14,11 @@ pub(super) fn read(counters: &Counters, unsent: UnsentFrames) -> Vec<Family> {
     vec![
         Family::gauge("rookery_connections", "Open TCP connections", counters.connections.get()),
         Family::gauge("rookery_sessions", "Authenticated WebSocket connections", counters.sessions.get()),
+        Family::gauge(
+            "rookery_sessions_waiting",
+            "Authenticated WebSockets that wait for their session to start",
+            counters.sessions_waiting.get(),
+        ),
         Family::gauge("rookery_outbox_bytes", "Bytes waiting to be sent to clients", unsent.bytes),
         Family::gauge("rookery_outbox_sockets", "WebSockets with data waiting to be sent", unsent.sockets),
         Family::total("rookery_sockets", "WebSockets opened", counters.sockets.get()),

@@ -20,7 +20,7 @@ use self::loading::{Load, Outdated};
 use super::query::{Answer, MarkLookup, Query};
 use crate::{
     room_counts::{HeadUpdate, MAX_MENTIONED, RoomCounts},
-    session::{FrameClass, Notice, Session},
+    session::{FrameClass, Notice, Session, StartGuard},
 };
 
 /// What the actor has to do, in this order.
@@ -76,6 +76,8 @@ struct UnreadSession {
     open: Vec<RoomId>,
     /// When it connected, until it was told of its rooms.
     waits_since: Option<u64>,
+    /// Kept for as long.
+    starting: StartGuard,
 }
 
 #[derive(Clone, Copy)]

@@ -15,7 +15,7 @@ use tokio::time::Instant;
 use super::{Membership, Output, UnreadSession, UnreadState, heads_frame};
 use crate::{
     room_counts::{HeadUpdate, RoomCounts},
-    session::{FrameClass, Notice, Session},
+    session::{FrameClass, Notice, Session, StartGuard},
     users::unread::query::{LoadedRoom, LoadedRooms, Query},
 };
 
@@ -71,11 +71,24 @@ impl UnreadState {
         connected.sessions.retain(|other| other.session.id != session.id);
         // Most users have one session.
         connected.sessions.reserve_exact(1);
-        connected.sessions.push(UnreadSession { session: session.clone(), open: Vec::new(), waits_since });
+        connected.sessions.push(UnreadSession {
+            session: session.clone(),
+            open: Vec::new(),
+            waits_since,
+            starting: None,
+        });
         if waits_since.is_some() {
             self.start_load(user, out);
         } else if let Some(frame) = self.all_heads(user) {
             out.push(Output::Push(session, frame, FrameClass::Answer));
+        }
+    }
+
+    /// Keeps the guard until the session is told of its rooms.
+    pub(crate) fn keep_until_told(&mut self, user: UserId, id: SessionId, starting: StartGuard) {
+        let mut sessions = self.users.get_mut(&user).into_iter().flat_map(|it| &mut it.sessions);
+        if let Some(session) = sessions.find(|it| it.session.id == id && it.waits_since.is_some()) {
+            session.starting = starting;
         }
     }
 
@@ -153,6 +166,7 @@ impl UnreadState {
         connected.is_loaded = true;
         for session in &mut connected.sessions {
             if session.waits_since.take_if(|since| *since < before).is_some() {
+                session.starting = None;
                 out.extend(frames.iter().map(|frame| session.push(frame, FrameClass::Answer)));
             }
         }

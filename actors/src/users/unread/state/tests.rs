@@ -321,6 +321,16 @@ fn all_members_learn_what_the_store_says_when_one_of_them_connects() {
 }
 
 #[test]
+fn a_session_is_starting_until_it_is_told_of_its_rooms() {
+    let (mut state, guard) = (UnreadState::new(false), std::sync::Arc::new(()));
+    let number = connect(&mut state, 1).load();
+    state.keep_until_told(USER, protocol::SessionId::from_u128(1), Some(guard.clone()));
+    assert_eq!(std::sync::Arc::strong_count(&guard), 2);
+    finish_load(&mut state, number, view());
+    assert_eq!(std::sync::Arc::strong_count(&guard), 1);
+}
+
+#[test]
 fn what_a_new_owner_repeats_is_no_news() {
     let mut state = UnreadState::new(false);
     is_there(&mut state, 1);

@@ -1,0 +1,239 @@
+//! Lets new sessions in at the pace of the database. Each costs some reads, and after a restart thousands come at once.
+//! So only a few are *starting*, between `identify` and their first unread counts, and the others wait in order.
+
+use std::{
+    collections::{BTreeMap, HashMap, hash_map::Entry},
+    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    time::Duration,
+};
+
+use protocol::UserId;
+use tokio::{
+    sync::{OwnedSemaphorePermit, Semaphore},
+    time::{Instant, timeout},
+};
+
+use crate::{Counters, SocketSettings};
+
+/// Sessions that may wait, some 60 MB of them. Further ones are refused at once.
+const MAX_WAITING: u64 = 10_000;
+/// Sessions of one user that may be starting or in the queue of all users. The user's further ones wait for these.
+const USER_STARTING: usize = 4;
+/// Sessions of one user that may be starting or waiting; further ones are refused at once. An address has no limit
+/// here, because its connections have one, by default the same.
+const USER_SESSIONS: usize = 512;
+/// A session that is starting for longer no longer counts, so that those that are stuck can't keep everybody out.
+const LEASE: Duration = Duration::from_secs(15);
+/// The shortest pause of a refused client.
+const MIN_PAUSE: Duration = Duration::from_secs(1);
+/// Pauses are spread over this much for each session that waits.
+const PAUSE_PER_WAITING: Duration = Duration::from_millis(2);
+
+/// The sessions of a gateway that are starting, or wait for it.
+pub(crate) struct StartQueue {
+    permits: Arc<Semaphore>,
+    max_wait: Duration,
+    counters: Arc<Counters>,
+    inner: Mutex<QueueInner>,
+}
+
+#[derive(Default)]
+struct QueueInner {
+    users: HashMap<UserId, UserQueue>,
+    /// By the number of the [`Place`], so the oldest is first.
+    starting: BTreeMap<u64, Lease>,
+    started: u64,
+}
+
+struct UserQueue {
+    permits: Arc<Semaphore>,
+    /// Starting or waiting.
+    sessions: usize,
+}
+
+struct Lease {
+    until: Instant,
+    _permits: [OwnedSemaphorePermit; 2],
+}
+
+/// Counts a session as waiting, and then as starting, until it is dropped.
+pub(super) struct Place {
+    queue: Arc<StartQueue>,
+    user: UserId,
+    /// `None` while it waits.
+    number: Option<u64>,
+}
+
+impl StartQueue {
+    pub(crate) fn new(settings: &SocketSettings, counters: Arc<Counters>) -> Arc<Self> {
+        let permits = Arc::new(Semaphore::new(settings.starting_sessions));
+        Arc::new(Self { permits, max_wait: settings.start_wait, counters, inner: Mutex::default() })
+    }
+
+    /// Waits until a session of this user may start. `None` if too many wait, or it has waited for too long.
+    pub(super) async fn enter(self: &Arc<Self>, user: UserId) -> Option<Place> {
+        let (mut place, of_user) = self.join(user)?;
+        let permits = async {
+            let of_user = of_user.acquire_owned().await.ok()?;
+            Some([of_user, Arc::clone(&self.permits).acquire_owned().await.ok()?])
+        };
+        let _permits = timeout(self.max_wait, permits).await.ok()??;
+        let mut inner = self.lock();
+        inner.started += 1;
+        let number = inner.started;
+        inner.starting.insert(number, Lease { until: Instant::now() + LEASE, _permits });
+        place.number = Some(number);
+        self.counters.sessions_waiting.leave();
+        Some(place)
+    }
+
+    fn join(self: &Arc<Self>, user: UserId) -> Option<(Place, Arc<Semaphore>)> {
+        let (mut inner, now) = (self.lock(), Instant::now());
+        // No timer is needed: refused clients come again.
+        while let Some(expired) = inner.starting.first_entry().filter(|lease| lease.get().until <= now) {
+            expired.remove();
+        }
+        if self.counters.sessions_waiting.get() >= MAX_WAITING {
+            return None;
+        }
+        let new = || UserQueue { permits: Arc::new(Semaphore::new(USER_STARTING)), sessions: 0 };
+        let of_user = inner.users.entry(user).or_insert_with(new);
+        if of_user.sessions >= USER_SESSIONS {
+            return None;
+        }
+        of_user.sessions += 1;
+        self.counters.sessions_waiting.enter();
+        Some((Place { queue: Arc::clone(self), user, number: None }, Arc::clone(&of_user.permits)))
+    }
+
+    /// How long a refused client should stay away: the more wait, the longer, and not all equally long.
+    pub(super) fn pause(&self, random: u128) -> Duration {
+        let spread = MIN_PAUSE + PAUSE_PER_WAITING * self.counters.sessions_waiting.get() as u32;
+        MIN_PAUSE + Duration::from_millis((random % spread.as_millis()) as u64)
+    }
+
+    fn lock(&self) -> MutexGuard<'_, QueueInner> {
+        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for Place {
+    fn drop(&mut self) {
+        let mut inner = self.queue.lock();
+        match self.number {
+            Some(number) => drop(inner.starting.remove(&number)),
+            None => self.queue.counters.sessions_waiting.leave(),
+        }
+        if let Entry::Occupied(mut of_user) = inner.users.entry(self.user) {
+            of_user.get_mut().sessions -= 1;
+            if of_user.get().sessions == 0 {
+                of_user.remove();
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
+
+    use futures_util::FutureExt;
+    use tokio::{task::JoinSet, time::sleep};
+
+    use super::*;
+
+    fn queue(starting_sessions: usize) -> Arc<StartQueue> {
+        StartQueue::new(&SocketSettings { starting_sessions, ..SocketSettings::default() }, Arc::default())
+    }
+
+    fn user(number: u128) -> UserId {
+        UserId::from_u128(number)
+    }
+
+    /// Sessions of these users that have joined the queue in this order. Each gives its user and its place.
+    async fn join(
+        queue: &Arc<StartQueue>,
+        users: impl Iterator<Item = u128>,
+    ) -> JoinSet<(u128, Option<Place>)> {
+        let mut sessions = JoinSet::new();
+        for number in users {
+            let queue = Arc::clone(queue);
+            sessions.spawn(async move { (number, queue.enter(user(number)).await) });
+        }
+        sleep(Duration::from_millis(1)).await; // the paused clock moves when all tasks wait
+        sessions
+    }
+
+    fn is_empty(queue: &StartQueue) -> bool {
+        let inner = queue.lock();
+        inner.users.is_empty() && inner.starting.is_empty() && queue.counters.sessions_waiting.get() == 0
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn sessions_start_in_the_order_in_which_they_came() {
+        let queue = queue(1);
+        let mut sessions = join(&queue, 0..5).await;
+        for expected in 0..5 {
+            let (number, place) = sessions.join_next().await.unwrap().unwrap();
+            assert_eq!((number, place.is_some()), (expected, true));
+            assert_eq!(u128::from(queue.counters.sessions_waiting.get()), 4 - expected);
+        }
+        assert!(is_empty(&queue));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn one_user_does_not_hold_up_the_others() {
+        let queue = queue(USER_STARTING + 1);
+        let _many = join(&queue, std::iter::repeat_n(1, USER_SESSIONS + 10)).await;
+        assert_eq!(queue.counters.sessions_waiting.get() as usize, USER_SESSIONS - USER_STARTING);
+        assert!(matches!(queue.enter(user(2)).now_or_never(), Some(Some(_))));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn the_queue_is_bounded_in_length_and_in_time() {
+        let (queue, began) = (queue(0), Instant::now());
+        let waiting = join(&queue, 0..MAX_WAITING.into()).await;
+        assert!(matches!(queue.enter(user(0)).now_or_never(), Some(None)));
+        assert!(waiting.join_all().await.iter().all(|(_, place)| place.is_none()));
+        assert_eq!(began.elapsed(), queue.max_wait);
+        assert!(is_empty(&queue));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_session_that_is_stuck_stops_counting_once() {
+        let queue = queue(1);
+        let stuck = queue.enter(user(1)).await.unwrap();
+        assert!(queue.enter(user(2)).await.is_none());
+        sleep(LEASE).await;
+        let _next = queue.enter(user(2)).await.unwrap();
+        drop(stuck);
+        assert!(queue.enter(user(3)).await.is_none());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_crowd_that_returns_when_told_keeps_the_database_busy_but_not_more() {
+        const CROWD: u32 = 7_000;
+        const AT_ONCE: u32 = 64;
+        const READS: Duration = Duration::from_millis(400);
+        let (queue, began) = (queue(AT_ONCE as usize), Instant::now());
+        let (reading, mut clients) = (Arc::new(AtomicUsize::new(0)), JoinSet::new());
+        for number in 0..u128::from(CROWD) {
+            let (queue, reading) = (Arc::clone(&queue), Arc::clone(&reading));
+            clients.spawn(async move {
+                let _place = loop {
+                    match queue.enter(user(number)).await {
+                        Some(place) => break place,
+                        None => sleep(queue.pause(number * 7_919)).await,
+                    }
+                };
+                let at_once = reading.fetch_add(1, Relaxed) + 1;
+                sleep(READS).await;
+                reading.fetch_sub(1, Relaxed);
+                at_once
+            });
+        }
+        assert_eq!(clients.join_all().await.into_iter().max(), Some(AT_ONCE as usize));
+        let fastest = READS * CROWD / AT_ONCE;
+        assert!(began.elapsed() < fastest * 11 / 10, "{:?} instead of {fastest:?}", began.elapsed());
+    }
+}
