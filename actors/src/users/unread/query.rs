@@ -120,7 +120,7 @@ impl Sources {
         match query {
             Query::Rooms { user, number } => {
                 let loaded = self.rooms_of(user).await.inspect_err(|error| {
-                    tracing::warn!(%error, "can't read a user's rooms: new sessions are closed and will reconnect");
+                    tracing::warn!(%error, "can't read a user's rooms: trying again");
                 });
                 Answer::Rooms { user, number, loaded: loaded.ok() }
             }

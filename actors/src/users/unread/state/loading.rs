@@ -9,13 +9,13 @@ use std::{
     time::Duration,
 };
 
-use protocol::{CloseCode, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, server::Head};
+use protocol::{ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, server::Head};
 use tokio::time::Instant;
 
 use super::{Membership, Output, UnreadSession, UnreadState, heads_frame};
 use crate::{
     room_counts::{HeadUpdate, RoomCounts},
-    session::{FrameClass, Notice, Session, StartGuard},
+    session::{FrameClass, Session, StartGuard},
     users::unread::query::{LoadedRoom, LoadedRooms, Query},
 };
 
@@ -144,14 +144,14 @@ impl UnreadState {
         let Some(load) = connected.load.take_if(|load| load.number == number) else { return };
         // It answers the sessions that have waited since before this event.
         let serves_before = if self.is_alone { u64::MAX } else { number };
-        match loaded {
-            Some(loaded) => {
-                let marked: Vec<RoomId> = load.marks.keys().copied().collect();
-                self.apply_load(user, *load, loaded, out);
-                self.serve_waiting(user, serves_before, &marked, out);
-            }
-            None => self.end_waiting(user, serves_before, out),
-        }
+        let Some(loaded) = loaded else {
+            // It is repeated later. Closed sessions would come back at once, and cost the store more.
+            self.outdated.single.insert(user);
+            return;
+        };
+        let marked: Vec<RoomId> = load.marks.keys().copied().collect();
+        self.apply_load(user, *load, loaded, out);
+        self.serve_waiting(user, serves_before, &marked, out);
         let mut sessions = self.users.get(&user).into_iter().flat_map(|connected| &connected.sessions);
         if sessions.any(|session| session.waits_since.is_some()) {
             self.start_load(user, out);
@@ -170,19 +170,6 @@ impl UnreadState {
                 out.extend(frames.iter().map(|frame| session.push(frame, FrameClass::Answer)));
             }
         }
-    }
-
-    /// The store has failed. Sessions that know nothing of their rooms are ended: their clients connect again.
-    fn end_waiting(&mut self, user: UserId, before: u64, out: &mut Vec<Output>) {
-        let Some(connected) = self.users.get_mut(&user) else { return };
-        let waits = |session: &mut UnreadSession| session.waits_since.is_some_and(|since| since < before);
-        for ended in connected.sessions.extract_if(.., waits) {
-            out.push(Output::Notify(ended.session, Notice::End(CloseCode::Overloaded)));
-        }
-        if self.told_sessions(user).next().is_some() {
-            self.outdated.single.insert(user);
-        }
-        self.left(user);
     }
 
     /// Takes a user's rooms, then what has changed during the load, and corrects what sessions were shown before.

@@ -1,6 +1,5 @@
 use std::time::Duration;
 
-use protocol::CloseCode;
 use store::log::MessageCounts;
 use tokio::time::Instant;
 
@@ -352,11 +351,12 @@ fn a_removal_from_before_the_user_came_back_is_ignored() {
 }
 
 #[test]
-fn sessions_that_know_nothing_are_ended_when_the_store_fails() {
+fn sessions_that_know_nothing_wait_for_the_next_try_when_the_store_fails() {
     let mut state = UnreadState::new(false);
     let number = connect(&mut state, 1).load();
     assert_eq!(connect(&mut state, 2), Effects::default());
     let failed = answer(&mut state, Answer::Rooms { user: USER, number, loaded: None });
-    assert_eq!(failed.notices, [(1, Notice::End(CloseCode::Overloaded))]);
-    assert_eq!(finish_load(&mut state, failed.load(), view()).heads().len(), 1, "the second one");
+    assert_eq!(failed, Effects::default());
+    let again = reload(&mut state, Instant::now()).load();
+    assert_eq!(finish_load(&mut state, again, view()).heads().len(), 2);
 }
