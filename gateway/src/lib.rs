@@ -7,7 +7,7 @@
 //! * [`listener`]: accepts connections, speaks TLS ([`tls`]) and HTTP, and tells upgrades from other requests;
 //!   [`request`]: what it tells the router;
 //! * [`session`]: one WebSocket, from `identify` to its close;
-//! * [`outbox`]: the write half of a socket, which the actors write to directly; [`stream`]: the read half;
+//! * [`outbox`]: the write half of a socket, which the actors write to directly; [`stream`]: the read half, under [`web_socket`];
 //! * [`send_window`]: the sends that no room has answered yet;
 //! * [`frames`]: encodes frames for sockets;
 //! * [`auth`]: passwords, sign-ins and tokens; [`mail`]: mails to users, and [`digest`]: those about unread messages;
@@ -51,6 +51,7 @@ mod stream;
 pub mod tls;
 mod uptime;
 mod web;
+mod web_socket;
 
 pub use auth::Identifier;
 pub use counters::Counters;

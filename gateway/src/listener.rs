@@ -273,11 +273,14 @@ impl Listener {
         };
         let Upgrade { response, encoding, ticket } = upgrade;
         let context = self.context.clone();
+        // Boxed, so that the task does not keep the space for it.
+        let opening = Box::pin(async move {
+            let (transport, early) = transport(on_upgrade).await?;
+            Some(session::run(context, UpgradedSocket { transport, early, encoding, ticket, permit }))
+        });
         self.tasks.spawn(async move {
-            if let Some((transport, early)) = Box::pin(transport(on_upgrade)).await {
-                let upgraded = UpgradedSocket { transport, early, encoding, ticket, permit };
-                session::run(context, upgraded).await;
-            }
+            let Some(session) = opening.await else { return };
+            session.await;
             drop((connection, through_proxy));
         });
         Ok(response.map(|()| Body::empty()))

@@ -237,6 +237,7 @@ impl SocketOutbox {
                 inner.queue.push_front(first);
             }
             inner.write_queue();
+            inner.queue.shrink();
             inner.wake_if_pending()
         };
         wake(waker);
@@ -354,7 +355,6 @@ impl SocketOutbox {
     pub(crate) fn take_totals(&self) -> WriteTotals {
         let mut inner = self.lock();
         inner.queue.shrink();
-        inner.notices.shrink();
         inner.window.shrink();
         std::mem::take(&mut inner.totals)
     }

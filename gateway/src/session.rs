@@ -63,7 +63,7 @@ use crate::{
     auth::{Identity, refusals::refusal_text},
     limits::AddressPermit,
     outbox::SocketOutbox,
-    stream::{READ_BUFFER, Transport},
+    stream::Transport,
 };
 
 /// How often a new session lets other tasks run before it is welcomed, so that the answers of its rooms leave in the
@@ -84,17 +84,22 @@ pub(crate) struct UpgradedSocket {
 }
 
 /// Serves a socket until it is closed.
-pub(crate) async fn run(gateway: Arc<GatewayContext>, upgraded: UpgradedSocket) {
+pub(crate) fn run(gateway: Arc<GatewayContext>, upgraded: UpgradedSocket) -> impl Future<Output = ()> {
     let UpgradedSocket { transport, early, encoding, ticket, permit } = upgraded;
-    let socket = SessionSocket::open(transport, early, encoding, &gateway).await;
-    let _registration = gateway.registry.register(socket.outbox());
+    let socket = SessionSocket::open(transport, early, encoding, &gateway);
+    let registration = gateway.registry.register(socket.outbox());
     // The beginning and the end are boxed: otherwise the task of an idle session would keep the space for them.
     let unidentified = UnidentifiedSocket { socket, ticket, permit };
-    let (socket, end) = match Box::pin(welcome(&gateway, unidentified)).await {
-        Ok(session) => session.run().await,
-        Err(closing) => closing,
-    };
-    Box::pin(socket.close(end)).await;
+    let welcoming = Box::pin(async move { welcome(&gateway, unidentified).await });
+    async move {
+        let welcomed = welcoming.await;
+        let (socket, end) = match welcomed {
+            Ok(session) => session.run().await,
+            Err(closing) => closing,
+        };
+        Box::pin(socket.close(end)).await;
+        drop(registration);
+    }
 }
 
 /// What an idle session owns: its task, socket, state and outbox.
@@ -105,9 +110,9 @@ fn idle_parts() -> [usize; 4] {
     [output_size(run), size_of::<SessionSocket>(), size_of::<ActiveSession>(), size_of::<SocketOutbox>()]
 }
 
-/// Their sum, with tungstenite's buffer.
+/// Their sum.
 fn idle_bytes() -> usize {
-    idle_parts().iter().sum::<usize>() + READ_BUFFER
+    idle_parts().iter().sum()
 }
 
 /// Identifies the client, waits for its turn, registers the session with the user's home, and sends `welcome`.
@@ -429,10 +434,10 @@ enum ActionResult {
 mod tests {
     use super::*;
 
-    /// What an idle session owns, besides tungstenite's buffer of 2 KiB, the kernel's, and what its user's home keeps.
+    /// What an idle session owns, besides the kernel's buffers and what its user's home keeps.
     #[test]
     fn an_idle_session_is_small() {
         let parts = idle_parts();
-        assert!(parts.iter().sum::<usize>() <= 2_560, "task, socket, session, outbox: {parts:?}");
+        assert!(parts.iter().sum::<usize>() <= 1_536, "task, socket, session, outbox: {parts:?}");
     }
 }

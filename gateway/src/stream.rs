@@ -11,29 +11,14 @@ use std::{
 
 use actors::session::PushOutcome;
 use bytes::{Buf, Bytes};
-use protocol::limits;
 use socket2::SockRef;
 use tokio::{
     io::{AsyncRead, AsyncWrite, Interest, ReadBuf},
     net::TcpStream,
 };
 use tokio_rustls::server::TlsStream;
-use tokio_tungstenite::{
-    WebSocketStream,
-    tungstenite::protocol::{Role, WebSocketConfig},
-};
 
 use crate::outbox::{FlushResult, Remaining, SocketOutbox, SocketWriter};
-
-/// tungstenite's buffer for reading, in bytes: some ten usual frames. Each connection keeps it, so it is small; it
-/// grows for a larger frame.
-pub(crate) const READ_BUFFER: usize = 2 * 1024;
-
-/// tungstenite's buffer for writing, in bytes. It never fills, because everything is written at once.
-const WRITE_BUFFER: usize = 4 * 1024;
-
-/// A WebSocket over a [`SocketStream`].
-pub(crate) type WebSocket = WebSocketStream<SocketStream>;
 
 /// A connection without TLS, which session and outbox share.
 pub(crate) trait PlainSocket: SocketWriter {
@@ -121,18 +106,36 @@ pub(crate) struct SocketStream {
 }
 
 impl SocketStream {
-    /// A WebSocket after the handshake.
-    pub(crate) async fn open(transport: Transport, early: Bytes, outbox: Arc<SocketOutbox>) -> WebSocket {
+    pub(crate) fn new(transport: Transport, early: Bytes, outbox: Arc<SocketOutbox>) -> Self {
         // An empty slice would still keep hyper's whole buffer in memory.
         let early = if early.is_empty() { Bytes::new() } else { early };
-        let stream = Self { transport, early, outbox };
-        let config = WebSocketConfig::default()
-            .read_buffer_size(READ_BUFFER)
-            .write_buffer_size(0)
-            .max_write_buffer_size(WRITE_BUFFER)
-            .max_message_size(Some(limits::FRAME_BYTES))
-            .max_frame_size(Some(limits::FRAME_BYTES));
-        WebSocketStream::from_raw_socket(stream, Role::Server, Some(config)).await
+        Self { transport, early, outbox }
+    }
+
+    /// Reads nothing at the end of the stream.
+    pub(crate) fn poll_read(
+        &mut self,
+        context: &mut Context<'_>,
+        buffer: &mut ReadBuf<'_>,
+    ) -> Poll<io::Result<()>> {
+        if self.early.is_empty() {
+            return self.transport.poll_read(context, buffer);
+        }
+        let count = self.early.len().min(buffer.remaining());
+        buffer.put_slice(&self.early[..count]);
+        self.early.advance(count);
+        if self.early.is_empty() {
+            self.early = Bytes::new();
+        }
+        Poll::Ready(Ok(()))
+    }
+
+    /// Hands whole control frames to the outbox.
+    pub(crate) fn push_control(&self, frames: &[u8]) -> io::Result<()> {
+        match self.outbox.push_control(frames) {
+            PushOutcome::Taken => Ok(()),
+            PushOutcome::Full | PushOutcome::Dead => Err(io::ErrorKind::BrokenPipe.into()),
+        }
     }
 
     /// Writes what the outbox holds, and returns the bytes written. Ready when nothing is left or the connection is
@@ -225,42 +228,5 @@ fn flush_tls(
         }
         (Poll::Ready(Ok(())), Remaining::Nothing | Remaining::Dead) => (written, Poll::Ready(())),
         (Poll::Ready(Ok(())) | Poll::Pending, _) => (written, Poll::Pending),
-    }
-}
-
-impl AsyncRead for SocketStream {
-    fn poll_read(
-        mut self: Pin<&mut Self>,
-        context: &mut Context<'_>,
-        buffer: &mut ReadBuf<'_>,
-    ) -> Poll<io::Result<()>> {
-        if self.early.is_empty() {
-            return self.transport.poll_read(context, buffer);
-        }
-        let count = self.early.len().min(buffer.remaining());
-        buffer.put_slice(&self.early[..count]);
-        self.early.advance(count);
-        if self.early.is_empty() {
-            self.early = Bytes::new();
-        }
-        Poll::Ready(Ok(()))
-    }
-}
-
-impl AsyncWrite for SocketStream {
-    /// Gets whole frames, because tungstenite has no write buffer, and must take all of them.
-    fn poll_write(self: Pin<&mut Self>, _: &mut Context<'_>, frames: &[u8]) -> Poll<io::Result<usize>> {
-        match self.outbox.push_control(frames) {
-            PushOutcome::Taken => Poll::Ready(Ok(frames.len())),
-            PushOutcome::Full | PushOutcome::Dead => Poll::Ready(Err(io::ErrorKind::BrokenPipe.into())),
-        }
-    }
-
-    fn poll_flush(self: Pin<&mut Self>, _: &mut Context<'_>) -> Poll<io::Result<()>> {
-        Poll::Ready(Ok(()))
-    }
-
-    fn poll_shutdown(mut self: Pin<&mut Self>, context: &mut Context<'_>) -> Poll<io::Result<()>> {
-        self.poll_shut_down(context).map(Ok)
     }
 }

@@ -1,23 +1,21 @@
 //! Signatures that were valid before. Clients that reconnect use the same token again: comparing its hash is some forty
 //! times as fast as verifying its signature. Nothing else is cached: expiry, issuer and key are checked each time.
 
-use std::sync::{Mutex, PoisonError};
+use std::{
+    collections::HashSet,
+    sync::{Mutex, PoisonError},
+};
 
 use ed25519_dalek::{Signature, SignatureError, VerifyingKey};
 
-/// Slots of the cache, 2 MiB in all once they are used. A signature replaces another one in the same slot, which is
-/// then verified again.
-const SLOTS: usize = 1 << 16;
+/// Signatures in one generation: as many as a table of 1 MiB holds. When the newer of the two is full, the older one is
+/// dropped, and its signatures are verified again.
+const GENERATION: usize = (1 << 15) / 8 * 7;
 
 type Hash = [u8; 32];
 
-pub(crate) struct SignatureCache(Mutex<Vec<Hash>>);
-
-impl Default for SignatureCache {
-    fn default() -> Self {
-        Self(Mutex::new(vec![[0; 32]; SLOTS]))
-    }
-}
+#[derive(Default)]
+pub(crate) struct SignatureCache(Mutex<[HashSet<Hash>; 2]>);
 
 impl SignatureCache {
     /// Verifies a signature, unless the same one was valid before.
@@ -31,16 +29,23 @@ impl SignatureCache {
         signature: &Signature,
     ) -> Result<(), SignatureError> {
         let hash = hash(key, signed, signature);
-        let slot = usize::from(u16::from_le_bytes([hash[0], hash[1]]));
-        if self.slots()[slot] == hash {
+        if self.generations().iter().any(|generation| generation.contains(&hash)) {
             return Ok(());
         }
         key.verify_strict(signed, signature)?;
-        self.slots()[slot] = hash;
+        self.insert(hash);
         Ok(())
     }
 
-    fn slots(&self) -> std::sync::MutexGuard<'_, Vec<Hash>> {
+    fn insert(&self, hash: Hash) {
+        let [newer, older] = &mut *self.generations();
+        if newer.len() >= GENERATION {
+            *older = std::mem::take(newer);
+        }
+        newer.insert(hash);
+    }
+
+    fn generations(&self) -> std::sync::MutexGuard<'_, [HashSet<Hash>; 2]> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
@@ -69,7 +74,17 @@ mod tests {
             assert!(cache.verify(&key, b"alice", &foreign.sign(b"alice")).is_err());
             assert!(cache.verify(&foreign.verifying_key(), b"alice", &signature).is_err());
         }
-        let cached = cache.slots().iter().filter(|hash| **hash != [0; 32]).count();
+        let cached = cache.generations().iter().flatten().count();
         assert_eq!(cached, 1, "invalid signatures are not cached");
+    }
+
+    #[test]
+    fn the_cache_grows_with_its_use_up_to_a_bound() {
+        let cache = SignatureCache::default();
+        let capacity = || cache.generations().iter().map(HashSet::capacity).sum::<usize>();
+        assert_eq!(capacity(), 0);
+        (0..2 * GENERATION + 1).for_each(|number| cache.insert(blake3::hash(&number.to_le_bytes()).into()));
+        assert_eq!(cache.generations().each_ref().map(HashSet::len), [1, GENERATION]);
+        assert!(capacity() <= 2 * GENERATION);
     }
 }

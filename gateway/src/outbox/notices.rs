@@ -30,13 +30,11 @@ impl Notices {
     }
 
     pub(super) fn pop(&mut self) -> Option<Notice> {
-        self.0.pop_front()
-    }
-
-    /// Frees unused memory.
-    pub(super) fn shrink(&mut self) {
+        let notice = self.0.pop_front()?;
         if self.0.is_empty() {
+            // An idle session keeps no memory for them.
             self.0 = VecDeque::new();
         }
+        Some(notice)
     }
 }

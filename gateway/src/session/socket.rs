@@ -2,7 +2,6 @@
 
 use std::{
     future::poll_fn,
-    pin::pin,
     sync::Arc,
     task::{Context, Poll},
     time::Duration,
@@ -10,7 +9,6 @@ use std::{
 
 use actors::{FrameEncoder, Notice, Outbox, session::FrameClass};
 use bytes::Bytes;
-use futures_util::{FutureExt, SinkExt, Stream};
 use protocol::{ClientFrame, CloseCode, DecodeError, Encoding, ServerFrame};
 use tokio_tungstenite::tungstenite::{
     Error as WebSocketError, Message, error::CapacityError, protocol::CloseFrame,
@@ -23,7 +21,8 @@ use super::{
 use crate::{
     Counters, Frames, SocketSettings,
     outbox::{Signal, SocketOutbox},
-    stream::{SocketStream, Transport, WebSocket},
+    stream::{SocketStream, Transport},
+    web_socket::WebSocket,
 };
 
 /// What happens on a socket.
@@ -56,7 +55,7 @@ pub(super) struct SessionSocket {
 }
 
 impl SessionSocket {
-    pub(super) async fn open(
+    pub(super) fn open(
         transport: Transport,
         early: Bytes,
         encoding: Encoding,
@@ -66,7 +65,7 @@ impl SessionSocket {
         let (settings, counters) = (settings.clone(), counters.clone());
         let (writer, capacity) = (transport.writer(), settings.outbox_bytes);
         let outbox = SocketOutbox::new(writer, encoding, capacity, send_tracer.clone(), scheduler.clone());
-        let web = SocketStream::open(transport, early, outbox.clone()).await;
+        let web = WebSocket::new(SocketStream::new(transport, early, outbox.clone()));
         counters.sockets.add(1);
         Box::new(Self { web, outbox, settings, counters, progress: WriteProgress::default() })
     }
@@ -99,8 +98,7 @@ impl SessionSocket {
     }
 
     pub(super) fn ping(&mut self, payload: Bytes) {
-        // `feed` hands it to the outbox, which takes it at once or ends the session.
-        let _ = self.web.feed(Message::Ping(payload)).now_or_never();
+        self.web.send(Message::Ping(payload));
     }
 
     /// The next event.
@@ -118,7 +116,7 @@ impl SessionSocket {
         // TLS may still hold bytes that the outbox has handed over.
         let was_blocked = std::mem::take(&mut self.progress).is_blocked;
         if was_blocked || self.outbox.has_pending() {
-            let (written, done) = self.web.get_mut().poll_flush_outbox(context);
+            let (written, done) = self.web.stream.poll_flush_outbox(context);
             self.progress = WriteProgress { written, is_blocked: done.is_pending() };
         }
         self.poll_read(context)
@@ -138,16 +136,15 @@ impl SessionSocket {
 
     fn poll_read(&mut self, context: &mut Context<'_>) -> Poll<SocketEvent> {
         loop {
-            let Poll::Ready(read) = pin!(&mut self.web).poll_next(context) else { return Poll::Pending };
+            let Poll::Ready(read) = self.web.poll_next(context) else { return Poll::Pending };
             return Poll::Ready(match read {
-                Some(Ok(Message::Text(text))) => self.frame(Encoding::Json, text.as_bytes()),
-                Some(Ok(Message::Binary(bytes))) => self.frame(Encoding::MessagePack, &bytes),
-                Some(Ok(Message::Pong(payload))) if !payload.is_empty() => SocketEvent::Pong(payload),
-                Some(Ok(Message::Ping(_) | Message::Pong(_))) => SocketEvent::Control,
+                Ok(Message::Text(text)) => self.frame(Encoding::Json, text.as_bytes()),
+                Ok(Message::Binary(bytes)) => self.frame(Encoding::MessagePack, &bytes),
+                Ok(Message::Pong(payload)) if !payload.is_empty() => SocketEvent::Pong(payload),
+                Ok(Message::Ping(_) | Message::Pong(_)) => SocketEvent::Control,
                 // tungstenite answers it at the next poll, which finds the end.
-                Some(Ok(Message::Close(_) | Message::Frame(_))) => continue,
-                Some(Err(error)) => SocketEvent::Ended(end_of(&error)),
-                None => SocketEvent::Ended(SocketEnd::Disconnected),
+                Ok(Message::Close(_) | Message::Frame(_)) => continue,
+                Err(error) => SocketEvent::Ended(end_of(&error)),
             });
         }
     }
@@ -190,21 +187,20 @@ impl SessionSocket {
 
     fn reset(&self) {
         self.counters.closes(CloseCode::Slow).add(1);
-        self.web.get_ref().reset_on_drop();
+        self.web.stream.reset_on_drop();
     }
 
     async fn send_close(&mut self, code: CloseCode) {
         self.counters.closes(code).add(1);
         let frame = CloseFrame { code: code.code().into(), reason: code.reason().into() };
-        // It goes to the outbox, unless the connection is dead already.
-        let _ = self.web.close(Some(frame)).await;
+        self.web.send(Message::Close(Some(frame)));
         self.flush_and_shut_down().await;
-        poll_fn(|context| self.web.get_mut().poll_discard(context)).await;
+        poll_fn(|context| self.web.stream.poll_discard(context)).await;
     }
 
     async fn flush_and_shut_down(&mut self) {
-        poll_fn(|context| self.web.get_mut().poll_flush_outbox(context).1).await;
-        poll_fn(|context| self.web.get_mut().poll_shut_down(context)).await;
+        poll_fn(|context| self.web.stream.poll_flush_outbox(context).1).await;
+        poll_fn(|context| self.web.stream.poll_shut_down(context)).await;
     }
 }
 
