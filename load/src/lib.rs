@@ -5,7 +5,7 @@
 //! * [`engine`]: the simulated users, their socket, the checks, latencies, CPU time and memory;
 //! * [`scenario`]: the commands `run` and `compare`: scenarios on any server, with a report;
 //! * [`server`]: starts a server on a free port, with high limits and a folder of its own;
-//! * [`target`]: such a server with users and rooms;
+//! * [`target`]: such a server with users and rooms; [`copied_accounts`]: creates its users quickly;
 //! * [`mod@bench`]: all other commands. Each plans the clients of its targets, and prints a table;
 //! * [`peers`]: the servers that Rookery is compared with: the baseline, which does nothing but fan-out, and other chat servers.
 //!
@@ -17,6 +17,7 @@
 //! ```
 
 mod bench;
+mod copied_accounts;
 mod engine;
 mod peers;
 mod scenario;

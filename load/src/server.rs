@@ -138,6 +138,11 @@ impl Build {
             .with_context(|| format!("{} does not start", self.binary.display()))
     }
 
+    /// The SQLite database, if the server has run and has one.
+    pub(crate) fn database(&self) -> Option<PathBuf> {
+        Some(self.folder.path().join("data/rookery.db")).filter(|file| file.exists())
+    }
+
     /// Runs another command of the binary, and returns its output.
     pub(crate) fn run(&self, command: &str, arguments: &[&str]) -> Result<Vec<u8>> {
         let done = self.command(command)?.args(arguments).output()?;

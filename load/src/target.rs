@@ -6,6 +6,7 @@ use anyhow::{Context, Result};
 use protocol::{RoomId, entry::Durability};
 
 use crate::{
+    copied_accounts,
     engine::{
         accounts::{Account, all},
         dialect::{Dialect, RoomLogin},
@@ -60,14 +61,20 @@ impl Target {
         Self { name, version, stored: None, dialect, people: Rc::default(), layouts, start, running: None }
     }
 
-    /// Starts Rookery, and registers so many users.
+    /// Starts Rookery, and creates so many users. With SQLite only the first one is registered, and the others are copies.
     pub(crate) async fn rookery(build: &Build, people: usize) -> Result<Self> {
         let (server, own) = (build.start()?, build.clone());
         let endpoint = server.endpoint();
-        let register = |number| Account::register(&endpoint, format!("person{number}"));
-        let people = all("accounts", (0..people).map(register)).await?.into();
+        let (database, mut names) = (build.database(), (0..people).map(|number| format!("person{number}")));
+        let registered = names.by_ref().take(if database.is_some() { 1 } else { people });
+        let mut people = all("accounts", registered.map(|name| Account::register(&endpoint, name))).await?;
+        if let Some((database, model)) = database.zip(people.first()) {
+            let copies = copied_accounts::copy(&database, model.rest.session(), names.collect())?;
+            let refresh = |copy| Account::refreshed(&endpoint, copy);
+            people.extend(all("sign-ins", copies.into_iter().map(refresh)).await?);
+        }
         let target = Self::new(&build.name, None, RoomLayouts::default(), move || own.start());
-        Ok(Self { people, running: Some(Rc::new(server)), ..target })
+        Ok(Self { people: people.into(), running: Some(Rc::new(server)), ..target })
     }
 
     /// The same server with new rooms: one for each user, and one for all.

@@ -1,6 +1,6 @@
 //! The cost of connections that are signed in and have one room open: their memory, and the CPU time when all reconnect at once.
 //!
-//! Servers are restarted after the accounts were created: password hashes take 19 MiB, which the allocator keeps and would give to
+//! Servers are restarted after the accounts were created: the allocator keeps the memory of that work and would give it to
 //! connections, so that these would seem to need less.
 
 use std::time::Duration;
@@ -35,7 +35,7 @@ pub(crate) struct IdleOptions {
     /// Connections.
     #[arg(long, default_value_t = 5_000)]
     connections: usize,
-    /// Users that they belong to. Each costs a password hash before the measurement.
+    /// Users that they belong to.
     #[arg(long, default_value_t = 1_000)]
     people: usize,
     /// Durable rooms; every user is in one.
@@ -54,7 +54,7 @@ pub(crate) struct ReconnectOptions {
     /// Connections.
     #[arg(long, default_value_t = 1_000)]
     connections: usize,
-    /// Users that they belong to. Each costs a password hash before the measurement.
+    /// Users that they belong to.
     #[arg(long, default_value_t = 500)]
     people: usize,
     /// How often all connections are cut.

@@ -29,7 +29,7 @@ pub(crate) struct FanoutOptions {
     /// Seconds of a round.
     #[arg(long, default_value_t = 10)]
     seconds: u32,
-    /// Users, and rooms with two members. Each user costs a password hash before the measurement.
+    /// Users, and rooms with two members.
     #[arg(long, default_value_t = 1_000)]
     people: usize,
     /// Messages a second in ten rooms of 100.

@@ -16,7 +16,7 @@ use crate::{
     target::{Seating, Target},
 };
 
-/// Users of `guard`. Each costs a password hash.
+/// Users of `guard`.
 const PEOPLE: usize = 20;
 /// Clients in its room: enough for deliveries to dominate the cost of a message.
 const MEMBERS: usize = 400;
@@ -42,7 +42,7 @@ pub(crate) struct TelemetryOptions {
     /// Messages in each room in one turn.
     #[arg(long, default_value_t = 100)]
     messages: usize,
-    /// Rooms with two members. Each costs a password hash before the measurement.
+    /// Rooms with two members.
     #[arg(long, default_value_t = 50)]
     rooms: usize,
 }

@@ -6,7 +6,11 @@ use std::{
 };
 
 use anyhow::{Context, Result};
-use client::{Rest, net::Server, rest::HttpMethod};
+use client::{
+    Rest,
+    net::Server,
+    rest::{HttpMethod, SignedIn},
+};
 use futures_util::{FutureExt, StreamExt, TryStreamExt, stream};
 use protocol::{RoomId, entry::Durability};
 use serde::Deserialize;
@@ -38,9 +42,18 @@ impl Account {
         let anonymous = Rest::new(server.clone());
         let session = post(&anonymous, "/v1/accounts", credentials(&name)).await;
         let session = session.with_context(|| format!("{name} was not registered"))?;
-        let rest = anonymous.signed_in(serde_json::from_value(session)?);
+        Ok(Self::signed_in(anonymous.signed_in(serde_json::from_value(session)?)))
+    }
+
+    /// Continues a sign-in with its refresh token.
+    pub(crate) async fn refreshed(server: &Server, session: SignedIn) -> Result<Self> {
+        let rest = Rest::new(server.clone()).signed_in(session).refresh().await;
+        Ok(Self::signed_in(rest.context("a sign-in was not refreshed")?))
+    }
+
+    fn signed_in(rest: Rest) -> Self {
         let token = RefCell::new(rest.session().access_token.clone());
-        Ok(Self { rest, token, renewal: Cell::new(Some(Instant::now() + RENEWED_AT)) })
+        Self { rest, token, renewal: Cell::new(Some(Instant::now() + RENEWED_AT)) }
     }
 
     /// An account of which only a token is known, which is never refreshed.
