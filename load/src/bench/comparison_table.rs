@@ -35,20 +35,20 @@ impl ComparisonTable {
         table
     }
 
-    /// Adds the medians of ratios and values. A ratio compares values of the same round.
+    /// Adds the medians of ratios and values, and the ranges of the values. A ratio compares values of the same round.
     pub(crate) fn ratios<T>(&mut self, title: &str, rounds: &[Vec<T>], value: fn(&T) -> f64) {
         let cell = |(own, like): (&Vec<T>, usize)| {
             let ratio = median(own.iter().zip(&rounds[like]), |(own, like)| value(own) / value(like));
-            let number = format_number(median(own, value));
+            let number = median_and_range(own, value);
             if ratio.is_nan() { number } else { format!("**{} ×** {number}", format_number(ratio)) }
         };
         self.row(title, rounds.iter().zip(self.baselines.clone()).map(cell));
     }
 
-    /// Adds the medians of one value, or of several in each cell.
+    /// Adds the median and range of one value, or of several in each cell.
     pub(crate) fn medians<T>(&mut self, title: &str, rounds: &[Vec<T>], values: &[fn(&T) -> f64]) {
-        let cell = |own| {
-            values.iter().map(|value| format_number(median(own, value))).collect::<Vec<_>>().join(" / ")
+        let cell = |own: &Vec<T>| {
+            values.iter().map(|value| median_and_range(own, *value)).collect::<Vec<_>>().join(" / ")
         };
         self.row(title, rounds.iter().map(cell));
     }
@@ -77,13 +77,20 @@ impl ComparisonTable {
         let (low, high) = range(others, |cores| *cores);
         let failures: String = self.failures.iter().map(|failure| format!("\n* {failure}")).collect();
         format!(
-            "Others used {:.1} cores ({low:.1} to {high:.1}). {}.\n\n{}{}{failures}",
+            "Medians (lowest to highest) of rounds in turn. Others used {:.1} cores ({low:.1} to {high:.1}). {}.\n\n{}{}{failures}",
             median(others, |cores| *cores),
             self.versions.join("; "),
             self.rows.join("\n"),
             if failures.is_empty() { "" } else { "\n" },
         )
     }
+}
+
+/// The range is left out if all rounds show the same number.
+fn median_and_range<T>(rounds: &[T], value: fn(&T) -> f64) -> String {
+    let (low, high) = range(rounds, value);
+    let [middle, low, high] = [median(rounds, value), low, high].map(format_number);
+    if rounds.is_empty() || low == high { middle } else { format!("{middle} ({low} to {high})") }
 }
 
 /// Three significant digits.
@@ -119,7 +126,7 @@ mod tests {
         });
         assert_eq!(
             table.rows.last().unwrap(),
-            "| µs | **1.0 ×** 3.0 | **1.0 ×** 10 | **2.0 ×** 4.0 | **2.5 ×** 25 |"
+            "| µs | **1.0 ×** 3.0 (2.0 to 4.0) | **1.0 ×** 10 | **2.0 ×** 4.0 (3.0 to 8.0) | **2.5 ×** 25 |"
         );
     }
 

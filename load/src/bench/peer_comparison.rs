@@ -1,6 +1,6 @@
 //! Compares Rookery with other chat servers: the same number of connections, the same texts and rates, on the same machine.
 //!
-//! Every measurement starts all servers anew, in alternating rounds, so that none profits from an earlier one and other load on the
+//! Every measurement starts all servers anew, in short rounds in turn, so that none profits from an earlier one and other load on the
 //! machine affects all alike. Servers that can't take part, or fail, are listed with the reason.
 
 use std::{process::Command, time::Duration};
@@ -75,7 +75,7 @@ pub(crate) async fn run(build: &Build, options: &PeersOptions) -> Result<()> {
     missing.iter().for_each(|reason| comparison.table.note_failure(reason));
     comparison.deliveries(options).await;
     comparison.connections(options).await;
-    comparison.stopped_reader(options.mb).await;
+    comparison.stopped_reader(options).await;
     print(&comparison.table.to_markdown(&comparison.other_cores));
     Ok(())
 }
@@ -125,7 +125,7 @@ impl PeerComparison {
     async fn connections(&mut self, &PeersOptions { connections, rounds, .. }: &PeersOptions) {
         let title = format!("{connections} connections");
         let all = self
-            .measure(&title, 1, async |target| measure_reconnects(target, connections, rounds).await)
+            .measure(&title, rounds, async |target| measure_reconnects(target, connections, 1).await)
             .await;
         self.table.ratios(&format!("{title}, idle: KiB each"), &all, |one| one.kib);
         self.table.ratios(&format!("{title} reconnect: µs CPU each"), &all, |one| one.cpu_us);
@@ -133,12 +133,12 @@ impl PeerComparison {
     }
 
     /// The effect of one reader that has stopped, on the server and on the other members of its room.
-    async fn stopped_reader(&mut self, mb: usize) {
+    async fn stopped_reader(&mut self, &PeersOptions { mb, rounds, .. }: &PeersOptions) {
         let title = format!("{mb} MB to a stopped reader");
         let both = async |target: &Target| {
             Ok([alone_and_beside_stopped(&readers(target, LONG_TEXT_CHARS)?, mb * 1_000_000).await?])
         };
-        let (all, table) = (self.measure(&title, 1, both).await, &mut self.table);
+        let (all, table) = (self.measure(&title, rounds, both).await, &mut self.table);
         table.medians(
             &format!("{title}: growth in MiB"),
             &all,
@@ -153,7 +153,8 @@ impl PeerComparison {
         );
     }
 
-    /// Measures all servers in turn, so many times. Returns the results of each server; failures are noted in the table.
+    /// Measures all servers in turn, so many times, beginning with another one each time. Returns the results of each server;
+    /// failures are noted in the table.
     async fn measure<R: IntoIterator>(
         &mut self,
         title: &str,
@@ -161,8 +162,10 @@ impl PeerComparison {
         measure: impl AsyncFn(&Target) -> Result<R>,
     ) -> Vec<Vec<R::Item>> {
         let mut all: Vec<_> = self.targets.iter().map(|_| Vec::new()).collect();
-        for _ in 0..times {
-            for (target, results) in self.targets.iter().zip(&mut all) {
+        let count = self.targets.len();
+        for time in 0..times {
+            for index in (0..count).map(|turn| (time * count / times + turn) % count) {
+                let (target, results) = (&self.targets[index], &mut all[index]);
                 let result = timeout(PATIENCE, measure(target))
                     .await
                     .context("it took too long")
