@@ -1,6 +1,7 @@
 //! What goes wrong during a run. Each fault also finds out whether it had an effect: one that did not fire proves nothing.
 
 mod clock_ahead;
+mod crowd_restart;
 
 use std::{fs, io::Write, net::Ipv4Addr, process::Command, time::Duration};
 
@@ -15,6 +16,7 @@ use crate::{
     network::Loss,
     relay::Gate,
     servers::{Server, ask, is_healthy},
+    workload::crowd::Crowd,
 };
 
 /// Packets of a hundred that get lost.
@@ -61,6 +63,8 @@ pub enum Fault {
     Descriptors,
     /// All servers are stopped and started again, one after the other.
     Restart,
+    /// A server is stopped and started again while people with 60 rooms each are connected to all servers.
+    CrowdRestart,
     /// Another server joins, and leaves again.
     Join,
     /// Three servers join, one after the other, while the database answers slowly; then they leave.
@@ -121,6 +125,7 @@ impl Fault {
                 | Self::DatabasePause
                 | Self::DatabaseKill
                 | Self::DatabasePower
+                | Self::CrowdRestart
                 | Self::Join
                 | Self::Joins
         )
@@ -131,6 +136,7 @@ impl Fault {
         matches!(
             self,
             Self::Restart
+                | Self::CrowdRestart
                 | Self::Joins
                 | Self::DatabasePause
                 | Self::DatabaseKill
@@ -145,10 +151,14 @@ impl Planned {
     ///
     /// # Errors
     /// When it can't be done or repaired.
-    pub async fn run(self, cluster: &Cluster) -> Result<Option<String>> {
+    pub(crate) async fn run(self, cluster: &Cluster, crowd: Option<&Crowd>) -> Result<Option<String>> {
         let Self { fault, victim, duration } = self;
         match fault {
             Fault::Restart => return restart_all(cluster).await,
+            Fault::CrowdRestart => {
+                return crowd_restart::run(cluster, crowd.context("there is no crowd")?, victim, duration)
+                    .await;
+            }
             Fault::Join => return join(cluster, duration).await,
             Fault::Joins => return joins(cluster, duration).await,
             Fault::DatabaseCut

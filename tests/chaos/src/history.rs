@@ -225,6 +225,29 @@ pub enum Operation {
     SteppedDown { server: String },
     /// Memory in KiB, and CPU time in milliseconds since its start, of a process.
     Usage { process: String, memory_kib: u64, cpu_ms: u64 },
+    /// The fault `crowd-restart` has measured this.
+    CrowdRestart(CrowdRestart),
+}
+
+/// What happened while one server restarted under people with many rooms. Bystanders are those on the other servers.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CrowdRestart {
+    /// Clients on all servers.
+    pub clients: u64,
+    /// Rooms, which all of them are in.
+    pub rooms: u64,
+    /// Connections that bystanders have lost.
+    pub lost_connections: u64,
+    /// How often anybody was told a wrong unread count.
+    pub wrong_counts: u64,
+    /// Unread counts that were still behind at the end.
+    pub stale_counts: u64,
+    /// Longest time from sending a message until all bystanders in its room had it, in microseconds.
+    pub slowest_delivery: u64,
+    /// Database reads of the other servers.
+    pub reads: u64,
+    /// As many as they would have made meanwhile at their rate before the restart.
+    pub usual_reads: u64,
 }
 
 /// An entry as the database has it.

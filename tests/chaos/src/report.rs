@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use self::measurements::{Measurements, Waits};
 use crate::{
     check::{Outcome, invariant::Invariant, story::seconds},
-    history::{At, Folder, Operation, Run, lines},
+    history::{At, CrowdRestart, Folder, Operation, Run, lines},
 };
 
 /// A fault that was injected.
@@ -202,6 +202,17 @@ impl fmt::Display for Report {
                 writeln!(
                     f,
                     "{kind}: {what} for {p50} ms (median), {p99} ms (p99), {max} ms (max of {count})"
+                )?;
+            }
+        }
+        for At(_, operation) in &self.operations {
+            if let Operation::CrowdRestart(CrowdRestart { slowest_delivery, reads, usual_reads, .. }) =
+                operation
+            {
+                let slowest = seconds(*slowest_delivery);
+                writeln!(
+                    f,
+                    "crowd-restart: {reads} reads, usually {usual_reads}; deliveries took up to {slowest}"
                 )?;
             }
         }

@@ -25,7 +25,7 @@ use crate::{
     schedule::{Schedule, ScheduleOptions, Step},
     servers::watch_health,
     usage,
-    workload::{Access, LongRoom, Size, Workload},
+    workload::{Access, LongRoom, Size, Workload, crowd::Crowd},
 };
 
 /// Load without faults at the end, in which everything has to work again.
@@ -121,8 +121,12 @@ pub async fn run(plan: Plan) -> Result<Report> {
     helpers.spawn(usage::sample(Arc::clone(&cluster)));
     say("preparing the users");
     let access = Access::Relayed(cluster.balancer());
-    let mut planned = schedule.0.iter().flat_map(|step| &step.faults);
-    let long_room = match planned.any(|planned| planned.fault == Fault::ClockAhead) {
+    let is_planned = |fault| schedule.faults().any(|planned| planned.fault == fault);
+    let crowd = match is_planned(Fault::CrowdRestart) {
+        true => Some(Arc::new(Crowd::create(&access, Random(seed).fork()).await?)),
+        false => None,
+    };
+    let long_room = match is_planned(Fault::ClockAhead) {
         true => Some(LongRoom::create(&access, &mut Random(seed)).await?),
         false => None,
     };
@@ -133,7 +137,7 @@ pub async fn run(plan: Plan) -> Result<Report> {
     let mut progress = Progress::new(recording.began);
     let mut number = 0;
     for (index, step) in schedule.0.iter().enumerate() {
-        inject(&cluster, step, &mut number, &operations).await?;
+        inject(&cluster, crowd.as_ref(), step, &mut number, &operations).await?;
         progress.tell(&format!("step {} of {}", index + 1, schedule.0.len()), &workload, &step.faults);
     }
     recording.run.calm_from = operations.now();
@@ -164,6 +168,7 @@ pub fn report(folder: &Folder) -> Result<Report> {
 
 async fn inject(
     cluster: &Arc<Cluster>,
+    crowd: Option<&Arc<Crowd>>,
     step: &Step,
     number: &mut usize,
     operations: &Recorder,
@@ -175,6 +180,7 @@ async fn inject(
             *number += 1;
             *number
         });
+        let crowd = crowd.cloned();
         running.spawn(async move {
             let Planned { fault, victim, .. } = planned;
             let (on, address) = match fault.is_global() {
@@ -182,7 +188,8 @@ async fn inject(
                 false => (format!("node-{}", victim + 1), Some(cluster.health[victim].0.to_string())),
             };
             operations.record(Operation::FaultBegan { number, kind: fault.name(), on, address });
-            let proof = planned.run(&cluster).await.with_context(|| format!("{} failed", fault.name()))?;
+            let proof = planned.run(&cluster, crowd.as_deref()).await;
+            let proof = proof.with_context(|| format!("{} failed", fault.name()))?;
             operations.record(Operation::FaultEnded { number, proof });
             anyhow::Ok(())
         });

@@ -88,6 +88,8 @@ fn plan(fault: Fault, round: usize, servers: usize, random: &mut Random) -> Plan
         Fault::Kill => SHORT_MS,
         // A server reads the changed time once a second, and a free number for a file may turn up at first.
         Fault::Clock | Fault::Descriptors => (2_500, LONG_MS.1),
+        // The reads that follow a change of placement need time to show.
+        Fault::CrowdRestart => LONG_MS,
         Fault::Deaf | Fault::DatabaseCut if is_long => FAILOVER_MS,
         _ if is_long => LONG_MS,
         _ => SHORT_MS,
@@ -99,6 +101,7 @@ fn plan(fault: Fault, round: usize, servers: usize, random: &mut Random) -> Plan
 /// About how long a fault takes besides its duration, because processes have to start.
 fn cost(fault: Fault) -> Duration {
     Duration::from_secs(match fault {
+        Fault::CrowdRestart => 25,
         Fault::Restart | Fault::Joins | Fault::ClockAhead => 20,
         Fault::Versions | Fault::Join | Fault::DatabaseKill | Fault::DatabasePower => 12,
         Fault::Kill => 3,

@@ -216,9 +216,21 @@ impl Server {
         self.spawn(&self.common.program.clone())
     }
 
-    /// `rookery admin` for this server.
-    pub(crate) fn admin_command(&self) -> std::process::Command {
-        self.command(&self.common.program, "admin")
+    /// What an admin command prints that has to succeed.
+    pub(crate) async fn admin(&self, arguments: &[&str]) -> Result<Vec<Value>> {
+        let (lines, error) = self.admin_output(arguments).await?;
+        ensure!(error.is_none(), "rookery admin {arguments:?}: {}", error.unwrap_or_default());
+        Ok(lines)
+    }
+
+    /// What an admin command prints, and its error if it fails.
+    pub(crate) async fn admin_output(&self, arguments: &[&str]) -> Result<(Vec<Value>, Option<String>)> {
+        let mut command = self.command(&self.common.program, "admin");
+        command.args(arguments);
+        let output = tokio::task::spawn_blocking(move || command.output()).await??;
+        let lines =
+            serde_json::Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<_, _>>()?;
+        Ok((lines, (!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned())))
     }
 
     fn spawn(&mut self, program: &Path) -> Result<()> {

@@ -10,9 +10,11 @@
 //! * [`posts`]: messages through REST;
 //! * [`watchers`]: users who have no room open, and see what is unread;
 //! * [`long_room`]: messages that retention could delete;
+//! * [`crowd`]: people with many rooms, for the restart of one server;
 //! * [`settle`]: waits until everything has arrived, and reads all logs through REST.
 
 mod account;
+pub(crate) mod crowd;
 mod long_room;
 mod members;
 mod messages;

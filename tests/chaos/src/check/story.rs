@@ -87,7 +87,10 @@ impl Surroundings<'_> {
                         format!("{server} noticed that another server owns the room")
                     }
                     Operation::SteppedDown { server } => format!("{server} gave up its rooms"),
-                    Operation::Claimed { .. } | Operation::Fenced { .. } | Operation::Usage { .. } => {
+                    Operation::Claimed { .. }
+                    | Operation::Fenced { .. }
+                    | Operation::Usage { .. }
+                    | Operation::CrowdRestart(_) => {
                         return None;
                     }
                 };

@@ -3,7 +3,6 @@
 use std::{fs, process::Command, time::Duration};
 
 use anyhow::{Context, Result, ensure};
-use serde_json::Value;
 use tokio::time::{Instant, sleep};
 
 use crate::servers::Server;
@@ -17,7 +16,7 @@ const POLL: Duration = Duration::from_millis(200);
 pub(super) async fn run(server: &mut Server, duration: Duration) -> Result<Option<String>> {
     // Otherwise the server would wait anyway, as after every first start.
     let today = Command::new("date").args(["-u", "+%F"]).output()?.stdout;
-    admin(server, &["confirm-time", String::from_utf8(today)?.trim()]).await?;
+    server.admin(&["confirm-time", String::from_utf8(today)?.trim()]).await?;
     let accounts = created_accounts(server).await?;
 
     let clock = server.folder().join("clock");
@@ -55,7 +54,7 @@ pub(super) async fn run(server: &mut Server, duration: Duration) -> Result<Optio
 async fn retain(server: &Server, deadline: Instant) -> Result<u64> {
     loop {
         // It fails for all rooms until the server is ready. What it has removed counts all the same.
-        let (retained, _) = output(server, &["retain"]).await?;
+        let (retained, _) = server.admin_output(&["retain"]).await?;
         let totals = retained.last().context("retain has printed nothing")?;
         ensure!(totals["removed"] == 0, "messages were deleted: {totals}");
         let count = |name: &str| totals[name].as_u64().unwrap_or(0);
@@ -69,20 +68,5 @@ async fn retain(server: &Server, deadline: Instant) -> Result<u64> {
 
 /// The oldest entries of the activity log.
 async fn created_accounts(server: &Server) -> Result<usize> {
-    Ok(admin(server, &["audit", "--action", "account.created"]).await?.len())
-}
-
-async fn admin(server: &Server, arguments: &[&str]) -> Result<Vec<Value>> {
-    let (lines, error) = output(server, arguments).await?;
-    ensure!(error.is_none(), "rookery admin {arguments:?}: {}", error.unwrap_or_default());
-    Ok(lines)
-}
-
-/// What an admin command prints, and its error if it fails.
-async fn output(server: &Server, arguments: &[&str]) -> Result<(Vec<Value>, Option<String>)> {
-    let mut command = server.admin_command();
-    command.args(arguments);
-    let output = tokio::task::spawn_blocking(move || command.output()).await??;
-    let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter().collect::<Result<_, _>>()?;
-    Ok((lines, (!output.status.success()).then(|| String::from_utf8_lossy(&output.stderr).into_owned())))
+    Ok(server.admin(&["audit", "--action", "account.created"]).await?.len())
 }

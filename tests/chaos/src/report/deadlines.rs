@@ -7,7 +7,7 @@ use protocol::Seq;
 use super::{FaultResult, connection::ConnectionHistory};
 use crate::{
     check::story::seconds,
-    history::{At, ClientEvent, Operation},
+    history::{At, ClientEvent, CrowdRestart, Operation},
 };
 
 /// Faults whose server has to give up its rooms, like a silent one.
@@ -15,7 +15,7 @@ const FAILOVER_FAULTS: [&str; 2] = ["deaf", "database-cut"];
 /// Longest time for which a room may not answer then, in microseconds: 4.5 s, and more for a busy machine.
 const FAILOVER: u64 = 8_000_000;
 /// Faults in which rooms are handed over to servers that join.
-const JOIN_FAULTS: [&str; 3] = ["join", "joins", "restart"];
+const JOIN_FAULTS: [&str; 4] = ["join", "joins", "restart", "crowd-restart"];
 /// Longest time from an ack to a delivery then, in microseconds. A subscription is renewed after 5 s.
 const DELIVERY: u64 = 2_000_000;
 /// The deadline is for entries that are acknowledged so near to a change of their room's owner, in microseconds.
@@ -24,6 +24,13 @@ const AROUND_MOVE: u64 = 5_000_000;
 const CATCH_UP: u64 = 5_000_000;
 /// Faults of the database that are the same for all servers.
 const OUTAGE_FAULTS: [&str; 2] = ["database-pause", "database-slow"];
+/// Longest time from sending a message to its delivery while a server restarts under a crowd, in microseconds: [`DELIVERY`], and as
+/// long for the ack.
+const CROWD_DELIVERY: u64 = 2 * DELIVERY;
+/// Reads that such a restart may cost for each client: 10 when the server leaves, and 10 when it is back.
+const READS_PER_CLIENT: u64 = 20;
+/// The same for each room: a third of them get a new owner, which reads about 10 times, and each server may read each room again.
+const READS_PER_ROOM: u64 = 15;
 
 /// The faults of these kinds that happened alone.
 fn alone<'f>(faults: &'f [FaultResult], kinds: &'f [&str]) -> impl Iterator<Item = &'f FaultResult> {
@@ -59,6 +66,29 @@ pub(super) fn needless_step_downs(faults: &[FaultResult], operations: &[At<Opera
         })
     };
     alone(faults, &OUTAGE_FAULTS).filter_map(during).collect()
+}
+
+/// What people with many rooms noticed of the restart of another server, and storms of reads.
+pub(super) fn noticed_restarts(operations: &[At<Operation>]) -> Vec<String> {
+    let mut noticed = Vec::new();
+    for At(at, operation) in operations {
+        let Operation::CrowdRestart(restart) = operation else { continue };
+        let CrowdRestart { lost_connections, wrong_counts, stale_counts, slowest_delivery, reads, .. } =
+            *restart;
+        // The rest of the workload reads unevenly, and its clients reconnect, too.
+        let allowed =
+            2 * restart.usual_reads + READS_PER_CLIENT * restart.clients + READS_PER_ROOM * restart.rooms;
+        let checks = [
+            (lost_connections > 0, format!("{lost_connections} sessions on other servers were closed")),
+            (wrong_counts > 0, format!("{wrong_counts} unread counts were wrong")),
+            (stale_counts > 0, format!("{stale_counts} unread counts stayed behind")),
+            (slowest_delivery > CROWD_DELIVERY, format!("a delivery took {}", seconds(slowest_delivery))),
+            (reads > allowed, format!("the other servers read {reads} times, and may {allowed} times")),
+        ];
+        let failed = checks.into_iter().filter(|(has_failed, _)| *has_failed);
+        noticed.extend(failed.map(|(_, what)| format!("crowd-restart until {}: {what}", seconds(*at))));
+    }
+    noticed
 }
 
 /// When entries were acknowledged and delivered while servers joined.
@@ -190,6 +220,29 @@ mod tests {
         let faults = [fault("database-pause", 0, 9), fault("database-cut", 20, 32)];
         let at = |second| [At(second * SECOND, Operation::SteppedDown { server: "node-2".into() })];
         assert_eq!([5, 25].map(|second| needless_step_downs(&faults, &at(second)).len()), [1, 0]);
+    }
+
+    #[test]
+    fn people_on_other_servers_may_notice_nothing_of_a_restart() {
+        let noticed = |restart| noticed_restarts(&[At(SECOND, Operation::CrowdRestart(restart))]);
+        let quiet = CrowdRestart {
+            clients: 30,
+            rooms: 60,
+            slowest_delivery: CROWD_DELIVERY,
+            reads: 3_500,
+            usual_reads: 1_000,
+            ..CrowdRestart::default()
+        };
+        assert_eq!(noticed(quiet), [""; 0]);
+        for (restart, what) in [
+            (CrowdRestart { lost_connections: 2, ..quiet }, "2 sessions on other servers were closed"),
+            (CrowdRestart { wrong_counts: 3, ..quiet }, "3 unread counts were wrong"),
+            (CrowdRestart { stale_counts: 4, ..quiet }, "4 unread counts stayed behind"),
+            (CrowdRestart { slowest_delivery: 5 * SECOND, ..quiet }, "a delivery took 5.000 s"),
+            (CrowdRestart { reads: 3_501, ..quiet }, "the other servers read 3501 times, and may 3500 times"),
+        ] {
+            assert_eq!(noticed(restart), [format!("crowd-restart until 1.000 s: {what}")]);
+        }
     }
 
     #[test]

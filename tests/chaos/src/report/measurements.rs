@@ -135,6 +135,7 @@ impl Measurements {
             (0..steady.len()).filter_map(silence).max().unwrap_or(0)
         });
         missed.extend(deadlines::needless_step_downs(faults, operations));
+        missed.extend(deadlines::noticed_restarts(operations));
         missed.extend(deliveries.late(&connections));
         let delivery_delays = by_kind(faults, |fault| deliveries.delays(fault, &connections));
         let seconds = by_second(&answered, run.ended_at);
