@@ -5,8 +5,9 @@
 # make check        lints, documentation, dependencies, and compatibility with all releases
 # make test         all tests except the longest
 # make test-long    tests that take minutes: updates from all releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
+# make test-return  of these, 20,000 people with 60 rooms each return to three servers at once; fewer with PEOPLE=2000
 # make test-update  of these, updates from the newest release and back
-# make chaos        lets servers and their database fail for about 13 minutes, checks what clients saw, and runs the simulation
+# make chaos        lets servers and their database fail for about 14 minutes, checks what clients saw, and runs the simulation
 # make chaos-smoke  the same in 3 minutes, with the most important faults
 # make chaos-bugs   lets servers with deliberate bugs fail, and expects that the checks find each
 # make image        builds the container image, with docker, podman or buildah
@@ -38,7 +39,7 @@ DATA ?= data
 PROFILE := quick
 PROGRAMS := $(or $(CARGO_TARGET_DIR),target)/$(PROFILE)
 
-.PHONY: program run cluster image dist test-fast test test-programs test-long test-update deploy-check deploy-test proxy-test firefox-test chaos
+.PHONY: program run cluster image dist test-fast test test-programs test-long test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
 .PHONY: image-test package-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
@@ -87,15 +88,24 @@ test-programs: rust web
 	cargo test --workspace --locked --no-run
 
 test-long: rust web chromium cassandra s3
-	cargo test --workspace --locked --test scylla_cluster --test scylla_data_centres --test cluster -- --ignored --test-threads 1
+	cargo test --workspace --locked --test scylla_cluster --test scylla_data_centres --test cluster -- --ignored --test-threads 1 \
+		--skip mass_return
 	cargo test --workspace --locked --test api many_stories -- --ignored
 	cargo test --workspace --locked --test black_box rust_sdk -- --ignored
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
-	$(MAKE) firefox-test image-test package-test readme-test
+	$(MAKE) test-return firefox-test image-test package-test readme-test
 
 test-update: rust web cassandra s3
 	cargo test --workspace --locked --test cluster -- --ignored --test-threads 1 upgrade::from_the_newest_release
+
+PEOPLE ?= 20000
+
+# With optimised servers: otherwise they would be the limit, and not the database.
+test-return: rust web cassandra
+	cargo build --release --locked
+	ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_PEOPLE=$(PEOPLE) \
+		cargo test --workspace --locked --test cluster -- --ignored --nocapture mass_return::thousands
 
 # Options of rookery-chaos, such as CHAOS="--minutes 60 --seed 7 --faults kill,pause".
 CHAOS ?=

@@ -8,6 +8,7 @@
 //! * [`database_cuts`]: one node or all can't reach the database;
 //! * [`pauses`]: nodes are paused and asked meanwhile;
 //! * [`restarts`]: operators restart and add nodes, under [`rest_traffic`], too;
+//! * [`mass_return`]: everybody connects at once;
 //! * [`upgrade`]: operators update from a release to this build and back;
 //! * [`files`]: people upload files while a node fails;
 //! * [`connect_advice`]: clients are told which node to connect to;
@@ -37,6 +38,7 @@ mod database_cuts;
 mod diagnostics;
 mod failover;
 mod files;
+mod mass_return;
 mod monitoring;
 mod nodes;
 mod ordering;

@@ -45,7 +45,7 @@ static KEYSPACES: AtomicU64 = AtomicU64::new(0);
 pub(crate) struct Nodes {
     pub(crate) servers: Vec<Server>,
     seeds: String,
-    keyspace: String,
+    pub(crate) keyspace: String,
     folder: TempDir,
     _turn: SemaphorePermit<'static>,
 }

@@ -1,0 +1,220 @@
+//! A client of the SDK for each person, which checks the counts that it is told. They run in several processes, because one may
+//! not be allowed so many open files. A process reads [`Order`]s, and answers each with a [`Tally`].
+
+use std::{
+    io::{BufRead, BufReader, Write},
+    net::SocketAddr,
+    process::{Child, ChildStdout, Command, Stdio},
+    sync::{
+        Arc, Mutex,
+        atomic::{AtomicUsize, Ordering::Relaxed},
+    },
+};
+
+use client::{
+    Client, Rest, Settings,
+    net::{Server as Address, Stream},
+    observe::{Observed, Observer},
+    rest::{Person, SignedIn},
+};
+use protocol::{ClientFrame, DeviceId, RoomId, ServerFrame, server::Head};
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use serde::{Deserialize, Serialize};
+use tokio::{net::TcpStream, time::Instant};
+
+use super::layout::{ROOMS, Room, user};
+use crate::support::{Server, TestRandom};
+
+/// Clients in one process.
+const PER_PROCESS: usize = 10_000;
+/// Problems that a process reports.
+const PROBLEMS: usize = 5;
+/// The bits of all rooms in [`Connection::told`].
+const ALL_ROOMS: u64 = (1 << ROOMS) - 1;
+
+#[derive(Serialize, Deserialize)]
+enum Order {
+    /// The servers, and the tokens of the people from this one on.
+    Prepare(Vec<SocketAddr>, usize, Vec<String>),
+    /// All connect at once. Those who are connected lose their connection, and resume on the next server.
+    Connect,
+    /// Only asks.
+    Report,
+}
+
+/// The state since the clients were last told to connect.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(super) struct Tally {
+    /// People whose room is open, and who have the counts of all others.
+    pub(super) served: usize,
+    /// How often they sent `identify`. A server may turn them away before `welcome`.
+    pub(super) attempts: usize,
+    /// The first wrong counts and closed sessions.
+    pub(super) problems: Vec<String>,
+}
+
+/// The processes. Killed when dropped.
+pub(super) struct ClientProcesses(Vec<(Child, BufReader<ChildStdout>)>);
+
+impl ClientProcesses {
+    /// Nobody connects yet.
+    pub(super) fn start(servers: &[Server], tokens: &[String]) -> Self {
+        let address = |server: &Server| server.url().split_once("//").unwrap().1.parse().unwrap();
+        let mut processes = Self(Vec::new());
+        for _ in tokens.chunks(PER_PROCESS) {
+            let mut command = Command::new(std::env::current_exe().unwrap());
+            command.args(["--exact", "--ignored", "--nocapture", "mass_return::clients::a_process"]);
+            let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+            let output = BufReader::new(child.stdout.take().unwrap());
+            processes.0.push((child, output));
+        }
+        processes.ask(|number| {
+            let tokens = tokens.chunks(PER_PROCESS).nth(number).unwrap().to_vec();
+            Order::Prepare(servers.iter().map(address).collect(), number * PER_PROCESS, tokens)
+        });
+        processes
+    }
+
+    /// See [`Order::Connect`].
+    pub(super) fn connect(&mut self) {
+        self.ask(|_| Order::Connect);
+    }
+
+    pub(super) fn tally(&mut self) -> Tally {
+        self.ask(|_| Order::Report)
+    }
+
+    fn ask(&mut self, order: impl Fn(usize) -> Order) -> Tally {
+        for (number, (child, _)) in self.0.iter_mut().enumerate() {
+            let line = serde_json::to_string(&order(number)).unwrap();
+            writeln!(child.stdin.as_mut().unwrap(), "{line}").unwrap();
+        }
+        let mut sum = Tally::default();
+        for (_, output) in &mut self.0 {
+            // The test harness prints lines of its own.
+            let answer = output.lines().find_map(|line| serde_json::from_str(&line.unwrap()).ok());
+            let Tally { served, attempts, problems } = answer.expect("a process of clients has ended");
+            sum.served += served;
+            sum.attempts += attempts;
+            sum.problems.extend(problems);
+        }
+        sum
+    }
+}
+
+impl Drop for ClientProcesses {
+    fn drop(&mut self) {
+        for (child, _) in &mut self.0 {
+            // It may have ended already.
+            let _ = child.kill();
+            let _ = child.wait();
+        }
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 1)]
+#[ignore = "other tests start it in a process of its own"]
+async fn a_process() {
+    let maximum = getrlimit(Resource::Nofile).maximum;
+    setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).unwrap();
+    let (tally, round) = (Arc::new(Mutex::new(Tally::default())), Arc::new(AtomicUsize::new(0)));
+    let (mut waiting, mut clients) = (Vec::new(), Vec::<Client>::new());
+    for line in std::io::stdin().lines() {
+        match serde_json::from_str(&line.unwrap()).unwrap() {
+            Order::Prepare(servers, first, tokens) => {
+                for (person, token) in (first..).zip(tokens) {
+                    let settings = settings(person, token, balancer(servers.clone(), person, round.clone()));
+                    waiting.push((person, settings, observer(person, round.clone(), tally.clone())));
+                }
+            }
+            Order::Connect => {
+                let mut tally = tally.lock().unwrap();
+                (tally.served, tally.attempts) = (0, 0);
+                round.fetch_add(1, Relaxed);
+                drop(tally);
+                clients.iter().for_each(Client::cut);
+                for (person, settings, observer) in waiting.drain(..) {
+                    let client = Client::start_observed(settings, Instant::now(), observer);
+                    client.open(Room::opened_by(person).id());
+                    clients.push(client);
+                }
+            }
+            Order::Report => {}
+        }
+        println!("\n{}", serde_json::to_string(&*tally.lock().unwrap()).unwrap());
+    }
+}
+
+/// Leads to another server in each round, so that none has the person's counts from their last connection.
+fn balancer(servers: Vec<SocketAddr>, person: usize, round: Arc<AtomicUsize>) -> Address {
+    Address::through(move || {
+        let server = servers[(person + round.load(Relaxed)) % servers.len()];
+        Box::pin(async move {
+            let stream = TcpStream::connect(server).await?;
+            stream.set_nodelay(true)?;
+            anyhow::Ok(Box::new(stream) as Box<dyn Stream>)
+        })
+    })
+}
+
+fn settings(person: usize, access_token: String, server: Address) -> Settings {
+    let user = Person { id: user(person), name: String::new() };
+    let session = SignedIn { user, device: DeviceId::from_u128(0), access_token, refresh_token: None };
+    Settings::new(Rest::new(server).signed_in(session), TestRandom(person as u64).writer())
+}
+
+/// What a client knows of its present connection.
+#[derive(Default)]
+struct Connection {
+    /// The round in which it got `welcome`.
+    welcomed: Option<usize>,
+    /// A bit for each room that the server has told the truth about.
+    told: u64,
+}
+
+fn observer(person: usize, round: Arc<AtomicUsize>, tally: Arc<Mutex<Tally>>) -> Observer {
+    let rooms: Vec<RoomId> = (0..ROOMS).map(|slot| Room::of(person, slot).id()).collect();
+    let room_of =
+        move |id: RoomId| rooms.iter().position(|room| *room == id).map(|slot| Room::of(person, slot));
+    let connection = Mutex::new(Connection::default());
+    Observer::new(move |observed| {
+        let (mut tally, mut connection) = (tally.lock().unwrap(), connection.lock().unwrap());
+        let (round, before) = (Some(round.load(Relaxed)), connection.told);
+        let mut problem = None;
+        match observed {
+            Observed::Sent(ClientFrame::Identify(_)) => tally.attempts += 1,
+            Observed::Received(ServerFrame::Welcome(_)) => {
+                *connection = Connection { welcomed: round, told: 0 }
+            }
+            // It was turned away, or the test has cut it.
+            _ if connection.welcomed != round => {}
+            Observed::Lost => {
+                connection.welcomed = None;
+                problem = Some("the session was closed".to_owned());
+            }
+            Observed::Received(ServerFrame::Closed(closed)) => problem = Some(format!("{closed:?}")),
+            Observed::Received(ServerFrame::Opened(opened)) => match room_of(opened.room) {
+                Some(room) if opened.head == room.head() => connection.told |= 1 << room.slot,
+                _ => problem = Some(format!("{opened:?} is wrong")),
+            },
+            Observed::Received(ServerFrame::Heads(heads)) => {
+                for told @ Head { room, head, unread, mentions } in &heads.rooms {
+                    match room_of(*room) {
+                        Some(room)
+                            if (*head, *unread, *mentions) == (room.head(), room.unread(person), 0) =>
+                        {
+                            connection.told |=
+                                u64::from(room.slot != Room::opened_by(person).slot) << room.slot;
+                        }
+                        _ => problem = Some(format!("{told:?} is wrong")),
+                    }
+                }
+            }
+            _ => {}
+        }
+        tally.served += usize::from(before != ALL_ROOMS && connection.told == ALL_ROOMS);
+        if tally.problems.len() < PROBLEMS {
+            tally.problems.extend(problem.map(|problem| format!("person {person}: {problem}")));
+        }
+    })
+}
