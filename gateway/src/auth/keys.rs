@@ -88,8 +88,8 @@ pub(crate) struct Keys {
     source: KeySource,
     /// Never empty after [`Self::load`].
     ring: RwLock<KeyRing>,
-    /// The uptime at the last reload.
-    reloaded_at: Mutex<Option<Duration>>,
+    /// The uptime at the end of the last reload for an unknown key id, and its result. Locked during such a reload.
+    last_search: tokio::sync::Mutex<Option<(Duration, Result<(), StoreError>)>>,
     /// Keys or files that could not be read at the last reload.
     unreadable: ReportedProblems,
     /// So that this node creates one new key, however many requests need it.
@@ -112,7 +112,7 @@ impl Keys {
             lifetimes,
             source,
             ring: RwLock::default(),
-            reloaded_at: Mutex::default(),
+            last_search: tokio::sync::Mutex::default(),
             unreadable: ReportedProblems::default(),
             rotation: tokio::sync::Mutex::default(),
         };
@@ -153,11 +153,14 @@ impl Keys {
         if let Some(key) = self.find(id) {
             return Ok(Some(key));
         }
-        let last = *self.reloaded_at.lock().unwrap_or_else(PoisonError::into_inner);
-        if last.is_some_and(|last| self.clock.uptime() < last + RELOAD_PAUSE) {
-            return Ok(None);
+        // Whoever comes during a reload waits for it, and shares its failure: neither says that the token is wrong.
+        let mut last = self.last_search.lock().await;
+        if let Some((_, result)) = last.as_ref().filter(|(at, _)| self.clock.uptime() < *at + RELOAD_PAUSE) {
+            return self.find(id).map_or_else(|| result.clone().map(|()| None), |key| Ok(Some(key)));
         }
-        self.reload().await?;
+        let result = self.reload().await;
+        *last = Some((self.clock.uptime(), result.clone()));
+        result?;
         Ok(self.find(id))
     }
 
@@ -167,7 +170,6 @@ impl Keys {
 
     /// Loads the keys again.
     pub(crate) async fn reload(&self) -> Result<(), StoreError> {
-        *self.reloaded_at.lock().unwrap_or_else(PoisonError::into_inner) = Some(self.clock.uptime());
         match &self.source {
             KeySource::Store(seal) => self.reload_store(seal.as_ref()).await,
             KeySource::Files(paths) => {

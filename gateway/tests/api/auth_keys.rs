@@ -288,6 +288,16 @@ async fn with_key_files_the_first_signs_all_verify_and_the_store_stays_empty() {
 }
 
 #[tokio::test]
+async fn tokens_that_arrive_while_their_key_is_being_loaded_are_accepted() {
+    let (cluster, folder) = (Cluster::new().await, tempfile::tempdir().unwrap());
+    let path = write(folder.path(), "key.pem", &pem(1));
+    let node = cluster.node_with(std::slice::from_ref(&path)).await;
+    let other = cluster.node_with(&[write(folder.path(), "key.pem", &pem(2))]).await;
+    let token = cluster.token(&other).await;
+    assert_eq!(tokio::join!(takes(&node, &token), takes(&node, &token)), (Ok(()), Ok(())));
+}
+
+#[tokio::test]
 async fn files_are_read_again_for_an_unknown_key_at_most_once_a_second() {
     let (cluster, folder) = (Cluster::new().await, tempfile::tempdir().unwrap());
     let path = write(folder.path(), "1.pem", &pem(1));
