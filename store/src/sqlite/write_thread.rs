@@ -321,7 +321,7 @@ mod tests {
         schema::migrate(&mut db, Path::new("")).unwrap();
         let bucket = "INSERT INTO room_bucket VALUES (?1, 0, 1, 0, zeroblob(16), zeroblob(16), 0, 0)";
         db.execute(bucket, [room.to_bytes()]).unwrap();
-        db.trace_v2(TraceEventCodes::SQLITE_TRACE_STMT, Some(note));
+        db.trace_v2(TraceEventCodes::SQLITE_TRACE_STMT, Some(note)).unwrap();
         let mut log = BufferedLog::new(db, Arc::default(), Arc::default()).unwrap();
         let changes = log.db().total_changes();
         STATEMENTS.take();
