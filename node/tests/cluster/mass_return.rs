@@ -14,17 +14,13 @@ use std::{
     time::{Duration, Instant},
 };
 
-use client::rest::HttpMethod;
-use tokio::{task::block_in_place, time::sleep};
+use tokio::task::block_in_place;
 
 use self::{
     clients::{ClientProcesses, Tally},
     population::Database,
 };
-use crate::{
-    nodes::Nodes,
-    support::{PATIENCE, Server, within},
-};
+use crate::{nodes::Nodes, support::PATIENCE};
 
 /// All people have one address.
 const ONE_ADDRESS: &[(&str, &str)] = &[
@@ -59,9 +55,6 @@ async fn connect_and_return(nodes: &Nodes, people: usize) {
     let (database, begun) = (Database::open(&nodes.keyspace).await, Instant::now());
     let tokens = database.create_accounts(people).await;
     println!("{people} accounts were written after {:.1?}", begun.elapsed());
-    for server in &nodes.servers {
-        within("the signing key on all servers", learn_key(server, &tokens[0])).await;
-    }
     let rooms = database.create_rooms(people).await;
     println!("{rooms} rooms were written after {:.1?}", begun.elapsed());
     memberships::write(&nodes.keyspace, people).await;
@@ -87,15 +80,6 @@ async fn connect_and_return(nodes: &Nodes, people: usize) {
         assert_eq!(tally.served, people, "{round}: nobody else got their counts for {PATIENCE:?}");
     }
     nodes.servers.iter().for_each(|server| server.assert_quiet(&[]));
-}
-
-/// Servers that start together each create a signing key. One refuses tokens while it loads another's, and these people have no
-/// refresh token to recover with.
-async fn learn_key(server: &Server, token: &str) {
-    let rest = server.rest().with_token(token);
-    while rest.call(HttpMethod::GET, "/v1/me", None).await.unwrap().status != 200 {
-        sleep(POLL).await;
-    }
 }
 
 /// Ends when everybody is served, at the first problem, or when there is no progress. A slow database alone fails nothing.
