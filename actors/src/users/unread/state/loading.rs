@@ -25,7 +25,7 @@ const SETTLED: Duration = Duration::from_secs(3);
 const RELOADS_AT_ONCE: usize = 200;
 /// Users whose read marks are read again at once, each second: as many reads as [`RELOADS_AT_ONCE`].
 const MARK_READS_AT_ONCE: usize = 3 * RELOADS_AT_ONCE;
-/// How long changes are remembered of rooms that nobody here is known to be in: longer than a load takes.
+/// How long changes are remembered of rooms that nobody here is known to be in, and longer while a load is that old.
 const MEMORY: Duration = Duration::from_secs(10);
 
 /// A query for a user's rooms that is under way, and what has changed since it began. That is newer than its answer.
@@ -47,8 +47,8 @@ pub(super) struct Outdated {
     single: HashSet<UserId>,
     /// Users of whom only read marks may be missing, since this time.
     marks: HashMap<UserId, Instant>,
-    /// When the memory of unwatched rooms was last cleared.
-    forgot_at: Option<Instant>,
+    /// When the memory of unwatched rooms was last cleared, and the number of the last event before that.
+    forgot_at: Option<(Instant, u64)>,
 }
 
 impl Outdated {
@@ -79,7 +79,7 @@ impl UnreadState {
         });
         if waits_since.is_some() {
             self.start_load(user, out);
-        } else if let Some(frame) = self.all_heads(user) {
+        } else if let Some(frame) = self.all_heads(user, &HashSet::new()) {
             out.push(Output::Push(session, frame, FrameClass::Answer));
         }
     }
@@ -110,10 +110,11 @@ impl UnreadState {
         }
     }
 
-    /// The first frame for a session, unless it would be empty. Rooms that lack totals follow with the next news.
-    fn all_heads(&mut self, user: UserId) -> Option<ServerFrame> {
+    /// The first frame for a session, unless it would be empty. Rooms that lack totals follow with the next news, and
+    /// those that are held back with their deletions.
+    fn all_heads(&mut self, user: UserId, held_back: &HashSet<RoomId>) -> Option<ServerFrame> {
         let (mut heads, mut later) = (Vec::new(), Vec::new());
-        for membership in self.memberships(user) {
+        for membership in self.memberships(user).filter(|it| !held_back.contains(&it.room)) {
             match self.count(user, membership) {
                 Some(head) => heads.push(head),
                 None => later.push(membership.room),
@@ -150,18 +151,18 @@ impl UnreadState {
             return;
         };
         let marked: Vec<RoomId> = load.marks.keys().copied().collect();
-        self.apply_load(user, *load, loaded, out);
-        self.serve_waiting(user, serves_before, &marked, out);
+        let held_back = self.apply_load(user, *load, loaded, out);
+        // The first counts, and then the marks that were set while the sessions waited.
+        let mut frames = Vec::from_iter(self.all_heads(user, &held_back));
+        frames.extend(marked.iter().filter_map(|room| self.mark_frame(user, *room)));
+        self.serve_waiting(user, serves_before, &frames, out);
         let mut sessions = self.users.get(&user).into_iter().flat_map(|connected| &connected.sessions);
         if sessions.any(|session| session.waits_since.is_some()) {
             self.start_load(user, out);
         }
     }
 
-    /// Sends the first counts, and then the marks that were set in these rooms while the sessions waited.
-    fn serve_waiting(&mut self, user: UserId, before: u64, marked: &[RoomId], out: &mut Vec<Output>) {
-        let mut frames = Vec::from_iter(self.all_heads(user));
-        frames.extend(marked.iter().filter_map(|room| self.mark_frame(user, *room)));
+    fn serve_waiting(&mut self, user: UserId, before: u64, frames: &[ServerFrame], out: &mut Vec<Output>) {
         let Some(connected) = self.users.get_mut(&user) else { return };
         connected.is_loaded = true;
         for session in &mut connected.sessions {
@@ -172,9 +173,17 @@ impl UnreadState {
         }
     }
 
-    /// Takes a user's rooms, then what has changed during the load, and corrects what sessions were shown before.
-    fn apply_load(&mut self, user: UserId, load: Load, loaded: LoadedRooms, out: &mut Vec<Output>) {
+    /// Takes a user's rooms, then what has changed during the load, and corrects what sessions were shown before. Returns the rooms
+    /// whose counts are held back, because messages were deleted there during the load that still have to be looked up.
+    fn apply_load(
+        &mut self,
+        user: UserId,
+        load: Load,
+        loaded: LoadedRooms,
+        out: &mut Vec<Output>,
+    ) -> HashSet<RoomId> {
         let before = self.shown(user);
+        let heads: Vec<_> = loaded.rooms.iter().map(|loaded| (loaded.room, loaded.log.head)).collect();
         let is_unchanged = |room: &RoomId| !load.joined_or_left.contains(room);
         if loaded.are_all {
             // The user may have left rooms without this node's knowledge.
@@ -192,7 +201,13 @@ impl UnreadState {
         for (room, seq) in loaded.mentions.into_iter().chain(load.mentions) {
             self.mentioned(user, room, seq);
         }
-        self.send_corrections(user, &before, out);
+        let is_old =
+            |(room, head): &(RoomId, Seq)| self.rooms.get(room).is_some_and(|it| it.incomplete_at > *head);
+        let held_back: HashSet<RoomId> = heads.into_iter().filter(is_old).map(|(room, _)| room).collect();
+        // An earlier lookup may have begun behind this user's mark.
+        self.deletion_lookups.extend(&held_back);
+        self.send_corrections(user, &before, &held_back, out);
+        held_back
     }
 
     /// Adds a room, or what the load knows better. Returns what has happened meanwhile in a room that was not watched.
@@ -205,10 +220,6 @@ impl UnreadState {
             self.news.insert(room);
         }
         let watched = self.rooms.entry(room).or_default();
-        if log.head < watched.incomplete_at {
-            // The answer is older than a lookup, which may have begun behind this user's mark.
-            self.deletion_lookups.insert(room);
-        }
         let Some(connected) = self.users.get_mut(&user) else { return Vec::new() };
         if watched.members.insert(user) {
             connected.memberships.push(Membership { room, mark });
@@ -229,14 +240,20 @@ impl UnreadState {
         self.memberships(user).map(|it| (it.room, (self.count(user, it), it.mark.seq))).collect()
     }
 
-    fn send_corrections(&self, user: UserId, before: &Shown, out: &mut Vec<Output>) {
+    fn send_corrections(
+        &self,
+        user: UserId,
+        before: &Shown,
+        held_back: &HashSet<RoomId>,
+        out: &mut Vec<Output>,
+    ) {
         let (mut frames, mut heads) = (Vec::new(), Vec::new());
         for (room, (head, mark)) in self.shown(user) {
             let (old_head, old_mark) = before.get(&room).copied().unwrap_or((None, mark));
             if mark != old_mark {
                 frames.extend(self.mark_frame(user, room));
             }
-            heads.extend(head.filter(|head| old_head != Some(*head)));
+            heads.extend(head.filter(|head| old_head != Some(*head) && !held_back.contains(&room)));
         }
         if !heads.is_empty() {
             frames.push(heads_frame(heads));
@@ -297,14 +314,20 @@ impl UnreadState {
         }
     }
 
+    fn forget_unwatched(&mut self, now: Instant) {
+        let (at, event) = *self.outdated.forgot_at.get_or_insert((now, 0));
+        let mut loads = self.users.values().filter_map(|connected| connected.load.as_ref());
+        if now - at >= MEMORY && loads.all(|load| load.number > event) {
+            self.outdated.forgot_at = Some((now, self.events));
+            self.unwatched = [HashMap::new(), std::mem::take(&mut self.unwatched[0])];
+        }
+    }
+
     /// Loads the next outdated users. To be called each second.
     pub(crate) fn reload_outdated(&mut self, now: Instant, out: &mut Vec<Output>) {
         self.read_outdated_marks(now, out);
-        let Outdated { since, all, single, forgot_at, .. } = &mut self.outdated;
-        if now - *forgot_at.get_or_insert(now) >= MEMORY {
-            *forgot_at = Some(now);
-            self.unwatched = [HashMap::new(), std::mem::take(&mut self.unwatched[0])];
-        }
+        self.forget_unwatched(now);
+        let Outdated { since, all, single, .. } = &mut self.outdated;
         if all.is_empty() && since.take_if(|since| now - *since >= SETTLED).is_some() {
             all.extend(self.users.keys());
         }

@@ -182,6 +182,21 @@ fn heads_wait_for_the_store_if_the_owner_has_not_said_what_is_deleted() {
 }
 
 #[test]
+fn first_counts_wait_for_what_was_deleted_during_the_load_however_long_that_takes() {
+    let (mut state, began) = (UnreadState::new(false), Instant::now());
+    let load = connect(&mut state, 1).load();
+    let deletions = Deletions { messages: Vec::new(), is_incomplete: true };
+    state.head_changed(ROOM, HeadUpdate { deletions, ..update(6, 4) });
+    (0..60).for_each(|second| _ = reload(&mut state, began + Duration::from_secs(second)));
+    assert_eq!(finish_load(&mut state, load, view()).heads(), []);
+    let Some(Query::Deletions(lookups)) = deletion_queries(&mut state).pop() else { panic!("it is asked") };
+    let deleted = [(5, false)].into_iter().collect();
+    let log = LogCounts { head: 6, total: totals(4), read: totals(2), deleted, ..LogCounts::default() };
+    let told = answer(&mut state, Answer::Deletions(lookups, Some(vec![log])));
+    assert_eq!(told.heads(), [(1, Head { room: ROOM, head: 6, unread: 1, mentions: 0 })]);
+}
+
+#[test]
 fn the_store_counts_behind_a_mark_within_the_log() {
     let mut state = UnreadState::new(true);
     is_there(&mut state, 1);
