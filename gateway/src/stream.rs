@@ -230,3 +230,49 @@ fn flush_tls(
         (Poll::Ready(Ok(())) | Poll::Pending, _) => (written, Poll::Pending),
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::future::poll_fn;
+
+    use tokio::{io::AsyncWriteExt, net::TcpListener, time::timeout};
+
+    use super::*;
+
+    async fn pair() -> (TcpStream, TcpStream) {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let client = TcpStream::connect(listener.local_addr().unwrap()).await.unwrap();
+        (client, listener.accept().await.unwrap().0)
+    }
+
+    /// One read of at most four bytes.
+    async fn read(socket: &TcpStream) -> io::Result<Vec<u8>> {
+        let mut space = [0; 4];
+        let mut buffer = ReadBuf::new(&mut space);
+        let reading = poll_fn(|context| PlainSocket::poll_read(socket, context, &mut buffer));
+        timeout(Duration::from_secs(60), reading).await.expect("the socket is ready")?;
+        Ok(buffer.filled().to_vec())
+    }
+
+    #[tokio::test]
+    async fn bytes_behind_a_full_or_a_short_read_are_read() {
+        let (mut client, server) = pair().await;
+        client.write_all(b"abcde").await.unwrap();
+        assert_eq!([read(&server).await.unwrap(), read(&server).await.unwrap()], [&b"abcd"[..], b"e"]);
+        client.write_all(b"f").await.unwrap();
+        assert_eq!(read(&server).await.unwrap(), b"f");
+    }
+
+    #[tokio::test]
+    async fn an_end_that_arrives_with_the_last_bytes_is_noticed() {
+        for is_reset in [false, true] {
+            let (mut client, server) = pair().await;
+            client.write_all(b"a").await.unwrap();
+            if is_reset {
+                client.reset_on_drop();
+            }
+            drop(client);
+            while read(&server).await.is_ok_and(|bytes| !bytes.is_empty()) {}
+        }
+    }
+}
