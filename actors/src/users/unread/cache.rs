@@ -1,23 +1,29 @@
 //! The summaries of the rooms that are placed on this node, within a limit of memory. They outlast the rooms' actors.
 
-use std::collections::HashMap;
+use std::{collections::HashMap, time::Duration};
 
 use protocol::{RoomId, Seq, UserId};
 use store::{
     log::LogCounts,
     log_summary::{LogGrowth, LogSummary},
 };
+use tokio::time::Instant;
 
 /// Memory for all summaries: some 100,000 rooms. Beyond it the half goes that was used least recently.
 const MAX_BYTES: usize = 64 * 1024 * 1024;
 /// What a room takes in the map, with its spare capacity.
 const SLOT_BYTES: usize = 2 * size_of::<(RoomId, Slot)>();
+/// How long a room has no summary after a deletion that only the store can count. Such deletions come in series. Each would void the
+/// reads for a new summary, and with a slow database its members would wait until the series ends.
+const UNSETTLED: Duration = Duration::from_secs(5);
 
 /// What is known of a room.
 #[derive(Debug)]
 pub(super) enum Summary {
     /// The store is being read. Holds what the room has committed meanwhile.
     Awaited(Option<LogGrowth>),
+    /// Nothing until this time: see [`UNSETTLED`].
+    Unsettled(Instant),
     Deleted,
     Ephemeral,
     Durable(LogSummary),
@@ -79,7 +85,13 @@ impl Cache {
 
     /// Counts behind the mark of a member, or says what has to be read first.
     pub(super) fn count(&mut self, user: UserId, room: RoomId, mark: Seq) -> Result<Counted, Read> {
+        let is_over =
+            |slot: &Slot| matches!(slot.summary, Summary::Unsettled(until) if until <= Instant::now());
+        if self.slots.get(&room).is_some_and(is_over) {
+            self.remove(room);
+        }
         let count = |slot: &mut Slot| match &slot.summary {
+            Summary::Unsettled(_) => Ok(Counted::Unknown),
             Summary::Awaited(_) => Err(Read { room, mark: None, slot: slot.id }),
             Summary::Deleted => Ok(Counted::Deleted),
             Summary::Ephemeral => Ok(Counted::Ephemeral),
@@ -129,8 +141,15 @@ impl Cache {
         self.change(room, |slot| match &mut slot.summary {
             Summary::Awaited(missed) => missed.get_or_insert_default().merge(&growth()),
             Summary::Durable(log) => log.grow(&growth()),
-            Summary::Deleted | Summary::Ephemeral => {}
+            Summary::Unsettled(_) | Summary::Deleted | Summary::Ephemeral => {}
         });
+    }
+
+    /// A durable room has committed entries whose effect on the counts only the store knows.
+    pub(super) fn unsettle(&mut self, room: RoomId) {
+        if self.has(room) {
+            self.insert(room, Summary::Unsettled(Instant::now() + UNSETTLED));
+        }
     }
 
     /// An ephemeral room has committed entries. If they create it, its claim could not know its kind.
@@ -145,7 +164,7 @@ impl Cache {
         let is_behind = |slot: &Slot| match &slot.summary {
             Summary::Awaited(_) => true,
             Summary::Durable(log) => log.head() < head,
-            Summary::Deleted | Summary::Ephemeral => false,
+            Summary::Unsettled(_) | Summary::Deleted | Summary::Ephemeral => false,
         };
         if self.slots.get(&room).is_some_and(is_behind) {
             self.remove(room);
@@ -254,5 +273,16 @@ mod tests {
             }
         }
         assert!(cache.slots.len() < most && cache.has(ROOM) && !cache.has(RoomId::from_u128(0)));
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn members_do_not_wait_for_a_summary_while_old_messages_are_being_deleted() {
+        let (mut cache, user, room) = (Cache::default(), UserId::from_u128(1), RoomId::from_u128(1));
+        let voided = cache.count(user, room, 0).unwrap_err();
+        cache.unsettle(room);
+        cache.found(voided, Some(Summary::Deleted));
+        assert_eq!(cache.count(user, room, 0), Ok(Counted::Unknown));
+        tokio::time::advance(UNSETTLED).await;
+        assert!(cache.count(user, room, 0).is_err(), "a new one is read");
     }
 }

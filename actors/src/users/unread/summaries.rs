@@ -131,7 +131,7 @@ impl Summaries {
                     authors: entries.iter().filter(is_message).map(author).collect(),
                 });
             }
-            (Durability::Durable, _) => cache.remove(room),
+            (Durability::Durable, _) => cache.unsettle(room),
         }
     }
 
