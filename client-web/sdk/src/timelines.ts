@@ -100,10 +100,6 @@ export class Timelines extends Emitter<TimelinesEvents> {
         return this.#put(frame.room, frame);
       case "closed":
         if (frame.code !== undefined) this.#lost(frame.room, frame.code);
-        return;
-      case "error":
-        // Without an `id`, the error is about a room of the resume; answers to `open` are handled in `#ask`.
-        if (frame.room && frame.id === undefined && this.#wanted.has(frame.room)) this.#refused(frame.room, frame.code, frame.retry_after_ms);
     }
   }
 

@@ -30,6 +30,13 @@ async function restart(rookery: Rookery, meanwhile: () => void = () => {}): Prom
   await until(() => rookery.connection.state === "ready" && rookery.timeline(room.id).live, "the connection");
 }
 
+test("a refused read mark does not end the stream of its room", async () => {
+  const alice = await opened();
+  for (const socket of world.server.sockets) socket.tell({ type: "error", code: "not_a_member", message: "", room: room.id });
+  await settle();
+  expect(alice.timeline(room.id).live).toBe(true);
+});
+
 describe("sending", () => {
   test("a message is acknowledged, leaves the queue and appears once", async () => {
     const alice = await opened();

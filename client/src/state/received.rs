@@ -72,6 +72,10 @@ impl ClientState {
 
     fn closed(&mut self, closed: &server::Closed, now: Duration) {
         let room = self.room(closed.room);
+        if matches!(room.stream, StreamState::Opening { id: Some(_), .. }) {
+            // The server sent it before it got the request, whose answer decides.
+            return;
+        }
         room.stream = StreamState::Closed;
         match closed.code {
             // A reader waits for its next entry, and can't open the room again.
@@ -147,13 +151,11 @@ impl ClientState {
             self.pacer.slow_down(RateKind::Frames, now);
         }
         let wait = error.retry_after_ms.map_or(RETRY, Duration::from_millis);
-        for (key, room) in &mut self.rooms {
+        for room in self.rooms.values_mut() {
             let about_page = error.id.is_some() && room.page == error.id;
-            let about_open = match room.stream {
-                StreamState::Opening { id: Some(id), .. } => error.id == Some(id),
-                StreamState::Opening { id: None, .. } => error.id.is_none() && error.room == Some(*key),
-                StreamState::Closed | StreamState::Open | StreamState::Closing => false,
-            };
+            // A resume is refused with `closed`. An error that names a room and no request is about a read mark.
+            let about_open =
+                matches!(room.stream, StreamState::Opening { id, .. } if id.is_some() && id == error.id);
             if about_page {
                 room.page = None;
                 room.opens_not_before = now + wait;

@@ -3,7 +3,7 @@
 use protocol::{
     ServerFrame,
     entry::{Durability, Role},
-    server::{Closed, Entries, Gap, Opened, Page, Welcome},
+    server::{Closed, Entries, Error, Gap, Opened, Page, Welcome},
 };
 
 use super::*;
@@ -155,6 +155,34 @@ fn a_room_that_is_closed_for_a_passing_reason_is_opened_again_for_its_reader() {
     let later = state.due(NOW).unwrap();
     let Some(ClientFrame::Open(open)) = state.next_frame(later) else { panic!("the room stays closed") };
     assert_eq!(open.after, Some(1));
+}
+
+#[test]
+fn a_refused_read_mark_is_not_the_answer_to_a_resume() {
+    for code in [ErrorCode::NotAMember, ErrorCode::Unavailable] {
+        let mut state = reading(Some(0));
+        state.next_frame(NOW);
+        opened(&mut state, 0, 0);
+        state.lost(NOW);
+        connect(&mut state);
+        let error = Error { id: None, code, message: String::new(), room: Some(ROOM), retry_after_ms: None };
+        state.received(ServerFrame::Error(error), NOW);
+        assert_eq!(state.next_frame(Duration::from_secs(60)), None, "the room is asked for twice");
+        opened(&mut state, 0, 1);
+        entries(&mut state, [1]);
+        assert_eq!((read(&mut state), state.next_entry(ROOM, 1)), (vec![1], None));
+    }
+}
+
+#[test]
+fn a_removal_that_crosses_a_request_to_open_is_not_its_answer() {
+    let mut state = reading(Some(0));
+    assert!(matches!(state.next_frame(NOW), Some(ClientFrame::Open(_))));
+    let code = Some(ErrorCode::NotAMember);
+    state.received(ServerFrame::Closed(Closed { id: None, room: ROOM, code }), NOW);
+    opened(&mut state, 0, 1);
+    entries(&mut state, [1]);
+    assert_eq!((read(&mut state), state.next_entry(ROOM, 1)), (vec![1], None));
 }
 
 #[test]
