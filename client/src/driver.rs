@@ -216,9 +216,6 @@ impl Connection<'_> {
 
     /// Handles what arrived; returns whether the connection goes on.
     fn received(&mut self, received: Received) -> bool {
-        if let Some(heartbeat) = self.heartbeat {
-            self.deadline = Instant::now() + heartbeat;
-        }
         match received {
             Received::Frame(frame) => self.frame(*frame),
             Received::Alive => {}
@@ -237,6 +234,9 @@ impl Connection<'_> {
                 }
                 return false;
             }
+        }
+        if let Some(heartbeat) = self.heartbeat {
+            self.deadline = Instant::now() + heartbeat;
         }
         true
     }

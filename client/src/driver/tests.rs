@@ -1,8 +1,11 @@
 use futures_util::{SinkExt, StreamExt};
 use protocol::{DeviceId, SessionId, UserId, WriterId, limits::Limits, server::Welcome};
-use tokio::{io::duplex, sync::mpsc};
+use tokio::{
+    io::{DuplexStream, duplex},
+    sync::mpsc,
+};
 use tokio_tungstenite::{
-    accept_hdr_async,
+    WebSocketStream, accept_hdr_async,
     tungstenite::{
         Message,
         handshake::server::{Request, Response},
@@ -20,10 +23,9 @@ use crate::{
 const FIRST: Duration = Duration::from_millis(100);
 const MOST: Duration = Duration::from_secs(5);
 
-/// The longest of a client's first ten pauses, if each of its connections is welcomed, and closed with this code after
-/// this time.
-async fn longest_pause(code: CloseCode, lasts: Duration) -> Duration {
-    let (accepted, mut streams) = mpsc::channel(1);
+/// A client, and the server's ends of its connections.
+fn client() -> (Client, mpsc::Receiver<DuplexStream>) {
+    let (accepted, streams) = mpsc::channel(1);
     let server = Server::through(move || -> Connecting {
         let (near, far) = duplex(4_096);
         accepted.try_send(far).unwrap();
@@ -36,20 +38,32 @@ async fn longest_pause(code: CloseCode, lasts: Duration) -> Duration {
         refresh_token: None,
     };
     let settings = Settings::new(Rest::new(server).signed_in(session), WriterId::from_u128(1));
-    let _client = Client::start(Settings { backoff: (FIRST, MOST), ..settings }, Instant::now());
+    (Client::start(Settings { backoff: (FIRST, MOST), ..settings }, Instant::now()), streams)
+}
+
+/// Answers the handshake and `identify`.
+async fn welcomed(stream: DuplexStream) -> WebSocketStream<DuplexStream> {
+    #[expect(clippy::result_large_err, reason = "tungstenite's type")]
+    let agree = |request: &Request, mut response: Response| {
+        let name = "sec-websocket-protocol";
+        response.headers_mut().insert(name, request.headers()[name].clone());
+        Ok(response)
+    };
+    let mut socket = accept_hdr_async(stream, agree).await.unwrap();
+    socket.next().await.unwrap().unwrap();
+    socket.send(Message::text(serde_json::to_string(&welcome()).unwrap())).await.unwrap();
+    socket
+}
+
+/// The longest of a client's first ten pauses, if each of its connections is welcomed, and closed with this code after
+/// this time.
+async fn longest_pause(code: CloseCode, lasts: Duration) -> Duration {
+    let (_client, mut streams) = client();
     let (mut longest, mut closed_at) = (Duration::ZERO, Instant::now());
     for _ in 0..=10 {
         let stream = streams.recv().await.unwrap();
         longest = longest.max(closed_at.elapsed());
-        #[expect(clippy::result_large_err, reason = "tungstenite's type")]
-        let agree = |request: &Request, mut response: Response| {
-            let name = "sec-websocket-protocol";
-            response.headers_mut().insert(name, request.headers()[name].clone());
-            Ok(response)
-        };
-        let mut socket = accept_hdr_async(stream, agree).await.unwrap();
-        socket.next().await.unwrap().unwrap();
-        socket.send(Message::text(serde_json::to_string(&welcome()).unwrap())).await.unwrap();
+        let mut socket = welcomed(stream).await;
         sleep(lasts).await;
         socket.close(Some(CloseFrame { code: code.code().into(), reason: "".into() })).await.unwrap();
         closed_at = Instant::now();
@@ -70,6 +84,15 @@ fn welcome() -> ServerFrame {
         heartbeat_ms: 25_000,
         limits: Limits::default(),
     })
+}
+
+#[tokio::test(start_paused = true)]
+async fn after_welcome_the_server_may_be_silent_for_two_heartbeats() {
+    let (_client, mut streams) = client();
+    let mut socket = welcomed(streams.recv().await.unwrap()).await;
+    let began = Instant::now();
+    while let Some(Ok(_)) = socket.next().await {}
+    assert_eq!(began.elapsed().as_secs(), 50);
 }
 
 #[tokio::test(start_paused = true)]
