@@ -5,8 +5,8 @@
 //! * `checkpointer`: a thread that copies the write-ahead log into the database;
 //! * `read_pool`: a few threads with read-only connections;
 //! * `buffered_log`, `write_buffer`: small appends of all rooms share pages until they are moved to their rooms' logs;
-//! * `log`, `members`, `accounts`, `people`, `threads`, `files`, `marks`, `notifications`: the traits, as SQL; `retention`: deletes
-//!   old rows;
+//! * `log`, `members`, `accounts`, `people`, `threads`, `files`, `marks`, `notifications`: the traits, as SQL; `log_tables`: the
+//!   statements for logs; `retention`: deletes old rows;
 //! * [`backup`]: copies the database while a server uses it, and restores copies;
 //! * `query`: runs statements; `codec`: converts values and errors.
 //!
@@ -27,6 +27,7 @@ mod emails;
 mod files;
 mod log;
 mod log_index;
+mod log_tables;
 mod marks;
 mod members;
 mod notifications;

@@ -13,7 +13,7 @@ use rusqlite::Connection;
 
 use super::{
     codec::{self, LOG_COLUMNS, RowExt, SqliteError, int},
-    log,
+    log_tables,
     marks::put_read_marks,
     query::ConnectionExt,
     row_cache::RowCache,
@@ -121,7 +121,7 @@ impl BufferedLog {
         room: RoomId,
         bucket: u64,
     ) -> Result<Option<BucketHeader>, SqliteError> {
-        let Some(header) = log::bucket_header(&self.db, room, bucket)? else { return Ok(None) };
+        let Some(header) = log_tables::bucket_header(&self.db, room, bucket)? else { return Ok(None) };
         let buffered = self
             .uncommitted
             .buffered
@@ -130,7 +130,7 @@ impl BufferedLog {
             .find(|(of, _)| *of == room)
             .map(|(_, buffered)| buffered.last_append);
         let last_append = buffered.or_else(|| self.write_buffer.last_append(room));
-        Ok(Some(log::with_last_append(header, bucket, last_append)))
+        Ok(Some(log_tables::with_last_append(header, bucket, last_append)))
     }
 
     /// Appends if the condition is met.
@@ -145,7 +145,7 @@ impl BufferedLog {
             self.buffer_rows(append)?;
         } else {
             self.flush_room(append.room)?;
-            log::append(&self.db, append)?;
+            log_tables::append(&self.db, append)?;
         }
         Ok(CasOutcome::Applied(Appended { derived_upto: append.last() }))
     }
@@ -162,7 +162,7 @@ impl BufferedLog {
         {
             let mut insert = self.db.prepare_cached(&sql)?;
             for row in &append.rows {
-                log::bind_row(&mut insert, append.room, row)?;
+                log_tables::bind_row(&mut insert, append.room, row)?;
                 insert.raw_bind_parameter(14, self.next_id)?;
                 insert.raw_bind_parameter(15, append.write_id.to_be_bytes())?;
                 insert.raw_bind_parameter(16, int(append.marks_upto))?;
@@ -225,8 +225,8 @@ impl BufferedLog {
             }
         }
         drop(insert);
-        log::update_header(&self.db, room, LastAppend { last_seq, ..last_append }, None)?;
-        log::put_marks(&self.db, room, &marks)?;
+        log_tables::update_header(&self.db, room, LastAppend { last_seq, ..last_append }, None)?;
+        log_tables::put_marks(&self.db, room, &marks)?;
         put_read_marks(&self.db, room, &author_marks)?;
         self.uncommitted.flushed.extend(ids.last().map(|last| (room, *last)));
         Ok((ids.len(), left == 0))

@@ -7,7 +7,7 @@ use rusqlite::{Connection, Row, params};
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
-    log, marks,
+    log_tables, marks,
     query::ConnectionExt,
     retention, threads,
 };
@@ -335,7 +335,7 @@ pub(super) fn put_derived(
         let sql = "UPDATE invite SET uses = max(uses, ?3) WHERE room = ?1 AND invite = ?2";
         db.run(sql, (room.to_bytes(), invite.to_bytes(), uses))?;
     }
-    log::put_marks(db, room, &derived.marks)
+    log_tables::put_marks(db, room, &derived.marks)
 }
 
 fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), SqliteError> {
