@@ -4,7 +4,8 @@
 //! * what a room elsewhere adds to a send's way to its ack;
 //! * how long nobody is answered in a room whose owner is killed, falls silent, or is told to stop.
 //!
-//! `cargo bench --package rookery --bench cluster -- [--trials 30] [--sends 2000] [--only killed]`
+//! `cargo bench --package rookery --bench cluster -- [--trials 30] [--sends 2000] [--only killed]`. `ROOKERY_BIN` names
+//! another build of the server.
 
 #![allow(
     clippy::unwrap_used,
@@ -67,9 +68,11 @@ fn main() {
     let number = |name: &str, default: usize| value(name).map_or(default, |value| value.parse().unwrap());
     let (trials, sends, only) = (number("--trials", 30), number("--sends", 2_000), value("--only"));
     let is_wanted = |name: &str| only.as_deref().is_none_or(|only| only == name);
+    let program = std::env::var("ROOKERY_BIN").unwrap_or_else(|_| env!("CARGO_BIN_EXE_rookery").to_owned());
+    let program = std::path::absolute(program).unwrap();
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     let run = async {
-        let mut nodes = Nodes::three().await;
+        let mut nodes = Nodes::three_of(&program, &[]).await;
         let mut workload = Workload::start(&nodes).await;
         if is_wanted("latency") {
             latency(&workload, sends).await;
