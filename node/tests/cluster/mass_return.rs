@@ -14,6 +14,7 @@ use std::{
     time::{Duration, Instant},
 };
 
+use protocol::CloseCode;
 use tokio::task::block_in_place;
 
 use self::{
@@ -76,7 +77,7 @@ async fn connect_and_return(nodes: &Nodes, people: usize) {
             reads / took.as_secs_f64(),
             reads / speed,
         );
-        assert_eq!(tally.problems, [""; 0], "{round}");
+        assert_eq!(tally.problems, [""; 0], "{round}; the servers have closed {:?}", closes(nodes).await);
         assert_eq!(tally.served, people, "{round}: nobody else got their counts for {PATIENCE:?}");
     }
     nodes.servers.iter().for_each(|server| server.assert_quiet(&[]));
@@ -96,6 +97,18 @@ fn connect_all(clients: &mut ClientProcesses, people: usize) -> Tally {
         }
         std::thread::sleep(POLL);
     }
+}
+
+/// How often a server has closed a session, by close code.
+async fn closes(nodes: &Nodes) -> Vec<(u16, u64)> {
+    let mut closes = Vec::new();
+    for server in &nodes.servers {
+        for code in CloseCode::ALL.iter().map(|code| code.code()) {
+            closes.push((code, server.metric(&format!("rookery_closes_total{{code=\"{code}\"}}")).await));
+        }
+    }
+    closes.retain(|(_, count)| *count > 0);
+    closes
 }
 
 /// The reads that the database has answered for all servers.
