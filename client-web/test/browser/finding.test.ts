@@ -162,17 +162,7 @@ test("in German, and offline with the last rooms and messages", async () => {
   await person.shot("german");
   // The copy and the files of the application are written in the background.
   await page.evaluate(() => navigator.serviceWorker.ready);
-  // Opening it before it exists would make an empty one.
-  await until(() => page.evaluate(async () => (await indexedDB.databases()).some(({ name }) => name === "rookery.cache")), "the copy");
-  await until(() => page.evaluate(() => new Promise<boolean>((resolve) => {
-    const opening = indexedDB.open("rookery.cache");
-    opening.onsuccess = () => {
-      const { result } = opening;
-      if (!result.objectStoreNames.contains("copies")) { result.close(); return resolve(false); }
-      const reading = result.transaction("copies").objectStore("copies").get("last");
-      reading.onsuccess = () => { result.close(); resolve(JSON.stringify(reading.result ?? "").includes("vor dem Tunnel")); };
-    };
-  })), "the copy");
+  await person.hasCopied("vor dem Tunnel");
   await person.offline(true);
   await page.reload();
   await page.getByRole("heading", { name: "Unterwegs", level: 1 }).waitFor();

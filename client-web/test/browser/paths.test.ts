@@ -62,9 +62,10 @@ test("pages under different paths share nothing, and each opens offline", async 
   await top.getByText("(this one)").waitFor();
   await top.getByRole("button", { name: "Sign out", exact: true }).click();
   await top.getByRole("heading", { name: "Welcome back" }).waitFor();
-  for (const page of others) {
+  for (const [at, page] of others.entries()) {
     await page.reload();
     await ada.ready(page);
+    await ada.hasCopied(`under ${PATHS[at + 1]}/`, page, `${PATHS[at + 1]}/ rookery.cache`);
     await page.getByRole("textbox", { name: /^Message to/ }).waitFor();
     expect(await page.getByText("new version").count()).toBe(0);
   }

@@ -6,6 +6,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { BrowserContext, Locator, Page } from "playwright-core";
+import { until } from "../server.js";
 import { PASSWORD } from "../users.js";
 import { Chromium } from "./chromium.js";
 import type { Driver, Options, Point } from "./driver.js";
@@ -129,6 +130,24 @@ export class Person {
 
   async hears(text: string | RegExp, page = this.page): Promise<void> {
     await this.stored(text, page).first().waitFor();
+  }
+
+  /** Waits until the copy with which a page opens offline has this text. */
+  async hasCopied(text: string, page = this.page, database = "rookery.cache"): Promise<void> {
+    const has = async ([text, database]: readonly [string, string]): Promise<boolean> => {
+      // Opening it before it exists would make an empty one.
+      if (!(await indexedDB.databases()).some(({ name }) => name === database)) return false;
+      return new Promise((resolve) => {
+        const opening = indexedDB.open(database);
+        opening.onsuccess = () => {
+          const { result } = opening;
+          if (!result.objectStoreNames.contains("copies")) { result.close(); return resolve(false); }
+          const reading = result.transaction("copies").objectStore("copies").get("last");
+          reading.onsuccess = () => { result.close(); resolve(JSON.stringify(reading.result ?? "").includes(text)); };
+        };
+      });
+    };
+    await until(() => page.evaluate(has, [text, database] as const), "the copy");
   }
 
   /** Takes the network away from all tabs, or gives it back. An open WebSocket stalls in Chromium and ends in Firefox. */
