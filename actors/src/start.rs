@@ -23,6 +23,7 @@ use crate::{
         Users,
         actor::map::UserMap,
         authors::AuthorMarks,
+        last_seen::LastSeenWriter,
         presence::{PresenceActor, PresenceHandle},
         threads::ThreadChanges,
         unread::UnreadHandle,
@@ -186,6 +187,7 @@ async fn start_users(
         remote: Arc::clone(&remote),
         presence: presence.clone(),
         unread: unread.clone(),
+        last_seen: LastSeenWriter::new(Arc::clone(&environment.store)),
         leaving: Mutex::default(),
     });
     let (sign_in_checks, closed, socket_reports) = (Arc::default(), Arc::default(), Arc::default());

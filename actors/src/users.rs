@@ -5,6 +5,7 @@ pub(crate) mod authors;
 mod changes;
 pub(crate) mod closed_sessions;
 mod home;
+pub(crate) mod last_seen;
 pub(crate) mod presence;
 pub(crate) mod sign_in_checks;
 pub(crate) mod socket_reports;
@@ -21,7 +22,7 @@ use tokio::{sync::oneshot, time::Instant};
 
 pub use self::socket_reports::{NoSocketReport, SocketReporter};
 use self::{
-    actor::{map::UserMap, store_last_seen},
+    actor::map::UserMap,
     closed_sessions::ClosedSessions,
     home::AddedSession,
     presence::{PresenceHandle, PresenceMessage, WatchAccess},
@@ -87,16 +88,10 @@ impl Users {
     }
 
     /// Stores when these users were last seen, for those whose home is here. They were connected to a node that is
-    /// gone. One after another, because the database is busy with that node's rooms just then.
+    /// gone.
     pub(crate) fn dropped(&self, users: Vec<UserId>, at: Millis) {
         let is_ours = |user: &UserId| matches!(self.remote.home_location(*user), Location::Local);
-        let ours: Vec<UserId> = users.into_iter().filter(is_ours).collect();
-        let store = Arc::clone(&self.environment.store);
-        tokio::spawn(async move {
-            for user in ours {
-                store_last_seen(&*store, user, at).await;
-            }
-        });
+        users.into_iter().filter(is_ours).for_each(|user| self.map.last_seen.add(user, at));
     }
 
     /// Removes a session that has closed.

@@ -8,10 +8,9 @@ use std::{sync::Arc, time::Duration};
 
 pub(crate) use map::UserMap;
 use protocol::{
-    CloseCode, Millis, RoomId, Seq, ServerFrame, SessionId, UserId, client::PresenceStatus, server::OwnStatus,
+    CloseCode, RoomId, Seq, ServerFrame, SessionId, UserId, client::PresenceStatus, server::OwnStatus,
 };
 use ractor::{Actor, ActorProcessingErr, ActorRef};
-use store::Store;
 use tokio::{sync::oneshot, time::Instant};
 
 use self::state::{UserOutput, UserState};
@@ -279,8 +278,7 @@ impl UserActor {
             None => self.presence.cast(PresenceMessage::Shown { user, status, at }),
         }
         if status == PresenceStatus::Offline {
-            let store = Arc::clone(&self.environment.store);
-            tokio::spawn(async move { store_last_seen(&*store, user, at).await });
+            self.map.last_seen.add(user, at);
         }
     }
 
@@ -291,12 +289,5 @@ impl UserActor {
     fn await_idleness(&self, myself: &ActorRef<UserMessage>, turn: u64) {
         let idle = Duration::from_millis(self.environment.settings.user_idle_ms);
         myself.send_after(idle, move || UserMessage::Idle { turn });
-    }
-}
-
-/// Stores when a user was last seen.
-pub(crate) async fn store_last_seen(store: &dyn Store, user: UserId, at: Millis) {
-    if let Err(error) = store.put_last_seen(user, at).await {
-        tracing::warn!(user.id = %user, %error, "last seen not stored");
     }
 }

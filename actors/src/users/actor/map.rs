@@ -17,7 +17,7 @@ use crate::{
     peers::PeerId,
     remote::RemoteNodes,
     session::Session,
-    users::{presence::PresenceHandle, unread::UnreadHandle},
+    users::{last_seen::LastSeenWriter, presence::PresenceHandle, unread::UnreadHandle},
 };
 
 /// Messages that wait while a user's actor is ending. Beyond it they are dropped: a session without an answer asks
@@ -32,6 +32,7 @@ pub(crate) struct UserMap {
     pub(crate) remote: Arc<RemoteNodes>,
     pub(crate) presence: PresenceHandle,
     pub(crate) unread: UnreadHandle,
+    pub(crate) last_seen: Arc<LastSeenWriter>,
     /// Users whose last session has gone, with the end of their pause. All pauses have the same length, so the first
     /// in the queue ends first.
     pub(crate) leaving: Mutex<VecDeque<(Instant, UserId)>>,

@@ -21,8 +21,11 @@ use crate::{
 
 /// How long after such an event users are loaded again: others follow the first one.
 const SETTLED: Duration = Duration::from_secs(3);
-/// Users who are loaded again at once, each second.
+/// Users who are loaded again each second, less the loads that are under way.
 const RELOADS_AT_ONCE: usize = 200;
+/// That number is halved after a second in which a load has failed, at most so often, and doubled after any other. Otherwise the
+/// repeats would keep an overloaded database from recovering.
+const MAX_HALVINGS: u32 = 5;
 /// Users whose read marks are read again at once, each second: as many reads as [`RELOADS_AT_ONCE`].
 const MARK_READS_AT_ONCE: usize = 3 * RELOADS_AT_ONCE;
 /// How long changes are remembered of rooms that nobody here is known to be in, and longer while a load is that old.
@@ -49,12 +52,24 @@ pub(super) struct Outdated {
     marks: HashMap<UserId, Instant>,
     /// When the memory of unwatched rooms was last cleared, and the number of the last event before that.
     forgot_at: Option<(Instant, u64)>,
+    /// Whether a load has failed in this second.
+    has_failed: bool,
+    halvings: u32,
 }
 
 impl Outdated {
     /// Whether this node may have missed something of any user, and has not yet loaded them all again.
     pub(super) fn concerns_everybody(&self) -> bool {
         self.since.is_some() || !self.all.is_empty()
+    }
+
+    /// How many loads may be under way in the next second.
+    fn next_limit(&mut self) -> usize {
+        self.halvings = match std::mem::take(&mut self.has_failed) {
+            true => MAX_HALVINGS.min(self.halvings + 1),
+            false => self.halvings.saturating_sub(1),
+        };
+        RELOADS_AT_ONCE >> self.halvings
     }
 }
 
@@ -148,6 +163,7 @@ impl UnreadState {
         let Some(loaded) = loaded else {
             // It is repeated later. Closed sessions would come back at once, and cost the store more.
             self.outdated.single.insert(user);
+            self.outdated.has_failed = true;
             return;
         };
         let marked: Vec<RoomId> = load.marks.keys().copied().collect();
@@ -327,13 +343,15 @@ impl UnreadState {
     pub(crate) fn reload_outdated(&mut self, now: Instant, out: &mut Vec<Output>) {
         self.read_outdated_marks(now, out);
         self.forget_unwatched(now);
+        let under_way = self.users.values().filter(|connected| connected.load.is_some()).count();
+        let free = self.outdated.next_limit().saturating_sub(under_way);
         let Outdated { since, all, single, .. } = &mut self.outdated;
         if all.is_empty() && since.take_if(|since| now - *since >= SETTLED).is_some() {
             all.extend(self.users.keys());
         }
-        let mut batch: Vec<UserId> = single.iter().take(RELOADS_AT_ONCE).copied().collect();
+        let mut batch: Vec<UserId> = single.iter().take(free).copied().collect();
         batch.iter().for_each(|user| _ = single.remove(user));
-        batch.extend(all.split_off(all.len().saturating_sub(RELOADS_AT_ONCE - batch.len())));
+        batch.extend(all.split_off(all.len().saturating_sub(free - batch.len())));
         for user in batch {
             // A load that is under way may be too old.
             if !self.start_load(user, out) && self.users.contains_key(&user) {

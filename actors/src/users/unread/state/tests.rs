@@ -375,3 +375,27 @@ fn sessions_that_know_nothing_wait_for_the_next_try_when_the_store_fails() {
     let again = reload(&mut state, Instant::now()).load();
     assert_eq!(finish_load(&mut state, again, view()).heads().len(), 2);
 }
+
+#[test]
+fn failed_loads_are_repeated_at_the_pace_of_the_database() {
+    let (mut state, now) = (UnreadState::new(false), Instant::now());
+    let end = |state: &mut UnreadState, loads: Vec<Query>, fails: bool| {
+        for load in loads {
+            let Query::Rooms { user, number } = load else { panic!("{load:?}") };
+            answer(state, Answer::Rooms { user, number, loaded: (!fails).then(view) });
+        }
+    };
+    let tick = |state: &mut UnreadState| Effects::of(|out| state.reload_outdated(now, out)).queries;
+    for number in 1..=1_000 {
+        let load = Effects::of(|out| state.connect(session(UserId::from_u128(number), number).0, out));
+        end(&mut state, load.queries, true);
+    }
+    let mut repeated = Vec::new();
+    for second in 0..12 {
+        let loads = tick(&mut state);
+        repeated.push(loads.len());
+        end(&mut state, loads, second < 5);
+    }
+    assert_eq!(repeated, [100, 50, 25, 12, 6, 6, 12, 25, 50, 100, 200, 200]);
+    assert_eq!((tick(&mut state).len(), tick(&mut state).len()), (200, 0), "these have not ended");
+}
