@@ -1,5 +1,5 @@
-//! A client of the SDK for each person, which checks the counts that it is told. They run in several processes, because one may
-//! not be allowed so many open files. A process reads [`Order`]s, and answers each with a [`Tally`].
+//! A client of the SDK for each person, which checks the counts that it is told. They run in several processes.
+//! A process reads [`Order`]s, and answers each with a [`Tally`].
 
 use std::{
     io::{BufRead, BufReader, Write},
@@ -25,8 +25,9 @@ use tokio::{net::TcpStream, time::Instant};
 use super::layout::{ROOMS, Room, user};
 use crate::support::{Server, TestRandom};
 
-/// Clients in one process.
-const PER_PROCESS: usize = 10_000;
+/// Clients in one process, which has one thread. Real clients have processors of their own. With more, these would get too small
+/// a share of a busy machine to identify themselves and answer pings in time.
+const PER_PROCESS: usize = 2_500;
 /// Problems that a process reports.
 const PROBLEMS: usize = 5;
 /// The bits of all rooms in [`Connection::told`].
