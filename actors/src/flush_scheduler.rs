@@ -21,11 +21,12 @@ const MAX_SOCKET_PAUSE: Duration = Duration::from_millis(25);
 const BURST: usize = 128;
 /// Time over which the load is averaged. Shorter bursts, such as one message to thousands of sessions, begin no pauses.
 const LOAD_INTERVAL: Duration = Duration::from_millis(300);
-/// Pauses begin when the runtime's threads are busy for this share of the time: then tasks wait for them. They end at the
-/// lower share, because pauses themselves make the threads less busy. Both are high, because a thread also counts as busy
-/// while another program has its processor.
+/// Pauses begin when the runtime's threads are busy for this share of the time: then tasks wait for them. It is high,
+/// because a thread also counts as busy while another program has its processor.
 const BUSY: f64 = 0.9;
-const CALM: f64 = 0.65;
+/// Pauses end below this share. They halve the work themselves: with a higher one they would end under the load that began
+/// them, and each end would bring an interval of overload.
+const CALM: f64 = 0.35;
 
 /// A socket that can pause.
 pub trait PausedSocket: Send + Sync + 'static {
@@ -154,7 +155,7 @@ mod tests {
     #[test]
     fn rooms_pause_only_while_the_threads_are_busy() {
         let scheduler = FlushScheduler::new(8);
-        for (share, is_pausing) in [(0.8, false), (0.95, true), (0.7, true), (0.6, false), (0.8, false)] {
+        for (share, is_pausing) in [(0.8, false), (0.95, true), (0.45, true), (0.3, false), (0.8, false)] {
             scheduler.record_load(share);
             assert_eq!(scheduler.is_pausing(), is_pausing, "{share}");
         }
