@@ -92,6 +92,7 @@ test-long: rust web chromium cassandra s3
 		--skip mass_return
 	cargo test --workspace --locked --test api many_stories -- --ignored
 	cargo test --workspace --locked --test black_box rust_sdk -- --ignored
+	cargo test --workspace --locked --lib a_mebibyte_of_repetitions -- --ignored
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
 	$(MAKE) test-return firefox-test image-test package-test readme-test

@@ -19,6 +19,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("rookery-actors", &["rookery-protocol", "rookery-store", "rookery-telemetry"]),
     ("rookery-cluster", &["rookery-protocol", "rookery-credentials", "rookery-actors", "rookery-telemetry"]),
     ("rookery-outbound", &["rookery-credentials"]),
+    ("rookery-cards", &["rookery-protocol"]),
     ("rookery-profiler", &[]),
     (
         "rookery-push",

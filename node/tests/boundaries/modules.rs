@@ -10,6 +10,7 @@ use std::{
 /// The folders of the crates that are checked. The others still have import cycles.
 const CRATES: &[&str] = &[
     "actors",
+    "cards",
     "cluster",
     "credentials",
     "files",

@@ -1,0 +1,34 @@
+//! Turns what other programs send into messages with cards, and web pages into link previews.
+//!
+//! All functions are pure, take any input without a panic, and need time and memory in proportion to its length. The caller
+//! limits that length.
+//!
+//! In reading order:
+//!
+//! * [`slack`]: incoming webhooks and answers to commands in Slack's format;
+//! * [`github`]: the events that GitHub's repositories post;
+//! * `payload`: finds the JSON in a request; `json`: reads it as tolerantly as Slack does;
+//! * `markdown`: writes the Markdown of messages; `plain`: names and titles, which have no markup;
+//! * `post`: a [`Post`], and how it is made to fit into an entry;
+//! * [`page`]: title, description and picture of a web page.
+//!
+//! ```text
+//!   request ─ payload ─ json ─┬─ slack ──┬─ markdown ─▶ Post ─▶ body, at most 16 KiB
+//!                             └─ github ─┘
+//!   HTML ─ page ─▶ Page
+//! ```
+
+pub mod github;
+mod json;
+mod markdown;
+pub mod page;
+mod payload;
+mod plain;
+mod post;
+pub mod slack;
+
+pub use payload::PayloadError;
+pub use post::Post;
+
+#[cfg(test)]
+mod tests;

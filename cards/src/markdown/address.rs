@@ -1,0 +1,40 @@
+//! Which addresses become links.
+
+use protocol::markup;
+
+/// Longest address in bytes, as for Slack's buttons. Queries of dashboards come close to it.
+const URL_BYTES: usize = 3_000;
+
+/// The address as a link may have it: `http`, `https` or `mailto`, without a login, and with spaces encoded.
+pub(crate) fn url(text: &str) -> Option<String> {
+    let text = text.trim();
+    let scheme = text.split_once(':')?.0;
+    if !["http", "https", "mailto"].iter().any(|known| known.eq_ignore_ascii_case(scheme)) {
+        return None;
+    }
+    let url = Some(encoded(text, markup::is_invisible)).filter(|url| url.len() <= URL_BYTES)?;
+    let target = target(&url);
+    (markup::links(&format!("[a]({target})")) == [target]).then_some(url)
+}
+
+/// The address of a picture on another server.
+pub(crate) fn picture_url(text: &str) -> Option<String> {
+    url(text).filter(|url| url.starts_with(['h', 'H']))
+}
+
+/// The address as it can stand between the parentheses of a link.
+pub(super) fn target(url: &str) -> String {
+    encoded(url, |char| matches!(char, '(' | ')' | '`'))
+}
+
+fn encoded(text: &str, needs_it: impl Fn(char) -> bool) -> String {
+    let mut url = String::new();
+    for char in text.chars() {
+        if needs_it(char) {
+            url.extend(char.encode_utf8(&mut [0; 4]).bytes().map(|byte| format!("%{byte:02X}")));
+        } else {
+            url.push(char);
+        }
+    }
+    url
+}

@@ -1,0 +1,51 @@
+//! Finds the JSON in a request. The body decides, because senders often name the wrong content type, or none.
+
+use crate::json::Json;
+
+/// Why a request posts nothing. It is displayed as the word that Slack answers with.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
+pub enum PayloadError {
+    /// Neither a JSON object, nor a form with one in its field `payload`.
+    #[error("invalid_payload")]
+    InvalidPayload,
+    /// There is nothing to show.
+    #[error("no_text")]
+    NoText,
+    /// More than 100 attachments.
+    #[error("too_many_attachments")]
+    TooManyAttachments,
+}
+
+/// The object that is the body, or the field `payload` of a form.
+pub(crate) fn read(content_type: Option<&str>, body: &[u8]) -> Result<Json, PayloadError> {
+    let text = decode(body);
+    object(&text)
+        .or_else(|| object(&form_field(&text)?))
+        // `curl --data` does not encode, so an ampersand in the text ends the field too early.
+        .or_else(|| object(text.strip_prefix("payload=")?))
+        .or_else(|| object(multipart_field(content_type?, &text)?))
+        .ok_or(PayloadError::InvalidPayload)
+}
+
+/// The body as text, without a byte order mark. It is UTF-8, unless that mark says UTF-16.
+pub(crate) fn decode(body: &[u8]) -> String {
+    encoding_rs::UTF_8.decode(body).0.trim().to_owned()
+}
+
+fn object(text: &str) -> Option<Json> {
+    Json::parse(text.trim_start_matches('\u{feff}')).filter(|json| matches!(json, Json::Object(_)))
+}
+
+fn form_field(form: &str) -> Option<String> {
+    let (_, value) = form_urlencoded::parse(form.as_bytes()).find(|(name, _)| name == "payload")?;
+    Some(value.into_owned())
+}
+
+/// What `curl --form` and PHP's arrays of fields send.
+fn multipart_field<'a>(content_type: &str, form: &'a str) -> Option<&'a str> {
+    let boundary = content_type.split_once("boundary=")?.1.split(';').next()?.trim().trim_matches('"');
+    let delimiter = format!("--{boundary}");
+    let mut parts = form.split(&delimiter).filter_map(|part| part.split_once("\r\n\r\n"));
+    let is_payload = |head: &str| head.contains(" name=\"payload\"") || head.contains(" name=payload");
+    parts.find(|(head, _)| is_payload(head)).map(|(_, value)| value)
+}

@@ -1,0 +1,124 @@
+//! Slack's format for incoming webhooks and for answers to slash commands.
+//!
+//! `text` becomes the message, or the lead above its cards. `attachments` and `blocks` become cards. What has no meaning here, such
+//! as `channel`, buttons without an address and unknown blocks, is left out without an error.
+
+mod attachments;
+mod blocks;
+mod emoji;
+mod mrkdwn;
+mod rich_text;
+mod stack;
+
+use protocol::{cards::Sender, limits::DISPLAY_NAME_CHARS, markup};
+
+use self::{
+    mrkdwn::{Converter, Syntax},
+    stack::Stack,
+};
+use crate::{
+    json::Json,
+    markdown,
+    payload::{self, PayloadError},
+    plain,
+    post::Post,
+};
+
+/// Most attachments of a message, as in Slack.
+const ATTACHMENTS: usize = 100;
+
+/// Reads the request to an incoming webhook: JSON, or a form with JSON in its field `payload`.
+///
+/// # Errors
+/// When it is neither, has nothing to show, or has more than 100 attachments.
+pub fn parse(content_type: Option<&str>, body: &[u8]) -> Result<Post, PayloadError> {
+    post_of(&payload::read(content_type, body)?)
+}
+
+/// What a program answers to a command.
+#[derive(Debug, Clone, PartialEq)]
+pub struct CommandAnswer {
+    /// The message.
+    pub post: Post,
+    /// Whether it is for the room. Otherwise it is only for the person who used the command.
+    pub in_channel: bool,
+}
+
+/// Reads the answer to a slash command, or a request to its `response_url`. Plain text is a private answer. `None` if it only
+/// acknowledges the command: an empty body, `ok`, or JSON with nothing to show.
+///
+/// # Errors
+/// When an object that is declared as JSON is malformed, or has more than 100 attachments.
+pub fn parse_command_answer(
+    content_type: Option<&str>,
+    body: &[u8],
+) -> Result<Option<CommandAnswer>, PayloadError> {
+    let message = payload::read(content_type, body).or_else(|_| plain_answer(content_type, body))?;
+    match post_of(&message) {
+        Ok(post) => {
+            Ok(Some(CommandAnswer { post, in_channel: message.text("response_type") == "in_channel" }))
+        }
+        Err(PayloadError::NoText) => Ok(None),
+        Err(error) => Err(error),
+    }
+}
+
+/// Escapes a text for a receiver that expects Slack's format.
+pub fn escape(text: &str) -> String {
+    text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
+}
+
+/// The message that an answer stands for if it is no object.
+fn plain_answer(content_type: Option<&str>, body: &[u8]) -> Result<Json, PayloadError> {
+    let mut text = payload::decode(body);
+    if content_type.is_some_and(|name| name.to_ascii_lowercase().contains("json")) {
+        match Json::parse(&text) {
+            Some(value) => text = value.as_text().to_owned(),
+            None if text.starts_with('{') => return Err(PayloadError::InvalidPayload),
+            None => {}
+        }
+    }
+    let text = if text.eq_ignore_ascii_case("ok") { Json::Null } else { Json::Scalar(text) };
+    Ok(Json::Object(vec![("text".to_owned(), text)]))
+}
+
+fn post_of(message: &Json) -> Result<Post, PayloadError> {
+    if message.list("attachments").len() > ATTACHMENTS {
+        return Err(PayloadError::TooManyAttachments);
+    }
+    let mut converter = Converter::default();
+    let mut stack = Stack::default();
+    blocks::add(message.list("blocks"), &mut stack, &mut converter);
+    let mut cards = stack.into_cards();
+    // Beside blocks, the text repeats them for notifications.
+    let text = if cards.is_empty() { message.text("text") } else { "" };
+    let syntax = if message.flag("mrkdwn") == Some(false) { Syntax::Links } else { Syntax::Mrkdwn };
+    let lead = converter.convert(text, syntax);
+    for attachment in message.list("attachments") {
+        cards.extend(attachments::cards_of(attachment, &mut converter));
+    }
+    if lead.is_none() && cards.is_empty() {
+        return Err(PayloadError::NoText);
+    }
+    let mut post = Post::new(lead, cards);
+    post.mentions_room = converter.mentions_room
+        || (message.flag("link_names") == Some(true) && names_everybody(&post.message.text));
+    post.message.sender = sender_of(message);
+    post.message.previews = message.flag("unfurl_links").filter(|unfurls| !unfurls);
+    Ok(post)
+}
+
+/// With `link_names`, `@here` needs no angle brackets.
+fn names_everybody(text: &str) -> bool {
+    let everybody = |name: &str| mrkdwn::EVERYBODY.contains(&name).then_some(());
+    text.contains('@') && markup::names(text).iter().any(|name| markup::person_in(name, everybody).is_some())
+}
+
+fn sender_of(message: &Json) -> Option<Sender> {
+    let sender = Sender {
+        name: plain::line(message.text("username"), DISPLAY_NAME_CHARS),
+        emoji: emoji::icon(message.text("icon_emoji")),
+        picture: markdown::picture_url(message.text("icon_url")),
+    };
+    (sender != Sender::default()).then_some(sender)
+}

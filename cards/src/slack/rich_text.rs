@@ -1,0 +1,93 @@
+//! The block `rich_text`, whose formatting is structure instead of signs.
+
+use super::{
+    emoji,
+    mrkdwn::{Converter, EVERYBODY},
+};
+use crate::{
+    json::Json,
+    markdown::{self, Kind, Run, Style},
+};
+
+/// Deepest indentation of a list. Our Markdown nests no further.
+const INDENT: usize = 3;
+
+/// The block as Markdown; `None` if it is blank.
+pub(super) fn convert(block: &Json, converter: &mut Converter) -> Option<String> {
+    let mut all = Vec::new();
+    for element in block.list("elements") {
+        match element.text("type") {
+            "rich_text_section" => all.extend(lines(element, converter)),
+            "rich_text_quote" => all.extend(lines(element, converter).iter().map(|line| format!("> {line}"))),
+            "rich_text_list" => add_list(element, converter, &mut all),
+            "rich_text_preformatted" => {
+                let runs = element.list("elements").iter().map(|element| run(element, converter));
+                let code = runs.map(|run| match run.kind {
+                    Kind::Link(url) if run.text.is_empty() => url,
+                    _ => run.text,
+                });
+                all.push(markdown::code_block(&code.collect::<String>()));
+            }
+            _ => {}
+        }
+    }
+    markdown::visible(&all.join("\n"))
+}
+
+fn add_list(list: &Json, converter: &mut Converter, all: &mut Vec<String>) {
+    let indent = "   ".repeat(list.text("indent").parse().unwrap_or(0).min(INDENT));
+    let offset = usize::from(list.text("offset").parse::<u16>().unwrap_or(0));
+    let is_ordered = list.text("style") == "ordered";
+    for (number, item) in (offset + 1..).zip(list.list("elements")) {
+        let mut marker = if is_ordered { format!("{number}. ") } else { "- ".to_owned() };
+        for line in lines(item, converter) {
+            all.push(format!("{indent}{marker}{line}"));
+            marker = " ".repeat(marker.len());
+        }
+    }
+}
+
+fn lines(section: &Json, converter: &mut Converter) -> Vec<String> {
+    let (mut lines, mut line) = (Vec::new(), Vec::new());
+    for run in section.list("elements").iter().map(|element| run(element, converter)) {
+        if matches!(run.kind, Kind::Link(_)) {
+            line.push(Run { text: run.text.replace('\n', " "), ..run });
+            continue;
+        }
+        for (index, text) in run.text.split('\n').enumerate() {
+            if index > 0 {
+                lines.push(markdown::line(std::mem::take(&mut line)));
+            }
+            line.push(Run { text: text.to_owned(), style: run.style, kind: run.kind.clone() });
+        }
+    }
+    lines.extend(Some(markdown::line(line)).filter(|line| !line.is_empty()));
+    lines
+}
+
+fn run(element: &Json, converter: &mut Converter) -> Run {
+    let text = |key| markdown::without_controls(element.text(key));
+    let has = |style| element.get("style").flag(style) == Some(true);
+    let mut run = match element.text("type") {
+        "link" => match markdown::url(element.text("url")) {
+            None if element.text("text").is_empty() => Run::text(text("url")),
+            url => Run::link(text("text"), url),
+        },
+        "emoji" => emoji::named(element.text("name"))
+            .map_or_else(|| Run::text(format!(":{}:", text("name"))), Run::text),
+        "broadcast" if EVERYBODY.contains(&element.text("range")) => {
+            converter.broadcast(element.text("range"))
+        }
+        "user" => Run::text(text("user_id")),
+        "usergroup" => Run::text("@group"),
+        "channel" => Run::text(format!("#{}", text("channel_id"))),
+        "date" => Run::text(text("fallback")),
+        "color" => Run::text(text("value")),
+        _ => Run::text(text("text")),
+    };
+    if has("code") && run.kind == Kind::Text {
+        run.kind = Kind::Code;
+    }
+    let styles = [("bold", Style::BOLD), ("italic", Style::ITALIC), ("strike", Style::STRUCK)];
+    styles.into_iter().filter(|(name, _)| has(name)).fold(run, |run, (_, style)| run.with(style))
+}

@@ -1,0 +1,121 @@
+//! GitHub's events.
+
+use protocol::markup;
+use serde_json::{Value, json};
+
+use super::{FORM, JSON, shown};
+use crate::{PayloadError, Post, github};
+
+fn deliver(event: &str, mut payload: Value) -> Option<Post> {
+    payload["sender"] = json!({ "login": "fern" });
+    payload["repository"] = json!({ "full_name": "bakery/oven", "html_url": "https://git.example/oven" });
+    github::parse(event, JSON, payload.to_string().as_bytes()).unwrap()
+}
+
+fn words(event: &str, payload: Value) -> Option<String> {
+    deliver(event, payload).map(|post| markup::plain(&post.message.text))
+}
+
+#[test]
+fn a_push_says_what_happened_to_which_branch_or_tag() {
+    let commit =
+        json!({ "id": "1a2b3c4d5e", "message": "Heat *slower*\n\nWhy", "url": "https://git.example/c" });
+    for (payload, expected) in [
+        (json!({ "ref": "refs/tags/v1", "created": true }), "fern pushed tag v1 of bakery/oven"),
+        (json!({ "ref": "refs/tags/v1", "deleted": true }), "fern deleted tag v1 of bakery/oven"),
+        (json!({ "ref": "refs/heads/a/b", "deleted": true }), "fern deleted branch a/b of bakery/oven"),
+        (json!({ "ref": "refs/heads/a", "created": true }), "fern created branch a of bakery/oven"),
+        (json!({ "ref": "refs/heads/a", "forced": true }), "fern force-pushed to a of bakery/oven"),
+        (
+            json!({ "ref": "refs/heads/a", "commits": [commit, commit] }),
+            "fern pushed 2 commits to a of bakery/oven 1a2b3c4 Heat *slower* 1a2b3c4 Heat *slower*",
+        ),
+    ] {
+        assert_eq!(words("push", payload).as_deref(), Some(expected));
+    }
+    let many = words("push", json!({ "ref": "refs/heads/a", "commits": vec![commit; 25] })).unwrap();
+    assert!(many.starts_with("fern pushed 25 commits") && many.ends_with("… and 15 more"), "{many}");
+}
+
+#[test]
+fn each_event_is_a_sentence() {
+    let item = json!({ "number": 7, "title": "Rye", "body": "Text", "merged": true });
+    let linked = json!({ "number": 7, "title": "Rye", "pull_request": {} });
+    let comment = json!({ "body": "Good" });
+    let run = json!({ "name": "CI", "conclusion": "failure", "head_branch": "main", "display_title": "Rye" });
+    for (event, payload, expected) in [
+        ("ping", json!({}), "bakery/oven is connected to this room"),
+        (
+            "issues",
+            json!({ "action": "opened", "issue": item }),
+            "fern opened issue #7 of bakery/oven: Rye Text",
+        ),
+        (
+            "pull_request",
+            json!({ "action": "closed", "pull_request": item }),
+            "fern merged pull request #7 of bakery/oven: Rye",
+        ),
+        (
+            "pull_request_review",
+            json!({ "action": "submitted", "pull_request": item, "review": { "state": "approved", "body": null } }),
+            "fern approved pull request #7 of bakery/oven: Rye",
+        ),
+        (
+            "pull_request_review_comment",
+            json!({ "action": "created", "pull_request": item, "comment": comment }),
+            "fern commented on pull request #7 of bakery/oven: Rye Good",
+        ),
+        (
+            "issue_comment",
+            json!({ "action": "created", "issue": linked, "comment": comment }),
+            "fern commented on pull request #7 of bakery/oven: Rye Good",
+        ),
+        (
+            "release",
+            json!({ "action": "published", "release": { "name": null, "tag_name": "v1" } }),
+            "fern published release v1 of bakery/oven",
+        ),
+        (
+            "workflow_run",
+            json!({ "action": "completed", "workflow_run": run }),
+            "Workflow CI failed on main of bakery/oven: Rye",
+        ),
+    ] {
+        assert_eq!(words(event, payload).as_deref(), Some(expected));
+    }
+}
+
+#[test]
+fn noise_and_repetitions_post_nothing() {
+    for (event, payload) in [
+        ("star", json!({ "action": "created" })),
+        ("create", json!({ "ref": "v1", "ref_type": "tag" })),
+        ("delete", json!({ "ref": "a", "ref_type": "branch" })),
+        ("issues", json!({ "action": "labeled" })),
+        ("issue_comment", json!({ "action": "edited" })),
+        ("pull_request", json!({ "action": "synchronize" })),
+        ("pull_request_review", json!({ "action": "submitted", "review": { "state": "commented" } })),
+        ("release", json!({ "action": "released", "release": { "tag_name": "v1" } })),
+        ("workflow_run", json!({ "action": "in_progress", "workflow_run": { "name": "CI" } })),
+    ] {
+        assert_eq!(deliver(event, payload), None, "{event}");
+    }
+}
+
+#[test]
+fn a_stranger_can_neither_mention_the_room_nor_redirect_the_link() {
+    let issue = json!({
+        "number": 7, "title": "a](https://b.example) <!here>", "html_url": "https://git.example/7",
+        "body": "<!-- template -->\r\n**@room** <!channel>",
+    });
+    let post = deliver("issues", json!({ "action": "opened", "issue": issue })).unwrap();
+    assert!(!post.mentions_room);
+    assert_eq!(markup::links(&post.message.text), ["https://git.example/7"]);
+    assert_eq!(shown(post.message.cards[0].text.as_ref().unwrap()), "{bold @room} <!channel>");
+}
+
+#[test]
+fn a_delivery_may_be_a_form() {
+    assert!(github::parse("ping", FORM, b"payload=%7B%7D").unwrap().is_some());
+    assert_eq!(github::parse("ping", FORM, b"zen=1"), Err(PayloadError::InvalidPayload));
+}

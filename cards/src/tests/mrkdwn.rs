@@ -1,0 +1,117 @@
+//! A text means here what it means in Slack.
+
+use protocol::markup;
+use serde_json::json;
+
+use super::{post, shown};
+
+fn check(cases: &[(&str, &str)]) {
+    for (mrkdwn, expected) in cases {
+        let markdown = post(&json!({ "text": mrkdwn })).message.text;
+        assert_eq!(shown(&markdown), *expected, "{mrkdwn:?} became {markdown:?}");
+    }
+}
+
+#[test]
+fn formatting_is_converted() {
+    check(&[
+        ("*hot* _slow_ ~cold~ `a *b*`", "{bold hot} {italic slow} {struck cold} {code a *b*}"),
+        ("*very _hot_ oven*", "{bold very {italic hot} oven}"),
+        ("_*both*_", "{bold {italic both}}"),
+        ("*Status:* `down` (*2*)", "{bold Status:} {code down} ({bold 2})"),
+        ("*`oven` is off*", "{bold {code oven} is off}"),
+        ("**two signs**", "{bold two signs}"),
+        ("*not\nacross lines*", "*not\nacross lines*"),
+        ("log: ```a &lt; b\n  *c*``` end", "log:{block a < b\n  *c*}end"),
+        ("```\nls\n-l\n```", "{block ls\n-l}"),
+        ("```see <https://a.example>```", "{block see https://a.example}"),
+        ("&gt; said\n>too\nanswer", "{quote said\ntoo}answer"),
+        (">>> all\n\nof it", "{quote all\n\nof it}"),
+        ("• one\n• *two*\n3. three", "{item one}{item {bold two}}{item3. three}"),
+    ]);
+}
+
+#[test]
+fn signs_that_mean_nothing_in_slack_stay_text() {
+    for text in [
+        "# not a heading",
+        "  ## nor this",
+        "---",
+        "***",
+        "* * * * *",
+        "* 5 * * *",
+        "*/5 * * * *",
+        "2*3*4 and 2 ** 8",
+        "rm *.log,*.tmp",
+        "snake_case_name and __private__",
+        "x**y**z",
+        "[text](https://a.example)",
+        "list[0](https://a.example)",
+        r"C:\Users\fern \\server\share",
+        ">5 and <3",
+        "<slower> Vec<u8> a<b|c>d",
+        "12:30:45 fe80::a:b:1 :no_such_emoji:",
+        "&quot; &nbsp; &",
+    ] {
+        let markdown = post(&json!({ "text": text })).message.text;
+        assert_eq!(markup::plain(&markdown), text.trim(), "{markdown:?}");
+    }
+}
+
+#[test]
+fn a_text_without_formatting_keeps_all_signs() {
+    let text = "*a* **b** _c_ ~~d~~ `e`\n> f\n```\ng\n```";
+    let markdown = post(&json!({ "text": text, "mrkdwn": false })).message.text;
+    assert_eq!(shown(&markdown).replace('\u{200b}', ""), text);
+}
+
+#[test]
+fn links_are_converted() {
+    check(&[
+        ("<https://a.example>", "{https://a.example}"),
+        ("<https://a.example/x.>y", "{https://a.example/x.}y"),
+        ("<https://a.example/?a=1&amp;b=2|a &amp; b>", "{https://a.example/?a=1&b=2 a & b}"),
+        ("<https://a.example/a b_(c|d>", "{https://a.example/a%20b_%28c d}"),
+        ("<https://a.example | spaced>", "{https://a.example spaced}"),
+        ("<https://a.example|two\nlines|more>", "{https://a.example two lines|more}"),
+        ("<https://a.example|a] b>", "{https://a.example a) b}"),
+        ("<https://a.example|[1] __b__>", "{https://a.example [1] __b__}"),
+        ("*<https://a.example|outside>*", "{bold {https://a.example outside}}"),
+        ("<https://a.example|*inside*>", "{bold {https://a.example inside}}"),
+        ("<mailto:fern@a.example|Fern>", "{mailto:fern@a.example Fern}"),
+        ("https://a.example/_x_/:key:/", "{https://a.example/_x_/:key:/}"),
+        ("<https://a.example|bank.example>", "bank.example ({https://a.example})"),
+        ("<javascript:alert(1)|click> <slack://open|app> <|none>", "click app none"),
+    ]);
+}
+
+#[test]
+fn mentions_dates_and_emoji_become_text() {
+    check(&[
+        ("<@U01> <@U01|fern> <#C01|kitchen> <#C01>", "U01 @fern #kitchen #C01"),
+        ("<!subteam^S01|@bakers> <!subteam^S01>", "@bakers @group"),
+        ("<!date^1774684800^{date_short} {time}|28 March>", "28 March"),
+        (":fire::fire: :+1::skin-tone-3: :warning:Hot", "🔥🔥 👍🏼 ⚠️Hot"),
+        (":large_green_circle: :robot_face: :flag-de: :simple_smile:", "🟢 🤖 🇩🇪 🙂"),
+        ("`:fire:` &amp;lt;", "{code :fire:} &lt;"),
+    ]);
+}
+
+#[test]
+fn only_a_real_mention_mentions_the_room() {
+    for (payload, mentions) in [
+        (json!({ "text": "<!here>" }), true),
+        (json!({ "text": "<!channel|@channel>" }), true),
+        (json!({ "text": "<!everyone>" }), true),
+        (json!({ "text": "@here, look", "link_names": 1 }), true),
+        (json!({ "text": "@here, look" }), false),
+        (json!({ "text": "@hereford", "link_names": true }), false),
+        (json!({ "text": "&lt;!here&gt; `<!here>` ```<!here>```" }), false),
+        (
+            json!({ "blocks": [{ "type": "section", "text": { "type": "plain_text", "text": "<!here>" } }] }),
+            false,
+        ),
+    ] {
+        assert_eq!(post(&payload).mentions_room, mentions, "{payload}");
+    }
+}

@@ -1,0 +1,99 @@
+//! How a payload may arrive.
+
+use serde_json::json;
+
+use super::{FORM, JSON};
+use crate::{PayloadError, slack};
+
+fn text(content_type: Option<&str>, body: &[u8]) -> String {
+    slack::parse(content_type, body).unwrap().message.text
+}
+
+#[test]
+fn the_content_type_may_be_wrong_or_missing() {
+    for content_type in [None, JSON, FORM, Some("text/plain")] {
+        assert_eq!(text(content_type, br#"{"text":"a+b %41 & c"}"#), "a+b %41 & c");
+        assert_eq!(text(content_type, b"x=1&payload=%7B%22text%22%3A%22a+b%22%7D"), "a b");
+    }
+}
+
+#[test]
+fn a_form_may_be_unencoded_or_multipart() {
+    assert_eq!(text(FORM, br#"payload={"text": "salt & 100% rye"}"#), "salt & 100% rye");
+    let form = "--b7\r\nContent-Disposition: form-data; name=\"x\"\r\n\r\n1\r\n\
+                --b7\r\nContent-Disposition: form-data; name=\"payload\"\r\n\r\n{\"text\":\"rye\"}\r\n--b7--\r\n";
+    assert_eq!(text(Some("multipart/form-data; boundary=b7"), form.as_bytes()), "rye");
+}
+
+#[test]
+fn json_may_be_as_scripts_write_it() {
+    let cases: [(&[u8], &str); 11] = [
+        (b"\xef\xbb\xbf {\"text\":\"a\"}\n", "a"),
+        (b"{\"text\":\"a\r\nb\tc\"}", "a\nb\tc"),
+        (b"{\"text\":\"caf\xe9\"}", "caf\u{fffd}"),
+        (br#"{"text":"\ud83d\udd25 \ud83d\u0041 \udd25"}"#, "🔥 \u{fffd}A \u{fffd}"),
+        (br#"{"text":"D:\data\users it\'s"}"#, r"D:\data\users it's"),
+        (br#"{"text":"a\u0000\u001bb"}"#, "ab"),
+        (br#"{'text':'say "a"'}"#, "say \"a\""),
+        (br#"{"text":"a","attachments":[],}"#, "a"),
+        (br#"{"text":1.10}"#, "1.10"),
+        (br#"{"text":true,"blocks":null,"attachments":""}"#, "true"),
+        (br#"{"text":"a","text":"b"}"#, "b"),
+    ];
+    for (body, expected) in cases {
+        assert_eq!(text(JSON, body), expected);
+    }
+}
+
+#[test]
+fn what_cannot_be_posted_is_refused() {
+    let attachments = |count| json!({ "attachments": vec![json!({ "text": "a" }); count] }).to_string();
+    assert_eq!(slack::parse(JSON, attachments(100).as_bytes()).unwrap().message.cards.len(), 100);
+    let error = slack::parse(JSON, attachments(101).as_bytes()).unwrap_err();
+    assert_eq!(error.to_string(), "too_many_attachments");
+    for body in
+        ["", "hello", "[]", "null", "{\"text\":a}", "{\"text\":\"a\"}}", "{,}", "payload=", "payload=1"]
+    {
+        assert_eq!(slack::parse(JSON, body.as_bytes()), Err(PayloadError::InvalidPayload), "{body}");
+    }
+    for body in [
+        json!({}),
+        json!({ "text": " \n\u{200b}" }),
+        json!({ "text": { "a": 1 } }),
+        json!({ "attachments": [{ "color": "good", "ts": 1 }, null] }),
+        json!({ "blocks": [{ "type": "divider" }] }),
+    ] {
+        assert_eq!(slack::parse(JSON, body.to_string().as_bytes()), Err(PayloadError::NoText), "{body}");
+    }
+}
+
+#[test]
+fn an_answer_to_a_command_is_private_unless_it_says_otherwise() {
+    let answer = |content_type, body: &str| {
+        let answer = slack::parse_command_answer(content_type, body.as_bytes());
+        answer.map(|answer| answer.map(|answer| (answer.post.message.text, answer.in_channel)))
+    };
+    for (content_type, body, text, in_channel) in [
+        (Some("text/html"), "*Done*", "**Done**", false),
+        (None, "{unbalanced", "{unbalanced", false),
+        (None, "42", "42", false),
+        (JSON, r#""quoted""#, "quoted", false),
+        (JSON, r#"{"text":"a","response_type":"ephemeral"}"#, "a", false),
+        (None, r#"{"text":"a","response_type":"in_channel"}"#, "a", true),
+        (FORM, r#"payload={"text":"a","response_type":"in_channel"}"#, "a", true),
+    ] {
+        assert_eq!(answer(content_type, body), Ok(Some((text.to_owned(), in_channel))), "{body}");
+    }
+    for body in ["", "\n", "ok", "OK\n", "null", "{}", r#"{"ok":true}"#, r#"{"response_type":"in_channel"}"#]
+    {
+        assert_eq!(answer(JSON, body), Ok(None), "{body}");
+    }
+    assert_eq!(answer(JSON, r#"{"text":"a""#), Err(PayloadError::InvalidPayload));
+}
+
+#[test]
+fn an_escaped_text_comes_back_as_it_was() {
+    let original = "<!here> &lt; a > b";
+    assert_eq!(slack::escape(original), "&lt;!here&gt; &amp;lt; a &gt; b");
+    assert_eq!(text(JSON, json!({ "text": slack::escape(original) }).to_string().as_bytes()), original);
+}
