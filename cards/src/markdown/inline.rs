@@ -224,7 +224,7 @@ impl Writer {
     /// Writes a word and the space behind it.
     fn as_code(&mut self, spaced: &str) {
         let word = spaced.trim_end();
-        let has_signs = word.contains(PAIRED) && !word.starts_with("http");
+        let has_signs = (word.contains(PAIRED) || word.contains('\\')) && !word.starts_with("http");
         if has_signs || word.contains("](") || (self.line.is_empty() && word.starts_with(LEADING)) {
             self.line.push_str(&code(word));
             self.line.push_str(&spaced[word.len()..]);

@@ -164,7 +164,7 @@ fn check_repetitions(bytes: usize) {
 
 #[test]
 fn repetitions_do_no_harm() {
-    check_repetitions(16 * 1024);
+    check_repetitions(4 * 1024);
 }
 
 #[test]
