@@ -264,7 +264,7 @@ pub trait Accounts: Send + Sync {
     /// `now`.
     async fn take_ticket(&self, hash: [u8; 32], now: Millis) -> Result<Option<Ticket>, StoreError>;
 
-    /// Deletes tickets and links in mails that have expired at `now`, and reports after their
+    /// Deletes tickets, links in mails and documents that have expired at `now`, and reports after their
     /// [`report_lifetime`](crate::people::report_lifetime). Returns `true` if there may be more: call it again. ScyllaDB and
     /// Cassandra do this themselves, by their own clocks, except for reports from ephemeral rooms.
     async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError>;

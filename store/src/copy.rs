@@ -13,6 +13,7 @@ use protocol::{RoomId, Seq};
 use crate::{
     Store, StoreError,
     files::FileUse,
+    integrations::OF_ROOMS,
     log::{
         Append, BUCKET_ROWS, BucketHeader, CasOutcome, MAX_APPEND_BYTES, MAX_APPEND_ROWS, Row, newest_bucket,
     },
@@ -55,7 +56,7 @@ pub trait Progress: Send {
     async fn room(&mut self, room: RoomId, entries: u64);
 }
 
-/// Copies everything except connection tickets, which expire after a minute, and links in mails, which expire after a day.
+/// Copies everything except what expires: connection tickets, links in mails, runs of commands and previews of links.
 ///
 /// # Errors
 /// * [`StoreError::Invalid`]: the target holds different data under the same id or name;
@@ -238,6 +239,7 @@ impl RoomCopy<'_> {
             to.set_retention_policy(room, Some(policy)).await?;
         }
         accounts::copy_reports(from, to, room).await?;
+        accounts::copy_documents(from, to, &OF_ROOMS, room.as_u128()).await?;
         let pinned = pins::position(from, room).await?;
         if pinned > 0 {
             pins::set_position(to, room, pinned).await?;

@@ -20,6 +20,7 @@
 //! * [`threads`]: replies beside a room;
 //! * [`files`]: files and pictures;
 //! * [`notifications`]: what users want to be notified of, and where;
+//! * [`bots`], [`integrations`]: bots, webhooks, commands and previews, which are stored as [`documents`];
 //! * `search`: how people find rooms and each other, with [`fold()`], which makes texts comparable;
 //! * [`copy`]: copies everything from one store to another;
 //! * [`folder`]: the data folder and its lock; [`metrics`]: response times and errors;
@@ -34,8 +35,10 @@
 pub mod accounts;
 pub mod audit;
 mod backoff;
+pub mod bots;
 pub mod copy;
 pub mod deleted;
+pub mod documents;
 pub mod emails;
 mod enum_names;
 pub mod erasure;
@@ -45,6 +48,7 @@ mod fold;
 pub mod folder;
 pub mod group_names;
 pub mod groups;
+pub mod integrations;
 mod listing;
 pub mod log;
 pub mod log_index;
@@ -73,6 +77,7 @@ pub mod unread;
 
 pub use accounts::Accounts;
 pub use audit::Audit;
+pub use documents::Documents;
 pub use emails::Emails;
 pub use error::StoreError;
 pub use files::Files;
@@ -95,6 +100,7 @@ pub trait Store:
     + Emails
     + People
     + Preferences
+    + Documents
     + Threads
     + Files
     + Marks
@@ -111,6 +117,7 @@ impl<T> Store for T where
         + Emails
         + People
         + Preferences
+        + Documents
         + Threads
         + Files
         + Marks

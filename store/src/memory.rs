@@ -2,6 +2,7 @@
 //! contract suite.
 
 mod accounts;
+mod documents;
 mod emails;
 mod files;
 mod log;
@@ -25,6 +26,7 @@ use crate::{
     Audit, Listing, Marks, StoreError,
     accounts::{SignIn, SigningKey, Ticket, UserRecord},
     audit::AuditRecord,
+    documents::{DocumentKey, Lifetime},
     emails::{Digest, MailLink},
     files::{FileRecord, FileUse},
     listing,
@@ -87,6 +89,7 @@ struct State {
     room_notifications: BTreeMap<(UserId, RoomId), RoomNotifications>,
     push_subscriptions: BTreeMap<(UserId, DeviceId, [u8; 16]), PushSubscription>,
     preferences: HashMap<UserId, PreferenceValues>,
+    documents: BTreeMap<DocumentKey, (String, Option<Lifetime>)>,
     server_keys: HashMap<String, Vec<u8>>,
     audit: Vec<AuditRecord>,
     accesses: usize,

@@ -30,6 +30,7 @@ mod data_centres;
 mod decode;
 mod derived;
 mod dialect;
+mod documents;
 mod emails;
 mod errors;
 mod files;

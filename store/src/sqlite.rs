@@ -23,6 +23,7 @@ pub mod backup;
 mod buffered_log;
 mod checkpointer;
 mod codec;
+mod documents;
 mod emails;
 mod files;
 mod log;

@@ -10,10 +10,11 @@ use std::{
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId};
 use store::{
-    Accounts, Audit, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People, Preferences,
-    RoomLog, StoreError, Threads,
+    Accounts, Audit, Documents, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People,
+    Preferences, RoomLog, StoreError, Threads,
     accounts::{NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
     audit::AuditRecord,
+    documents::{DocumentKey, Lifetime},
     emails::{Digest, EmailConfirmation, MailLink},
     files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
     log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
@@ -377,6 +378,13 @@ pass_on! { People:
 pass_on! { Preferences:
     fn preferences(user: UserId) -> PreferenceValues;
     fn change_preferences(user: UserId, changes: &PreferenceChanges) -> Option<PreferenceValues>;
+}
+
+pass_on! { Documents:
+    fn document(key: DocumentKey) -> Option<String>;
+    fn documents(kind: &'static str, parent: u128, from: u128) -> Vec<(u128, String)>;
+    fn replace_document(key: DocumentKey, old: Option<&str>, new: &str, lifetime: Option<Lifetime>) -> bool;
+    fn delete_document(key: DocumentKey) -> bool;
 }
 
 pass_on! { Threads:

@@ -6,7 +6,9 @@ use super::{CopyReport, PAGE_ITEMS, differs, files};
 use crate::{
     Store, StoreError,
     accounts::{NewUser, SERVER_INVITES, UserRecord},
+    documents::{DocumentKey, MAX_DOCUMENTS},
     emails::{EmailConfirmation, confirmed_email},
+    integrations::{OF_ACCOUNTS, OF_SERVER},
     members::{DerivedUpdates, Mention},
     notifications::{SERVER_KEYS, UserNotifications},
     paging::Pager,
@@ -45,6 +47,7 @@ pub(super) async fn copy(
             }
             copy_notifications(from, to, user.user).await?;
             copy_preferences(from, to, user.user).await?;
+            copy_documents(from, to, &OF_ACCOUNTS, user.user.as_u128()).await?;
         }
         let ids: Vec<UserId> = items.iter().map(|user| user.user).collect();
         for (user, status) in ids.iter().zip(from.status_texts(&ids).await?) {
@@ -59,6 +62,7 @@ pub(super) async fn copy(
         }
     }
     copy_reports(from, to, SERVER_REPORTS).await?;
+    copy_documents(from, to, &OF_SERVER, 0).await?;
     copied.acts = copy_acts(from, to).await?;
     Ok(())
 }
@@ -74,6 +78,32 @@ pub(super) async fn copy_reports(
         let items = pager.advance(from.reports(recipient, pager.cursor(), PAGE_ITEMS).await?);
         for report in items {
             to.put_report(recipient, &report).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Copies the documents of these kinds that belong to `parent`.
+pub(super) async fn copy_documents(
+    from: &dyn Store,
+    to: &dyn Store,
+    kinds: &[&'static str],
+    parent: u128,
+) -> Result<(), StoreError> {
+    for &kind in kinds {
+        let mut next = Some(0);
+        while let Some(first) = next {
+            let page = from.documents(kind, parent, first).await?;
+            next = page.get(MAX_DOCUMENTS - 1).and_then(|(last, _)| last.checked_add(1));
+            for (id, json) in page {
+                let key = DocumentKey { kind, parent, id };
+                // An earlier attempt may have copied it.
+                if !to.replace_document(key, None, &json, None).await?
+                    && to.document(key).await? != Some(json)
+                {
+                    return Err(differs(format!("{kind} {id:032x}")));
+                }
+            }
         }
     }
     Ok(())

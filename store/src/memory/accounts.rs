@@ -224,6 +224,7 @@ impl Accounts for MemoryStore {
         let mut state = self.state();
         state.tickets.retain(|_, ticket| ticket.expires_at > now);
         state.mail_links.retain(|_, link| link.expires_at > now);
+        state.documents.retain(|_, (_, lifetime)| lifetime.is_none_or(|lifetime| lifetime.until > now));
         let super::State { reports, rooms, .. } = &mut *state;
         reports.retain(|_, report| {
             let durability = rooms.get(&report.room).map_or(Durability::Durable, |room| room.durability);

@@ -27,8 +27,8 @@ const STEPS: &[&str] = &[include_str!("schema/1.cql")];
 pub const VERSION: u32 = STEPS.len() as u32;
 
 /// Number of additions: tables, columns and rows that released servers ignore. 1: the home data centre; 2: the display names
-/// of accounts, by which people are found; 3 to 10: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
-const ADDITIONS: u32 = 10;
+/// of accounts, by which people are found; 3 to 11: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
+const ADDITIONS: u32 = 11;
 const ADDED_TABLES: &str = include_str!("schema/additions.cql");
 /// Table, column and type.
 const ADDED_COLUMNS: &[(&str, &str, &str)] = &[

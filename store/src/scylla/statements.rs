@@ -359,6 +359,13 @@ statements! {
     put_preference: Conditional = "INSERT INTO {ks}.preference (user, name, value) VALUES (?, ?, ?)";
     drop_preference: Conditional = "DELETE FROM {ks}.preference WHERE user = ? AND name = ?";
 
+    // Documents.
+    document: Read = "SELECT content FROM {ks}.document WHERE kind = ? AND parent = ? AND id = ?";
+    documents: Read = "SELECT id, content FROM {ks}.document WHERE kind = ? AND parent = ? AND id >= ? LIMIT 5000";
+    replace_document: Conditional =
+        "UPDATE {ks}.document USING TTL ? SET content = ? WHERE kind = ? AND parent = ? AND id = ? IF content = ?";
+    delete_document: Conditional = "DELETE FROM {ks}.document WHERE kind = ? AND parent = ? AND id = ? IF EXISTS";
+
     // Notifications.
     user_notification: Read =
         "SELECT quiet_from, quiet_until, utc_offset, shows_text FROM {ks}.user_notification WHERE user = ?";

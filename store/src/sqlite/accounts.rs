@@ -252,9 +252,9 @@ impl Accounts for SqliteStore {
             )?;
             reports.execute([Durability::Durable, Durability::Ephemeral].map(|of| int(oldest_report(of, now))))?;
             let mut has_more = false;
-            for table in ["ticket", "mail_link"] {
+            for (table, key) in [("ticket", "hash"), ("mail_link", "hash"), ("document", "rowid")] {
                 let sql = format!(
-                    "DELETE FROM {table} WHERE hash IN (SELECT hash FROM {table} WHERE expires_at <= ?1 LIMIT ?2)"
+                    "DELETE FROM {table} WHERE {key} IN (SELECT {key} FROM {table} WHERE expires_at <= ?1 LIMIT ?2)"
                 );
                 let deleted = db.prepare_cached(&sql)?.execute([int(now), codec::rows(DELETE_ROWS)])?;
                 has_more |= deleted == DELETE_ROWS;

@@ -9,6 +9,7 @@ use rookery_store::{
     accounts::{SERVER_INVITES, SignIn, SigningKey, TokenFamily, UserRecord},
     audit::AuditRecord,
     copy::{CopyReport, Progress, copy},
+    documents::DocumentKey,
     emails::{Digest, DigestChoice},
     files::{FileRecord, FileState},
     log::BUCKET_ROWS,
@@ -29,6 +30,12 @@ use crate::{
     },
 };
 
+/// One of an account, of a room and of the server.
+const DOCUMENTS: [DocumentKey; 3] = [
+    DocumentKey { kind: "position", parent: BOB.as_u128(), id: 1 },
+    DocumentKey { kind: "command", parent: ROOM.as_u128(), id: 2 },
+    DocumentKey { kind: "listed_hook", parent: 0, id: 3 },
+];
 const PICTURE: FileId = FileId::from_u128(77);
 const QUIET: RoomId = RoomId::from_u128(0xb1);
 
@@ -81,6 +88,9 @@ async fn furnish(store: &Arc<dyn Store>) {
     store.replace_stranger_counts(ALICE, None, "{}").await.unwrap();
     store.set_status_text(BOB, Some(&away())).await.unwrap();
     store.change_preferences(BOB, &[("order".to_owned(), Some("[2,1]".to_owned()))].into()).await.unwrap();
+    for key in DOCUMENTS {
+        store.replace_document(key, None, key.kind, None).await.unwrap();
+    }
     store.create_file(&picture(), 90).await.unwrap();
     store.share_content([7; 32], PICTURE, PICTURE).await.unwrap();
     store.create_file(&file(FileId::from_u128(78), ALICE), 90).await.unwrap();
@@ -181,6 +191,9 @@ async fn assert_furnished(store: &Arc<dyn Store>) {
     assert_eq!(store.stranger_counts(ALICE).await.unwrap().as_deref(), Some("{}"));
     assert_eq!(store.status_texts(&[BOB]).await.unwrap(), [Some(away())]);
     assert_eq!(store.preferences(BOB).await.unwrap(), [("order".to_owned(), "[2,1]".to_owned())].into());
+    for key in DOCUMENTS {
+        assert_eq!(store.document(key).await.unwrap().as_deref(), Some(key.kind));
+    }
     for recipient in [SERVER_REPORTS, ROOM] {
         assert_eq!(store.reports(recipient, None, 10).await.unwrap().items, [report()]);
     }

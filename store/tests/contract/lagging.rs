@@ -5,10 +5,11 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId};
 use rookery_store::{
-    Accounts, Audit, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People, Preferences,
-    RoomLog, Store, StoreError, Threads,
+    Accounts, Audit, Documents, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People,
+    Preferences, RoomLog, Store, StoreError, Threads,
     accounts::{NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
     audit::AuditRecord,
+    documents::{DocumentKey, Lifetime},
     emails::{Digest, EmailConfirmation, MailLink},
     files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
     log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
@@ -142,6 +143,13 @@ pass_on! { People:
 pass_on! { Preferences:
     fn preferences(user: UserId) -> PreferenceValues;
     fn change_preferences(user: UserId, changes: &PreferenceChanges) -> Option<PreferenceValues>;
+}
+
+pass_on! { Documents:
+    fn document(key: DocumentKey) -> Option<String>;
+    fn documents(kind: &'static str, parent: u128, from: u128) -> Vec<(u128, String)>;
+    fn replace_document(key: DocumentKey, old: Option<&str>, new: &str, lifetime: Option<Lifetime>) -> bool;
+    fn delete_document(key: DocumentKey) -> bool;
 }
 
 pass_on! { Threads:

@@ -3,7 +3,7 @@
 //! * [`stores`]: creates the stores;
 //! * [`check`]: checks a log's invariants from its rows;
 //! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`strangers`], [`threads`], [`files`], [`copying`],
-//!   [`counts`], [`derived`], [`marks`], [`notifications`], [`preferences`]: the tests;
+//!   [`counts`], [`derived`], [`documents`], [`marks`], [`notifications`], [`preferences`]: the tests;
 //! * [`rivals`]: two owners on a log with [`faults`].
 //!
 //! To add a database, write a function like [`stores::memory`] and add it at the end of this file.
@@ -16,6 +16,7 @@ mod copying;
 mod counts;
 mod current;
 mod derived;
+mod documents;
 mod emails;
 mod erasure;
 mod faults;
@@ -186,6 +187,10 @@ macro_rules! suite {
                 a_group_whose_history_was_opened_is_read_as_closed,
                 two_servers_count_requests_together_until_the_user_is_erased,
                 notifications_from_strangers_slow_down_after_a_burst,
+            }
+            documents {
+                records_are_listed_by_parent_and_deleted,
+                no_concurrent_change_of_a_record_is_lost,
             }
             preferences {
                 preferences_change_by_name_and_go_with_the_account,

@@ -210,3 +210,12 @@ CREATE TABLE IF NOT EXISTS bucket_index (
     last_message bigint,
     PRIMARY KEY (room, bucket)
 ) WITH {overwritten} AND gc_grace_seconds = 864000;
+
+-- Bots, webhooks, commands and previews of links. `content` is JSON. Only conditional writes; some have a time to live.
+CREATE TABLE IF NOT EXISTS document (
+    kind text,
+    parent blob,
+    id blob,
+    content text,
+    PRIMARY KEY ((kind, parent), id)
+) WITH {overwritten} AND gc_grace_seconds = 864000;

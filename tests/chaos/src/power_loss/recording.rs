@@ -390,7 +390,7 @@ impl Users {
 /// Turns a database into one of schema 4, that of release `a36f68c`.
 fn make_older(file: &Path) -> Result<()> {
     Ok(Connection::open(file)?.execute_batch(
-        "DROP TABLE stranger_counts; DROP TABLE preference; DROP TABLE edit; DROP TABLE bucket_index;
+        "DROP TABLE stranger_counts; DROP TABLE preference; DROP TABLE edit; DROP TABLE bucket_index; DROP TABLE document;
          UPDATE schema_version SET version = 4",
     )?)
 }

@@ -1,0 +1,146 @@
+//! Bots: accounts of programs, their tokens, and how far they have handled a room. The id of an account says that it is a bot, so
+//! that nothing has to be read to show it as one.
+
+use protocol::{DeviceId, Millis, RoomId, Seq, UserId, WriterId};
+use serde::{Deserialize, Serialize};
+
+use crate::documents::Record;
+
+/// The first 48 bits of a bot's id.
+const MARK: u128 = 0xb07a_cc00_17ed;
+const RANDOM_BITS: u32 = 80;
+
+/// The id of a new bot.
+pub const fn bot_id(random: u128) -> UserId {
+    UserId::from_u128(MARK << RANDOM_BITS | random & ((1 << RANDOM_BITS) - 1))
+}
+
+/// Whether an account is a bot.
+pub const fn is_bot(user: UserId) -> bool {
+    user.as_u128() >> RANDOM_BITS == MARK
+}
+
+/// Who manages a bot. Its profile is an ordinary account, with a password that nobody knows.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Bot {
+    /// The account.
+    pub id: UserId,
+    /// Who has made it.
+    pub owner: UserId,
+    /// For the bot of a webhook or command: the room whose administrators manage it. It has no tokens, and its account is
+    /// disabled, so that nobody outside finds it.
+    pub room: Option<RoomId>,
+}
+
+impl Record for Bot {
+    const KIND: &'static str = "bot";
+
+    fn key(&self) -> (u128, u128) {
+        (self.id.as_u128(), 0)
+    }
+}
+
+/// A bot in the list of its owner.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct OwnedBot {
+    /// The owner.
+    pub owner: UserId,
+    /// The bot.
+    pub bot: UserId,
+}
+
+impl Record for OwnedBot {
+    const KIND: &'static str = "owned_bot";
+
+    fn key(&self) -> (u128, u128) {
+        (self.owner.as_u128(), self.bot.as_u128())
+    }
+}
+
+/// Something that a token allows.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Scope {
+    /// Reading rooms.
+    Read,
+    /// Sending entries.
+    Write,
+    /// Joining and leaving rooms.
+    Join,
+    /// Uploading and downloading files.
+    Files,
+}
+
+/// A token of a bot. It is valid as long as the [`SignIn`](crate::accounts::SignIn) with its id, which has no refresh token.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BotToken {
+    /// The bot.
+    pub bot: UserId,
+    /// The id of its sign-in.
+    pub id: DeviceId,
+    /// The bot's owner. The token is refused while that account is disabled.
+    pub owner: UserId,
+    /// What its owner calls it.
+    pub name: String,
+    /// The hash of its text.
+    pub hash: [u8; 32],
+    /// What it allows.
+    pub scopes: Vec<Scope>,
+    /// The only room in which it does.
+    pub room: Option<RoomId>,
+    /// When it was made.
+    pub created_at: Millis,
+    /// When it ends.
+    pub expires_at: Option<Millis>,
+}
+
+impl Record for BotToken {
+    const KIND: &'static str = "bot_token";
+
+    fn key(&self) -> (u128, u128) {
+        (self.bot.as_u128(), self.id.as_u128())
+    }
+}
+
+/// How far an account has handled a room. The read mark can't say that, because sending moves it.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Position {
+    /// The account.
+    pub user: UserId,
+    /// The room.
+    pub room: RoomId,
+    /// The last entry that it has handled.
+    pub after: Seq,
+    /// Random. The writers of its answers are derived from it, so that nobody else can use them first.
+    pub seed: WriterId,
+}
+
+impl Position {
+    /// The writer whose first entry is the answer to `seq`.
+    pub fn writer_of_answer(&self, seq: Seq) -> WriterId {
+        let mut hasher = blake3::Hasher::new_derive_key("rookery 2026-12 writer of an answer");
+        let mut id = [0; 16];
+        hasher.update(&self.seed.to_bytes()).update(&seq.to_be_bytes()).finalize_xof().fill(&mut id);
+        WriterId::from_bytes(id)
+    }
+}
+
+impl Record for Position {
+    const KIND: &'static str = "position";
+
+    fn key(&self) -> (u128, u128) {
+        (self.user.as_u128(), self.room.as_u128())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn an_id_says_whether_it_is_a_bot() {
+        assert_eq!(bot_id(u128::MAX).to_string(), "b07acc0017edffffffffffffffffffff");
+        assert!(is_bot(bot_id(0)) && is_bot(bot_id(u128::MAX)));
+        assert!(!is_bot(UserId::from_u128(bot_id(0).as_u128() - 1)) && !is_bot(UserId::from_u128(u128::MAX)));
+    }
+}

@@ -1,0 +1,47 @@
+//! Documents in memory.
+
+use async_trait::async_trait;
+
+use super::MemoryStore;
+use crate::{
+    Documents, StoreError,
+    documents::{DocumentKey, Lifetime, MAX_DOCUMENTS},
+};
+
+#[async_trait]
+impl Documents for MemoryStore {
+    async fn document(&self, key: DocumentKey) -> Result<Option<String>, StoreError> {
+        Ok(self.state().documents.get(&key).map(|(json, _)| json.clone()))
+    }
+
+    async fn documents(
+        &self,
+        kind: &'static str,
+        parent: u128,
+        from: u128,
+    ) -> Result<Vec<(u128, String)>, StoreError> {
+        let key = |id| DocumentKey { kind, parent, id };
+        let state = self.state();
+        let found = state.documents.range(key(from)..=key(u128::MAX)).take(MAX_DOCUMENTS);
+        Ok(found.map(|(key, (json, _))| (key.id, json.clone())).collect())
+    }
+
+    async fn replace_document(
+        &self,
+        key: DocumentKey,
+        old: Option<&str>,
+        new: &str,
+        lifetime: Option<Lifetime>,
+    ) -> Result<bool, StoreError> {
+        let mut state = self.state();
+        let is_unchanged = state.documents.get(&key).map(|(json, _)| json.as_str()) == old;
+        if is_unchanged {
+            state.documents.insert(key, (new.to_owned(), lifetime));
+        }
+        Ok(is_unchanged)
+    }
+
+    async fn delete_document(&self, key: DocumentKey) -> Result<bool, StoreError> {
+        Ok(self.state().documents.remove(&key).is_some())
+    }
+}

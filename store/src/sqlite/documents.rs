@@ -1,0 +1,56 @@
+//! Documents in SQLite.
+
+use async_trait::async_trait;
+
+use super::{
+    SqliteStore,
+    codec::{RowExt, int, rows},
+};
+use crate::{
+    Documents, StoreError,
+    documents::{DocumentKey, Lifetime, MAX_DOCUMENTS},
+};
+
+const fn columns(key: DocumentKey) -> (&'static str, [u8; 16], [u8; 16]) {
+    (key.kind, key.parent.to_be_bytes(), key.id.to_be_bytes())
+}
+
+#[async_trait]
+impl Documents for SqliteStore {
+    async fn document(&self, key: DocumentKey) -> Result<Option<String>, StoreError> {
+        let sql = "SELECT content FROM document WHERE kind = ?1 AND parent = ?2 AND id = ?3";
+        self.first(sql, columns(key), |row| row.value(0)).await
+    }
+
+    async fn documents(
+        &self,
+        kind: &'static str,
+        parent: u128,
+        from: u128,
+    ) -> Result<Vec<(u128, String)>, StoreError> {
+        let sql = "SELECT id, content FROM document WHERE kind = ?1 AND parent = ?2 AND id >= ?3 ORDER BY id LIMIT ?4";
+        let values = (kind, parent.to_be_bytes(), from.to_be_bytes(), rows(MAX_DOCUMENTS));
+        self.all(sql, values, |row| Ok((row.bits(0)?, row.value(1)?))).await
+    }
+
+    async fn replace_document(
+        &self,
+        key: DocumentKey,
+        old: Option<&str>,
+        new: &str,
+        lifetime: Option<Lifetime>,
+    ) -> Result<bool, StoreError> {
+        let (kind, parent, id) = columns(key);
+        let (new, expires_at) = (new.to_owned(), lifetime.map(|lifetime| int(lifetime.until)));
+        let Some(old) = old else {
+            let sql = "INSERT OR IGNORE INTO document (kind, parent, id, content, expires_at) VALUES (?1, ?2, ?3, ?4, ?5)";
+            return self.modify(sql, (kind, parent, id, new, expires_at)).await;
+        };
+        let sql = "UPDATE document SET content = ?4, expires_at = ?5 WHERE kind = ?1 AND parent = ?2 AND id = ?3 AND content = ?6";
+        self.modify(sql, (kind, parent, id, new, expires_at, old.to_owned())).await
+    }
+
+    async fn delete_document(&self, key: DocumentKey) -> Result<bool, StoreError> {
+        self.modify("DELETE FROM document WHERE kind = ?1 AND parent = ?2 AND id = ?3", columns(key)).await
+    }
+}

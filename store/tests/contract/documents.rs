@@ -1,0 +1,52 @@
+//! Documents, as records.
+
+use std::sync::Arc;
+
+use futures_util::future::join_all;
+use protocol::{RoomId, UserId, WriterId};
+use rookery_store::{
+    Store,
+    bots::{OwnedBot, Position},
+    documents::{Lifetime, Record, Records},
+    integrations::{PreviewPicture, RecordId},
+};
+
+use crate::support::{ALICE, BOB};
+
+fn position(user: UserId, room: u128, after: u64) -> Position {
+    Position { user, room: RoomId::from_u128(room), after, seed: WriterId::from_u128(7) }
+}
+
+pub(crate) async fn records_are_listed_by_parent_and_deleted(store: Arc<dyn Store>) {
+    let positions = Records::<Position>::new(&*store);
+    let (last, first) = (position(ALICE, u128::MAX, 1), position(ALICE, 1, 2));
+    for record in [&last, &first, &position(BOB, 1, 3)] {
+        assert!(positions.create(record).await.unwrap());
+    }
+    assert!(!positions.create(&position(ALICE, 1, 9)).await.unwrap());
+    assert_eq!(positions.list(ALICE.as_u128()).await.unwrap(), [first.clone(), last.clone()]);
+    assert_eq!(Records::<OwnedBot>::new(&*store).list(ALICE.as_u128()).await.unwrap(), []);
+    assert!(positions.delete(first.key()).await.unwrap());
+    assert!(!positions.delete(first.key()).await.unwrap());
+    assert_eq!(positions.get(first.key()).await.unwrap(), None);
+    assert_eq!(positions.change(first.key(), |old| old).await.unwrap(), None);
+
+    let pictures = Records::<PreviewPicture>::new(&*store);
+    let lifetime = Lifetime { from: 1_000, until: 3_600_000 };
+    let picture = PreviewPicture { id: RecordId::from_u128(1), webp: "A".repeat(140_000), lifetime };
+    assert!(pictures.create(&picture).await.unwrap());
+    store.delete_expired(lifetime.until - 1).await.unwrap();
+    assert_eq!(pictures.get(picture.key()).await.unwrap(), Some(picture));
+    store.delete_expired(lifetime.until).await.unwrap();
+    assert_eq!(positions.list(ALICE.as_u128()).await.unwrap(), [last], "only what has a lifetime expires");
+}
+
+pub(crate) async fn no_concurrent_change_of_a_record_is_lost(store: Arc<dyn Store>) {
+    let (positions, key) = (Records::<Position>::new(&*store), position(ALICE, 1, 0).key());
+    let count = |old: Option<Position>| Some(position(ALICE, 1, old.map_or(0, |old| old.after) + 1));
+    let changes = join_all([(); 4].map(|()| positions.change(key, count))).await;
+    // Under contention, a CQL database may not know the outcome.
+    let succeeded = changes.iter().filter(|change| change.is_ok()).count() as u64;
+    let counted = positions.get(key).await.unwrap().unwrap().after;
+    assert!(succeeded > 0 && counted >= succeeded, "{counted} after {changes:?}");
+}
