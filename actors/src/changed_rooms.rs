@@ -1,7 +1,7 @@
 //! Which rooms have changed, for whoever derives something from their logs in the background.
 
 use std::{
-    collections::BTreeSet,
+    collections::{BTreeSet, HashMap},
     sync::{
         Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
@@ -9,7 +9,7 @@ use std::{
 };
 
 use protocol::RoomId;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
 
 /// Rooms that are remembered one by one. When more have changed before somebody asks, all count as changed.
 const MAX_ROOMS: usize = 100_000;
@@ -32,6 +32,9 @@ pub struct ChangedRooms {
     is_active: AtomicBool,
     waiting: Mutex<RoomChanges>,
     changed: Notify,
+    /// Whether [`Self::watch`] was ever called.
+    is_watched: AtomicBool,
+    watched: Mutex<HashMap<RoomId, watch::Sender<()>>>,
 }
 
 impl ChangedRooms {
@@ -40,8 +43,21 @@ impl ChangedRooms {
         self.is_wanted.store(true, Ordering::Relaxed);
     }
 
+    /// Signals the changes of one room, apart from [`Self::next`].
+    pub fn watch(&self, room: RoomId) -> watch::Receiver<()> {
+        self.is_watched.store(true, Ordering::SeqCst);
+        let mut watched = self.watched();
+        watched.retain(|_, sender| !sender.is_closed());
+        watched.entry(room).or_default().subscribe()
+    }
+
     /// A room has changed.
     pub fn add(&self, room: RoomId) {
+        if self.is_watched.load(Ordering::SeqCst)
+            && let Some(sender) = self.watched().get(&room)
+        {
+            sender.send_replace(());
+        }
         if !self.is_wanted.load(Ordering::Relaxed) {
             return;
         }
@@ -80,6 +96,10 @@ impl ChangedRooms {
             }
             self.changed.notified().await;
         }
+    }
+
+    fn watched(&self) -> MutexGuard<'_, HashMap<RoomId, watch::Sender<()>>> {
+        self.watched.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn waiting(&self) -> MutexGuard<'_, RoomChanges> {

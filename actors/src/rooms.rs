@@ -24,7 +24,10 @@ use store::{
     members::RoomRecord,
     reader::{self, ReadAs, ReadError},
 };
-use tokio::{sync::mpsc, time::Instant};
+use tokio::{
+    sync::{mpsc, watch},
+    time::Instant,
+};
 
 pub use crate::groups::{GROUP_MEMBERS, group_room, is_group};
 pub use crate::messages::{
@@ -384,6 +387,11 @@ impl Rooms {
     pub fn changed_rooms(&self) -> Arc<ChangedRooms> {
         self.context.changed_rooms.start();
         Arc::clone(&self.context.changed_rooms)
+    }
+
+    /// Signals new entries of a room while this node owns it.
+    pub fn watch(&self, room: RoomId) -> watch::Receiver<()> {
+        self.context.changed_rooms.watch(room)
     }
 
     /// This node may own other rooms now, whose changes it has not seen.

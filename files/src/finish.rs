@@ -26,8 +26,8 @@ use crate::{
     backend::Backend,
     contents,
     kind::{self, Kind},
-    metadata::{self, PictureKind},
-    picture::{self, Processed},
+    metadata::{self, Cleaned, PictureKind},
+    picture::{self, PictureError, Processed},
     scanner::Scan,
     uploads::{self, Source},
     workers::Workers,
@@ -86,6 +86,17 @@ impl Finisher {
 
     /// Stores a picture as an avatar.
     pub(crate) async fn avatar(&self, content: ContentKey, bytes: Bytes) -> Result<(), FileError> {
+        let [large, small] = self.convert(bytes, picture::avatar).await?;
+        self.0.backend.put(&contents::name(content, Variant::Small), small.into()).await?;
+        self.0.backend.put(&contents::name(content, Variant::Original), large.into()).await
+    }
+
+    /// Checks a picture, and runs `make` with it on a thread for pictures.
+    pub(crate) async fn convert<T: Send + 'static>(
+        &self,
+        bytes: Bytes,
+        make: impl FnOnce(PictureKind, &Cleaned, u64) -> Result<T, PictureError> + Send + 'static,
+    ) -> Result<T, FileError> {
         let Kind::Picture(kind) = kind::detect(&bytes) else {
             return Err(FileError::NotAPicture("use JPEG, PNG, GIF or WebP".to_owned()));
         };
@@ -94,12 +105,10 @@ impl Finisher {
         let max_pixels = self.0.options.max_pixels;
         let make = move || {
             let cleaned = metadata::clean(kind, &bytes).map_err(|error| error.to_string())?;
-            picture::avatar(kind, &cleaned, max_pixels).map_err(|error| error.to_string())
+            make(kind, &cleaned, max_pixels).map_err(|error| error.to_string())
         };
         let made = self.0.workers.run(turn, make).await.unwrap_or_else(|| Err("it is broken".to_owned()));
-        let [large, small] = made.map_err(FileError::NotAPicture)?;
-        self.0.backend.put(&contents::name(content, Variant::Small), small.into()).await?;
-        self.0.backend.put(&contents::name(content, Variant::Original), large.into()).await
+        made.map_err(FileError::NotAPicture)
     }
 }
 

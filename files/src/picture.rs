@@ -90,6 +90,17 @@ pub(crate) fn avatar(
     Ok([square(AVATAR_LARGE)?, square(AVATAR_SMALL)?])
 }
 
+/// A picture as WebP, with at most `side` pixels on its longer side.
+pub(crate) fn thumbnail(
+    kind: PictureKind,
+    cleaned: &Cleaned,
+    max_pixels: u64,
+    side: u32,
+) -> Result<(Vec<u8>, Dimensions), PictureError> {
+    let pixels = decode(kind, &cleaned.bytes, max_pixels)?.fit(side)?;
+    Ok((pixels.encode(cleaned.orientation)?, upright(pixels.width, pixels.height, cleaned.orientation)))
+}
+
 /// Decoded pixels of 3 or 4 bytes, in the colours of screens.
 struct Pixels {
     width: u32,

@@ -10,9 +10,10 @@ use crate::{
     ContentKey, FileError, FinishedFile, ProcessingOptions, StorageOptions, StoredContent, UploadId, Variant,
     backend::Backend,
     contents,
+    file_info::Dimensions,
     finish::Finisher,
     folder::Folder,
-    kind, metadata,
+    kind, metadata, picture,
     s3::Bucket,
     uploads::{self, Receiver, parts},
 };
@@ -197,6 +198,17 @@ impl FileStorage {
     /// [`FileError::NotAPicture`], [`FileError::Infected`], or a temporary error.
     pub async fn avatar(&self, content: ContentKey, bytes: Bytes) -> Result<(), FileError> {
         self.0.finisher.avatar(content, bytes).await
+    }
+
+    /// A picture as WebP without its metadata, with at most `side` pixels on its longer side. Nothing is stored.
+    ///
+    /// # Errors
+    /// As [`Self::avatar`].
+    pub async fn thumbnail(&self, bytes: Bytes, side: u32) -> Result<(Vec<u8>, Dimensions), FileError> {
+        self.0
+            .finisher
+            .convert(bytes, move |kind, cleaned, most| picture::thumbnail(kind, cleaned, most, side))
+            .await
     }
 
     /// Stops receiving, and returns when what has arrived is stored and no file is being finished any more.

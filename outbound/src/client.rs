@@ -4,13 +4,17 @@ use std::{error::Error, fmt, hash::Hash, pin::Pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
 use credentials::CredentialError;
-use http::{Request, Response, Uri, uri::Scheme};
-use http_body_util::{BodyExt, Full, LengthLimitError, Limited};
+use http::{
+    HeaderMap, Request, Response, Uri,
+    uri::{Authority, Scheme},
+};
+use http_body_util::{BodyExt, Full};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder, MaybeHttpsStream};
 use hyper_util::{
     client::legacy::Client,
     rt::{TokioExecutor, TokioIo, TokioTimer},
 };
+use rustls::ClientConfig;
 use tokio::{net::TcpStream, time::timeout};
 use tower::util::MapFuture;
 
@@ -23,8 +27,6 @@ use crate::{
 
 /// Largest body of a response. The services that are called answer with a few words.
 const MAX_RESPONSE_BYTES: usize = 64 * 1024;
-/// Largest head of a response, in bytes.
-const MAX_HEAD_BYTES: usize = 16 * 1024;
 /// Time limit of a new connection with its TLS handshake. If another connection becomes free meanwhile, the request uses that one, and
 /// its own deadline no longer ends this one.
 const HANDSHAKE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -54,14 +56,6 @@ pub enum RequestError {
     Failed(String),
 }
 
-/// Checks that a URL can be called. Whether its addresses may be reached is checked at each connection.
-fn check_url(url: &Uri) -> Result<(), RequestError> {
-    let is_bare =
-        |authority: &http::uri::Authority| !authority.host().is_empty() && !authority.as_str().contains('@');
-    let is_usable = url.scheme() == Some(&Scheme::HTTPS) && url.authority().is_some_and(is_bare);
-    if is_usable { Ok(()) } else { Err(RequestError::Url) }
-}
-
 type Connecting = Pin<
     Box<
         dyn Future<Output = Result<MaybeHttpsStream<TokioIo<TcpStream>>, Box<dyn Error + Send + Sync>>>
@@ -78,6 +72,8 @@ fn with_deadline(connecting: Connecting) -> Connecting {
 #[derive(Clone)]
 pub struct GuardedClient {
     http: Client<Connector, Full<Bytes>>,
+    tls: Arc<ClientConfig>,
+    connector: GuardedConnector,
     limits: Arc<RequestLimits>,
     max_wait: Duration,
     timeout: Duration,
@@ -95,23 +91,48 @@ impl GuardedClient {
     /// # Errors
     /// When that file can't be used.
     pub fn new(settings: &OutboundSettings) -> Result<Self, CredentialError> {
-        let tls = credentials::client_config(settings.ca_file.as_deref())?;
+        Ok(Self::trusting(Arc::new(credentials::client_config(settings.ca_file.as_deref())?), settings))
+    }
+
+    /// Another client, with connections and limits of its own. It trusts the same authorities, which are not read again.
+    pub fn with_settings(&self, settings: &OutboundSettings) -> Self {
+        Self::trusting(Arc::clone(&self.tls), settings)
+    }
+
+    fn trusting(tls: Arc<ClientConfig>, settings: &OutboundSettings) -> Self {
         let allowed = Arc::clone(&settings.allowed);
         let allowed: AddressFilter = Arc::new(move |address| is_public(address) || allowed(address));
         let limit = ConnectionLimit::new(settings.connections_per_minute);
-        let connector = HttpsConnectorBuilder::new()
-            .with_tls_config(tls)
-            .https_only()
+        let connector =
+            GuardedConnector { allowed, plain_http: settings.plain_http.clone(), limit: Arc::new(limit) };
+        let secured = HttpsConnectorBuilder::new()
+            .with_tls_config((*tls).clone())
+            .https_or_http()
             .enable_http1()
-            .wrap_connector(GuardedConnector { allowed, limit: Arc::new(limit) });
+            .wrap_connector(connector.clone());
         let http = Client::builder(TokioExecutor::new())
             .pool_timer(TokioTimer::new())
             .pool_idle_timeout(IDLE_TIMEOUT)
             .pool_max_idle_per_host(settings.at_once)
-            .http1_max_buf_size(MAX_HEAD_BYTES)
-            .build(Connector::new(connector, with_deadline));
+            .http1_max_buf_size(settings.head_bytes)
+            .build(Connector::new(secured, with_deadline));
         let limits = Arc::new(RequestLimits::new(settings));
-        Ok(Self { http, limits, max_wait: settings.max_wait, timeout: settings.timeout })
+        Self { http, tls, connector, limits, max_wait: settings.max_wait, timeout: settings.timeout }
+    }
+
+    /// Checks what can be known of a URL without asking anybody. The addresses of a name are checked at each connection.
+    ///
+    /// # Errors
+    /// [`RequestError::Url`] and [`RequestError::Forbidden`].
+    pub fn check(&self, url: &Uri) -> Result<(), RequestError> {
+        let is_plain = url.scheme() == Some(&Scheme::HTTP) && self.connector.plain_http.is_some();
+        let has_scheme = is_plain || url.scheme() == Some(&Scheme::HTTPS);
+        let authority = url.authority().filter(|authority| has_scheme && !authority.as_str().contains('@'));
+        let host = authority.map(Authority::host).filter(|host| !host.is_empty()).ok_or(RequestError::Url)?;
+        match host.trim_matches(['[', ']']).parse() {
+            Ok(address) if !self.connector.allows(url, address) => Err(RequestError::Forbidden),
+            Ok(_) | Err(_) => Ok(()),
+        }
     }
 
     /// Sends a request to an address that this user has supplied, and reads the whole response, whatever its status is. A redirect is
@@ -125,23 +146,43 @@ impl GuardedClient {
         user: impl Hash,
         request: Request<Bytes>,
     ) -> Result<Response<Bytes>, RequestError> {
-        check_url(request.uri())?;
+        let response = self.send_for_start(user, request, |_| MAX_RESPONSE_BYTES + 1).await?;
+        if response.body().len() > MAX_RESPONSE_BYTES { Err(RequestError::TooLarge) } else { Ok(response) }
+    }
+
+    /// As [`Self::send`], but reads only so many bytes of the body as `most_bytes` says when it has seen the headers.
+    ///
+    /// # Errors
+    /// As [`Self::send`], but never [`RequestError::TooLarge`].
+    pub async fn send_for_start(
+        &self,
+        user: impl Hash,
+        request: Request<Bytes>,
+        most_bytes: fn(&HeaderMap) -> usize,
+    ) -> Result<Response<Bytes>, RequestError> {
+        self.check(request.uri())?;
         let destination = request.uri().authority().map(|authority| authority.as_str().to_ascii_lowercase());
         let destination = destination.unwrap_or_default();
         let admission = timeout(self.max_wait, self.limits.admit(user, &destination)).await;
         let _permit = admission.map_err(|_| RequestError::Busy)?;
-        timeout(self.timeout, self.exchange(request)).await.unwrap_or(Err(RequestError::Timeout))
+        timeout(self.timeout, self.exchange(request, most_bytes)).await.unwrap_or(Err(RequestError::Timeout))
     }
 
-    async fn exchange(&self, request: Request<Bytes>) -> Result<Response<Bytes>, RequestError> {
+    async fn exchange(
+        &self,
+        request: Request<Bytes>,
+        most_bytes: fn(&HeaderMap) -> usize,
+    ) -> Result<Response<Bytes>, RequestError> {
         let response = self.http.request(request.map(Full::new)).await.map_err(|error| failed(&error))?;
-        let (head, body) = response.into_parts();
-        let body = Limited::new(body, MAX_RESPONSE_BYTES).collect().await;
-        let body = body.map_err(|error| match error.is::<LengthLimitError>() {
-            true => RequestError::TooLarge,
-            false => failed(&*error),
-        })?;
-        Ok(Response::from_parts(head, body.to_bytes()))
+        let (head, mut body) = response.into_parts();
+        let (mut bytes, most) = (Vec::new(), most_bytes(&head.headers));
+        while bytes.len() < most
+            && let Some(frame) = body.frame().await
+        {
+            let data = frame.map_err(|error| failed(&error))?.into_data().unwrap_or_default();
+            bytes.extend_from_slice(&data[..data.len().min(most - bytes.len())]);
+        }
+        Ok(Response::from_parts(head, bytes.into()))
     }
 }
 

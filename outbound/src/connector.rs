@@ -3,14 +3,14 @@
 
 use std::{
     io,
-    net::SocketAddr,
+    net::{IpAddr, SocketAddr},
     pin::Pin,
     sync::Arc,
     task::{Context, Poll},
     time::Duration,
 };
 
-use http::Uri;
+use http::{Uri, uri::Scheme};
 use hyper_util::rt::TokioIo;
 use tokio::{
     net::{TcpStream, lookup_host},
@@ -42,6 +42,7 @@ pub(crate) enum ConnectError {
 #[derive(Clone)]
 pub(crate) struct GuardedConnector {
     pub(crate) allowed: AddressFilter,
+    pub(crate) plain_http: Option<AddressFilter>,
     pub(crate) limit: Arc<ConnectionLimit>,
 }
 
@@ -61,13 +62,23 @@ impl Service<Uri> for GuardedConnector {
 }
 
 impl GuardedConnector {
+    /// Whether this URL may be called at this address.
+    pub(crate) fn allows(&self, url: &Uri, address: IpAddr) -> bool {
+        let is_plain_allowed = || self.plain_http.as_ref().is_some_and(|allowed| allowed(address));
+        (self.allowed)(address) && (url.scheme() == Some(&Scheme::HTTPS) || is_plain_allowed())
+    }
+
     async fn connect(&self, destination: &Uri) -> Result<TcpStream, ConnectError> {
         let host = destination.host().unwrap_or_default().trim_matches(['[', ']']);
-        let port = destination.port_u16().unwrap_or(443);
+        let port = destination.port_u16().unwrap_or(if destination.scheme() == Some(&Scheme::HTTP) {
+            80
+        } else {
+            443
+        });
         // Also for an address instead of a name: it may be written in ways that only the resolver understands.
         let addresses = lookup_host((host, port)).await?;
         let addresses: Vec<SocketAddr> =
-            addresses.filter(|address| (self.allowed)(address.ip())).take(MAX_ADDRESSES).collect();
+            addresses.filter(|address| self.allows(destination, address.ip())).take(MAX_ADDRESSES).collect();
         let mut last = ConnectError::Forbidden;
         for address in addresses {
             if !self.limit.admits(address.ip()) {

@@ -1,4 +1,4 @@
-//! Requests to addresses that users supply, such as the push services of their browsers. Whoever can choose an address must not
+//! Requests to addresses that users supply, such as push services, webhooks and links. Whoever can choose an address must not
 //! reach the server's own network with it.
 //!
 //! In reading order:
@@ -10,7 +10,7 @@
 //! * [`limits`]: how many requests one destination gets, and one user has.
 //!
 //! ```text
-//!   request ─ https? ─ limits ─ resolve ─ allowed? ─ connect ─ TLS ─▶ response, at most 64 KiB
+//!   request ─ scheme? ─ limits ─ resolve ─ allowed? ─ connect ─ TLS ─▶ response, of limited size
 //! ```
 //!
 //! Redirects are not followed, and no proxy of the environment is used.

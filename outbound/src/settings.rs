@@ -10,10 +10,14 @@ pub type AddressFilter = Arc<dyn Fn(IpAddr) -> bool + Send + Sync>;
 pub struct OutboundSettings {
     /// Which addresses may be reached besides public ones. Default none.
     pub allowed: AddressFilter,
+    /// Which of the reachable addresses may be called without TLS. Default: URLs with `http` are refused.
+    pub plain_http: Option<AddressFilter>,
     /// A PEM file with certificate authorities that are trusted besides those of the system. Default none.
     pub ca_file: Option<PathBuf>,
     /// Timeout of a request, from the first attempt to connect to the end of the response. Default 10 s.
     pub timeout: Duration,
+    /// Largest head of a response, in bytes; at least 8 KiB. Default 16 KiB.
+    pub head_bytes: usize,
     /// Requests to one host and port each second. Further ones wait. Default 100.
     pub per_second: u32,
     /// Requests to one host and port at the same time. Further ones wait. Default 16.
@@ -32,8 +36,10 @@ impl Default for OutboundSettings {
     fn default() -> Self {
         Self {
             allowed: Arc::new(|_| false),
+            plain_http: None,
             ca_file: None,
             timeout: Duration::from_secs(10),
+            head_bytes: 16 * 1024,
             per_second: 100,
             at_once: 16,
             per_user: 8,
