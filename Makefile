@@ -92,6 +92,7 @@ test-long: rust web chromium cassandra s3
 		--skip mass_return
 	cargo test --workspace --locked --test api many_stories -- --ignored
 	cargo test --workspace --locked --test black_box rust_sdk -- --ignored
+	cargo test --workspace --locked --test black_box webhooks -- --ignored --test-threads 1
 	cargo test --workspace --locked --lib a_mebibyte_of_repetitions -- --ignored
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
@@ -250,6 +251,7 @@ firefox:
 
 prometheus:
 	@scripts/prometheus >/dev/null
+	@scripts/prometheus prometheus-alertmanager >/dev/null
 
 cassandra:
 	@scripts/need java openjdk-17-jre-headless

@@ -10,6 +10,7 @@
 //! * [`secret`]: refresh tokens, tickets and the secrets of invitation links;
 //! * [`family`]: rotates refresh tokens and detects their reuse; [`lineage`]: which old tokens were issued;
 //! * [`sign_ins`]: signing in, refreshing, signing out;
+//! * [`bot_tokens`]: tokens of programs, which have limited [`rights`];
 //! * [`events`]: counters for metrics.
 //!
 //! `gateway/fixtures/` holds tokens, keys and hashes in the formats that released versions read and write.
@@ -41,6 +42,7 @@ use self::{
     signature_cache::SignatureCache,
 };
 
+pub(crate) mod bot_tokens;
 pub(crate) mod common_passwords;
 pub mod events;
 pub mod family;
@@ -52,6 +54,7 @@ mod known_device;
 mod lineage;
 pub mod passwords;
 pub(crate) mod refusals;
+mod rights;
 pub(crate) mod secret;
 pub mod settings;
 pub mod sign_ins;
@@ -60,6 +63,7 @@ pub mod throttle;
 
 pub use identity::{Credential, Identifier, Identity};
 pub use keys::{KeyFileError, KeyLoadError, Seal, ServerKeyError, ShortSecret};
+pub use rights::Rights;
 pub use settings::AuthSettings;
 
 /// Authenticates users. A node has one.
@@ -117,7 +121,10 @@ impl Auth {
 
     async fn verify(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
         match credential {
-            Credential::Token(token) => self.verify_token(token).await,
+            Credential::Token(token) => match token.strip_prefix(bot_tokens::PREFIX) {
+                Some(token) => self.verify_bot_token(token).await,
+                None => self.verify_token(token).await,
+            },
             Credential::Ticket(ticket) => self.redeem(ticket).await,
         }
     }
@@ -183,7 +190,12 @@ impl Auth {
         let expected = ExpectedClaims { issuer, audience: issuer };
         let claims =
             parsed.verify(&key, &self.signatures, &expected, self.clock.now()).map_err(error_code)?;
-        Ok(Identity { user: claims.sub, device: claims.sid, expires_at: claims.exp * 1000 })
+        Ok(Identity {
+            user: claims.sub,
+            device: claims.sid,
+            expires_at: claims.exp * 1000,
+            rights: Rights::default(),
+        })
     }
 
     /// Redeems a ticket, which can't be used again even if this fails later.
@@ -197,7 +209,7 @@ impl Auth {
         }
         // As long as an access token. The client extends it before with a `refresh` frame.
         let expires_at = now + self.settings.access_ms;
-        Ok(Identity { user: ticket.user, device: ticket.device, expires_at })
+        Ok(Identity { user: ticket.user, device: ticket.device, expires_at, rights: Rights::default() })
     }
 
     async fn require_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {

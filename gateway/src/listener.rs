@@ -43,6 +43,7 @@ use crate::{
     Counters, SocketSettings,
     limits::{AddressLimiter, AddressPermit},
     request::{ClientAddress, ConnectionAbort, SOCKET_PATH},
+    rest::senders,
     session::{self, GatewayContext, UpgradedSocket},
     stream::Transport,
     tls::Certificates,
@@ -222,6 +223,9 @@ impl Listener {
             &settings.trusted_proxies,
         );
         if let Some(uri) = path_prefix::strip(request.uri(), &settings.path_prefix) {
+            *request.uri_mut() = uri;
+        }
+        if let Some(uri) = senders::without_last_slash(request.uri()) {
             *request.uri_mut() = uri;
         }
         if host::is_for_files(request.headers(), settings) && !request.uri().path().starts_with(FILES_PATH) {

@@ -2,7 +2,7 @@
 //!
 //! In reading order:
 //!
-//! * [`routes`]: all routes and their permissions;
+//! * [`routes`]: all routes and their permissions; [`scopes`]: those that bots may use;
 //! * [`guard`] and [`mod@rates`]: middleware around every request;
 //! * [`context`]: what handlers share; [`extract`] and [`validate`]: their input; [`views`],
 //!   [`file_descriptor`] and [`problem`]: their output;
@@ -11,6 +11,8 @@
 //! * [`rooms`] (with [`access`]), [`members`], [`entries`], [`messages`], [`unread`], [`invites`] (with [`strangers`]), [`notifications`];
 //! * [`uploads`], [`file_links`], [`downloads`], [`avatars`]: files in messages, and pictures of users and rooms;
 //! * [`mod@search`]: search in messages;
+//! * [`bots`] (with [`bot_accounts`] and [`bot_tokens`]), [`answers`], [`feed`]: programs with an account;
+//! * [`hooks`] (with [`senders`]), [`outgoing_hooks`], [`commands`] (with [`command_runs`]), [`previews`]: other servers;
 //! * [`documents`] (with [`schema`] and [`openapi`]), [`status`] (with [`health`] and [`advice`]);
 //! * [`audit`] writes the activity log, and [`activity`] reads it.
 //!
@@ -46,9 +48,15 @@ mod access;
 mod accounts;
 mod activity;
 pub mod advice;
+mod answers;
 mod audit;
 mod avatars;
 mod bans;
+mod bot_accounts;
+mod bot_tokens;
+mod bots;
+mod command_runs;
+mod commands;
 mod context;
 mod cookies;
 mod digests;
@@ -57,12 +65,14 @@ mod downloads;
 mod emails;
 mod entries;
 mod extract;
+mod feed;
 mod file_descriptor;
 mod file_links;
 mod followed_threads;
 mod groups;
 mod guard;
 pub mod health;
+mod hooks;
 mod invites;
 mod mail_links;
 mod members;
@@ -70,9 +80,11 @@ mod messages;
 mod notifications;
 mod openapi;
 mod origin;
+mod outgoing_hooks;
 mod password_reset;
 mod pins;
 mod preferences;
+mod previews;
 pub(crate) mod problem;
 mod rates;
 pub mod registration;
@@ -80,7 +92,9 @@ mod reports;
 mod rooms;
 pub mod routes;
 mod schema;
+mod scopes;
 mod search;
+pub(crate) mod senders;
 mod sessions;
 pub mod settings;
 mod status;
@@ -128,6 +142,15 @@ pub fn router(parts: RestParts) -> Router {
         .merge(avatars::routes())
         .merge(activity::routes())
         .merge(search::routes())
+        .merge(bots::routes())
+        .merge(bot_tokens::routes())
+        .merge(answers::routes())
+        .merge(feed::routes())
+        .merge(hooks::routes())
+        .merge(outgoing_hooks::routes())
+        .merge(commands::routes())
+        .merge(command_runs::routes())
+        .merge(previews::routes())
         .split_for_parts();
     if !parts.settings.path_prefix().is_empty() {
         api.servers = Some(vec![utoipa::openapi::Server::new(parts.settings.path_prefix())]);
@@ -141,6 +164,7 @@ pub fn router(parts: RestParts) -> Router {
         server_invites: tokio::sync::Mutex::default(),
         pins: tokio::sync::RwLock::default(),
         reporting: tokio::sync::Mutex::default(),
+        conversions: Arc::default(),
         openapi,
     });
     let routes = routes

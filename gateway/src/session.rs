@@ -9,7 +9,7 @@
 //! ```
 //!
 //! In reading order: [`socket`], [`identify`], [`waiting`] in the [`start_queue`], [`messages`], [`state`], and this
-//! file, which does what the state decides, with [`session_context`], [`sends`], [`send_numbers`] and [`lookups`].
+//! file, which does what the state decides, with [`session_context`], [`sends`], [`send_numbers`], [`lookups`] and [`one_room`].
 //! [`registry`] lists all sockets; [`reports`], with `diagnostics`, shows those of one user.
 
 mod diagnostics;
@@ -17,6 +17,7 @@ mod gateway_context;
 mod identify;
 mod lookups;
 mod messages;
+mod one_room;
 mod registry;
 pub mod reports;
 mod send_numbers;
@@ -135,7 +136,8 @@ async fn welcome(
     };
     let registration = HomeRegistration::new(gateway.clone(), session.clone());
     let is_signed_in = is_signed_in(gateway, identity);
-    let connecting = gateway.users.connect_if(session.clone(), is_signed_in, Some(Arc::new(place)));
+    let for_users = one_room::for_users(&session, identity.rights.only_room());
+    let connecting = gateway.users.connect_if(for_users, is_signed_in, Some(Arc::new(place)));
     let allowance = match lookups::in_time(gateway.settings.work_timeout, connecting).await {
         Ok(allowance) => allowance,
         Err(refusal) => {

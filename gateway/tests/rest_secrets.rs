@@ -48,7 +48,13 @@ async fn nothing_secret_is_logged_even_at_the_finest_level() {
     let room = server.create_room(&ann, json!({ "name": "Birds", "visibility": "private" })).await;
     server.send_message(&ann, room, "canary-text").await;
     let invite = server.post(&format!("/v1/rooms/{room}/invites")).by(&ann).send().await.expect(201).json();
-    let secrets = ["canary", PASSWORD, &ann.token, &ann.refresh, ticket, invite["secret"].as_str().unwrap()];
+    let hook = server.create_hook(&ann, room).await;
+    server.post(&hook).json(json!({ "text": "canary-alert" })).send().await.expect(200);
+    server.post(&hook).raw("canary {").send().await.expect(400);
+    let bot = server.create_bot(&ann, "helper", json!({ "scopes": ["read"] })).await;
+    server.get("/v1/me").by(&bot).send().await.expect(200);
+    let (invite, hook) = (invite["secret"].as_str().unwrap(), hook.rsplit('/').next().unwrap());
+    let secrets = ["canary", PASSWORD, &ann.token, &ann.refresh, ticket, invite, hook, &bot.token];
     let logged = String::from_utf8(log.0.lock().unwrap().clone()).unwrap();
     assert!(logged.contains("/v1/rooms/{room}/entries"), "requests leave spans: {logged}");
     for secret in secrets {

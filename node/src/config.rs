@@ -18,6 +18,7 @@ mod admin;
 mod checks;
 mod cluster;
 mod files;
+mod integrations;
 mod limits;
 mod listen;
 mod mail;
@@ -36,6 +37,7 @@ use checks::at_least;
 pub(crate) use checks::secret;
 pub(crate) use cluster::ClusterConfig;
 pub(crate) use files::{FileStore, FilesConfig, S3Config};
+pub(crate) use integrations::{BotsConfig, PreviewsConfig, WebhooksConfig};
 pub(crate) use limits::LimitsConfig;
 pub(crate) use listen::{ListenConfig, reachable};
 pub(crate) use mail::{MailConfig, Sender};
@@ -59,6 +61,8 @@ const LISTS: &[&str] = &[
     "auth.signing_key_files",
     "admin.hosts",
     "outbound.networks",
+    "webhooks.allowed_networks",
+    "previews.blocked_domains",
     "files.types",
     "telemetry.attributes",
     "admin.accounts",
@@ -99,6 +103,7 @@ choice!(ServerRole: "rooms" = Rooms, "gateway" = Gateway);
 choice!(Synchronous: "full" = Full, "normal" = Normal);
 choice!(OtlpProtocol: "grpc" = Grpc, "http" = Http);
 choice!(Registration: "open" = Open, "invited" = Invited, "closed" = Closed);
+choice!(BotCreators: "everybody" = Everybody, "administrators" = Administrators);
 choice!(MailEncryption: "starttls" = StartTls, "tls" = Tls, "none" = None);
 choice!(LogFormat: "auto" = Auto, "human" = Human, "json" = Json);
 
@@ -121,6 +126,9 @@ pub(crate) struct Config {
     pub(crate) admin: AdminConfig,
     pub(crate) outbound: OutboundConfig,
     pub(crate) push: PushConfig,
+    pub(crate) bots: BotsConfig,
+    pub(crate) webhooks: WebhooksConfig,
+    pub(crate) previews: PreviewsConfig,
     pub(crate) log: LogConfig,
     pub(crate) telemetry: TelemetryConfig,
     /// What the file and the environment say, without secrets, by key.
@@ -260,6 +268,8 @@ impl Config {
         self.telemetry.check()?;
         self.outbound.check()?;
         self.push.check()?;
+        self.webhooks.check()?;
+        self.previews.blocked()?;
         at_least("rooms.waiting", self.rooms.waiting, 1)?;
         at_least("rooms.waiting_kib", self.rooms.waiting_kib, 1)
     }

@@ -27,6 +27,7 @@ mod context;
 mod environment;
 mod erased_names;
 mod file_storage;
+mod integrations;
 mod mail;
 mod message_search;
 mod metrics;

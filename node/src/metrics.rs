@@ -17,11 +17,13 @@ mod public_surface;
 mod rooms;
 mod store;
 mod text;
+mod webhooks;
 
 use std::{sync::Arc, time::Duration};
 
 use ::gateway::{Meter, auth::Auth, file_service::FileAccess, mail::MailCounters};
 use actors::Clock;
+use integrations::HookCounters;
 use push::Notifier;
 use telemetry::{
     LogThrottle,
@@ -46,6 +48,7 @@ pub(crate) struct Metrics {
     pub(crate) mail: Arc<MailCounters>,
     pub(crate) files: FileAccess,
     pub(crate) notifier: Option<Arc<Notifier>>,
+    pub(crate) hooks: Arc<HookCounters>,
     pub(crate) cluster: ClusterView,
     pub(crate) runtime: RuntimeMetrics,
     pub(crate) disks: Disks,
@@ -71,6 +74,7 @@ impl Metrics {
             notifier
                 .as_ref()
                 .map_or_else(Vec::new, |one| notifications::read(one.counters(), one.under_way())),
+            webhooks::read(&self.hooks),
             store::read(&node.opened),
             cluster::read(&self.cluster.snapshot()),
             vec![certificates::read(&self.certificates)],

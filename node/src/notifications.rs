@@ -59,7 +59,8 @@ pub(crate) fn client(config: &Config) -> Result<GuardedClient> {
     GuardedClient::new(&outbound_settings(config)?).context("outbound.ca_file")
 }
 
-fn outbound_settings(config: &Config) -> Result<OutboundSettings> {
+/// What `[outbound]` says.
+pub(crate) fn outbound_settings(config: &Config) -> Result<OutboundSettings> {
     let networks = config.outbound.networks()?;
     let ca_file = Some(config.outbound.ca_file.clone()).filter(|file| !file.as_os_str().is_empty());
     Ok(OutboundSettings {

@@ -230,7 +230,7 @@ impl Preflight<'_> {
             ];
             self.with_files(&files, || message_search::opensearch(opensearch))?;
         }
-        if config.push.enabled && !outbound.ca_file.as_os_str().is_empty() {
+        if !outbound.ca_file.as_os_str().is_empty() {
             self.with_files(&[("outbound.ca_file", &outbound.ca_file)], || notifications::client(config))?;
         }
         for destination in [&telemetry.traces, &telemetry.metrics].into_iter().flatten() {

@@ -17,6 +17,7 @@ use gateway::{
     mail::Mailer,
     rest::{Health, MessageSearch, RestParts, RestSettings, router},
 };
+use integrations::Integrations;
 use telemetry::{LogThrottle, Tracer, metrics::Exporter, output};
 use tokio::{
     runtime::Handle,
@@ -80,6 +81,7 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     let gateway = server.start_gateway().await?;
     server.join_cluster(join, &gateway, reload).await?;
     server.start_digests();
+    server.start_deliveries();
     let metrics = server.start_metrics(&gateway, repeats)?;
     server.open_admin(metrics, clock_check).await?;
     server.start_maintenance(repeats).await;
@@ -116,6 +118,7 @@ struct Server {
     actors: Actors,
     auth: Arc<Auth>,
     notifications: Notifications,
+    integrations: Integrations,
     files: FileAccess,
     mailer: Option<Mailer>,
     search: Option<MessageSearch>,
@@ -132,10 +135,23 @@ impl Server {
         let auth = node.start_auth().await?;
         let notifications = Notifications::start(&node, &auth, &actors).await?;
         let files = file_storage::start(&node, &auth, &actors.rooms).await?;
+        let integrations = crate::integrations::start(&node, &actors.rooms)?;
         let mailer = mail::start(&node)?;
         let search = message_search::start(&node, &actors.rooms)?;
         let (advisor, health) = (ConnectAdvisor::new(&node), Health::default());
-        Ok(Self { node, actors, auth, notifications, files, mailer, search, advisor, health, cluster: None })
+        Ok(Self {
+            node,
+            actors,
+            auth,
+            notifications,
+            integrations,
+            files,
+            mailer,
+            search,
+            advisor,
+            health,
+            cluster: None,
+        })
     }
 
     /// Listens for clients.
@@ -151,6 +167,7 @@ impl Server {
             mailer: self.mailer.clone(),
             files: self.files.clone(),
             search: self.search.clone(),
+            integrations: self.integrations.clone(),
             clock: clock.clone(),
             random: random.clone(),
             health: self.health.clone(),
@@ -201,6 +218,11 @@ impl Server {
         }
     }
 
+    /// Starts the outgoing webhooks. Before the cluster is joined, all rooms would count as those of this server.
+    fn start_deliveries(&self) {
+        self.node.tasks.spawn(self.integrations.outgoing.clone().run(self.node.stop.clone()));
+    }
+
     /// Collects the sources of metrics, and exports them if a collector is configured.
     fn start_metrics(&self, gateway: &Gateway, repeats: &LogThrottle) -> Result<Arc<Metrics>> {
         let NodeContext { config, tasks, leaving, .. } = &self.node;
@@ -219,6 +241,7 @@ impl Server {
             mail: self.mailer.as_ref().map(|mailer| mailer.counters().clone()).unwrap_or_default(),
             files: self.files.clone(),
             notifier: self.notifications.notifier.clone(),
+            hooks: self.integrations.counters.clone(),
             cluster,
             runtime: Handle::current().metrics(),
             disks: Disks::watch(config).context("can't watch the disk space")?,

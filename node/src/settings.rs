@@ -223,6 +223,11 @@ pub(crate) fn rest(config: &Config) -> RestSettings {
             per_second: limits.requests_per_user_per_second,
             burst: limits.requests_per_user_burst,
         },
+        per_hook: Rate {
+            per_second: config.webhooks.incoming_per_second,
+            burst: config.webhooks.incoming_burst,
+        },
+        people_make_bots: config.bots.creators == config::BotCreators::Everybody,
         ..RestSettings::default()
     }
 }

@@ -26,8 +26,22 @@ const MAY_USE: &[(&str, &[&str])] = &[
         &["rookery-protocol", "rookery-store", "rookery-actors", "rookery-outbound", "rookery-telemetry"],
     ),
     (
+        "rookery-integrations",
+        &[
+            "rookery-protocol",
+            "rookery-store",
+            "rookery-files",
+            "rookery-actors",
+            "rookery-outbound",
+            "rookery-cards",
+            "rookery-telemetry",
+        ],
+    ),
+    (
         "rookery-gateway",
         &[
+            "rookery-cards",
+            "rookery-integrations",
             "rookery-protocol",
             "rookery-credentials",
             "rookery-store",
@@ -62,6 +76,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rookery-outbound",
             "rookery-profiler",
             "rookery-push",
+            "rookery-integrations",
             "rookery-search",
             "rookery-terminal",
         ],

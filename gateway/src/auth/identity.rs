@@ -3,12 +3,12 @@
 use async_trait::async_trait;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
 
-use crate::auth::events::AuthMethod;
+use crate::auth::{events::AuthMethod, rights::Rights};
 
 /// What a client authenticates with.
 #[derive(Clone, Copy)]
 pub enum Credential<'a> {
-    /// An access token.
+    /// An access token, or the token of a bot.
     Token(&'a str),
     /// A ticket.
     Ticket(&'a str),
@@ -32,6 +32,8 @@ pub struct Identity {
     pub device: DeviceId,
     /// When the credentials expire, in milliseconds since 1970.
     pub expires_at: Millis,
+    /// What they allow.
+    pub rights: Rights,
 }
 
 /// Checks credentials.

@@ -10,6 +10,7 @@ pub(crate) fn refusal_text(code: ErrorCode) -> &'static str {
         ErrorCode::Expired => "the access token has expired: refresh it",
         ErrorCode::Disabled => "the account is disabled",
         ErrorCode::Unauthenticated => "the credentials are not valid",
+        ErrorCode::Forbidden => "a socket needs a token with the scope `read`",
         _ => "the credentials can't be checked at the moment: try again",
     }
 }

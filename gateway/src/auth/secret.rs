@@ -57,6 +57,39 @@ impl<const N: usize> RandomSecret<N> {
     }
 }
 
+/// The key of a record, to look it up, and a secret: the token of a bot, of a webhook or of a command's answers.
+#[derive(Clone, Copy)]
+pub(crate) struct KeyedSecret([u128; 3]);
+
+impl KeyedSecret {
+    /// A new secret for this record.
+    pub(crate) fn new((parent, id): (u128, u128), random: &dyn SecureRandom) -> Self {
+        Self([parent, id, random.bits()])
+    }
+
+    /// The key of the record.
+    pub(crate) const fn key(&self) -> (u128, u128) {
+        (self.0[0], self.0[1])
+    }
+
+    /// The text for clients.
+    pub(crate) fn text(&self) -> String {
+        BASE64URL_NOPAD.encode(self.0.map(u128::to_be_bytes).as_flattened())
+    }
+
+    /// The inverse of [`Self::text`]; `None` for anything else.
+    pub(crate) fn parse(text: &str) -> Option<Self> {
+        let whole = RandomSecret::<48>::parse(text)?;
+        let parts: [[u8; 16]; 3] = whole.0.as_chunks().0.try_into().ok()?;
+        Some(Self(parts.map(u128::from_be_bytes)))
+    }
+
+    /// The hash that the record has.
+    pub(crate) fn hash(&self) -> [u8; 32] {
+        *blake3::hash(self.0.map(u128::to_be_bytes).as_flattened()).as_bytes()
+    }
+}
+
 /// A refresh token: the id of the sign-in, to look it up, and a secret.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct RefreshToken {

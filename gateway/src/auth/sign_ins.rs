@@ -5,7 +5,10 @@ use std::net::IpAddr;
 
 use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
-use store::accounts::{SignIn, TokenFamily, UserRecord};
+use store::{
+    accounts::{SignIn, TokenFamily, UserRecord},
+    bots::is_bot,
+};
 
 use crate::{
     auth::{
@@ -134,7 +137,8 @@ impl Auth {
     ) -> Result<SignInTokens, Refusal> {
         self.guesses.begin(who, login, self.clock.uptime()).map_err(too_many_failures)?;
         let found = self.find_user(login).await;
-        let user = found.inspect_err(|_| self.guesses.not_checked(who, login))?;
+        let user =
+            found.inspect_err(|_| self.guesses.not_checked(who, login))?.filter(|user| !is_bot(user.user));
         let hash = user.as_ref().map(|user| user.password_hash.as_str());
         let verified = self.passwords.verify(password, hash).await;
         let verified = verified.inspect_err(|_| self.guesses.not_checked(who, login))?;

@@ -86,7 +86,8 @@ impl RestContext {
     }
 
     /// Refuses everybody who is not a member, in the same way for rooms that don't exist.
-    pub(crate) async fn require_member(&self, room: RoomId, user: UserId) -> Result<(), Problem> {
-        require_joined(self.store.member(room, user).await?.map_or(MemberState::Left, |member| member.state))
+    pub(crate) async fn require_member(&self, room: RoomId, user: UserId) -> Result<MemberRecord, Problem> {
+        let member = self.store.member(room, user).await?.unwrap_or(MemberRecord::non_member(user));
+        require_joined(member.state).map(|()| member)
     }
 }

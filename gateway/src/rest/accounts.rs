@@ -23,12 +23,8 @@ use crate::rest::{
     sessions::{SignInResponse, sign_in_response, wants_cookie},
     users::account_deleted,
     validate::Validator,
-    views::{OwnProfile, StatusView},
+    views::{OwnProfile, StatusView, colour_of},
 };
-
-/// Avatar colours of new accounts; the account's id picks one. Dark enough for white text.
-const COLOURS: [&str; 8] =
-    ["#b3261e", "#8c4a00", "#5d6200", "#1f6b2c", "#006a6a", "#0061a4", "#4f4cb0", "#8a3d93"];
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
@@ -108,14 +104,14 @@ async fn new_user(rest: &Rest, request: &NewAccount) -> Result<UserRecord, Probl
     let full_name = request.full_name.as_deref().map(|name| rules.full_name(name));
     rules.finish()?;
     let password_hash = rest.auth.hash_password(&request.password).await?;
-    let id = rest.random.bits();
+    let user = UserId::from_u128(rest.random.bits());
     Ok(UserRecord {
-        user: UserId::from_u128(id),
+        user,
         display_name: name.clone(),
         name,
         full_name: full_name.filter(|name| !name.is_empty()),
         email,
-        colour: COLOURS[id as usize % COLOURS.len()].to_owned(),
+        colour: colour_of(user),
         password_hash,
         disabled: false,
         created_at: rest.clock.now(),

@@ -13,7 +13,7 @@ use bytes::{Bytes, BytesMut};
 use files::Variant;
 use futures_util::{StreamExt, TryStreamExt};
 use http::{StatusCode, header};
-use protocol::{ErrorCode, FileId, RoomId};
+use protocol::{ErrorCode, FileId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::files::{FilePurpose, FileState};
 use tokio::time::timeout;
@@ -44,6 +44,7 @@ const SMALL: u16 = 64;
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
     OpenApiRouter::new()
         .routes(routes!(set_own, remove_own))
+        .routes(routes!(set_of_bot, remove_of_bot))
         .routes(routes!(set_of_room, remove_of_room))
         .routes(routes!(show))
 }
@@ -69,13 +70,32 @@ struct AvatarSize {
     request_body(content = inline(schema::Binary), content_type = "application/octet-stream"),
     responses((status = 200, body = Avatar)))]
 async fn set_own(State(rest): State<Rest>, caller: SignedIn, body: Body) -> Result<Answer<Avatar>, Problem> {
+    set_of_account(rest, caller.user, body).await
+}
+
+/// Set the picture of a bot that you own, or of a webhook or command in a room that you administer.
+#[utoipa::path(put, path = "/v1/bots/{bot}/avatar", tag = "bots", operation_id = "set_bot_avatar",
+    params(("bot" = String, Path)),
+    request_body(content = inline(schema::Binary), content_type = "application/octet-stream"),
+    responses((status = 200, body = Avatar)))]
+async fn set_of_bot(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(bot): Path<UserId>,
+    body: Body,
+) -> Result<Answer<Avatar>, Problem> {
+    rest.managed_bot(bot, caller.user).await?;
+    set_of_account(rest, bot, body).await
+}
+
+async fn set_of_account(rest: Rest, user: UserId, body: Body) -> Result<Answer<Avatar>, Problem> {
     let files = rest.file_service()?.clone();
     let bytes = picture(body).await?;
     let changing = rest.clone();
     let change = async move {
-        let avatar = files.store_avatar(caller.user, None, bytes).await?;
-        let before = files.store.set_avatar(caller.user, Some(avatar)).await?;
-        changing.users.profile_changed(caller.user);
+        let avatar = files.store_avatar(user, None, bytes).await?;
+        let before = files.store.set_avatar(user, Some(avatar)).await?;
+        changing.users.profile_changed(user);
         changing.drop_picture(before).await?;
         Ok(Answer(Avatar { avatar }))
     };
@@ -86,8 +106,24 @@ async fn set_own(State(rest): State<Rest>, caller: SignedIn, body: Body) -> Resu
 #[utoipa::path(delete, path = "/v1/me/avatar", tag = "files", operation_id = "remove_own_avatar",
     responses((status = 204)))]
 async fn remove_own(State(rest): State<Rest>, caller: SignedIn) -> Result<StatusCode, Problem> {
-    let before = rest.store.set_avatar(caller.user, None).await?;
-    rest.users.profile_changed(caller.user);
+    remove_of_account(&rest, caller.user).await
+}
+
+/// Remove the picture of a bot.
+#[utoipa::path(delete, path = "/v1/bots/{bot}/avatar", tag = "bots", operation_id = "remove_bot_avatar",
+    params(("bot" = String, Path)), responses((status = 204)))]
+async fn remove_of_bot(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(bot): Path<UserId>,
+) -> Result<StatusCode, Problem> {
+    rest.managed_bot(bot, caller.user).await?;
+    remove_of_account(&rest, bot).await
+}
+
+async fn remove_of_account(rest: &Rest, user: UserId) -> Result<StatusCode, Problem> {
+    let before = rest.store.set_avatar(user, None).await?;
+    rest.users.profile_changed(user);
     rest.drop_picture(before).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -4,6 +4,7 @@ use std::{ops::Deref, sync::Arc};
 
 use actors::{Clock, Rooms, SecureRandom, Users};
 use axum::body::Bytes;
+use integrations::Integrations;
 use search::{Finder, IndexerHandle};
 use store::{Store, strangers::StrangerLimits};
 use telemetry::Tracer;
@@ -38,6 +39,8 @@ pub struct RestParts {
     pub files: FileAccess,
     /// Search in messages; `None` if this server has none.
     pub search: Option<MessageSearch>,
+    /// Webhooks, commands and previews of links.
+    pub integrations: Integrations,
     /// The wall clock.
     pub clock: Arc<dyn Clock>,
     /// Source of ids and secrets.
@@ -75,6 +78,8 @@ pub(crate) struct RestContext {
     pub(crate) pins: tokio::sync::RwLock<()>,
     /// Held while a report is made, so that those of its reporter are counted exactly.
     pub(crate) reporting: tokio::sync::Mutex<()>,
+    /// Held while a large payload of a sender is converted.
+    pub(crate) conversions: Arc<tokio::sync::Mutex<()>>,
     /// The OpenAPI document, encoded once.
     pub(crate) openapi: Bytes,
 }

@@ -110,13 +110,7 @@ async fn post(
     if request.kind.needs_target() != request.target.is_some() {
         return Err(Problem::field("target", "required for every kind but message, which has none"));
     }
-    let body = request.body.map_err(|error| match error {
-        BodyError::TooLarge => Problem::new(ErrorCode::TooLarge, error.to_string()),
-        _ => Problem::field("body", error.to_string()),
-    })?;
-    if request.kind != Kind::Deletion && is_blank(&body) {
-        return Err(Problem::field("body", "the text must not be empty"));
-    }
+    let body = sendable_body(&request.kind, request.body)?;
     let (writer, n) = match (request.writer, request.n) {
         (Some(writer), Some(n)) if (1..=limits::MAX_COUNTER).contains(&n) => (writer, n),
         (None, None) => (WriterId::from_u128(rest.random.bits()), 1),
@@ -133,6 +127,18 @@ async fn post(
     };
     let (seq, at) = rest.rooms.post(room, entry).await?;
     Ok((StatusCode::CREATED, Answer(PostedEntry { seq, at })))
+}
+
+/// The body of a request for an entry of this kind.
+pub(crate) fn sendable_body(kind: &Kind, body: Result<Body, BodyError>) -> Result<Body, Problem> {
+    let body = body.map_err(|error| match error {
+        BodyError::TooLarge => Problem::new(ErrorCode::TooLarge, error.to_string()),
+        _ => Problem::field("body", error.to_string()),
+    })?;
+    if *kind != Kind::Deletion && is_blank(&body) {
+        return Err(Problem::field("body", "the text must not be empty"));
+    }
+    Ok(body)
 }
 
 /// Whether the body is an empty text and nothing else.

@@ -16,7 +16,7 @@ use serde_json::{Map, Value};
 
 use crate::{
     ClientAddress,
-    auth::Identity,
+    auth::{Identity, Rights},
     limits::network_of,
     rest::{context::Rest, problem::Problem},
 };
@@ -121,6 +121,8 @@ impl<T: DeserializeOwned> FromRequestParts<Rest> for Query<T> {
 pub(crate) struct SignedIn {
     pub(crate) user: UserId,
     pub(crate) device: DeviceId,
+    /// What the token allows. The guard has checked that for the route and the room in its path.
+    pub(crate) rights: Rights,
     /// The client's IP address.
     pub(crate) address: IpAddr,
 }
@@ -130,8 +132,8 @@ impl FromRequestParts<Rest> for SignedIn {
 
     async fn from_request_parts(parts: &mut Parts, _: &Rest) -> Result<Self, Problem> {
         let missing = || Problem::new(ErrorCode::Unauthenticated, "sign in first");
-        let &Identity { user, device, .. } = parts.extensions.get().ok_or_else(missing)?;
-        Ok(Self { user, device, address: address(&parts.extensions) })
+        let &Identity { user, device, rights, .. } = parts.extensions.get().ok_or_else(missing)?;
+        Ok(Self { user, device, rights, address: address(&parts.extensions) })
     }
 }
 

@@ -71,7 +71,7 @@ async fn open(
         GroupPlace::Existing(room) => room,
         GroupPlace::Free { room, left } => rest.create_group(caller.user, room, &people, &left).await?,
     };
-    show_room(&rest, room, caller.user).await.map(Answer)
+    show_room(&rest, room, caller).await.map(Answer)
 }
 
 /// Where the conversation of some people is.

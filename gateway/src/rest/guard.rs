@@ -9,6 +9,7 @@ use axum::{
 };
 use http::{HeaderValue, Method, header};
 use protocol::ErrorCode;
+use store::bots::is_bot;
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument;
@@ -21,6 +22,7 @@ use crate::{
         extract::{address, bearer},
         problem::Problem,
         routes::{Permission, is_transfer, permission_of},
+        scopes, senders,
     },
 };
 
@@ -40,6 +42,9 @@ pub(crate) async fn authenticate(
             .ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the access token is missing"))?;
         let identity = rest.auth.identify(Credential::Token(token)).await.map_err(not_identified)?;
         rest.rates.users.take(&identity.user)?;
+        if is_bot(identity.user) {
+            scopes::check(identity.rights, request.method(), matched.as_str(), request.uri().path())?;
+        }
         if permission == Permission::Administrator && !rest.settings.administrators.contains(&identity.user) {
             return Err(Problem::new(ErrorCode::Forbidden, "only administrators of this server may do this"));
         }
@@ -71,6 +76,9 @@ pub(crate) async fn throttle(
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
+    if let Some(token) = senders::token_in(request.uri().path()) {
+        return Ok(rest.serve_sender(token.to_owned(), request, next).await);
+    }
     rest.rates.addresses.take(&network_of(address(request.extensions())))?;
     Ok(next.run(request).await)
 }

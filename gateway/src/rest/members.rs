@@ -98,14 +98,14 @@ async fn join(
     let member = rest.store.member(room, caller.user).await?;
     if request.invite_secret.is_some() && member.is_some_and(|member| member.is_joined()) {
         // The invitation may be used up: by this user.
-        return show_room(&rest, room, caller.user).await.map(Answer);
+        return show_room(&rest, room, caller).await.map(Answer);
     }
     let invite: Option<InviteRecord> = match request.invite_secret {
         Some(secret) => Some(invite_for(&rest, room, caller.user, &secret).await?),
         None => None,
     };
     rest.rooms.command(room, caller.user, RoomCommand::Join { invite }).await?;
-    show_room(&rest, room, caller.user).await.map(Answer)
+    show_room(&rest, room, caller).await.map(Answer)
 }
 
 /// Leave a room. Your invitation links to it end. In a direct room, the next message of the other user brings you back.

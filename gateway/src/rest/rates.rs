@@ -39,6 +39,18 @@ pub(crate) struct RateLimiters {
     pub(crate) invite_links: KeyedRateLimiter,
     /// Threads that a user follows or reads for the first time without taking part, by user.
     pub(crate) new_threads: KeyedRateLimiter,
+    /// Requests to an incoming webhook or a `response_url`, by its token.
+    pub(crate) hooks: KeyedRateLimiter,
+    /// The same requests, by address.
+    pub(crate) senders: KeyedRateLimiter,
+    /// New bots, webhooks and commands, by user.
+    pub(crate) integrations: KeyedRateLimiter,
+    /// Uses of commands, by user.
+    pub(crate) commands: KeyedRateLimiter,
+    /// Requests for the feed, by user.
+    pub(crate) feeds: KeyedRateLimiter,
+    /// Links that are fetched for previews, by the reader.
+    pub(crate) previews: KeyedRateLimiter,
 }
 
 impl RateLimiters {
@@ -59,6 +71,12 @@ impl RateLimiters {
             invitations: daily(5_000),
             invite_links: daily(2_000),
             new_threads: daily(5_000),
+            hooks: limiter(settings.per_hook),
+            senders: limiter(settings.per_address),
+            integrations: daily(200),
+            commands: limiter(Rate { per_second: 1, burst: 20 }),
+            feeds: limiter(Rate { per_second: 2, burst: 20 }),
+            previews: daily(1_000),
         }
     }
 }

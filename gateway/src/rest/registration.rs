@@ -17,7 +17,7 @@ use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, RestContext},
     invites::{InviteLink, invalid_invite, link, new_invite, valid_invite},
     problem::{FieldProblem, Problem},
     settings::Registration,
@@ -77,7 +77,8 @@ pub(crate) async fn create_account(
     }
 }
 
-async fn store_account(rest: &Rest, user: &UserRecord) -> Result<(), Problem> {
+/// Stores a new account, unless its name is taken.
+pub(crate) async fn store_account(rest: &RestContext, user: &UserRecord) -> Result<(), Problem> {
     match rest.store.create_user(user).await? {
         NewUser::Created => Ok(()),
         NewUser::NameTaken => {

@@ -10,7 +10,10 @@ use protocol::{
     input,
 };
 use serde::Deserialize;
-use store::members::{MemberState, RoomRecord, UserRoom};
+use store::{
+    Listing,
+    members::{MemberState, RoomRecord, UserRoom},
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
@@ -140,7 +143,7 @@ async fn direct(
     if !rest.store.member(id, caller.user).await?.is_some_and(|member| member.has_accepted()) {
         rest.rooms.command(id, caller.user, RoomCommand::Join { invite: None }).await?;
     }
-    show_room(&rest, id, caller.user).await.map(Answer)
+    show_room(&rest, id, caller).await.map(Answer)
 }
 
 async fn create_direct(rest: &Rest, by: UserId, peer: UserId) -> Result<(), Problem> {
@@ -178,9 +181,23 @@ async fn list(
     caller: SignedIn,
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<Items<MyRoom>>, Problem> {
-    let mine = rest.store.rooms_of(caller.user, query.cursor.as_deref(), page_size(query.limit)).await?;
+    let mine = match caller.rights.only_room() {
+        Some(room) => {
+            Listing { items: own_room(&rest, room, caller.user).await?.into_iter().collect(), next: None }
+        }
+        None => rest.store.rooms_of(caller.user, query.cursor.as_deref(), page_size(query.limit)).await?,
+    };
     let views = stream::iter(mine.items).map(|room| rest.my_room(caller.user, room)).buffered(CONCURRENT);
     Ok(Answer(Items { items: views.try_collect().await?, next: mine.next }))
+}
+
+/// The room, if it is in the user's list.
+async fn own_room(rest: &Rest, room: RoomId, user: UserId) -> Result<Option<UserRoom>, Problem> {
+    let room_and_member = rest.store.room(room).await?.zip(rest.store.member(room, user).await?);
+    let mine = room_and_member.map(|(room, member)| UserRoom { room, member });
+    Ok(mine.filter(|mine| {
+        !mine.room.deleted && matches!(mine.member.state, MemberState::Joined | MemberState::Invited)
+    }))
 }
 
 /// List or search public rooms.
@@ -203,7 +220,7 @@ async fn show(
     caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<Answer<MyRoom>, Problem> {
-    show_room(&rest, room, caller.user).await.map(Answer)
+    show_room(&rest, room, caller).await.map(Answer)
 }
 
 /// Update a room.
@@ -251,14 +268,14 @@ async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// The room with the membership of `user`, who must be allowed to see it.
-pub(crate) async fn show_room(rest: &Rest, room: RoomId, user: UserId) -> Result<MyRoom, Problem> {
-    let access = rest.access(room, user).await?;
+/// The room with the membership of the caller, who must be allowed to see it.
+pub(crate) async fn show_room(rest: &Rest, room: RoomId, caller: SignedIn) -> Result<MyRoom, Problem> {
+    let access = rest.access(room, caller.user).await?;
     if access.member.state == MemberState::Banned {
         return Err(rest.banned(room, &access.member).await?);
     }
     let RoomAccess { room, member } = access.may_see()?;
-    rest.my_room(user, UserRoom { room, member }).await
+    Ok(rest.my_room(caller.user, UserRoom { room, member }).await?.shown_to(caller))
 }
 
 impl RestContext {

@@ -8,7 +8,7 @@ use http::Method;
 pub enum Permission {
     /// Everybody, signed in or not.
     Anyone,
-    /// Clients with a refresh token, a password or a link from a mail, and new users: the handler checks.
+    /// Clients with a refresh token, a password or a secret address, and new users: the handler checks.
     Proof,
     /// Every signed-in user.
     SignedIn,
@@ -150,6 +150,40 @@ pub const ROUTES: &[Route] = &[
     route(Method::PUT, "/v1/rooms/{room}/avatar", Permission::Admin),
     route(Method::DELETE, "/v1/rooms/{room}/avatar", Permission::Admin),
     route(Method::GET, "/v1/avatars/{avatar}", Permission::Proof),
+    route(Method::GET, "/v1/bots", Permission::SignedIn),
+    route(Method::POST, "/v1/bots", Permission::SignedIn),
+    route(Method::PATCH, "/v1/bots/{bot}", Permission::Own),
+    route(Method::DELETE, "/v1/bots/{bot}", Permission::Own),
+    route(Method::PUT, "/v1/bots/{bot}/avatar", Permission::Own),
+    route(Method::DELETE, "/v1/bots/{bot}/avatar", Permission::Own),
+    route(Method::PUT, "/v1/bots/{bot}/rooms/{room}", Permission::Own),
+    route(Method::GET, "/v1/bots/{bot}/tokens", Permission::Own),
+    route(Method::POST, "/v1/bots/{bot}/tokens", Permission::Own),
+    route(Method::DELETE, "/v1/bots/{bot}/tokens/{token_id}", Permission::Own),
+    route(Method::POST, "/v1/feed", Permission::SignedIn),
+    route(Method::GET, "/v1/rooms/{room}/position", Permission::Member),
+    route(Method::PUT, "/v1/rooms/{room}/position", Permission::Member),
+    route(Method::PUT, "/v1/rooms/{room}/entries/{seq}/answer", Permission::Send),
+    route(Method::GET, "/v1/rooms/{room}/hooks", Permission::Admin),
+    route(Method::POST, "/v1/rooms/{room}/hooks", Permission::Admin),
+    route(Method::POST, "/v1/rooms/{room}/hooks/{hook}/renew", Permission::Admin),
+    route(Method::DELETE, "/v1/rooms/{room}/hooks/{hook}", Permission::Admin),
+    route(Method::POST, "/v1/hooks/{token}", Permission::Proof),
+    route(Method::POST, "/v1/hooks/{token}/github", Permission::Proof),
+    route(Method::GET, "/v1/rooms/{room}/outgoing-hooks", Permission::Admin),
+    route(Method::POST, "/v1/rooms/{room}/outgoing-hooks", Permission::Admin),
+    route(Method::POST, "/v1/rooms/{room}/outgoing-hooks/{hook}/resume", Permission::Admin),
+    route(Method::DELETE, "/v1/rooms/{room}/outgoing-hooks/{hook}", Permission::Admin),
+    route(Method::GET, "/v1/rooms/{room}/commands", Permission::Member),
+    route(Method::POST, "/v1/rooms/{room}/commands", Permission::Admin),
+    route(Method::DELETE, "/v1/rooms/{room}/commands/{command}", Permission::Admin),
+    route(Method::POST, "/v1/rooms/{room}/commands/{command}/runs", Permission::Send),
+    route(Method::GET, "/v1/rooms/{room}/commands/{command}/runs/{run}", Permission::Own),
+    route(Method::POST, "/v1/command-responses/{token}", Permission::Proof),
+    route(Method::POST, "/v1/rooms/{room}/previews", Permission::Read),
+    route(Method::GET, "/v1/rooms/{room}/previews/settings", Permission::Read),
+    route(Method::PUT, "/v1/rooms/{room}/previews/settings", Permission::Admin),
+    route(Method::GET, "/v1/preview-pictures/{picture}", Permission::Proof),
 ];
 
 /// Whether a route moves files. Then each part of the body has a deadline, and not the whole request.
@@ -157,7 +191,7 @@ pub(crate) fn is_transfer(method: &Method, path: &str) -> bool {
     match path {
         "/v1/files/{token}/{name}" => true,
         "/v1/uploads/{upload}" => method == Method::PATCH,
-        "/v1/me/avatar" | "/v1/rooms/{room}/avatar" => method == Method::PUT,
+        "/v1/me/avatar" | "/v1/bots/{bot}/avatar" | "/v1/rooms/{room}/avatar" => method == Method::PUT,
         _ => false,
     }
 }

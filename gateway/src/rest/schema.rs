@@ -49,6 +49,37 @@ pub(crate) enum Role {
     Owner,
 }
 
+/// What a bot's token allows. `read`: sockets, rooms and their entries. `write`: sending. `join`: joining and leaving. `files`:
+/// uploads and downloads.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum Scope {
+    Read,
+    Write,
+    Join,
+    Files,
+}
+
+/// The events of an outgoing webhook. `rookery`: the entry, in the envelope of Standard Webhooks. `slack`: a `message` of Slack's
+/// Events API.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum EventFormat {
+    Rookery,
+    Slack,
+}
+
+/// Whether an outgoing webhook delivers (`active`), or why not. `gone`: the receiver has answered 410. `failed`: no attempt has
+/// succeeded for five days. `forbidden`: its maker does not administer the room any more.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum HookState {
+    Active,
+    Gone,
+    Failed,
+    Forbidden,
+}
+
 /// The bytes of a file.
 #[derive(ToSchema)]
 #[schema(value_type = String, format = Binary)]
@@ -67,6 +98,8 @@ pub(crate) struct EntryRequestBody {
     thread: Option<bool>,
     /// Whether the room shows a reply in a thread, too.
     also_in_room: Option<bool>,
+    /// `false`: the links of this message get no previews.
+    previews: Option<bool>,
     /// The emoji of a reaction.
     emoji: Option<String>,
     /// Whether a reaction is removed.

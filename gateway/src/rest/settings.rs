@@ -22,7 +22,7 @@ pub struct RestSettings {
     pub secure_cookies: bool,
     /// Who may create an account. Default everybody.
     pub registration: Registration,
-    /// Accounts that may read the activity log. Default none.
+    /// Accounts that may read the activity log, and manage all bots. Default none.
     pub administrators: Vec<UserId>,
     /// The public key with which browsers subscribe to notifications, in base64url. Default none: the server sends no
     /// notifications.
@@ -37,6 +37,10 @@ pub struct RestSettings {
     pub per_stranger: Rate,
     /// All requests of one user. Default 20 a second, 100 at once.
     pub per_user: Rate,
+    /// Requests to one incoming webhook. Default 10 a second, 100 at once.
+    pub per_hook: Rate,
+    /// Whether everybody may create bots, and not only the administrators. Default yes.
+    pub people_make_bots: bool,
 }
 
 impl RestSettings {
@@ -61,6 +65,8 @@ impl Default for RestSettings {
             per_address: Rate { per_second: 100, burst: 400 },
             per_stranger: Rate { per_second: 2, burst: 60 },
             per_user: Rate { per_second: 20, burst: 100 },
+            per_hook: Rate { per_second: 10, burst: 100 },
+            people_make_bots: true,
         }
     }
 }

@@ -160,7 +160,7 @@ impl Validator {
     }
 
     /// A line of text, in Unicode normal form C.
-    fn line(&mut self, field: &'static str, text: &str, most: usize) -> String {
+    pub(crate) fn line(&mut self, field: &'static str, text: &str, most: usize) -> String {
         let text: String = text.trim().nfc().collect();
         self.require(text.chars().count() <= most, field, format!("must have at most {most} characters"));
         if text.chars().all(is_visible) {

@@ -8,16 +8,26 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 use store::{
     accounts::{SignIn, UserRecord},
+    bots::{Bot, Scope, is_bot},
     members::{InviteRecord, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
 
-use crate::rest::{context::RestContext, problem::Problem, schema};
+use crate::rest::{context::RestContext, extract::SignedIn, problem::Problem, schema};
 
 /// The default number of items in a page.
 const PAGE_DEFAULT: usize = 50;
 /// The maximum number of items in a page.
 const PAGE_MOST: usize = 100;
+
+/// Avatar colours of new accounts; the account's id picks one. Dark enough for white text.
+const COLOURS: [&str; 8] =
+    ["#b3261e", "#8c4a00", "#5d6200", "#1f6b2c", "#006a6a", "#0061a4", "#4f4cb0", "#8a3d93"];
+
+/// The colour of a new account.
+pub(crate) fn colour_of(user: UserId) -> String {
+    COLOURS[user.as_u128() as usize % COLOURS.len()].to_owned()
+}
 
 /// Which page of a list.
 #[derive(Debug, Default, Deserialize, IntoParams)]
@@ -70,6 +80,14 @@ pub(crate) struct Profile {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub(crate) disabled: bool,
+    /// Whether the account belongs to a program. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) bot: bool,
+    /// The id of the person who owns this bot. Only in answers about a few users, and not for the bots of webhooks and commands.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    pub(crate) owner: Option<UserId>,
     /// What the user wants others to know now. Only in answers about a few users.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) status: Option<StatusView>,
@@ -81,7 +99,19 @@ impl From<UserRecord> for Profile {
         // Released servers took names of invisible characters.
         let display_name =
             if protocol::markup::is_blank(&display_name) { name.clone() } else { display_name };
-        Self { id, name, display_name, colour, avatar, disabled, status: None }
+        // The bots of webhooks and commands work although their accounts are disabled.
+        let bot = is_bot(id);
+        Self {
+            id,
+            name,
+            display_name,
+            colour,
+            avatar,
+            disabled: disabled && !bot,
+            bot,
+            owner: None,
+            status: None,
+        }
     }
 }
 
@@ -106,7 +136,13 @@ impl RestContext {
             Some(StatusView { text: status.text, until: status.until })
         });
         let profiles = users.into_iter().map(Profile::from).zip(statuses);
-        Ok(profiles.map(|(profile, status)| Profile { status, ..profile }).collect())
+        let mut profiles: Vec<Profile> =
+            profiles.map(|(profile, status)| Profile { status, ..profile }).collect();
+        for profile in profiles.iter_mut().filter(|profile| profile.bot) {
+            let bot = self.records::<Bot>().get((profile.id.as_u128(), 0)).await?;
+            profile.owner = bot.filter(|bot| bot.room.is_none()).map(|bot| bot.owner);
+        }
+        Ok(profiles)
     }
 
     /// The same for one user.
@@ -270,6 +306,13 @@ pub(crate) struct MyRoom {
     /// Who has invited you; only while you are invited.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) invited_by: Option<Profile>,
+}
+
+impl MyRoom {
+    /// Without the newest message, unless the caller's token may read.
+    pub(crate) fn shown_to(self, caller: SignedIn) -> Self {
+        Self { last: self.last.filter(|_| caller.rights.has(Scope::Read)), ..self }
+    }
 }
 
 /// A user's membership of a room. `none`: neither a member, nor invited, nor banned.

@@ -2,6 +2,7 @@
 
 use actors::session::Refusal;
 use protocol::{ClientFrame, CloseCode, ErrorCode, client::Identify, limits};
+use store::bots::Scope;
 
 use super::{
     messages::{SocketEnd, error_frame},
@@ -104,7 +105,8 @@ impl UnidentifiedSocket {
         if text.len() > limits::TOKEN_BYTES {
             return Err(ErrorCode::Unauthenticated);
         }
-        identifier.prove(credential).await
+        let identity = identifier.prove(credential).await?;
+        if identity.rights.has(Scope::Read) { Ok(identity) } else { Err(ErrorCode::Forbidden) }
     }
 
     fn refuse(&self, id: Option<u64>, code: ErrorCode, message: String) {

@@ -7,6 +7,7 @@ use protocol::{ErrorCode, client::History, limits};
 
 use super::{
     messages::{Work, WorkResult},
+    one_room,
     session_context::SessionContext,
 };
 use crate::auth::Credential;
@@ -43,9 +44,12 @@ impl SessionContext {
                 let identified = tokio::time::timeout(deadline, identified).await;
                 WorkResult::Refresh(refresh.id, identified.unwrap_or(Err(ErrorCode::Unavailable)))
             }),
-            Work::Connect => Box::pin(async move {
-                WorkResult::Connect(in_time(deadline, gateway.users.connect(session)).await)
-            }),
+            Work::Connect => {
+                let session = one_room::for_users(&session, self.state.rights().only_room());
+                Box::pin(async move {
+                    WorkResult::Connect(in_time(deadline, gateway.users.connect(session)).await)
+                })
+            }
         }
     }
 }

@@ -2,13 +2,14 @@
 //! actions go out.
 //!
 //! In reading order: this file, with frames, limits and deadlines; [`rooms`], over [`open_rooms`] and [`catch_up`];
-//! [`requests`], over [`pending_work`].
+//! [`requests`], over [`pending_work`]; [`scopes`].
 
 mod catch_up;
 mod open_rooms;
 mod pending_work;
 mod requests;
 mod rooms;
+mod scopes;
 #[cfg(test)]
 mod tests;
 
@@ -26,7 +27,11 @@ use self::{open_rooms::OpenRooms, pending_work::PendingWork};
 use super::messages::{
     Now, SessionAction, SessionInput, SocketEnd, Work, WriteProgress, goodbye_frame, refused_frame,
 };
-use crate::{SocketSettings, auth::Identity, limits::TokenBucket};
+use crate::{
+    SocketSettings,
+    auth::{Identity, Rights},
+    limits::TokenBucket,
+};
 
 /// Characters of a decoder's message that are sent to the client, which may have caused a long one.
 const DECODE_ERROR_CHARS: usize = 200;
@@ -37,6 +42,8 @@ pub(super) struct SessionState {
     user: UserId,
     device: DeviceId,
     expires_at: Millis,
+    /// Only for bots, so that other sessions stay small.
+    rights: Option<Box<Rights>>,
     rooms: OpenRooms,
     pending: PendingWork,
     frames: TokenBucket,
@@ -66,6 +73,7 @@ impl SessionState {
             user: identity.user,
             device: identity.device,
             expires_at: identity.expires_at,
+            rights: (identity.rights != Rights::default()).then(|| Box::new(identity.rights)),
             rooms: OpenRooms::default(),
             pending: PendingWork::default(),
             frames: TokenBucket::default(),
@@ -111,6 +119,11 @@ impl SessionState {
         }
     }
 
+    /// What the session's token allows.
+    pub(super) fn rights(&self) -> Rights {
+        self.rights.as_deref().copied().unwrap_or_default()
+    }
+
     /// The rooms that are open or being opened.
     pub(super) fn rooms(&self) -> impl Iterator<Item = RoomId> {
         self.rooms.all()
@@ -141,7 +154,9 @@ impl SessionState {
     }
 
     fn ends_at(&self) -> Millis {
-        self.expires_at.saturating_add(self.settings.expiry_grace.as_millis() as Millis)
+        // The grace is for a refresh, which the token of a bot never gets.
+        let grace = if self.rights.is_some() { Duration::ZERO } else { self.settings.expiry_grace };
+        self.expires_at.saturating_add(grace.as_millis() as Millis)
     }
 
     fn tick(&mut self, now: Now) -> Vec<SessionAction> {
@@ -190,6 +205,9 @@ impl SessionState {
     }
 
     fn understood(&mut self, now: Now, frame: ClientFrame) -> Vec<SessionAction> {
+        if let Some(refusal) = self.rights.as_deref().and_then(|rights| scopes::refusal(*rights, &frame)) {
+            return vec![refusal];
+        }
         match frame {
             ClientFrame::Identify(again) => {
                 refused(again.id, ErrorCode::Conflict, "already identified".into())

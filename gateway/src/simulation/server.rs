@@ -55,7 +55,12 @@ impl Identifier for Tokens {
         let (user, device) = text.split_once('.').ok_or(ErrorCode::Unauthenticated)?;
         let number = |text: &str| text.parse().map_err(|_| ErrorCode::Unauthenticated);
         let (user, device) = (UserId::from_u128(number(user)?), DeviceId::from_u128(number(device)?));
-        Ok(Identity { user, device, expires_at: START + Millis::from(u32::MAX) })
+        Ok(Identity {
+            user,
+            device,
+            expires_at: START + Millis::from(u32::MAX),
+            rights: crate::auth::Rights::default(),
+        })
     }
 
     async fn check_sign_in(&self, _: Identity) -> Result<(), ErrorCode> {

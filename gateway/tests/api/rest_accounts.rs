@@ -394,7 +394,7 @@ async fn a_ticket_works_once_and_for_half_a_minute() {
         tickets.push(reply["ticket"].as_str().unwrap().to_owned());
     }
     let identity = server.auth.identify(Credential::Ticket(&tickets[0])).await.unwrap();
-    let Identity { user, device, expires_at } = identity;
+    let Identity { user, device, expires_at, .. } = identity;
     assert_eq!((user, device), (ann.id, ann.device));
     assert_eq!(expires_at, actors::Clock::now(&*server.clock) + 10 * MINUTE);
     let again = server.auth.identify(Credential::Ticket(&tickets[0])).await;

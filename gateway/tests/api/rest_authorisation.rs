@@ -3,6 +3,8 @@
 //! public room. Strangers get the same answer for a private room as for one that never existed. The list of routes says what to expect; a
 //! route without a request here fails the test.
 
+mod integrations;
+
 use std::time::Duration;
 
 use http::Method;
@@ -82,9 +84,12 @@ fn expected_of_proof(route: &Route, caller: Caller) -> Outcome {
             | "/v1/email-confirmation"
             | "/v1/digest-end/{token}"
             | "/v1/files/{token}/{name}"
-            | "/v1/avatars/{avatar}",
+            | "/v1/avatars/{avatar}"
+            | "/v1/preview-pictures/{picture}",
             _,
         ) => Err(&["not_found"]),
+        ("/v1/hooks/{token}" | "/v1/hooks/{token}/github", _) => Err(&["no_service"]),
+        ("/v1/command-responses/{token}", _) => Err(&["expired_url"]),
         (_, Caller::Anonymous) => Err(&["unauthenticated"]),
         ("/v1/sessions/current", Caller::Disabled) => Err(&["unauthenticated"]),
         (_, Caller::Disabled) => Err(&["disabled"]),
@@ -173,6 +178,7 @@ async fn scene(caller: Caller, kind: Kind) -> Scene {
             _ => {}
         }
     }
+    integrations::add_to(&server, room, asker.as_ref().unwrap_or(&owner).id).await;
     server.health.set_ready(true);
     server.health.set_started(true);
     Scene {
@@ -227,8 +233,7 @@ impl Scene {
             self.subject.id
         };
         let device = self.elsewhere.as_ref().map_or(self.subject.device, |elsewhere| elsewhere.device);
-        route
-            .path
+        integrations::path(route.path)
             .replace("{room}", &self.room.to_string())
             .replace("{user}", &user.to_string())
             .replace("{device}", &device.to_string())
@@ -260,7 +265,7 @@ impl Scene {
             ("POST", "/v1/sessions/refresh") => json!({ "refresh_token": asker.map(|asker| &asker.refresh) }),
             ("POST", "/v1/tickets") => return None,
             ("HEAD" | "PATCH", "/v1/uploads/{upload}") | ("POST", "/v1/rooms/{room}/uploads") => return None,
-            ("PUT", "/v1/me/avatar" | "/v1/rooms/{room}/avatar") => return None,
+            ("PUT", "/v1/me/avatar" | "/v1/bots/{bot}/avatar" | "/v1/rooms/{room}/avatar") => return None,
             ("POST", "/v1/rooms/{room}/files") => {
                 json!({ "room": self.room, "seq": self.message, "file": self.file })
             }
@@ -307,7 +312,9 @@ impl Scene {
             ("PUT", "/v1/rooms/{room}/read") => json!({ "seq": 1 }),
             ("POST", "/v1/rooms/{room}/invites") => json!({}),
             ("POST", "/v1/invites/preview") => json!({ "room": self.room, "secret": self.secret }),
-            (method, path) => panic!("{method} {path} needs a request here"),
+            (method, path) => {
+                integrations::body(path).unwrap_or_else(|| panic!("{method} {path} needs a request here"))
+            }
         };
         Some(body)
     }
@@ -358,7 +365,10 @@ async fn check(scene: &Scene, route: &Route, caller: Caller, kind: Kind) -> Vec<
         Ok(()) => reply.status.is_success(),
         // Its answer has no body.
         Err(_) if route.method == Method::HEAD => reply.status.is_client_error(),
-        Err(codes) => reply.status.is_client_error() && codes.contains(&reply.code().as_str()),
+        Err(codes) => {
+            reply.status.is_client_error()
+                && codes.iter().any(|code| *code == reply.code() || *code == reply.text)
+        }
     };
     if !as_expected {
         wrong.push(format!(

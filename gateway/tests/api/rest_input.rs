@@ -42,6 +42,8 @@ impl Fixture {
     /// The operations that take JSON, with the schema of their body.
     fn bodies(&self) -> Vec<(Method, String, &Value)> {
         let mut bodies = self.operations();
+        // Those that answer in plain words take Slack's or GitHub's format, by the rules of these.
+        bodies.retain(|(_, _, operation)| operation["responses"]["200"]["content"]["text/plain"].is_null());
         for (_, _, operation) in &mut bodies {
             *operation = &operation["requestBody"]["content"]["application/json"]["schema"];
         }
@@ -73,6 +75,7 @@ impl Fixture {
             "array" => json!([]),
             "string" => json!(ID),
             "integer" => json!(1),
+            "boolean" => json!(true),
             other => panic!("no example for {other}"),
         }
     }

@@ -34,6 +34,7 @@ const REVEALING: &[&str] = &[
     "GET /v1/rooms/{room}/threads/{seq}",
     "GET /v1/search",
     "GET /v1/threads",
+    "POST /v1/feed",
     "POST /v1/rooms/{room}/entries",
     "POST /v1/rooms/{room}/files",
     "POST /v1/rooms/{room}/links",

@@ -2,6 +2,8 @@
 //!
 //! * [`fakes`]: a clock and a source of randomness, also for the unit tests in `src`;
 //! * [`empty_index`]: for servers on which nobody searches;
+//! * [`other_servers`]: receivers and pages on loopback, and the clients that may reach them;
+//! * [`programs`]: bots and incoming webhooks;
 //! * [`rest`]: the REST API without sockets;
 //! * [`socket`]: a gateway that listens, and its clients.
 #![allow(dead_code, unreachable_pub, reason = "each test file uses its part")]
@@ -14,6 +16,8 @@ use tokio::time::timeout;
 pub mod empty_index;
 #[path = "../../src/fakes.rs"]
 pub mod fakes;
+pub mod other_servers;
+pub mod programs;
 pub mod rest;
 pub mod socket;
 

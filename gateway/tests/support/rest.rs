@@ -32,6 +32,7 @@ use tower::ServiceExt;
 use super::{
     empty_index::EmptyIndex,
     fakes::{FakeClock, FakeRandom},
+    other_servers::integrations,
 };
 
 pub const PASSWORD: &str = "correct horse battery";
@@ -89,6 +90,8 @@ pub struct RestServer {
     pub advice: Arc<Mutex<Option<Advice>>>,
     pub mailer: Mailer,
     pub indexer: IndexerHandle,
+    /// Outgoing webhooks deliver only if a test runs them.
+    pub integrations: integrations::Integrations,
     /// Mails that wait to be sent.
     mails: tokio::sync::Mutex<mpsc::Receiver<Mail>>,
     tasks: TaskTracker,
@@ -120,6 +123,7 @@ pub fn lenient() -> (AuthSettings, RestSettings) {
         per_address: many,
         per_stranger: many,
         per_user: many,
+        per_hook: many,
         ..RestSettings::default()
     };
     (auth, rest)
@@ -169,6 +173,17 @@ pub async fn server_with_files(files: FileSettings) -> RestServer {
     start(Arc::new(MemoryStore::new()), auth, rest, Surroundings { files, ..Surroundings::default() }).await
 }
 
+pub async fn server_with_previews() -> RestServer {
+    let (auth, rest) = lenient();
+    start(
+        Arc::new(MemoryStore::new()),
+        auth,
+        rest,
+        Surroundings { fetches_previews: true, ..Surroundings::default() },
+    )
+    .await
+}
+
 pub async fn server_without_mail() -> RestServer {
     let (auth, rest) = lenient();
     let surroundings = Surroundings { sends_mail: false, ..Surroundings::default() };
@@ -182,13 +197,22 @@ struct Surroundings {
     peers: Option<Arc<dyn Peers>>,
     scanner: Option<ScannerAddress>,
     files: FileSettings,
+    /// Off by default, because the links of most tests lead to other hosts.
+    fetches_previews: bool,
 }
 
 impl Default for Surroundings {
     fn default() -> Self {
         let files =
             FileSettings { file_bytes: 3_000_000, user_bytes: Some(5_000_000), ..FileSettings::default() };
-        Self { sends_mail: true, index: Arc::new(EmptyIndex), peers: None, scanner: None, files }
+        Self {
+            sends_mail: true,
+            index: Arc::new(EmptyIndex),
+            peers: None,
+            scanner: None,
+            files,
+            fetches_previews: false,
+        }
     }
 }
 
@@ -196,7 +220,7 @@ async fn start(
     store: Arc<dyn Store>,
     auth: AuthSettings,
     settings: RestSettings,
-    Surroundings { sends_mail, index, peers, scanner, files }: Surroundings,
+    Surroundings { sends_mail, index, peers, scanner, files, fetches_previews }: Surroundings,
 ) -> RestServer {
     let (mailer, mails) = Mailer::new();
     let (mails, tasks) = (tokio::sync::Mutex::new(mails), TaskTracker::new());
@@ -239,6 +263,7 @@ async fn start(
     });
     let access = FileAccess::pending();
     access.open(Arc::clone(&files));
+    let integrations = integrations(&store, &actors.rooms, &clock, &random, fetches_previews);
     let router = router(RestParts {
         store: Arc::clone(&store),
         rooms: actors.rooms.clone(),
@@ -247,6 +272,7 @@ async fn start(
         mailer: sends_mail.then(|| mailer.clone()),
         files: access,
         search,
+        integrations: integrations.clone(),
         clock: Arc::clone(&clock) as _,
         random: Arc::clone(&random) as _,
         health: health.clone(),
@@ -259,6 +285,7 @@ async fn start(
     RestServer {
         router,
         indexer: handle,
+        integrations,
         clock,
         random,
         store,

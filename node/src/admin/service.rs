@@ -12,6 +12,8 @@ use store::{
     Store,
     accounts::{NewUser, UserRecord},
     audit::AuditRecord,
+    bots::OwnedBot,
+    documents::Records,
     paging::Pager,
 };
 use tokio::sync::mpsc;
@@ -180,17 +182,27 @@ impl AdminService {
         self.note(if disabled { "account.disabled" } else { "account.enabled" }, user.user).await
     }
 
-    /// Disables an account, and ends its sign-ins and invitation links.
+    /// Disables an account, and ends its sign-ins, its invitation links and the tokens of its bots.
     pub(super) async fn disable(&self, user: UserId) -> Result<()> {
         self.store.set_disabled(user, true).await?;
         self.sign_out(user, CloseCode::Disabled).await?;
+        self.end_bot_tokens(user).await?;
         self.end_invites_of(user).await
     }
 
     async fn revoke(&self, user: &str) -> Result<()> {
         let user = self.find(user).await?;
         self.sign_out(user.user, CloseCode::SignedOut).await?;
+        self.end_bot_tokens(user.user).await?;
         self.note("session.all_ended", user.user).await
+    }
+
+    /// Whoever had the account may have given themselves a token.
+    async fn end_bot_tokens(&self, owner: UserId) -> Result<()> {
+        for owned in Records::<OwnedBot>::new(&*self.store).list(owner.as_u128()).await? {
+            self.sign_out(owned.bot, CloseCode::SignedOut).await?;
+        }
+        Ok(())
     }
 
     /// Ends the sign-ins in the database first: otherwise a disconnected client could reconnect before that.

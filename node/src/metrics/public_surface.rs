@@ -40,6 +40,7 @@ fn all() -> Vec<Family> {
         files::read(&FileCounters::default()),
         rooms::read(&RoomCounters::default(), MailboxDepth::default()),
         notifications::read(&push::PushCounters::default(), 0),
+        super::webhooks::read(&integrations::HookCounters::default()),
         database::sqlite(SqliteStats::default()),
         database::scylla(ScyllaStats::default()),
         database::both(&StoreMetrics::default()).into(),

@@ -18,6 +18,7 @@
 //! * [`registration`]: who can create an account, and host names;
 //! * [`released`]: data folders of released servers;
 //! * [`rust_sdk`]: bots, and the examples in its README;
+//! * [`webhooks`]: Alertmanager, a flood, and deliveries through kills;
 //! * [`terminal`]: the commands for scripts;
 //! * [`traces`]: the spans of a message, from its sender to its receivers;
 //! * [`admin`]: admin commands; [`diagnostics`]: those about sockets, memory and deleted rooms;
@@ -57,3 +58,4 @@ mod support;
 #[cfg(feature = "terminal")]
 mod terminal;
 mod traces;
+mod webhooks;

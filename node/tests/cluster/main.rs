@@ -11,6 +11,7 @@
 //! * [`mass_return`]: everybody connects at once;
 //! * [`upgrade`]: operators update from a release to this build and back;
 //! * [`files`]: people upload files while a node fails;
+//! * [`programs`]: bots and webhooks;
 //! * [`connect_advice`]: clients are told which node to connect to;
 //! * [`unread`]: what unread counts cost the database;
 //! * [`traces`]: the spans of a message on all nodes;
@@ -44,6 +45,7 @@ mod nodes;
 mod ordering;
 mod partitions;
 mod pauses;
+mod programs;
 mod prometheus;
 mod rest_traffic;
 mod restarts;

@@ -4,13 +4,20 @@ mod meeting;
 
 use std::{fs, path::Path};
 
-use protocol::{Body, Encoding, Kind};
+use client::rest::HttpMethod;
+use protocol::{Body, Encoding, Kind, ServerFrame};
+use serde_json::json;
 
 use crate::{
     files::with_bucket,
     nodes::{Nodes, name},
+    programs::identify,
     restarts::MAX_ACK_TIME,
-    support::{CANARY, PASSWORD, Release, Server, TestRandom, check, connect, windows_text, within},
+    support::{
+        CANARY, PASSWORD, Release, Server, TestRandom, check, connect, on,
+        programs::{create_bot, create_hook},
+        windows_text, within,
+    },
     workload::Workload,
 };
 
@@ -56,6 +63,28 @@ fn assert_old_servers_are_not_asked(new: &Server, workload: &Workload) {
     assert!(summary["not_asked"].to_string().contains("its version is too old"), "{summary}");
 }
 
+/// A released server must not take a bot's token for a full one, and has to serve the rooms that bots are in.
+async fn assert_old_servers_refuse_bots(old: &Server, new: &Server, number: u32) {
+    let (owner, name) = (new.user(&format!("owner{number}")).await, format!("bot{number}"));
+    let (token, _) = create_bot(&owner, &name).await;
+    let post = async |server: &Server, path: &str, body| {
+        server.rest().call(HttpMethod::POST, path, Some(body)).await.unwrap().status
+    };
+    for (server, status) in [(new, 200), (old, 401)] {
+        assert_eq!(
+            server.rest().with_token(&token).call(HttpMethod::GET, "/v1/me", None).await.unwrap().status,
+            status
+        );
+    }
+    assert!(matches!(identify(old, &token).await.1, ServerFrame::Error(_)));
+    assert_eq!(post(old, "/v1/sessions/refresh", json!({ "refresh_token": token })).await, 401);
+    assert_eq!(post(old, "/v1/sessions", json!({ "name": name, "password": PASSWORD })).await, 401);
+    let room = owner.create_room("alerts").await.unwrap();
+    let hook = create_hook(&owner, room).await;
+    assert_eq!(post(new, hook.strip_prefix(new.url()).unwrap(), json!({ "text": "Hot" })).await, 200);
+    assert_eq!(on(old, &owner).log(room).await.unwrap().pop().unwrap().body, Body::text("Hot").ok());
+}
+
 #[expect(clippy::print_stdout, reason = "shown when the test fails")]
 async fn update_a_cluster_and_go_back(release: Release) {
     let released = release.program();
@@ -94,6 +123,7 @@ async fn update_a_cluster_and_go_back(release: Release) {
                 let changed = &nodes.servers[place];
                 let (old, new) = if program == present() { (next, changed) } else { (changed, next) };
                 assert_old_servers_are_not_asked(new, &workload);
+                assert_old_servers_refuse_bots(old, new, meetings.next().unwrap()).await;
                 if release >= Release::A36f68c {
                     meeting::delete_unread_messages(old, new, meetings.next().unwrap()).await;
                 }

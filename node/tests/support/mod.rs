@@ -3,10 +3,12 @@
 //! * [`server`]: a server process with a folder of its own, and what operators ask of it; [`wall_clock`]: its clock;
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets;
 //! * [`uploads`]: files over connections that break;
+//! * [`programs`]: bots, webhooks and their receivers;
 //! * [`release`]: released servers;
 //! * [`windows_text`]: files of Windows editors.
 
 mod clients;
+pub(crate) mod programs;
 mod release;
 mod server;
 pub(crate) mod uploads;

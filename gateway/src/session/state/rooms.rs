@@ -26,6 +26,9 @@ impl SessionState {
     pub(super) fn resume(&mut self, resume: BTreeMap<RoomId, Resume>) -> Vec<SessionAction> {
         let open = resume.into_iter().filter(|(_, resume)| resume.open);
         let ask = |(room, resume): (RoomId, Resume)| {
+            if let Err(refusal) = self.rights().require_room(Some(room)) {
+                return SessionAction::closed(room, None, Some(refusal.code));
+            }
             if self.rooms.len() >= limits::OPEN_ROOMS {
                 return SessionAction::closed(room, None, Some(ErrorCode::TooMany));
             }

@@ -23,7 +23,7 @@ fn at(seconds: u64) -> Now {
 }
 
 fn identity() -> Identity {
-    Identity { user: USER, device: DEVICE, expires_at: 1_600_000 }
+    Identity { user: USER, device: DEVICE, expires_at: 1_600_000, rights: Rights::default() }
 }
 
 fn session() -> SessionState {

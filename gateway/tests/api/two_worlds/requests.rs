@@ -38,7 +38,10 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         | "/v1/me/password"
         | "/v1/password-reset"
         | "/v1/email-confirmation" => "is about signing in",
-        "/v1/digest-end/{token}" | "/v1/files/{token}/{name}" | "/v1/avatars/{avatar}" => {
+        "/v1/digest-end/{token}"
+        | "/v1/files/{token}/{name}"
+        | "/v1/avatars/{avatar}"
+        | "/v1/preview-pictures/{picture}" => {
             "needs a secret address, and the answers that give them are compared"
         }
         "/v1/me"
@@ -56,6 +59,10 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
             "changes the caller's own settings"
         }
         "/v1/rooms" if route.method == Method::POST => "answers with the new room alone",
+        path if path.starts_with("/v1/bots") => "is about the caller's own bots",
+        path if path.contains("hooks") || path.contains("command") => {
+            "passes between administrators and other servers, and reads no entry"
+        }
         _ => return None,
     };
     Some(reason)
@@ -96,6 +103,9 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
         | "GET ROOM/invites"
         | "GET ROOM/reports"
         | "GET ROOM/uploads"
+        | "GET ROOM/position"
+        | "GET ROOM/previews/settings"
+        | "POST /v1/feed"
         | "GET /v1/uploads/{upload}"
         | "HEAD /v1/uploads/{upload}" => with(Value::Null),
         "GET /v1/rooms" => queries(&["limit=1"]),
@@ -129,6 +139,10 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
             to_lobby.chain(with(forward((first, &files[0])))).collect()
         }
         "POST ROOM/entries" => amendments(known).into_iter().map(|entry| (path.clone(), entry)).collect(),
+        "POST ROOM/previews" => with(json!({ "seqs": hidden })),
+        "PUT ROOM/previews/settings" => with(json!({ "enabled": true })),
+        "PUT ROOM/position" => with(json!({ "after": last })),
+        "PUT ROOM/entries/{seq}/answer" => each(json!({ "kind": "reaction", "body": { "emoji": "🤖" } })),
         "PUT ROOM/read" => with(json!({ "seq": reply })),
         "PUT ROOM/threads/{seq}" => each(json!({ "following": true, "read": last })),
         "POST ROOM/entries/{seq}/report" => each(json!({})),
@@ -194,7 +208,14 @@ pub(super) fn amendments(known: &Landmarks) -> Vec<Value> {
 
 fn is_read(route: &Route) -> bool {
     route.method.is_safe()
-        || matches!(route.path, "/v1/users/query" | "/v1/invites/preview" | "/v1/rooms/{room}/links")
+        || matches!(
+            route.path,
+            "/v1/users/query"
+                | "/v1/invites/preview"
+                | "/v1/rooms/{room}/links"
+                | "/v1/rooms/{room}/previews"
+                | "/v1/feed"
+        )
 }
 
 /// Asks the routes that change nothing.

@@ -1,0 +1,154 @@
+//! What a program needs to answer each message exactly once without a database: a position, and answers that the room stores once.
+//!
+//! The answer to an entry is the first send of a writer that is derived from that entry. So the room recognises every later one as
+//! a repeat, whatever its content, and the position only saves work.
+
+use actors::rooms::NewEntry;
+use axum::{Json as Answer, extract::State};
+use protocol::{
+    Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
+    entry::{BodyError, Durability},
+    threads::ThreadReply,
+};
+use serde::{Deserialize, Serialize};
+use store::{
+    bots::Position,
+    members::{MemberRecord, RoomRecord},
+};
+use telemetry::TraceContext;
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::rest::{
+    context::Rest,
+    entries::sendable_body,
+    extract::{Json, Path, SignedIn},
+    problem::Problem,
+    schema,
+};
+
+/// The routes.
+pub(crate) fn routes() -> OpenApiRouter<Rest> {
+    OpenApiRouter::new().routes(routes!(position, advance)).routes(routes!(answer))
+}
+
+/// How far you have handled a room.
+#[derive(Serialize, Deserialize, ToSchema)]
+struct RoomPosition {
+    /// The sequence number of the last entry that you have handled.
+    after: Seq,
+}
+
+/// Your answer to an entry.
+#[derive(Deserialize, ToSchema)]
+struct AnswerRequest {
+    /// `reply`, `message` or `reaction`. Default: `reply`.
+    #[schema(value_type = Option<String>)]
+    kind: Option<Kind>,
+    /// The content: a JSON object of at most 16 KiB. A reply with `"thread": true` goes to the thread that the entry is in.
+    #[serde(deserialize_with = "Body::deserialize_checked")]
+    #[schema(value_type = schema::EntryRequestBody)]
+    body: Result<Body, BodyError>,
+}
+
+/// The entry has an answer of yours: this one, or an earlier one.
+#[derive(Serialize, ToSchema)]
+struct StoredAnswer {
+    /// The sequence number of the answer. May be absent if it was stored before.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seq: Option<Seq>,
+}
+
+/// Get the last entry of a durable room that you have handled. At first it is the one with which you joined.
+#[utoipa::path(get, path = "/v1/rooms/{room}/position", tag = "bots", operation_id = "get_position",
+    params(("room" = String, Path)), responses((status = 200, body = RoomPosition)))]
+async fn position(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+) -> Result<Answer<RoomPosition>, Problem> {
+    let member = durable_member(&rest, room, caller.user).await?;
+    let stored = rest.records::<Position>().get((caller.user.as_u128(), room.as_u128())).await?;
+    Ok(Answer(RoomPosition { after: stored.map_or(0, |stored| stored.after).max(member.joined_seq) }))
+}
+
+/// Move your position forward, at most to the newest entry. It never moves back.
+#[utoipa::path(put, path = "/v1/rooms/{room}/position", tag = "bots", operation_id = "set_position",
+    params(("room" = String, Path)), request_body = RoomPosition, responses((status = 200, body = RoomPosition)))]
+async fn advance(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Json(RoomPosition { after }): Json<RoomPosition>,
+) -> Result<Answer<RoomPosition>, Problem> {
+    let member = durable_member(&rest, room, caller.user).await?;
+    let head = rest.rooms.page(caller.user, room, None, 1).await?.head;
+    let stored = at_least(&rest, room, caller.user, after.min(head)).await?;
+    Ok(Answer(RoomPosition { after: stored.after.max(member.joined_seq) }))
+}
+
+/// Answer an entry of a durable room, once. If you have answered it before, with any content and from any process, this succeeds
+/// and stores nothing. Repeat it after `unknown` and after transient errors.
+#[utoipa::path(put, path = "/v1/rooms/{room}/entries/{seq}/answer", tag = "bots", operation_id = "answer_entry",
+    params(("room" = String, Path), ("seq" = u64, Path)), request_body = AnswerRequest,
+    responses((status = 200, body = StoredAnswer)))]
+async fn answer(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, seq)): Path<(RoomId, Seq)>,
+    Json(request): Json<AnswerRequest>,
+) -> Result<Answer<StoredAnswer>, Problem> {
+    let (user, kind) = (caller.user, request.kind.unwrap_or(Kind::Reply));
+    if !matches!(kind, Kind::Reply | Kind::Message | Kind::Reaction) {
+        return Err(Problem::field("kind", "must be reply, message or reaction"));
+    }
+    let body = sendable_body(&kind, request.body)?;
+    require_durable(Some(&rest.access(room, user).await?.may_send(rest.clock.now())?.room))?;
+    let writer = at_least(&rest, room, user, 0).await?.writer_of_answer(seq);
+    let target = match ThreadReply::of(&kind, Some(seq), &body) {
+        Some(_) => Some(root_of(&rest, room, user, seq).await?),
+        None => kind.needs_target().then_some(seq),
+    };
+    let entry = NewEntry { user, writer, n: 1, kind, target, body, trace: TraceContext::current() };
+    match rest.rooms.post(room, entry).await {
+        Ok((seq, _)) => Ok(Answer(StoredAnswer { seq: Some(seq) })),
+        // A room says either only when the earlier send is durable.
+        Err(earlier) if matches!(earlier.code, ErrorCode::Conflict | ErrorCode::Stored) => {
+            Ok(Answer(StoredAnswer { seq: earlier.seq }))
+        }
+        Err(refusal) => Err(refusal.into()),
+    }
+}
+
+/// The first message of the thread that a message is in, or would begin.
+async fn root_of(rest: &Rest, room: RoomId, user: UserId, seq: Seq) -> Result<Seq, Problem> {
+    let Entry { kind, target, body, .. } = rest.undeleted_message(user, room, seq).await?.entry;
+    Ok(body.and_then(|body| ThreadReply::of(&kind, target, &body)).map_or(seq, |reply| reply.root))
+}
+
+async fn durable_member(rest: &Rest, room: RoomId, user: UserId) -> Result<MemberRecord, Problem> {
+    let member = rest.require_member(room, user).await?;
+    require_durable(rest.store.room(room).await?.as_ref()).map(|()| member)
+}
+
+fn require_durable(room: Option<&RoomRecord>) -> Result<(), Problem> {
+    match room.filter(|room| !room.deleted).map(|room| room.durability) {
+        Some(Durability::Durable) => Ok(()),
+        Some(Durability::Ephemeral) => {
+            Err(Problem::new(ErrorCode::Invalid, "an ephemeral room remembers neither positions nor answers"))
+        }
+        None => Err(Problem::new(ErrorCode::NotFound, "no such room")),
+    }
+}
+
+/// The user's position, which is created or moved to `after` if it is not there yet.
+async fn at_least(rest: &Rest, room: RoomId, user: UserId, after: Seq) -> Result<Position, Problem> {
+    let mut position = Position { user, room, after, seed: WriterId::from_u128(rest.random.bits()) };
+    let advance = |stored: Option<Position>| {
+        let Some(stored) = stored else { return Some(position.clone()) };
+        position = Position { after: stored.after.max(after), ..stored };
+        (stored.after < after).then(|| position.clone())
+    };
+    rest.records().change((user.as_u128(), room.as_u128()), advance).await?;
+    Ok(position)
+}

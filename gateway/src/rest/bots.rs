@@ -1,0 +1,168 @@
+//! Bots: accounts of programs, which people make and own.
+
+use actors::rooms::{RoomCommand, is_group};
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use protocol::{ErrorCode, Millis, RoomId, UserId, entry::Visibility};
+use serde::{Deserialize, Serialize};
+use store::{
+    accounts::{ProfileChange, UserRecord},
+    bots::{Bot, BotToken, OwnedBot},
+    documents::Record,
+    paging::Pager,
+};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::rest::{
+    context::Rest,
+    extract::{Json, Path, SignedIn},
+    problem::Problem,
+    validate::Validator,
+    views::{All, Profile},
+};
+
+/// Most bots of one person.
+const MAX_BOTS: usize = 20;
+/// Rooms of a bot that are read at once.
+const ROOMS_AT_ONCE: usize = 100;
+
+/// The routes.
+pub(crate) fn routes() -> OpenApiRouter<Rest> {
+    OpenApiRouter::new()
+        .routes(routes!(list, create))
+        .routes(routes!(update, delete))
+        .routes(routes!(add_to_room))
+}
+
+/// A new bot.
+#[derive(Deserialize, ToSchema)]
+struct BotRequest {
+    /// Its unique name, by the rules for the names of accounts.
+    name: String,
+    /// The name that others see: 1 to 64 characters. Default: `name`.
+    display_name: Option<String>,
+}
+
+/// Changes to a bot.
+#[derive(Deserialize, ToSchema)]
+struct BotUpdate {
+    /// The name that others see: 1 to 64 characters.
+    display_name: Option<String>,
+}
+
+/// A bot, as its owner sees it.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Bot)]
+struct BotView {
+    #[serde(flatten)]
+    profile: Profile,
+    /// When it was made, in milliseconds since 1970.
+    created_at: Millis,
+}
+
+impl BotView {
+    fn new(account: UserRecord, owner: UserId) -> Self {
+        Self { created_at: account.created_at, profile: Profile { owner: Some(owner), ..account.into() } }
+    }
+}
+
+/// Create a bot. It has no password: give it a token.
+#[utoipa::path(post, path = "/v1/bots", tag = "bots", operation_id = "create_bot",
+    request_body = BotRequest, responses((status = 201, body = BotView)))]
+async fn create(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Json(request): Json<BotRequest>,
+) -> Result<(StatusCode, Answer<BotView>), Problem> {
+    let owner = caller.user;
+    if !rest.settings.people_make_bots && !rest.settings.administrators.contains(&owner) {
+        return Err(Problem::new(ErrorCode::Forbidden, "only administrators of this server may create bots"));
+    }
+    let mut rules = Validator::default();
+    let name = rules.user_name(&request.name);
+    let display_name = request.display_name.map_or_else(|| name.clone(), |name| rules.display_name(&name));
+    rules.finish()?;
+    if rest.records::<OwnedBot>().list(owner.as_u128()).await?.len() >= MAX_BOTS {
+        return Err(Problem::new(ErrorCode::TooMany, format!("you can have at most {MAX_BOTS} bots")));
+    }
+    rest.rates.integrations.take(&owner)?;
+    let account = rest.create_bot(owner, None, name, display_name).await?;
+    rest.records().create(&OwnedBot { owner, bot: account.user }).await?;
+    rest.audit(caller.action("bot.created", account.user)).await;
+    Ok((StatusCode::CREATED, Answer(BotView::new(account, owner))))
+}
+
+/// List your bots, the oldest first.
+#[utoipa::path(get, path = "/v1/bots", tag = "bots", operation_id = "list_bots",
+    responses((status = 200, body = All<BotView>)))]
+async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BotView>>, Problem> {
+    let owned = rest.records::<OwnedBot>().list(caller.user.as_u128()).await?;
+    let mut accounts = rest.store.users(&owned.iter().map(|owned| owned.bot).collect::<Vec<_>>()).await?;
+    accounts.sort_by_key(|account| account.created_at);
+    Ok(Answer(All {
+        items: accounts.into_iter().map(|account| BotView::new(account, caller.user)).collect(),
+    }))
+}
+
+/// Update a bot. Administrators of the server manage all bots.
+#[utoipa::path(patch, path = "/v1/bots/{bot}", tag = "bots", operation_id = "update_bot",
+    params(("bot" = String, Path)), request_body = BotUpdate, responses((status = 200, body = BotView)))]
+async fn update(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(bot): Path<UserId>,
+    Json(request): Json<BotUpdate>,
+) -> Result<Answer<BotView>, Problem> {
+    let owner = rest.own_bot(bot, caller.user).await?.owner;
+    let display_name = Validator::check(|rules| request.display_name.map(|name| rules.display_name(&name)))?;
+    rest.store.update_profile(bot, &ProfileChange { display_name, ..ProfileChange::default() }).await?;
+    rest.users.profile_changed(bot);
+    Ok(Answer(BotView::new(rest.existing_user(bot).await?, owner)))
+}
+
+/// Delete a bot. Its tokens end and it leaves its rooms; its messages stay, and so does its name.
+#[utoipa::path(delete, path = "/v1/bots/{bot}", tag = "bots", operation_id = "delete_bot",
+    params(("bot" = String, Path)), responses((status = 204)))]
+async fn delete(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(bot): Path<UserId>,
+) -> Result<StatusCode, Problem> {
+    let found = rest.own_bot(bot, caller.user).await?;
+    rest.disable_bot(bot).await?;
+    rest.audit(caller.action("bot.deleted", bot)).await;
+    let mut pager = Pager::default();
+    while pager.has_more() {
+        for one in pager.advance(rest.store.rooms_of(bot, pager.cursor(), ROOMS_AT_ONCE).await?) {
+            rest.remove_bot_from(one.room.room, bot).await?;
+        }
+    }
+    for token in rest.records::<BotToken>().list(bot.as_u128()).await? {
+        rest.records::<BotToken>().delete(token.key()).await?;
+    }
+    // Last, so that the request can be repeated after a failure.
+    rest.records::<OwnedBot>().delete(OwnedBot { owner: found.owner, bot }.key()).await?;
+    rest.records::<Bot>().delete(found.key()).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Add your bot to a public room, or to a private room that you administer.
+#[utoipa::path(put, path = "/v1/bots/{bot}/rooms/{room}", tag = "bots", operation_id = "add_bot_to_room",
+    params(("bot" = String, Path), ("room" = String, Path)), responses((status = 204)))]
+async fn add_to_room(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((bot, room)): Path<(UserId, RoomId)>,
+) -> Result<StatusCode, Problem> {
+    rest.own_bot(bot, caller.user).await?;
+    let access = rest.access(room, caller.user).await?.may_read()?;
+    if is_group(room) {
+        access.may_administer()?;
+        rest.invite_to_group(caller.user, room, bot).await?;
+    } else if access.room.visibility != Visibility::Public {
+        rest.rooms.command(room, caller.user, RoomCommand::Invite(bot)).await?;
+    }
+    rest.rooms.command(room, bot, RoomCommand::Join { invite: None }).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

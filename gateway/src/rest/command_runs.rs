@@ -1,0 +1,227 @@
+//! Uses of commands, and the answers of their programs. An answer for the user alone is in no log: the run keeps it for half an hour.
+
+use actors::session::Refusal;
+use axum::{
+    Json as Answer,
+    body::{Body as RequestBody, Bytes},
+    extract::{Path as RawPath, State},
+};
+use cards::{
+    PayloadError,
+    slack::{CommandAnswer, parse_command_answer},
+};
+use http::{HeaderMap, Response, StatusCode};
+use integrations::commands::{CommandCall, CommandError};
+use protocol::{Body, ErrorCode, Millis, RoomId, cards::AnsweredCommand, limits};
+use serde::{Deserialize, Serialize};
+use store::{
+    documents::{Lifetime, Record},
+    integrations::{CommandRun, RecordId},
+};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::{
+    auth::{refusals::store_failed, secret::KeyedSecret},
+    rest::{
+        context::Rest,
+        extract::{MaybeJson, Path, SignedIn},
+        problem::Problem,
+        schema,
+        senders::{OK, SenderError, header_text, payload},
+    },
+};
+
+/// How many later answers a program may send, and for how long: as at Slack.
+const LATER_ANSWERS: u32 = 5;
+const LIFETIME: Millis = 30 * 60_000;
+
+/// The routes.
+pub(crate) fn routes() -> OpenApiRouter<Rest> {
+    OpenApiRouter::new().routes(routes!(run)).routes(routes!(show)).routes(routes!(respond))
+}
+
+/// A use of a command.
+#[derive(Default, Deserialize, ToSchema)]
+struct RunRequest {
+    /// What follows its name: at most 16 KiB.
+    text: Option<String>,
+}
+
+/// A use of a command, with the answers that only you see. Answers to the room are messages.
+#[derive(Serialize, ToSchema)]
+#[schema(as = CommandRun)]
+struct RunView {
+    /// Its id.
+    #[schema(value_type = String)]
+    id: RecordId,
+    /// When it is forgotten, in milliseconds since 1970.
+    expires_at: Millis,
+    /// Whether more answers may come.
+    is_open: bool,
+    /// The answers so far, as bodies of messages.
+    #[schema(value_type = Vec<schema::EntryBody>)]
+    answers: Vec<Body>,
+}
+
+/// Use a command. Its program is called once.
+#[utoipa::path(post, path = "/v1/rooms/{room}/commands/{command}/runs", tag = "commands", operation_id = "run_command",
+    params(("room" = String, Path), ("command" = String, Path)), request_body = Option<RunRequest>,
+    responses((status = 201, body = RunView),
+        (status = 202, description = "The program has not answered within 3 seconds, and may do so later", body = RunView)))]
+async fn run(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, name)): Path<(RoomId, String)>,
+    MaybeJson(request): MaybeJson<RunRequest>,
+) -> Result<(StatusCode, Answer<RunView>), Problem> {
+    let (text, now) = (request.text.unwrap_or_default(), rest.clock.now());
+    if text.len() > limits::BODY_BYTES {
+        return Err(Problem::new(ErrorCode::TooLarge, "the text of a command has at most 16 KiB"));
+    }
+    let room_name = rest.access(room, caller.user).await?.may_send(now)?.room.name;
+    let command = rest.command(room, &name).await?;
+    rest.rates.commands.take(&caller.user)?;
+    let id = RecordId::from_u128(rest.random.bits());
+    let token = KeyedSecret::new((id.as_u128(), room.as_u128()), &*rest.random);
+    let run = CommandRun {
+        id,
+        room,
+        name: command.name.clone(),
+        bot: command.bot,
+        user: caller.user,
+        user_name: rest.own_record(caller.user).await?.name,
+        hash: token.hash(),
+        answers_left: LATER_ANSWERS,
+        answers: Vec::new(),
+        lifetime: Lifetime { from: now, until: now + LIFETIME },
+    };
+    rest.records().create(&run).await?;
+    let server = &rest.settings.public_url;
+    let response_url = &format!("{server}/v1/command-responses/{}", token.text());
+    let call = CommandCall { text: text.trim(), room_name: &room_name, server, response_url };
+    let status = match rest.integrations.receivers.run(&command, &run, call).await {
+        Ok(response) => show_first_answer(&rest, &run, response).await.map(|()| StatusCode::CREATED)?,
+        Err(CommandError::Late) => StatusCode::ACCEPTED,
+        Err(failed) => return Err(program_failed(failed.to_string())),
+    };
+    Ok((status, view(&rest, caller, run.key()).await?))
+}
+
+/// Get the answers to your use of a command.
+#[utoipa::path(get, path = "/v1/rooms/{room}/commands/{command}/runs/{run}", tag = "commands", operation_id = "get_command_run",
+    params(("room" = String, Path), ("command" = String, Path), ("run" = String, Path)), responses((status = 200, body = RunView)))]
+async fn show(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, _, run)): Path<(RoomId, String, RecordId)>,
+) -> Result<Answer<RunView>, Problem> {
+    view(&rest, caller, (run.as_u128(), room.as_u128())).await
+}
+
+/// Answer a command later, at its `response_url`: five times within 30 minutes, in Slack's format. Errors are plain words.
+#[utoipa::path(post, path = "/v1/command-responses/{token}", tag = "commands", operation_id = "answer_command",
+    params(("token" = String, Path)), request_body = serde_json::Value, security(()),
+    responses((status = 200, description = "`ok`", body = String, content_type = "text/plain")))]
+async fn respond(
+    State(rest): State<Rest>,
+    RawPath(token): RawPath<String>,
+    headers: HeaderMap,
+    body: RequestBody,
+) -> Result<&'static str, SenderError> {
+    let ended = |word| SenderError::new(StatusCode::NOT_FOUND, word);
+    let token = KeyedSecret::parse(&token).ok_or_else(|| ended("expired_url"))?;
+    let run = valid_run(&rest, token.key())
+        .await?
+        .filter(|run| run.hash == token.hash())
+        .ok_or_else(|| ended("expired_url"))?;
+    let answer =
+        read_answer(&rest, &run, headers, payload(body).await?).await??.ok_or(PayloadError::NoText)?;
+    // A private answer is stored together with its count. Otherwise a client might see the run closed without it.
+    let used = |run: Option<CommandRun>| {
+        let mut run = run?;
+        run.answers_left = run.answers_left.checked_sub(1)?;
+        run.answers.extend((!answer.in_channel).then(|| answer.body.clone()));
+        Some(run)
+    };
+    rest.records().change(run.key(), used).await?.ok_or_else(|| ended("used_url"))?;
+    if answer.in_channel {
+        rest.post_as_bot(run.room, run.bot, answer.body).await?;
+    }
+    Ok(OK)
+}
+
+/// What a program has answered.
+struct ProgramAnswer {
+    body: Body,
+    /// For the room, and not only for the user.
+    in_channel: bool,
+}
+
+async fn read_answer(
+    rest: &Rest,
+    run: &CommandRun,
+    headers: HeaderMap,
+    payload: Bytes,
+) -> Result<Result<Option<ProgramAnswer>, PayloadError>, Refusal> {
+    let command = AnsweredCommand { name: run.name.clone(), user: run.user };
+    let (mention, name) = (format!("@{}", run.user), run.user_name.clone());
+    rest.convert(payload, move |payload| {
+        // Programs write `<@user_id>`. Some encoders of JSON escape the bracket.
+        let named = |text: String, end: &str| {
+            text.replace(&format!("{mention}{end}"), &format!("{mention}|{name}{end}"))
+        };
+        let payload = [">", "\\u003e"].into_iter().fold(String::from_utf8_lossy(payload).into_owned(), named);
+        let answer = parse_command_answer(header_text(&headers, "content-type"), payload.as_bytes())?;
+        Ok(answer.map(|CommandAnswer { mut post, in_channel }| {
+            post.message.command = in_channel.then_some(command);
+            ProgramAnswer { body: post.body(), in_channel }
+        }))
+    })
+    .await
+}
+
+async fn show_first_answer(rest: &Rest, run: &CommandRun, response: Response<Bytes>) -> Result<(), Problem> {
+    let (head, payload) = response.into_parts();
+    let read = read_answer(rest, run, head.headers, payload).await.map_err(not_shown)?;
+    let read = read.map_err(|error| {
+        program_failed(format!("the answer of this command's program can't be read: {error}"))
+    })?;
+    let Some(ProgramAnswer { body, in_channel }) = read else { return Ok(()) };
+    if in_channel {
+        return rest.post_as_bot(run.room, run.bot, body).await.map_err(not_shown);
+    }
+    let answered = |run: Option<CommandRun>| {
+        let mut run = run?;
+        run.answers.push(body.clone());
+        Some(run)
+    };
+    rest.records().change(run.key(), answered).await.map(drop).map_err(|error| not_shown(store_failed(error)))
+}
+
+async fn valid_run(rest: &Rest, key: (u128, u128)) -> Result<Option<CommandRun>, store::StoreError> {
+    Ok(rest.records::<CommandRun>().get(key).await?.filter(|run| run.lifetime.until > rest.clock.now()))
+}
+
+async fn view(rest: &Rest, caller: SignedIn, key: (u128, u128)) -> Result<Answer<RunView>, Problem> {
+    let own = valid_run(rest, key).await?.filter(|run| run.user == caller.user);
+    let run = own.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such use of a command"))?;
+    Ok(Answer(RunView {
+        id: run.id,
+        expires_at: run.lifetime.until,
+        is_open: run.answers_left > 0,
+        answers: run.answers,
+    }))
+}
+
+fn not_shown(refusal: Refusal) -> Problem {
+    program_failed(format!(
+        "the command was carried out, but its answer could not be shown: {}",
+        refusal.message
+    ))
+}
+
+/// Not a transient code: the program may have acted, so a client must not repeat the request by itself.
+fn program_failed(detail: String) -> Problem {
+    Problem::new(ErrorCode::Unknown, detail).with_status(StatusCode::BAD_GATEWAY)
+}

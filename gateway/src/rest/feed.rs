@@ -1,0 +1,138 @@
+//! The entries of all rooms of an account, for programs that ask instead of keeping a socket open.
+
+use std::collections::BTreeMap;
+
+use axum::{Json as Answer, extract::State};
+use protocol::{Entry, ErrorCode, RoomId, Seq, entry::Durability, input, limits};
+use serde::{Deserialize, Serialize};
+use store::paging::{MAX_JOINED, joined_rooms};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::rest::{
+    context::Rest,
+    extract::{MaybeJson, SignedIn},
+    problem::Problem,
+    schema,
+};
+
+/// An answer ends after so many rooms, or after the room that passes so many bytes of bodies.
+const MAX_ROOMS: usize = 20;
+const MAX_BYTES: usize = 1024 * 1024;
+
+/// The routes.
+pub(crate) fn routes() -> OpenApiRouter<Rest> {
+    OpenApiRouter::new().routes(routes!(feed))
+}
+
+/// Where the feed continues.
+#[derive(Default, Deserialize, ToSchema)]
+struct FeedRequest {
+    /// `after` of the previous answer: for each room, the last entry that you have. Other rooms begin with their first one that you
+    /// may read.
+    #[serde(default, deserialize_with = "input::or_default")]
+    #[schema(value_type = Option<BTreeMap<String, u64>>)]
+    after: BTreeMap<RoomId, Option<Seq>>,
+}
+
+/// New entries of your rooms.
+#[derive(Serialize, ToSchema)]
+struct Feed {
+    /// The rooms that have some.
+    items: Vec<FeedRoom>,
+    /// Your position in each room, for the next request.
+    #[schema(value_type = BTreeMap<String, u64>)]
+    after: BTreeMap<RoomId, Seq>,
+    /// Whether there are more entries already.
+    more: bool,
+}
+
+/// New entries of one room.
+#[derive(Serialize, ToSchema)]
+struct FeedRoom {
+    /// The room's id.
+    #[schema(value_type = String)]
+    room: RoomId,
+    /// In order, without gaps.
+    #[schema(value_type = Vec<schema::Entry>)]
+    entries: Vec<Entry>,
+    /// Entries between your position and these that are gone, or that you may not read.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    gap: Option<FeedGap>,
+}
+
+/// Entries that are left out.
+#[derive(Serialize, ToSchema)]
+struct FeedGap {
+    /// The last entry before them.
+    after: Seq,
+    /// The last of them.
+    upto: Seq,
+}
+
+/// Read the entries of all your durable rooms from a position, at most 1,000 rooms.
+#[utoipa::path(post, path = "/v1/feed", tag = "bots", operation_id = "read_feed",
+    request_body = Option<FeedRequest>, responses((status = 200, body = Feed)))]
+async fn feed(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    MaybeJson(request): MaybeJson<FeedRequest>,
+) -> Result<Answer<Feed>, Problem> {
+    rest.rates.feeds.take(&caller.user)?;
+    let rooms = durable_rooms(&rest, caller).await?;
+    let given = |room: &RoomId| request.after.get(room).copied().flatten().unwrap_or(0);
+    let heads = rest.store.heads(&rooms).await?;
+    let mut behind: Vec<RoomId> =
+        rooms.iter().zip(heads).filter(|(room, head)| given(room) < *head).map(|(room, _)| *room).collect();
+    // Busy rooms must not keep the others waiting.
+    let first = rest.random.bits() as usize % behind.len().max(1);
+    behind.rotate_left(first);
+    let mut feed = Feed {
+        items: Vec::new(),
+        after: rooms.iter().map(|room| (*room, given(room))).collect(),
+        more: false,
+    };
+    let mut bytes = 0;
+    for room in behind {
+        if feed.items.len() == MAX_ROOMS || bytes > MAX_BYTES {
+            feed.more = true;
+            break;
+        }
+        let after = given(&room);
+        let page = match rest.rooms.missed_page(caller.user, room, after, limits::PAGE_ENTRIES).await {
+            Err(left)
+                if matches!(left.code, ErrorCode::NotAMember | ErrorCode::Banned | ErrorCode::NotFound) =>
+            {
+                continue;
+            }
+            page => page?,
+        };
+        let Some((first, last)) = page.entries.first().zip(page.entries.last()) else { continue };
+        let gap = (after > 0 && first.seq > after + 1).then(|| FeedGap { after, upto: first.seq - 1 });
+        bytes += page
+            .entries
+            .iter()
+            .filter_map(|entry| entry.body.as_ref())
+            .map(|body| body.as_json().len())
+            .sum::<usize>();
+        feed.more |= last.seq < page.head;
+        feed.after.insert(room, last.seq);
+        feed.items.push(FeedRoom { room, entries: page.entries, gap });
+    }
+    Ok(Answer(feed))
+}
+
+async fn durable_rooms(rest: &Rest, caller: SignedIn) -> Result<Vec<RoomId>, Problem> {
+    let only = caller.rights.only_room();
+    let rooms = joined_rooms(&*rest.store, caller.user, |one| {
+        one.room.durability == Durability::Durable && only.is_none_or(|only| only == one.room.room)
+    });
+    let rooms = rooms.await?;
+    if rooms.next.is_some() {
+        return Err(Problem::new(
+            ErrorCode::TooMany,
+            format!("the feed can't be complete for more than {MAX_JOINED} rooms"),
+        ));
+    }
+    Ok(rooms.items.into_iter().map(|one| one.room.room).collect())
+}

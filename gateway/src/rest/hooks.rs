@@ -1,0 +1,203 @@
+//! Incoming webhooks: addresses to which other programs post messages for one room.
+
+use axum::{
+    Json as Answer,
+    body::Body,
+    extract::{Path as RawPath, State},
+};
+use cards::{PayloadError, Post, github, slack};
+use http::{HeaderMap, StatusCode};
+use protocol::{ErrorCode, Millis, RoomId, UserId};
+use serde::{Deserialize, Serialize};
+use store::{documents::Record, integrations::IncomingHook};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::{
+    auth::secret::KeyedSecret,
+    rest::{
+        context::Rest,
+        extract::{Json, Path, SignedIn},
+        problem::Problem,
+        senders::{OK, SenderError, header_text, payload},
+        validate::Validator,
+        views::All,
+    },
+};
+
+/// The routes.
+pub(crate) fn routes() -> OpenApiRouter<Rest> {
+    OpenApiRouter::new()
+        .routes(routes!(list, create))
+        .routes(routes!(delete))
+        .routes(routes!(renew))
+        .routes(routes!(from_slack_sender))
+        .routes(routes!(from_github))
+}
+
+/// A new incoming webhook.
+#[derive(Deserialize, ToSchema)]
+struct HookRequest {
+    /// The name under which its messages appear: 1 to 64 characters.
+    name: String,
+}
+
+/// An incoming webhook.
+#[derive(Serialize, ToSchema)]
+struct Hook {
+    /// Its id.
+    #[schema(value_type = String)]
+    id: UserId,
+    /// The name under which its messages appear.
+    name: String,
+    /// The id of their author, which is a member of the room.
+    #[schema(value_type = String)]
+    bot: UserId,
+    /// The id of the user who has made it.
+    #[schema(value_type = String)]
+    created_by: UserId,
+    /// When, in milliseconds since 1970.
+    created_at: Millis,
+    /// Its address, which is a secret. Only in the answers that create and renew it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    url: Option<String>,
+}
+
+impl From<IncomingHook> for Hook {
+    fn from(IncomingHook { bot, name, created_by, created_at, .. }: IncomingHook) -> Self {
+        Self { id: bot, name, bot, created_by, created_at, url: None }
+    }
+}
+
+fn with_url(rest: &Rest, hook: IncomingHook, token: KeyedSecret) -> Answer<Hook> {
+    Answer(Hook {
+        url: Some(format!("{}/v1/hooks/{}", rest.settings.public_url, token.text())),
+        ..hook.into()
+    })
+}
+
+/// Create an incoming webhook.
+#[utoipa::path(post, path = "/v1/rooms/{room}/hooks", tag = "webhooks", operation_id = "create_hook",
+    params(("room" = String, Path)), request_body = HookRequest, responses((status = 201, body = Hook)))]
+async fn create(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Json(request): Json<HookRequest>,
+) -> Result<(StatusCode, Answer<Hook>), Problem> {
+    let name = Validator::check(|rules| rules.room_name(&request.name))?;
+    rest.room_for_integration::<IncomingHook>(room, caller.user).await?;
+    let bot = rest.create_room_bot(caller.user, room, name.clone()).await?;
+    let token = KeyedSecret::new((room.as_u128(), bot.as_u128()), &*rest.random);
+    let hook = IncomingHook {
+        room,
+        bot,
+        name,
+        hash: token.hash(),
+        created_by: caller.user,
+        created_at: rest.clock.now(),
+    };
+    rest.records().create(&hook).await?;
+    rest.audit(caller.action("hook.created", bot).with_detail(room)).await;
+    Ok((StatusCode::CREATED, with_url(&rest, hook, token)))
+}
+
+/// List the incoming webhooks of a room, the oldest first.
+#[utoipa::path(get, path = "/v1/rooms/{room}/hooks", tag = "webhooks", operation_id = "list_hooks",
+    params(("room" = String, Path)), responses((status = 200, body = All<Hook>)))]
+async fn list(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+) -> Result<Answer<All<Hook>>, Problem> {
+    rest.access(room, caller.user).await?.may_administer()?;
+    let mut hooks = rest.records::<IncomingHook>().list(room.as_u128()).await?;
+    hooks.sort_by_key(|hook| hook.created_at);
+    Ok(Answer(All { items: hooks.into_iter().map(Hook::from).collect() }))
+}
+
+/// Give an incoming webhook a new address. The old one ends at once.
+#[utoipa::path(post, path = "/v1/rooms/{room}/hooks/{hook}/renew", tag = "webhooks", operation_id = "renew_hook",
+    params(("room" = String, Path), ("hook" = String, Path)), responses((status = 200, body = Hook)))]
+async fn renew(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, id)): Path<(RoomId, UserId)>,
+) -> Result<Answer<Hook>, Problem> {
+    rest.access(room, caller.user).await?.may_administer()?;
+    let token = KeyedSecret::new((room.as_u128(), id.as_u128()), &*rest.random);
+    let renewed = |hook: Option<IncomingHook>| hook.map(|hook| IncomingHook { hash: token.hash(), ..hook });
+    let hook = rest.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;
+    rest.audit(caller.action("hook.renewed", id).with_detail(room)).await;
+    Ok(with_url(&rest, hook, token))
+}
+
+/// Delete an incoming webhook. Its messages stay.
+#[utoipa::path(delete, path = "/v1/rooms/{room}/hooks/{hook}", tag = "webhooks", operation_id = "delete_hook",
+    params(("room" = String, Path), ("hook" = String, Path)), responses((status = 204)))]
+async fn delete(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, id)): Path<(RoomId, UserId)>,
+) -> Result<StatusCode, Problem> {
+    rest.access(room, caller.user).await?.may_administer()?;
+    let hooks = rest.records::<IncomingHook>();
+    let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
+    rest.remove_bot_from(room, hook.bot).await?;
+    hooks.delete(hook.key()).await?;
+    rest.audit(caller.action("hook.deleted", id).with_detail(room)).await;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Post a message in the format of Slack's incoming webhooks: JSON, or a form with the field `payload`. Errors are plain words:
+/// repeat the request after 503.
+#[utoipa::path(post, path = "/v1/hooks/{token}", tag = "webhooks", operation_id = "post_to_hook",
+    params(("token" = String, Path)), request_body = serde_json::Value, security(()),
+    responses((status = 200, description = "`ok`", body = String, content_type = "text/plain")))]
+async fn from_slack_sender(
+    State(rest): State<Rest>,
+    RawPath(token): RawPath<String>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<&'static str, SenderError> {
+    let hook = hook_of(&rest, &token).await?;
+    let convert = move |payload: &[u8]| {
+        slack::parse(header_text(&headers, "content-type"), payload).map(|post| post.body())
+    };
+    let message = rest.convert(payload(body).await?, convert).await??;
+    rest.post_as_bot(hook.room, hook.bot, message).await?;
+    Ok(OK)
+}
+
+/// Post an event in the format of GitHub's repositories. Events that are not shown are accepted, too.
+#[utoipa::path(post, path = "/v1/hooks/{token}/github", tag = "webhooks", operation_id = "post_github_event",
+    params(("token" = String, Path), ("X-GitHub-Event" = String, Header)), request_body = serde_json::Value, security(()),
+    responses((status = 200, description = "`ok`", body = String, content_type = "text/plain")))]
+async fn from_github(
+    State(rest): State<Rest>,
+    RawPath(token): RawPath<String>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<&'static str, SenderError> {
+    let hook = hook_of(&rest, &token).await?;
+    let convert = move |payload: &[u8]| {
+        let event = header_text(&headers, "x-github-event").ok_or(PayloadError::InvalidPayload)?;
+        github::parse(event, header_text(&headers, "content-type"), payload)
+            .map(|post| post.as_ref().map(Post::body))
+    };
+    if let Some(message) = rest.convert(payload(body).await?, convert).await?? {
+        rest.post_as_bot(hook.room, hook.bot, message).await?;
+    }
+    Ok(OK)
+}
+
+async fn hook_of(rest: &Rest, token: &str) -> Result<IncomingHook, SenderError> {
+    let unknown = || SenderError::new(StatusCode::NOT_FOUND, "no_service");
+    let token = KeyedSecret::parse(token).ok_or_else(unknown)?;
+    let hook = rest.records::<IncomingHook>().get(token.key()).await?;
+    hook.filter(|hook| hook.hash == token.hash()).ok_or_else(unknown)
+}
+
+pub(crate) fn no_such_hook() -> Problem {
+    Problem::new(ErrorCode::NotFound, "no such webhook")
+}

@@ -1,0 +1,177 @@
+//! What programs that were written for Slack expect when they post: `ok`, or a plain word for an error. They drop what gets 429,
+//! and repeat what gets 503.
+
+use std::{sync::Arc, time::Duration};
+
+use actors::{rooms::NewEntry, session::Refusal};
+use axum::{
+    body::{Body as RequestBody, Bytes, to_bytes},
+    extract::Request,
+    middleware::Next,
+    response::{IntoResponse, Response},
+};
+use cards::PayloadError;
+use http::{HeaderMap, StatusCode, Uri, header};
+use protocol::{Body, ErrorCode, Kind, RoomId, UserId, WriterId};
+use serde_json::Value;
+use store::StoreError;
+use telemetry::TraceContext;
+use tokio::{task::spawn_blocking, time::timeout};
+
+use crate::{
+    limits::{RateLimited, network_of},
+    rest::{context::RestContext, extract::address, problem::Problem},
+};
+
+/// The body of a success. Some senders compare it exactly.
+pub(crate) const OK: &str = "ok";
+/// Most bytes of a request.
+const PAYLOAD_BYTES: usize = 1024 * 1024;
+/// Up to this size, converting it takes milliseconds at worst.
+const SMALL_BYTES: usize = 16 * 1024;
+/// How long a larger one waits for its turn. Then its sender has to repeat it.
+const TURN_DEADLINE: Duration = Duration::from_secs(2);
+
+/// An error for a sender.
+#[derive(Debug)]
+pub(crate) struct SenderError {
+    status: StatusCode,
+    word: String,
+    retry_after_ms: Option<u64>,
+}
+
+impl SenderError {
+    pub(crate) fn new(status: StatusCode, word: impl ToString) -> Self {
+        Self { status, word: word.to_string(), retry_after_ms: None }
+    }
+
+    fn later(word: &str, retry_after_ms: u64) -> Self {
+        Self { retry_after_ms: Some(retry_after_ms), ..Self::new(StatusCode::SERVICE_UNAVAILABLE, word) }
+    }
+}
+
+impl From<Refusal> for SenderError {
+    fn from(refusal: Refusal) -> Self {
+        let wait = refusal.retry_after_ms.unwrap_or(1_000);
+        match refusal.code {
+            ErrorCode::NotFound => Self::new(StatusCode::NOT_FOUND, "channel_not_found"),
+            ErrorCode::NotAMember | ErrorCode::Banned | ErrorCode::Muted | ErrorCode::Forbidden => {
+                Self::new(StatusCode::FORBIDDEN, "action_prohibited")
+            }
+            ErrorCode::Invalid | ErrorCode::TooLarge => PayloadError::InvalidPayload.into(),
+            ErrorCode::RateLimited => Self::later("rate_limited", wait),
+            _ => Self::later("service_unavailable", wait),
+        }
+    }
+}
+
+impl From<PayloadError> for SenderError {
+    fn from(error: PayloadError) -> Self {
+        Self::new(StatusCode::BAD_REQUEST, error)
+    }
+}
+
+impl From<StoreError> for SenderError {
+    fn from(error: StoreError) -> Self {
+        // The conversion logs it.
+        drop(Problem::from(error));
+        Self::later("service_unavailable", 1_000)
+    }
+}
+
+impl From<RateLimited> for SenderError {
+    fn from(limited: RateLimited) -> Self {
+        Self::later("rate_limited", limited.retry_after_ms)
+    }
+}
+
+impl IntoResponse for SenderError {
+    fn into_response(self) -> Response {
+        let wait = self.retry_after_ms.map(|millis| [(header::RETRY_AFTER, millis.div_ceil(1_000).max(1))]);
+        (self.status, wait, self.word).into_response()
+    }
+}
+
+/// The token in the path of a sender's request; `None` for other requests.
+pub(crate) fn token_in(path: &str) -> Option<&str> {
+    let rest = path.strip_prefix("/v1/hooks/").or_else(|| path.strip_prefix("/v1/command-responses/"))?;
+    rest.split('/').next()
+}
+
+/// The address of a sender's request without the slash that some add at its end; `None` if there is nothing to change.
+pub(crate) fn without_last_slash(uri: &Uri) -> Option<Uri> {
+    token_in(uri.path())?;
+    uri.path().strip_suffix('/')?.parse().ok()
+}
+
+/// The body of a sender's request.
+pub(crate) async fn payload(body: RequestBody) -> Result<Bytes, SenderError> {
+    to_bytes(body, PAYLOAD_BYTES)
+        .await
+        .map_err(|_| SenderError::new(StatusCode::BAD_REQUEST, "payload_too_large"))
+}
+
+pub(crate) fn header_text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}
+
+impl RestContext {
+    /// Limits and counts the requests of senders, before the database is asked. They have limits of their own, and the token's comes
+    /// first: a flood takes nothing from people or other webhooks at the same address.
+    pub(crate) async fn serve_sender(&self, token: String, request: Request, next: Next) -> Response {
+        let (rates, counters) = (&self.rates, &self.integrations.counters);
+        let network = network_of(address(request.extensions()));
+        let response = match rates.hooks.take(&token).and_then(|()| rates.senders.take(&network)) {
+            Ok(()) => next.run(request).await,
+            Err(limited) => SenderError::from(limited).into_response(),
+        };
+        match response.status() {
+            status if status.is_success() => counters.accepted.add(1),
+            status if status.is_server_error() => counters.postponed.add(1),
+            _ => counters.refused.add(1),
+        }
+        response
+    }
+
+    /// Turns a payload into a message. Large ones take turns on another thread, so that people don't wait for them.
+    pub(crate) async fn convert<T: Send + 'static>(
+        &self,
+        payload: Bytes,
+        convert: impl FnOnce(&[u8]) -> T + Send + 'static,
+    ) -> Result<T, Refusal> {
+        if payload.len() <= SMALL_BYTES {
+            return Ok(convert(&payload));
+        }
+        let turn = timeout(TURN_DEADLINE, Arc::clone(&self.conversions).lock_owned()).await;
+        let turn =
+            turn.map_err(|_| Refusal::new(ErrorCode::Overloaded, "too many large payloads at once"))?;
+        let converted = spawn_blocking(move || {
+            // Held by the work, not by its caller, who may give up.
+            let _held = turn;
+            convert(&payload)
+        });
+        converted.await.map_err(|_| Refusal::new(ErrorCode::Internal, "the payload could not be read"))
+    }
+
+    /// Adds a message of a bot. If the bot may not mention everybody, it is sent without that.
+    pub(crate) async fn post_as_bot(&self, room: RoomId, bot: UserId, body: Body) -> Result<(), Refusal> {
+        let writer = WriterId::from_u128(self.random.bits());
+        let post = |body| {
+            let (kind, trace) = (Kind::Message, TraceContext::current());
+            self.rooms.post(room, NewEntry { user: bot, writer, n: 1, kind, target: None, body, trace })
+        };
+        match post(body.clone()).await {
+            Err(refusal) if refusal.code == ErrorCode::Forbidden => {
+                post(without_mentions(&body).ok_or(refusal)?).await
+            }
+            posted => posted,
+        }
+        .map(drop)
+    }
+}
+
+fn without_mentions(body: &Body) -> Option<Body> {
+    let mut fields: Value = body.parse().ok()?;
+    fields.as_object_mut()?.remove("mentions")?;
+    Body::new(&fields).ok()
+}

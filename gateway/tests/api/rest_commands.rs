@@ -1,0 +1,132 @@
+//! Commands, and the answers of their programs.
+
+use std::{collections::HashMap, future::pending};
+
+use axum::{Json, extract::Query, response::IntoResponse};
+use http::StatusCode;
+use protocol::RoomId;
+use serde_json::{Value, json};
+
+use crate::support::{
+    other_servers::{OtherServer, Received},
+    programs::path_of,
+    rest::{RestServer, SignedInUser, TestResponse, server},
+};
+
+struct Scene {
+    server: RestServer,
+    ann: SignedInUser,
+    bob: SignedInUser,
+    room: RoomId,
+    runs: String,
+    /// Does what the text of the command says.
+    program: OtherServer,
+}
+
+fn form(request: &Received) -> HashMap<String, String> {
+    Query::try_from_uri(&format!("/?{}", request.body).parse().unwrap()).unwrap().0
+}
+
+async fn scene() -> Scene {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let bob = server.new_member(&ann, room, "bob").await;
+    let program = OtherServer::start_at("127.0.0.1", async |request| match form(&request)["text"].as_str() {
+        "to all" => Json(json!({ "response_type": "in_channel", "text": "*Done*" })).into_response(),
+        "fail" => StatusCode::INTERNAL_SERVER_ERROR.into_response(),
+        "hang" => pending().await,
+        "" => ().into_response(),
+        _ => format!("Only for <@{}>", form(&request)["user_id"]).into_response(),
+    });
+    let (program, commands) = (program.await, format!("/v1/rooms/{room}/commands"));
+    let wish = json!({ "name": "/Deploy", "url": program.url, "usage": "[branch]" });
+    server.post(&commands).by(&ann).json(wish.clone()).send().await.expect(201);
+    server.post(&commands).by(&ann).json(wish).send().await.refused("taken");
+    Scene { server, ann, bob, room, runs: format!("{commands}/deploy/runs"), program }
+}
+
+impl Scene {
+    async fn run(&self, text: &str) -> TestResponse {
+        self.server.post(&self.runs).by(&self.bob).json(json!({ "text": text })).send().await
+    }
+
+    async fn messages(&self) -> Vec<Value> {
+        self.server.entries_of_kind(&self.ann, self.room, "message").await
+    }
+
+    /// Posts to the `response_url` of the first run.
+    async fn respond(&self, answer: Value) -> TestResponse {
+        let url = path_of(&json!(form(&self.program.wait_for(1).await[0])["response_url"]));
+        self.server.post(&url).json(answer).send().await
+    }
+}
+
+#[tokio::test]
+async fn the_program_gets_slacks_form_and_answers_one_person_or_the_room() {
+    let scene = scene().await;
+    let run = scene.run("main & ü=1").await.expect(201).json();
+    assert_eq!((&run["answers"], scene.messages().await.len()), (&json!([{ "text": "Only for @bob" }]), 0));
+    let request = &scene.program.received()[0];
+    let fields = ["command", "text", "user_name", "channel_name"].map(|name| form(request)[name].clone());
+    assert_eq!(fields, ["/deploy", "main & ü=1", "bob", "Ovens"]);
+    assert!(request.headers.contains_key("x-slack-signature"));
+    let path = format!("{}/{}", scene.runs, run["id"].as_str().unwrap());
+    scene.server.get(&path).by(&scene.ann).send().await.refused("not_found");
+
+    assert_eq!(scene.run("to all").await.expect(201).json()["answers"], json!([]));
+    let command = json!({ "name": "deploy", "user": scene.bob.id });
+    assert_eq!(scene.messages().await[0]["body"], json!({ "text": "**Done**", "command": command }));
+    let listed = scene
+        .server
+        .get(&format!("/v1/rooms/{}/commands", scene.room))
+        .by(&scene.bob)
+        .send()
+        .await
+        .expect(200);
+    assert!(listed.text.contains("[branch]") && !listed.text.contains("whsec_"), "{}", listed.text);
+}
+
+#[tokio::test]
+async fn a_response_url_takes_five_answers_within_half_an_hour() {
+    let scene = scene().await;
+    let run = scene.run("").await.expect(201).json();
+    assert_eq!((&run["answers"], &run["is_open"]), (&json!([]), &json!(true)));
+    assert_eq!(scene.respond(json!({})).await.expect(400).text, "no_text");
+    assert_eq!(
+        scene.respond(json!({ "text": "For all", "response_type": "in_channel" })).await.expect(200).text,
+        "ok"
+    );
+    for step in 1..=4 {
+        scene.respond(json!({ "text": format!("Step {step}") })).await.expect(200);
+    }
+    assert_eq!(scene.respond(json!({ "text": "Too many" })).await.expect(404).text, "used_url");
+    let run = scene
+        .server
+        .get(&format!("{}/{}", scene.runs, run["id"].as_str().unwrap()))
+        .by(&scene.bob)
+        .send()
+        .await
+        .json();
+    assert_eq!((&run["answers"][3]["text"], &run["is_open"]), (&json!("Step 4"), &json!(false)));
+    assert_eq!(scene.messages().await.len(), 1);
+    scene.server.clock.advance(30 * 60_000);
+    assert_eq!(scene.respond(json!({ "text": "Too late" })).await.expect(404).text, "expired_url");
+}
+
+#[tokio::test]
+async fn a_slow_program_may_answer_later_and_a_failure_is_an_error() {
+    let scene = scene().await;
+    let run = scene.run("hang").await.expect(202).json();
+    scene.respond(json!({ "text": "At last" })).await.expect(200);
+    let run = scene
+        .server
+        .get(&format!("{}/{}", scene.runs, run["id"].as_str().unwrap()))
+        .by(&scene.bob)
+        .send()
+        .await
+        .json();
+    assert_eq!(run["answers"], json!([{ "text": "At last" }]));
+    let failed = scene.run("fail").await.expect(502).refused("unknown");
+    assert!(failed.text.contains("500"), "{}", failed.text);
+    assert_eq!(scene.program.received().len(), 2, "a command is never repeated");
+}

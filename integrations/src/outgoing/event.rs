@@ -1,0 +1,75 @@
+//! The events that a receiver gets.
+
+use std::time::{Duration, UNIX_EPOCH};
+
+use cards::slack;
+use protocol::{Entry, Kind, Millis, Seq, threads::ThreadReply};
+use serde_json::{Value, json};
+use store::{
+    bots::is_bot,
+    integrations::{EventFormat, OutgoingHook},
+};
+
+/// One event of a room.
+pub(super) struct Event {
+    /// The same in each attempt, on every node.
+    pub(super) id: String,
+    /// The position of the webhook once it is delivered.
+    pub(super) seq: Seq,
+    pub(super) body: Value,
+}
+
+/// The events of a page that begins behind the webhook's position.
+pub(super) fn events(hook: &OutgoingHook, entries: &[Entry]) -> Vec<Event> {
+    let gap =
+        entries.first().filter(|first| first.seq > hook.after + 1 && hook.format == EventFormat::Rookery);
+    let gap = gap.map(|first| {
+        let (id, upto) = (format!("gap_{}_{}", hook.id, hook.after), first.seq - 1);
+        let data = json!({ "room": hook.room, "after": hook.after, "upto": upto });
+        Event { id, seq: upto, body: envelope("gap", first.at, &data) }
+    });
+    let wanted = entries.iter().filter(|entry| hook.events.contains(&entry.kind));
+    gap.into_iter().chain(wanted.filter_map(|entry| event(hook, entry))).collect()
+}
+
+fn event(hook: &OutgoingHook, entry: &Entry) -> Option<Event> {
+    // With the time: after a backup was restored, a sequence number may belong to another entry.
+    let id = format!("msg_{}_{}_{}", hook.id, entry.seq, entry.at);
+    let body = match hook.format {
+        EventFormat::Rookery => {
+            // These are for the maker's own clients.
+            let shown = Entry { writer: None, n: None, ..entry.clone() };
+            let data = json!({ "room": hook.room, "entry": shown, "from_bot": is_bot(entry.from) });
+            envelope(entry.kind.as_str(), entry.at, &data)
+        }
+        EventFormat::Slack => {
+            let event = slack_message(hook, entry)?;
+            json!({ "type": "event_callback", "team_id": hook.room, "event_id": id, "event_time": entry.at / 1_000, "event": event })
+        }
+    };
+    Some(Event { id, seq: entry.seq, body })
+}
+
+fn envelope(kind: &str, at: Millis, data: &Value) -> Value {
+    let timestamp = humantime::format_rfc3339_millis(UNIX_EPOCH + Duration::from_millis(at)).to_string();
+    json!({ "type": kind, "timestamp": timestamp, "data": data })
+}
+
+/// `None` for a deleted message.
+fn slack_message(hook: &OutgoingHook, entry: &Entry) -> Option<Value> {
+    let body = entry.body.as_ref()?;
+    let text = slack::escape(body.parse::<Value>().ok()?["text"].as_str().unwrap_or_default());
+    // Receivers take it as a time and as the id of the message.
+    let ts = format!("{}.{:03}{:03}", entry.at / 1_000, entry.at % 1_000, entry.seq % 1_000);
+    let mut event = json!({
+        "type": "message", "channel": hook.room, "channel_type": "channel", "user": entry.from, "text": text,
+        "ts": ts, "event_ts": ts, "seq": entry.seq,
+    });
+    if let Some(reply) = ThreadReply::of(&Kind::Reply, entry.target, body) {
+        event["thread_seq"] = reply.root.into();
+    }
+    if is_bot(entry.from) {
+        event["bot_id"] = json!(entry.from);
+    }
+    Some(event)
+}

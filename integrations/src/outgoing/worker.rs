@@ -1,0 +1,202 @@
+//! Delivers the events of one webhook, one at a time.
+
+use std::{sync::Arc, time::Duration};
+
+use actors::{Clock, Rooms, session::Refusal};
+use http::header;
+use outbound::RequestError;
+use protocol::{ErrorCode, entry::Role};
+use store::{
+    Store, StoreError,
+    documents::{Record, Records},
+    integrations::{Delivery, HookState, ListedHook, OutgoingHook},
+};
+use tokio::time::{sleep, timeout};
+
+use super::{
+    event::{Event, events},
+    retry::{RetryPolicy, is_success},
+};
+use crate::{
+    counters::HookCounters,
+    receivers::{Receivers, SignedRequest, reason},
+};
+
+/// Entries that are read at once. Rights and deletions count as of that moment.
+const PAGE_ENTRIES: usize = 20;
+/// After this time the log is read without a signal: another node may have owned the room for a moment.
+const IDLE_INTERVAL: Duration = Duration::from_secs(30);
+/// The pause when this server is the obstacle. It does not count as a failure of the receiver.
+const OWN_PAUSE: Duration = Duration::from_secs(1);
+/// Characters of a response that its maker sees.
+const ANSWER_CHARS: usize = 200;
+
+/// What deliveries need.
+#[derive(Clone)]
+pub struct OutgoingParts {
+    /// The database.
+    pub store: Arc<dyn Store>,
+    /// Handle to all rooms.
+    pub rooms: Rooms,
+    /// Sends the requests.
+    pub receivers: Receivers,
+    /// The wall clock.
+    pub clock: Arc<dyn Clock>,
+    /// For metrics.
+    pub counters: Arc<HookCounters>,
+    /// When failed attempts are repeated.
+    pub retries: RetryPolicy,
+}
+
+/// What to do after a page.
+enum Next {
+    ReadAgain,
+    WaitForEntries,
+    Pause(Duration),
+    End,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum ReadFailure {
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    #[error(transparent)]
+    Room(Refusal),
+}
+
+pub(super) struct HookWorker {
+    parts: OutgoingParts,
+    listed: ListedHook,
+}
+
+impl HookWorker {
+    pub(super) const fn new(parts: OutgoingParts, listed: ListedHook) -> Self {
+        Self { parts, listed }
+    }
+
+    /// Returns when the webhook is deleted or has stopped.
+    pub(super) async fn run(self) {
+        let mut entries = self.parts.rooms.watch(self.listed.room);
+        loop {
+            entries.mark_unchanged();
+            match self.deliver_page().await {
+                Ok(Next::ReadAgain) => {}
+                Ok(Next::WaitForEntries) => _ = timeout(IDLE_INTERVAL, entries.changed()).await,
+                Ok(Next::Pause(pause)) => sleep(pause).await,
+                Ok(Next::End) => return,
+                Err(error) => {
+                    tracing::warn!(%error, room.id = %self.listed.room, "an outgoing webhook waits for the database");
+                    sleep(OWN_PAUSE).await;
+                }
+            }
+        }
+    }
+
+    async fn deliver_page(&self) -> Result<Next, ReadFailure> {
+        let Some(mut hook) = self.hooks().get(self.key()).await? else { return self.forget().await };
+        if self.parts.store.room(hook.room).await?.is_some_and(|room| room.deleted) {
+            self.hooks().delete(self.key()).await?;
+            return self.forget().await;
+        }
+        if hook.state != HookState::Active {
+            return Ok(Next::End);
+        }
+        let page =
+            match self.parts.rooms.missed_page(hook.created_by, hook.room, hook.after, PAGE_ENTRIES).await {
+                Ok(page) => page,
+                Err(refusal) if matches!(refusal.code, ErrorCode::NotAMember | ErrorCode::Banned) => {
+                    return self.forbid(&hook).await;
+                }
+                Err(refusal) => return Err(ReadFailure::Room(refusal)),
+            };
+        let Some(last) = page.entries.last().map(|entry| entry.seq) else { return Ok(Next::WaitForEntries) };
+        if !self.is_maker_allowed(&hook).await? {
+            return self.forbid(&hook).await;
+        }
+        for event in events(&hook, &page.entries) {
+            let Some((attempt, asked)) = self.attempt(&hook, event).await else {
+                return Ok(Next::Pause(OWN_PAUSE));
+            };
+            let retries = self.parts.retries;
+            let Some(saved) = self.save(&hook, |hook| retries.after(hook, &attempt)).await? else {
+                return Ok(Next::ReadAgain);
+            };
+            hook = saved;
+            if hook.state != HookState::Active {
+                tracing::warn!(room.id = %hook.room, hook.id = %hook.id, state = ?hook.state, "an outgoing webhook has stopped");
+                return Ok(Next::End);
+            }
+            if !is_success(&attempt) {
+                return Ok(Next::Pause(retries.pause(hook.failures, asked)));
+            }
+        }
+        if hook.after < last {
+            self.save(&hook, |hook| OutgoingHook { after: last, ..hook }).await?;
+        }
+        Ok(if last < page.head { Next::ReadAgain } else { Next::WaitForEntries })
+    }
+
+    /// Sends an event, and returns the result with the pause that the receiver asks for. `None` if it was not sent because of this
+    /// server's limits.
+    async fn attempt(
+        &self,
+        hook: &OutgoingHook,
+        Event { id, seq, body }: Event,
+    ) -> Option<(Delivery, Duration)> {
+        let OutgoingParts { receivers, clock, counters, .. } = &self.parts;
+        let request = SignedRequest { id: &id, content_type: "application/json", body: body.to_string() };
+        let (status, answer, asked) = match receivers.post(hook.created_by, &hook.receiver, request).await {
+            Ok(response) => {
+                let asked = response.headers().get(header::RETRY_AFTER);
+                let seconds = asked.and_then(|seconds| seconds.to_str().ok()?.parse().ok());
+                (
+                    Some(response.status().as_u16()),
+                    String::from_utf8_lossy(response.body()).into_owned(),
+                    seconds,
+                )
+            }
+            Err(RequestError::Busy) => return None,
+            Err(error) => (None, reason(&error), None),
+        };
+        let answer = answer.chars().take(ANSWER_CHARS).collect();
+        let attempt = Delivery { id, seq, at: clock.now(), status, answer };
+        if is_success(&attempt) { &counters.delivered } else { &counters.failed }.add(1);
+        Some((attempt, Duration::from_secs(asked.unwrap_or(0))))
+    }
+
+    async fn is_maker_allowed(&self, hook: &OutgoingHook) -> Result<bool, StoreError> {
+        let store = &self.parts.store;
+        let (member, user) =
+            tokio::try_join!(store.member(hook.room, hook.created_by), store.user(hook.created_by))?;
+        let administers = member.is_some_and(|member| member.is_joined() && member.role >= Role::Admin);
+        Ok(administers && user.is_some_and(|user| !user.disabled))
+    }
+
+    async fn forbid(&self, hook: &OutgoingHook) -> Result<Next, ReadFailure> {
+        self.save(hook, |hook| OutgoingHook { state: HookState::Forbidden, ..hook }).await?;
+        Ok(Next::ReadAgain)
+    }
+
+    /// Takes a webhook that no longer exists from the list.
+    async fn forget(&self) -> Result<Next, ReadFailure> {
+        Records::<ListedHook>::new(&*self.parts.store).delete(self.listed.key()).await?;
+        Ok(Next::End)
+    }
+
+    /// Changes the webhook, unless it was deleted or another node has delivered since `read`.
+    async fn save(
+        &self,
+        read: &OutgoingHook,
+        change: impl Fn(OutgoingHook) -> OutgoingHook + Send + Sync,
+    ) -> Result<Option<OutgoingHook>, StoreError> {
+        self.hooks().change(self.key(), |now| now.filter(|now| now.after == read.after).map(&change)).await
+    }
+
+    fn hooks(&self) -> Records<'_, OutgoingHook> {
+        Records::new(&*self.parts.store)
+    }
+
+    const fn key(&self) -> (u128, u128) {
+        (self.listed.room.as_u128(), self.listed.id.as_u128())
+    }
+}

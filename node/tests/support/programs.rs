@@ -1,0 +1,133 @@
+//! Programs that take part: bots, senders of webhooks, and a receiver that fails.
+
+use std::{
+    collections::BTreeMap,
+    net::Ipv4Addr,
+    sync::{Arc, Mutex},
+};
+
+use client::{Rest, rest::HttpMethod};
+use protocol::{RoomId, Seq};
+use serde_json::{Value, json};
+use tokio::{
+    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
+    net::{TcpListener, TcpStream},
+    task::JoinHandle,
+};
+
+use super::{CANARY, POLL, TestRandom, free_port, until, within};
+
+/// Lets a server call receivers on loopback.
+pub(crate) const ALLOW_LOOPBACK: (&str, &str) = ("WEBHOOKS__ALLOWED_NETWORKS", "127.0.0.1/32");
+
+/// Posts a request that has to create something, and returns that.
+pub(crate) async fn create(person: &Rest, path: &str, body: Value) -> Value {
+    let answer = person.call(HttpMethod::POST, path, Some(body)).await.unwrap();
+    assert_eq!(answer.status, 201, "{path}: {}", answer.body);
+    answer.body
+}
+
+/// Creates a bot with a token to read. Returns the token, and the path that withdraws it.
+pub(crate) async fn create_bot(owner: &Rest, name: &str) -> (String, String) {
+    let bot = create(owner, "/v1/bots", json!({ "name": name })).await;
+    let tokens = format!("/v1/bots/{}/tokens", bot["id"].as_str().unwrap());
+    let token = create(owner, &tokens, json!({ "scopes": ["read"] })).await;
+    (token["token"].as_str().unwrap().to_owned(), format!("{tokens}/{}", token["id"].as_str().unwrap()))
+}
+
+/// Creates an incoming webhook, and returns its address.
+pub(crate) async fn create_hook(admin: &Rest, room: RoomId) -> String {
+    let hook = create(admin, &format!("/v1/rooms/{room}/hooks"), json!({ "name": "Alerts" })).await;
+    hook["url"].as_str().unwrap().to_owned()
+}
+
+/// Sends a message, if need be again after its room has moved.
+pub(crate) async fn say(person: &Rest, room: RoomId, random: &mut TestRandom) -> Seq {
+    let entry = json!({ "kind": "message", "body": { "text": CANARY }, "writer": random.writer(), "n": 1 });
+    within("an acknowledgement", async {
+        loop {
+            let answer = person
+                .call(HttpMethod::POST, &format!("/v1/rooms/{room}/entries"), Some(entry.clone()))
+                .await;
+            match answer.ok().and_then(|answer| answer.body["seq"].as_u64()) {
+                Some(seq) => return seq,
+                None => tokio::time::sleep(POLL).await,
+            }
+        }
+    })
+    .await
+}
+
+/// The receiver of an outgoing webhook, which can die between reading an event and answering it.
+pub(crate) struct Receiver {
+    port: u16,
+    /// The id and the sequence number of each request, in their order.
+    events: Arc<Mutex<Vec<(String, Seq)>>>,
+    serving: JoinHandle<()>,
+}
+
+impl Receiver {
+    /// Starts a receiver for the messages of a room.
+    pub(crate) async fn of(admin: &Rest, room: RoomId) -> Self {
+        let mut receiver =
+            Self { port: free_port(), events: Arc::default(), serving: tokio::spawn(async {}) };
+        receiver.restart(usize::MAX).await;
+        let url = format!("http://127.0.0.1:{}/", receiver.port);
+        create(admin, &format!("/v1/rooms/{room}/outgoing-hooks"), json!({ "url": url })).await;
+        receiver
+    }
+
+    /// Kills it, and starts one that answers so many requests and dies with the next.
+    pub(crate) async fn restart(&mut self, mut answers: usize) {
+        self.serving.abort();
+        until("the end of the receiver", || self.serving.is_finished()).await;
+        let (listener, events) =
+            (TcpListener::bind((Ipv4Addr::LOCALHOST, self.port)).await.unwrap(), Arc::clone(&self.events));
+        self.serving = tokio::spawn(async move {
+            loop {
+                let mut stream = BufReader::new(listener.accept().await.unwrap().0);
+                // The server may be killed in the middle of a request.
+                let Some(event) = read_event(&mut stream).await else { continue };
+                events.lock().unwrap().push(event);
+                let Some(left) = answers.checked_sub(1) else { return };
+                answers = left;
+                let _ = stream.write_all(b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n").await;
+            }
+        });
+    }
+
+    /// Waits until it has died.
+    pub(crate) async fn died(&self) {
+        until("the last request of the receiver", || self.serving.is_finished()).await;
+    }
+
+    /// Waits for the last of these messages. Asserts that each came before the next, and always with the same id. Returns how many
+    /// requests were repeats.
+    pub(crate) async fn assert_got(&self, sent: &[Seq]) -> usize {
+        until("the last event", || {
+            self.events.lock().unwrap().iter().any(|(_, seq)| Some(seq) == sent.last())
+        })
+        .await;
+        let (events, mut ids, mut first_times) = (self.events.lock().unwrap(), BTreeMap::new(), Vec::new());
+        for (id, seq) in events.iter() {
+            if ids.insert(id, seq).is_none() {
+                first_times.push(*seq);
+            }
+        }
+        assert_eq!(first_times, sent);
+        events.len() - sent.len()
+    }
+}
+
+async fn read_event(stream: &mut BufReader<TcpStream>) -> Option<(String, Seq)> {
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        stream.read_line(&mut head).await.ok().filter(|bytes| *bytes > 0)?;
+    }
+    let header =
+        |name: &str| head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap();
+    let mut body = vec![0; header("content-length").parse().unwrap()];
+    stream.read_exact(&mut body).await.ok()?;
+    let event: Value = serde_json::from_slice(&body).unwrap();
+    Some((header("webhook-id").to_owned(), event["data"]["entry"]["seq"].as_u64().unwrap()))
+}
