@@ -261,8 +261,7 @@ export class Connection extends Emitter<ConnectionEvents> {
   }
 
   async #reauthenticate(wait: number): Promise<void> {
-    this.#refused += 1;
-    if (this.#refused > REFUSALS) return this.auth.ended();
+    if (++this.#refused > REFUSALS) return this.auth.ended();
     this.#become("waiting");
     try {
       await this.auth.refresh();

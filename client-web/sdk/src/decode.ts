@@ -15,16 +15,15 @@ const fail = (path: string, wanted: string): never => {
 };
 export const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
+/** Whether it is a non-negative integer that a double represents exactly. */
+export const isCount = (value: unknown, most = Infinity): value is number =>
+  Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= most;
+export const isId = (value: unknown): boolean => typeof value === "string" && /^[0-9a-f]{32}$/.test(value);
 
 const text: Check = (value, path) => { if (typeof value !== "string") fail(path, "text"); };
 const flag: Check = (value, path) => { if (typeof value !== "boolean") fail(path, "true or false"); };
-/** A non-negative integer that a double represents exactly. */
-const count: Check = (value, path) => {
-  if (!Number.isSafeInteger(value) || (value as number) < 0) fail(path, "a whole number below 2^53");
-};
-const id: Check = (value, path) => {
-  if (typeof value !== "string" || !/^[0-9a-f]{32}$/.test(value)) fail(path, "32 hexadecimal digits");
-};
+const count: Check = (value, path) => { if (!isCount(value)) fail(path, "a whole number below 2^53"); };
+const id: Check = (value, path) => { if (!isId(value)) fail(path, "32 hexadecimal digits"); };
 const object = (value: unknown, path: string): Record<string, unknown> => (isObject(value) ? value : fail(path, "an object"));
 const oneOf = (...names: string[]): Check => (value, path) => {
   if (!names.includes(value as string)) fail(path, names.join(" or "));

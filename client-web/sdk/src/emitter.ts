@@ -37,7 +37,7 @@ export class Emitter<Events extends object> {
   }
 
   protected hasListeners(name: keyof Events): boolean {
-    return (this.#listeners.get(name)?.size ?? 0) > 0;
+    return !!this.#listeners.get(name)?.size;
   }
 
   protected emit<Name extends keyof Events>(name: Name, event: Events[Name]): void {

@@ -1,4 +1,5 @@
 /** What a body says of the files of a message. Anybody may have written it: so each field is checked. */
+import { isCount } from "./decode.js";
 import type { Body, Id, Millis, Seq } from "./wire.js";
 
 /** A file of a message. */
@@ -54,8 +55,6 @@ const MOST_FILES = 50;
 const NAME_CHARS = 255;
 /** A name with these would look like another one: they hide what follows, or turn its direction. */
 const DECEPTIVE = /[\p{Cc}\p{Zl}\p{Zp}\u061c\u200b\u200e\u200f\u202a-\u202e\u2060-\u2069\ufeff]/gu;
-
-const isCount = (value: unknown, most = Number.MAX_SAFE_INTEGER): value is number => Number.isSafeInteger(value) && (value as number) >= 0 && (value as number) <= most;
 
 /** The files of a message or an edit: `filesOf(entry)`. Without those that can't be files. */
 export function filesOf({ body }: { body?: Body }): FileInfo[] {

@@ -20,9 +20,7 @@ export function sharesCookies(server: string, page: Page): boolean {
 
 /** The part that two names have in common at their end, such as `example.org`. */
 function commonDomain(one: string, other: string): string {
-  const [a, b] = [one.split(".").reverse(), other.split(".").reverse()];
-  const differs = a.findIndex((label, index) => label !== b[index]);
-  return a.slice(0, differs < 0 ? a.length : differs).reverse().join(".");
+  return !one || `.${other}`.endsWith(`.${one}`) ? one : commonDomain(one.replace(/[^.]*\.?/, ""), other);
 }
 
 /**

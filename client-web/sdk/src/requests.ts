@@ -41,19 +41,15 @@ export class Requests {
   async history(room: Id, from?: HistoryFrom, limit?: number): Promise<PageOfLog> {
     for (let attempt = 1; ; attempt++) {
       try {
-        return await this.#page(room, from, limit);
+        const frame = await this.ask((id) => defined({ type: "history", id, room, from, limit }));
+        if (frame.type !== "page") throw new Refusal("invalid", `a ${frame.type} answered a history request`, 0);
+        return frame;
       } catch (error) {
         const again = error instanceof Refusal && TRANSIENT_CODES.has(error.code) && attempt < ATTEMPTS;
         if (!again) throw error;
         await new Promise<void>((over) => this.clock.setTimeout(over, error.retryAfterMs ?? AGAIN_MS));
       }
     }
-  }
-
-  async #page(room: Id, from?: HistoryFrom, limit?: number): Promise<PageOfLog> {
-    const frame = await this.ask((id) => defined({ type: "history", id, room, from, limit }));
-    if (frame.type !== "page") throw new Refusal("invalid", `a ${frame.type} answered a history request`, 0);
-    return frame;
   }
 
   /** Handles a frame if it is an answer. */

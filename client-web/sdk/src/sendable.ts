@@ -2,7 +2,7 @@
  * Which messages a server can accept. A message that it can't even decode would get no answer that names it, so such a
  * message never gets a number.
  */
-import { isObject } from "./decode.js";
+import { isCount, isId, isObject } from "./decode.js";
 import type { Pending } from "./pending.js";
 import type { Body, ErrorCode, Limits } from "./wire.js";
 
@@ -37,8 +37,8 @@ export function refusalOf(message: Pick<Pending, "room" | "kind" | "target" | "b
   const { room, kind, target, body, bytes } = message;
   if (bytes > limits.body_bytes) return "too_large";
   const isValid =
-    /^[0-9a-f]{32}$/.test(room) && kind !== "" && byteLength(kind) <= KIND_BYTES &&
-    (target === undefined || (Number.isSafeInteger(target) && target >= 0)) &&
+    isId(room) && kind !== "" && byteLength(kind) <= KIND_BYTES &&
+    (target === undefined || isCount(target)) &&
     isObject(body) && isAllowed(body, BODY_DEPTH);
   return isValid ? undefined : "invalid";
 }

@@ -39,13 +39,13 @@ export class WriterPool {
   }
 
   releaseAll(): void {
-    for (const id of [...this.#held.keys()]) this.release(id);
+    for (const id of this.#held.keys()) this.release(id);
   }
 
   async #hold(id: Id): Promise<boolean> {
     if (this.#held.has(id)) return false;
     const release = await this.platform.locks.tryHold(`rookery-writer-${id}`);
     if (release) this.#held.set(id, release);
-    return release !== null;
+    return !!release;
   }
 }
