@@ -1,7 +1,9 @@
 import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 
-const alias = { "@rookery/sdk": fileURLToPath(new URL("sdk/src/node.ts", import.meta.url)) };
+const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
+// The longer name first: the other one is its prefix.
+const alias = { "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk": here("sdk/src/node.ts") };
 
 /** Three kinds of tests: `unit` needs nothing, `integration` a server, `browser` a server and Chromium or Firefox. */
 export default defineConfig(({ mode }) => {

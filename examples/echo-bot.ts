@@ -1,27 +1,12 @@
-/** A bot that echoes every message of a room, once. With `AFTER`, also those that came behind that entry while it was away. */
-import { Rookery, type EntriesGap } from "@rookery/sdk";
+/** A bot that echoes each message of a room exactly once: kill it at any moment, or run several copies. */
+import { Rookery } from "@rookery/sdk";
+import { answerMessages } from "@rookery/sdk/bot";
 
-const [server, room, position] = process.argv.slice(2);
-if (!server || !room) throw new Error("usage: echo-bot SERVER ROOM [AFTER]");
+const [server, room, token] = [process.argv[2], process.argv[3], process.env["ROOKERY_TOKEN"]];
+if (!server || !room || !token) throw new Error("usage: ROOKERY_TOKEN=rkb_… echo-bot SERVER ROOM");
 
-const [name, password] = ["echo-bot", "correct horse battery"];
-const rookery = new Rookery({ server });
-await rookery.signIn(name, password).catch(() => rookery.register({ name, password })); // registers the first time
-await rookery.start();
-const joined = await rookery.rest.join(room);
-let after = position ? Number(position) : joined.head;
-
-const stop = new AbortController();
-process.once("SIGINT", () => stop.abort());
 console.log(`echoing in ${room}; Ctrl C stops`);
-
-const onGap = (gap: EntriesGap) => console.log(`${gap.code}: going on after ${gap.upto}`);
-// In order, each once, also after reconnects. It throws if the client ends.
-for await (const entry of rookery.entries(room, after, { signal: stop.signal, onGap })) {
-  if (entry.kind === "message" && entry.from !== rookery.me && entry.body) rookery.reply(room, entry.seq, String(entry.body["text"] || "…"));
-  after = entry.seq;
-}
-
-for (const { code } of await rookery.settled()) console.log(`an answer was not stored: ${code}`);
-rookery.close();
-console.log(`to go on from here: echo-bot ${server} ${room} ${after}`);
+await answerMessages(new Rookery({ server, token }), room, ({ text, key }) => {
+  console.log(`handling ${key}`); // may happen twice: give the key to a ticket system as its idempotency key
+  return `Process ${process.pid} heard: ${text}`;
+});

@@ -1,7 +1,7 @@
 /**
  * Signs in and refreshes the access token. The access token is in memory, shared between tabs. The refresh token is in a
  * cookie that scripts can't read, if the page and the server belong to the same site; otherwise, and in Node, it is in this
- * object. Only one tab refreshes at a time.
+ * object. Only one tab refreshes at a time. A bot's token is never replaced: to refresh it only checks that it is still valid.
  */
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
@@ -21,10 +21,15 @@ const WEB = "web";
 const FOREIGN = "page";
 /** Shortest assumed lifetime of a token: less is the result of a wrong clock. */
 const SHORTEST_LIFE_MS = 5_000;
+/** The time at which a bot's token is said to end: only the server knows the real one. */
+const NEVER = 8e15;
+/** Longest wait of a timer. One of more than 2^31 ms, 25 days, would run at once. */
+const LONGEST_TIMER_MS = 2e9;
 
 /** The server's answer to a sign-in. */
 export interface Session {
   user: OwnProfile;
+  /** Empty with the token of a bot. */
   device: Id;
   access_token: string;
   expires_at: Millis;
@@ -81,6 +86,8 @@ export interface AuthOptions {
   refreshToken?: string | undefined;
   /** Without a cookie: the `device_proof` of an earlier session. */
   deviceProof?: string | undefined;
+  /** The token of a bot, instead of a sign-in. */
+  token?: string | undefined;
 }
 
 /** How a request differs from the others. */
@@ -116,7 +123,8 @@ export class Auth extends Emitter<AuthEvents> {
     this.#deviceProof = options.deviceProof;
     const isForeign = options.client === WEB && platform.sharesCookies?.(options.server) === false;
     this.#client = isForeign ? FOREIGN : options.client;
-    this.#channel = platform.channel("rookery-session");
+    // A bot in a page has nothing to do with the user of the other tabs.
+    this.#channel = platform.channel(options.token ?? "rookery-session");
     this.#channel.onmessage = (message) => this.#heard(message as TabMessage);
   }
 
@@ -126,7 +134,7 @@ export class Auth extends Emitter<AuthEvents> {
 
   /** Milliseconds until the access token should be refreshed. */
   get renewIn(): number {
-    return Math.max(0, this.#renewAt - this.platform.clock.now());
+    return Math.min(LONGEST_TIMER_MS, Math.max(0, this.#renewAt - this.platform.clock.now()));
   }
 
   register(account: Registration): Promise<LiveSession> {
@@ -288,13 +296,18 @@ export class Auth extends Emitter<AuthEvents> {
   }
 
   /** Asks for new tokens. Begins anew when `wake` interrupts it. */
-  async #askForTokens(): Promise<Session> {
+  async #askForTokens(): Promise<LiveSession> {
+    const access_token = this.options.token;
+    if (access_token !== undefined) {
+      const user = await this.#call<OwnProfile>("GET", "/v1/me", undefined, access_token);
+      return { user, device: "", access_token, expires_at: NEVER, renewAt: NEVER, endsAt: NEVER };
+    }
     const interrupt = new AbortController();
     this.#hurryAfter(STALLED_MS, () => interrupt.abort());
     const token = this.#refreshToken;
     const body = { client: this.#client, ...(token && { refresh_token: token }) };
     try {
-      return await this.#call<Session>("POST", "/v1/sessions/refresh", body, undefined, { ms: REFRESH_MS, interrupt: interrupt.signal });
+      return this.#timed(await this.#call("POST", "/v1/sessions/refresh", body, undefined, { ms: REFRESH_MS, interrupt: interrupt.signal }));
     } catch (error) {
       if (!interrupt.signal.aborted) throw error;
       return this.#askForTokens();
@@ -310,7 +323,7 @@ export class Auth extends Emitter<AuthEvents> {
         this.#ended("other_user", false);
         throw new Refusal("unauthenticated", "another user has signed in", 401);
       }
-      return this.#adopt(this.#timed(answer), true);
+      return this.#adopt(answer, true);
     } catch (error) {
       if (hasStatus(error, 401, 403) && this.#session === current) this.ended();
       throw error;
@@ -395,8 +408,9 @@ type TabMessage = { type: "session"; session: LiveSession } | { type: "signed_ou
 function tokenLife(token: string): number | null {
   try {
     const payload = token.split(".")[1]!.replaceAll("-", "+").replaceAll("_", "/");
-    const { iat, exp } = JSON.parse(atob(payload)) as { iat?: number; exp?: number };
-    return iat !== undefined && exp !== undefined ? (exp - iat) * 1000 : null;
+    const { iat, exp } = JSON.parse(atob(payload)) as { iat: number; exp: number };
+    // Not a number if one is missing.
+    return (exp - iat) * 1000 || null;
   } catch {
     return null;
   }

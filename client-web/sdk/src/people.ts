@@ -1,5 +1,6 @@
 /** Profiles, presence and typing of other users. */
 import type { Connection } from "./connection.js";
+import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
 import type { Platform } from "./platform.js";
 import type { Profile, Rest } from "./rest.js";
@@ -65,10 +66,10 @@ export class People extends Emitter<PeopleEvents> {
     if (news.length) this.emit("profiles", news);
   }
 
-  /** With the known status, if the answer did not say it. */
+  /** With the known status and owner, if the answer did not say them. */
   #complete(profile: Profile): Profile {
-    const { status } = this.#profiles.get(profile.id) ?? {};
-    return profile.status === undefined && status !== undefined ? { ...profile, status } : profile;
+    const { status, owner } = this.#profiles.get(profile.id) ?? {};
+    return { ...defined({ status, owner }), ...profile };
   }
 
   presence(user: Id): UserPresence | undefined {

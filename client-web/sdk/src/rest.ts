@@ -20,6 +20,10 @@ export interface Profile {
   avatar?: string;
   /** The account is disabled: the user can't sign in, and reads nothing. */
   disabled?: boolean;
+  /** The account is a program. Missing for people. */
+  bot?: true;
+  /** Who has made this bot. Only `rest.user` says it. */
+  owner?: Id;
   /** Null for none. Missing in answers that don't say it, such as lists of members. */
   status?: StatusText | null;
 }

@@ -45,6 +45,8 @@ export interface RookeryOptions {
   refreshToken?: string | undefined;
   /** Without a cookie: the `device_proof` of an earlier session, for signing in again. */
   deviceProof?: string | undefined;
+  /** The token of a bot, instead of a sign-in. When it is withdrawn or expires, the client ends with `signed_out`. */
+  token?: string | undefined;
   /**
    * Asks before each connection which server of a cluster to use. The page's `connect-src` has to allow all of them.
    */
@@ -159,7 +161,7 @@ export class Rookery extends Emitter<RookeryEvents> {
   /** Asks the server who may create an account. */
   registration = (): Promise<RegistrationPolicy> => this.auth.registration();
 
-  /** Loads the rooms and the unsent messages, and connects. Needs a sign-in, or a refresh token or cookie of an earlier one. */
+  /** Loads the rooms and the unsent messages, and connects. Needs a sign-in, a refresh token or cookie of an earlier one, or a `token`. */
   start(): Promise<void> {
     if (this.#started) return this.#started;
     this.#end();

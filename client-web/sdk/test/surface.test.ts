@@ -13,10 +13,10 @@ function surface(): Set<string> {
   const { fileNames, options } = ts.parseJsonConfigFileContent(config.config, ts.sys, here(".."));
   const program = ts.createProgram(fileNames, options);
   const checker = program.getTypeChecker();
-  const index = checker.getSymbolAtLocation(program.getSourceFile(here("../src/index.ts"))!)!;
+  const entries = ["index", "bot"].map((name) => checker.getSymbolAtLocation(program.getSourceFile(here(`../src/${name}.ts`))!)!);
   const lines = new Set<string>();
 
-  const exports = checker.getExportsOfModule(index);
+  const exports = entries.flatMap((entry) => checker.getExportsOfModule(entry));
   const aimed = (exported: ts.Symbol) =>
     exported.flags & ts.SymbolFlags.Alias ? checker.getAliasedSymbol(exported) : exported;
   /** Exported names by the names in the sources. */

@@ -45,6 +45,11 @@ test("Node runs it", async () => {
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("offline\n".repeat(ways.length));
 });
 
+test("Node finds the entry for bots", async () => {
+  const script = ways.map((way) => `import * as ${way} from "${way}/bot"; console.log(typeof ${way}.answerMessages);`);
+  expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
+});
+
 test.each(ways)("Vite bundles it within its size budget (%s)", async (way) => {
   writeFileSync(join(project, `${way}.js`), `export * from "${way}";`);
   const target = "es2022";

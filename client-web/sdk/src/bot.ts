@@ -1,0 +1,274 @@
+/**
+ * The entry `@rookery/sdk/bot`: answers each message of a room exactly once. The server keeps all that this takes: the position up to
+ * which the account has handled the room, and at most one answer of the account to each entry. So the position may lag behind, and
+ * any request may be repeated.
+ */
+import { backoff, BACKOFF_MAX_MS } from "./backoff.js";
+import { isMessage, textOf } from "./bodies.js";
+import { defined } from "./defined.js";
+// Ahead of its `import()`, which fails in a bundle while the program waits for the bot at its top level.
+import "./entries.js";
+import type { EntriesGap } from "./entries.js";
+import { mentionsOf } from "./mentions.js";
+import { Refusal } from "./rest.js";
+import type { Rookery } from "./rookery.js";
+import { byteLength, refusalOf, wellFormed } from "./sendable.js";
+import { inThread, threadOf } from "./threads.js";
+import { DEFAULT_LIMITS, type Body, type Entry, type Id, type Seq } from "./wire.js";
+
+/** The position is saved after so many messages: at most these are handled again after a crash. */
+const SAVE_MESSAGES = 20;
+/** It is also saved this often, if it has moved. */
+const SAVE_MS = 1_000;
+/** Authors of whom it is remembered whether they are bots. Beyond that, all are looked up again. */
+const AUTHORS = 10_000;
+
+/** A message or reply of somebody else, as it was sent: without later edits. */
+export interface BotMessage {
+  /**
+   * `BOT-ROOM-SEQ`: the same whenever this bot handles this message, in any process. A handler may run more than once, so give it to
+   * other systems as an idempotency key.
+   */
+  key: string;
+  room: Id;
+  /** The text of the entry. */
+  text: string;
+  entry: Entry;
+}
+
+/** A text is a reply. A reply to a message in a thread is in that thread; the kind `message` goes to the room. */
+export type BotAnswer = string | { body: Body; kind?: "reply" | "message" | "reaction" };
+
+/** Returns the answer, or nothing. If it throws, it is called again until it succeeds or the message is deleted; later ones wait. */
+export type BotHandler = (message: BotMessage) => BotAnswer | null | void | Promise<BotAnswer | null | void>;
+
+/** A failure that does not end the bot. */
+export interface BotProblem {
+  room: Id;
+  /** The message that it is about, if it is about one. */
+  seq?: Seq;
+  /** `retrying`: the bot tries again. `skipped`: the answer is refused for good, or entries can't be read any more; it goes on behind them. */
+  outcome: "retrying" | "skipped";
+  error: unknown;
+}
+
+export interface BotOptions {
+  /** Also handles the messages of other bots and of webhooks. Two bots with this option can answer each other for ever. */
+  includeBots?: boolean;
+  /** Default: `console.error`. */
+  onProblem?(problem: BotProblem): void;
+  /** Ends the bot without an error. A message that is being handled is left to the next start. */
+  signal?: AbortSignal;
+}
+
+/**
+ * Starts the client, and calls `handler` for each message of a durable room that this account has not handled, one at a time and in
+ * order. Each gets at most one answer and none is left out, whenever the process is killed, and however many copies of it run.
+ *
+ * It waits for a server that is unreachable or busy. It throws a {@link Refusal} if the token is withdrawn or expires, if the bot may not
+ * read or write in the room, or if the client ends.
+ */
+export function answerMessages(rookery: Rookery, room: Id, handler: BotHandler, options: BotOptions = {}): Promise<void> {
+  return new RoomBot(rookery, room, handler, options).run();
+}
+
+class RoomBot {
+  /** The last entry that is handled, and the last of which the server knows that. */
+  #position = 0;
+  #saved = 0;
+  /** Messages that were handled since the position was saved. */
+  #unsaved = 0;
+  #isBot = new Map<Id, boolean>();
+  #over = new AbortController();
+
+  constructor(
+    private readonly rookery: Rookery, private readonly room: Id, private readonly handler: BotHandler, private readonly options: BotOptions,
+  ) {}
+
+  async run(): Promise<void> {
+    const { rookery, options: { signal } } = this;
+    const stop = () => this.#over.abort();
+    const unwatch = this.#watchConnection();
+    signal?.addEventListener("abort", stop);
+    try {
+      signal?.throwIfAborted();
+      // The last one notices the end of the client, also while a handler runs.
+      await Promise.race([this.#read(), this.#saveRegularly(), rookery.once("state", () => this.#over.signal.aborted)]);
+    } catch (error) {
+      if (!signal?.aborted) throw explained(error);
+    } finally {
+      stop();
+      unwatch();
+      signal?.removeEventListener("abort", stop);
+    }
+    // If this fails, the next start handles some messages again.
+    await this.#save().catch(() => {});
+  }
+
+  /** Reports each loss of the connection once, until the returned function is called. */
+  #watchConnection(): () => void {
+    let isReported = false;
+    return this.rookery.on("state", ({ state, retryAt }) => {
+      if (state === "ready") isReported = false;
+      if (retryAt === undefined || isReported) return;
+      isReported = true;
+      this.#report("retrying", new Refusal("unreachable", "there is no connection", 0));
+    });
+  }
+
+  async #read(): Promise<void> {
+    const { signal } = this.#over;
+    await this.#repeat(() => this.rookery.start());
+    while (!signal.aborted) {
+      const { after } = await this.#repeat(() => this.#request<{ after: Seq }>("GET", "position"));
+      this.#position = this.#saved = after;
+      await this.#readAfter(after);
+    }
+  }
+
+  /** Returns when the bot ends, or the server was restored from a backup: that has another position, too. */
+  async #readAfter(after: Seq): Promise<void> {
+    const onGap = ({ code, after, upto }: EntriesGap) => {
+      const refusal = new Refusal(code, `the entries ${after + 1} to ${upto} can't be read`, 0);
+      if (code === "reset") throw refusal;
+      this.#report("skipped", refusal);
+    };
+    try {
+      for await (const entry of this.rookery.entries(this.room, after, { signal: this.#over.signal, onGap })) {
+        if (await this.#isForHandler(entry)) await this.#handle(entry);
+        this.#position = entry.seq;
+        if (this.#unsaved >= SAVE_MESSAGES) await this.#repeat(() => this.#save());
+      }
+    } catch (error) {
+      if (!(error instanceof Refusal && error.code === "reset")) throw error;
+      this.#position = this.#saved = 0;
+    }
+  }
+
+  async #isForHandler(entry: Entry): Promise<boolean> {
+    const { from } = entry;
+    if (!isMessage(entry) || !entry.body || from === this.rookery.me) return false;
+    if (this.options.includeBots) return true;
+    if (!this.#isBot.has(from)) {
+      const { items } = await this.#repeat(() => this.rookery.rest.users([from]), entry.seq);
+      if (this.#isBot.size >= AUTHORS) this.#isBot.clear();
+      this.#isBot.set(from, items.some(({ bot }) => bot));
+    }
+    return !this.#isBot.get(from);
+  }
+
+  async #handle(entry: Entry): Promise<void> {
+    const answer = await this.#callHandler(entry);
+    if (answer) await this.#send(entry, answer);
+    this.#unsaved += 1;
+  }
+
+  async #callHandler(entry: Entry): Promise<BotAnswer | null | void> {
+    const { rookery, room, handler } = this;
+    const key = `${rookery.me}-${room}-${entry.seq}`;
+    for (let attempt = 0; ; attempt++) {
+      this.#over.signal.throwIfAborted();
+      try {
+        return await handler({ key, room, text: textOf(entry), entry });
+      } catch (error) {
+        this.#report("retrying", error, entry.seq);
+      }
+      await this.#pause(backoff(attempt, Math.random));
+      const { entries: [now] } = await this.#repeat(() => rookery.rest.entries(room, { after: entry.seq - 1 }, 1), entry.seq);
+      if (now?.seq !== entry.seq || !now.body) return null;
+    }
+  }
+
+  async #send(entry: Entry, answer: BotAnswer): Promise<void> {
+    const { seq } = entry;
+    const { body: given, kind = "reply" } = typeof answer === "string" ? { body: { text: answer } } : answer;
+    const body = wellFormed(kind === "reply" && threadOf(entry) !== null ? inThread(given) : given);
+    // A proxy may break the connection instead of refusing a large request, which would be repeated for ever.
+    const limits = this.rookery.connection.welcome?.limits ?? DEFAULT_LIMITS;
+    const code = refusalOf({ room: this.room, kind, body, bytes: byteLength(JSON.stringify(body)) }, limits);
+    if (code) return this.#report("skipped", new Refusal(code, `the answer can't be sent: ${code}`, 0), seq);
+    try {
+      await this.#repeat(() => this.#request("PUT", `entries/${seq}/answer`, { body, kind }), seq);
+    } catch (error) {
+      if (!isAboutAnswer(error, body)) throw error;
+      this.#report("skipped", error, seq);
+    }
+  }
+
+  async #saveRegularly(): Promise<never> {
+    for (;;) {
+      await this.#pause(SAVE_MS);
+      await this.#repeat(() => this.#save());
+    }
+  }
+
+  async #save(): Promise<void> {
+    const after = this.#position;
+    if (after <= this.#saved) return;
+    const unsaved = this.#unsaved;
+    await this.#request("PUT", "position", { after });
+    this.#saved = Math.min(after, this.#position);
+    this.#unsaved = Math.max(0, this.#unsaved - unsaved);
+  }
+
+  #request<T>(method: string, path: string, body?: object): Promise<T> {
+    return this.rookery.auth.request<T>(method, `/v1/rooms/${this.room}/${path}`, body);
+  }
+
+  /** Repeats a request until it succeeds, or waiting does not help. */
+  async #repeat<T>(request: () => Promise<T>, seq?: Seq): Promise<T> {
+    for (let failures = 0; ; ) {
+      this.#over.signal.throwIfAborted();
+      try {
+        return await request();
+      } catch (error) {
+        if (!(error instanceof Refusal && mayPass(error))) throw error;
+        const wait = error.retryAfterMs ?? backoff(failures++, Math.random);
+        // Short waits for the rate limit are normal while the bot catches up.
+        if (error.status !== 429 || wait > BACKOFF_MAX_MS) this.#report("retrying", error, seq);
+        await this.#pause(wait);
+      }
+    }
+  }
+
+  /** Rejects when the bot ends. */
+  #pause(ms: number): Promise<void> {
+    const { signal } = this.#over;
+    return new Promise((resolve, reject) => {
+      signal.throwIfAborted();
+      const abort = () => {
+        clearTimeout(timer);
+        reject(signal.reason);
+      };
+      const timer = setTimeout(() => {
+        signal.removeEventListener("abort", abort);
+        resolve();
+      }, ms);
+      signal.addEventListener("abort", abort);
+    });
+  }
+
+  #report(outcome: BotProblem["outcome"], error: unknown, seq?: Seq): void {
+    (this.options.onProblem ?? logProblem)({ room: this.room, outcome, error, ...defined({ seq }) });
+  }
+}
+
+function logProblem({ room, seq, outcome, error }: BotProblem): void {
+  console.error(`room ${room}${seq ? `, message ${seq}` : ""}: ${outcome}:`, error instanceof Refusal ? error.message : error);
+}
+
+/** One error for all the ways in which the server refuses a token. */
+function explained(error: unknown): unknown {
+  const isRefused = error instanceof Refusal && (error.status === 401 || error.code === "signed_out");
+  return isRefused ? new Refusal("unauthenticated", "the token is wrong, was withdrawn or has expired", 401) : error;
+}
+
+/** Whether the same request may succeed later. */
+const mayPass = ({ code, status }: Refusal): boolean => code === "unreachable" || code === "muted" || status >= 500 || status === 408 || status === 429;
+
+/** Whether the server refuses only this answer. What it would refuse for every message ends the bot instead, which loses none. */
+function isAboutAnswer(error: unknown, body: Body): boolean {
+  if (!(error instanceof Refusal)) return false;
+  if (error.code === "forbidden") return mentionsOf({ kind: "message", body }).room;
+  return error.code === "invalid" || error.code === "not_found" || error.status === 413;
+}
