@@ -1,45 +1,18 @@
-//! A bot that answers every message of a room, once. With `AFTER`, also those that came behind that entry while it was away.
-#![expect(clippy::print_stdout, reason = "it tells when it is ready, and where it has stopped")]
-use anyhow::{Result, bail};
-use rookery_client::{Client, Rest, WaitError, net::Server, protocol::Body, protocol::Kind};
+//! A bot that answers each message of a room exactly once: kill it at any moment, or run several copies.
+#![expect(clippy::print_stdout, clippy::disallowed_methods, reason = "a program for a shell")]
+use anyhow::Context;
+use rookery_client::{Bot, BotAnswer, BotMessage, Rest, net::Server};
 
 #[tokio::main(flavor = "current_thread")]
-async fn main() -> Result<()> {
-    let arguments: Vec<String> = std::env::args().collect();
-    let (url, room, mut after) = match &arguments[..] {
-        [_, url, room] => (url, room, None),
-        [_, url, room, after] => (url, room, Some(after.parse()?)),
-        _ => bail!("usage: bot SERVER ROOM [AFTER]"),
-    };
-    let (server, room) = (Rest::new(Server::new(url)?), room.parse()?);
-    let (name, password) = ("rust-bot", "correct horse battery");
-    let known = server.sign_in(name, password).await;
-    let rest = if let Ok(rest) = known { rest } else { server.register(name, password).await? };
-    rest.join(room).await?;
-    let me = rest.session().user.id;
-
-    let client = Client::builder(rest).start()?;
-    let mut entries = client.entries(room, after); // in order, each once, also after reconnects
-    client.wait_live(room).await?;
+async fn main() -> anyhow::Result<()> {
+    let (url, room) =
+        std::env::args().nth(1).zip(std::env::args().nth(2)).context("usage: bot SERVER ROOM")?;
+    let token = std::env::var("ROOKERY_TOKEN").context("ROOKERY_TOKEN")?;
+    let bot = Bot::new(Rest::new(Server::new(&url)?).sign_in_with_token(&token).await?)?;
     println!("answering in {room}; Ctrl C stops");
-    let mut stop = std::pin::pin!(tokio::signal::ctrl_c());
-    loop {
-        let entry = match tokio::select! { next = entries.wait_next() => next, _ = &mut stop => break } {
-            Ok(entry) => entry,
-            Err(gone @ (WaitError::Missing { .. } | WaitError::Reset { .. })) => {
-                println!("{gone}");
-                continue;
-            }
-            Err(error) => return Err(error.into()),
-        };
-        if entry.kind == Kind::Message && entry.from != me {
-            client.send(room, Kind::Reply, Some(entry.seq), Body::text("Noted.")?).await?;
-        }
-        after = Some(entry.seq);
-    }
-    client.wait_settled().await?; // all answers are stored
-    if let Some(after) = after {
-        println!("to go on from here: bot {url} {room} {after}");
-    }
-    Ok(())
+    let echo = async |BotMessage { text, key, .. }| {
+        println!("handling {key}"); // may happen twice: give the key to a ticket system as its idempotency key
+        Ok(Some(BotAnswer::text(&format!("Process {} heard: {text}", std::process::id()))))
+    };
+    bot.answer(room.parse()?, echo).await
 }

@@ -6,12 +6,15 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context, Result, ensure};
+use anyhow::{Context, Error, Result, ensure};
+use protocol::DeviceId;
 use tokio::time::{Instant, sleep};
 
 use crate::{
+    error::WaitError,
+    events::Ending,
     net::Server,
-    rest::{Refusal, Rest, SignedIn},
+    rest::{HttpMethod, Refusal, Rest, SignedIn},
     session_file::SessionFile,
 };
 
@@ -30,6 +33,31 @@ struct CredentialsState {
     file: Option<SessionFile>,
     /// The tokens that the last refresh has replaced. A file that could not be written still has them.
     replaced: Option<SignedIn>,
+}
+
+impl Rest {
+    /// Uses the token of a bot instead of a sign-in, also for a [`Client`](crate::Client). It is never refreshed: when it is withdrawn
+    /// or expires, requests fail with the status 401, and clients end with [`SignedOut`](crate::events::Ending::SignedOut).
+    ///
+    /// # Errors
+    /// When the server refuses the token or is unreachable.
+    pub async fn sign_in_with_token(&self, token: &str) -> Result<Self> {
+        let rest = Self::new(self.server().clone());
+        let user = rest.clone().with_token(token).fetch(HttpMethod::GET, "/v1/me", None).await;
+        Ok(rest.signed_in(SignedIn {
+            user: user.map_err(explain_refused_token)?,
+            device: DeviceId::from_u128(0),
+            access_token: token.to_owned(),
+            refresh_token: None,
+        }))
+    }
+}
+
+/// Says what an error means for a bot, if the server refuses its token.
+pub(crate) fn explain_refused_token(error: Error) -> Error {
+    let is_refused = error.downcast_ref::<Refusal>().is_some_and(Refusal::ends_sign_in)
+        || error.downcast_ref() == Some(&WaitError::Ended(Ending::SignedOut));
+    if is_refused { error.context("the token is wrong, was withdrawn or has expired") } else { error }
 }
 
 impl Credentials {
@@ -122,7 +150,7 @@ async fn exchange(rest: &Rest, token: &str) -> Result<SignedIn> {
 mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering};
 
-    use protocol::{DeviceId, UserId};
+    use protocol::UserId;
     use serde_json::{Value, json};
     use tokio::io::{AsyncReadExt, AsyncWriteExt};
 

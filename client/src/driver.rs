@@ -271,6 +271,10 @@ impl Connection<'_> {
     /// Gets a new access token, and tells the server on this connection before the old one expires.
     async fn refresh_token(&mut self, rest: &Rest) -> Result<()> {
         self.refresh = None;
+        // A bot's token, for example. The server closes the connection when it ends.
+        if !rest.credentials().can_refresh() {
+            return Ok(());
+        }
         rest.credentials().refresh(rest.server(), self.token).await?;
         *self.token = rest.current_session().access_token;
         self.shared.state().refresh(self.token.clone());

@@ -40,7 +40,7 @@ pub enum Ending {
     /// The application has dropped it.
     #[error("the client was dropped")]
     Dropped,
-    /// The sign-in has ended: sign in again.
+    /// The sign-in has ended: sign in again. For a bot, its token was withdrawn, has expired, or may not read.
     #[error("the sign-in has ended: sign in again")]
     SignedOut,
     /// The server would refuse the same client again.

@@ -9,6 +9,7 @@
 //! * `credentials`: the tokens of a sign-in; [`session_file`]: the same for several processes;
 //! * [`client`]: the handle: open rooms, send, read entries; [`builder`]: sets it up;
 //! * [`events`]: what happens to a client; [`error`]: why a wait fails;
+//! * [`bot`]: answers each message of a room exactly once;
 //! * `driver`: the task behind it, which connects and reconnects after a `backoff`;
 //! * `state`: the client's decisions, without socket or clock: frames in, frames out; `pacer`: keeps to the server's rates;
 //! * [`send_queue`]: unanswered messages of one room: window, resend, renumbering; `inbox`: entries that are not read yet;
@@ -28,6 +29,7 @@
 //! ```
 
 mod backoff;
+pub mod bot;
 pub mod builder;
 pub mod check;
 pub mod client;
@@ -56,6 +58,7 @@ pub mod lane {
     pub use crate::send_queue::{Pending, SendQueue as Lane, Settled, Verdict};
 }
 
+pub use bot::{Bot, BotAnswer, BotMessage};
 pub use builder::ClientBuilder;
 pub use client::{Client, Settings};
 pub use error::WaitError;

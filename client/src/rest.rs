@@ -70,7 +70,7 @@ impl std::fmt::Debug for Rest {
 pub struct SignedIn {
     /// The user who has signed in.
     pub user: Person,
-    /// Id of this sign-in; a user has one for each device.
+    /// Id of this sign-in; a user has one for each device. Zero with the token of a bot.
     pub device: DeviceId,
     /// Authenticates requests and WebSockets for some minutes.
     pub access_token: String,

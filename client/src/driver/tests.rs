@@ -96,6 +96,20 @@ async fn after_welcome_the_server_may_be_silent_for_two_heartbeats() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_token_that_can_not_be_refreshed_is_used_until_the_server_ends_it() {
+    let (client, mut streams) = client();
+    let mut socket = welcomed(streams.recv().await.unwrap()).await;
+    for _ in 0..60 {
+        sleep(Duration::from_secs(10)).await;
+        socket.send(Message::Pong(Default::default())).await.unwrap();
+    }
+    assert!(streams.is_empty(), "it has connected again");
+    let expired = CloseFrame { code: CloseCode::TokenExpired.code().into(), reason: "".into() };
+    socket.close(Some(expired)).await.unwrap();
+    assert_eq!(client.ended().await, Ending::SignedOut);
+}
+
+#[tokio::test(start_paused = true)]
 async fn pauses_are_short_after_connections_that_lasted() {
     assert!(longest_pause(CloseCode::GoingAway, MOST + FIRST).await < 2 * FIRST);
 }

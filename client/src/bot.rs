@@ -1,0 +1,104 @@
+//! Answers each message of a room exactly once. The server keeps all that this takes: the position up to which the account has
+//! handled the room, and at most one answer of the account to each entry. So the position may lag behind, and any request may be
+//! repeated.
+
+mod message;
+mod room;
+
+use std::{
+    fmt,
+    io::{self, Write},
+};
+
+use anyhow::{Error, Result};
+use protocol::{RoomId, Seq};
+
+pub use self::message::{BotAnswer, BotMessage};
+use self::room::RoomBot;
+use crate::{client::Client, credentials::explain_refused_token, rest::Rest};
+
+/// An account that answers messages, with one connection for all its rooms.
+///
+/// ```no_run
+/// use rookery_client::{Bot, BotAnswer, Rest, net::Server, protocol::RoomId};
+///
+/// # async fn run(token: &str, room: RoomId) -> anyhow::Result<()> {
+/// let rest = Rest::new(Server::new("http://127.0.0.1:8080")?).sign_in_with_token(token).await?;
+/// Bot::new(rest)?.answer(room, async |message| Ok((message.text == "ping").then(|| BotAnswer::text("pong")))).await
+/// # }
+/// ```
+pub struct Bot {
+    rest: Rest,
+    client: Client,
+    includes_bots: bool,
+    report: Box<dyn Fn(BotProblem) + Send + Sync>,
+}
+
+impl Bot {
+    /// Connects in the background. Call it within a tokio runtime.
+    ///
+    /// # Errors
+    /// As [`ClientBuilder::start`](crate::ClientBuilder::start).
+    ///
+    /// # Panics
+    /// When `rest` is not signed in.
+    pub fn new(rest: Rest) -> Result<Self> {
+        let client = Client::builder(rest.clone()).start()?;
+        // Not a log event: a program without a subscriber would fail in silence.
+        let report = Box::new(|problem| _ = writeln!(io::stderr(), "{problem}"));
+        Ok(Self { rest, client, includes_bots: false, report })
+    }
+
+    /// Also handles the messages of other bots and of webhooks. Two bots that do so can answer each other for ever.
+    #[must_use]
+    pub fn include_bots(self) -> Self {
+        Self { includes_bots: true, ..self }
+    }
+
+    /// Passes problems to `report`, instead of printing them on standard error.
+    #[must_use]
+    pub fn on_problem(self, report: impl Fn(BotProblem) + Send + Sync + 'static) -> Self {
+        Self { report: Box::new(report), ..self }
+    }
+
+    /// Calls `handler` for each message of a durable room that this account has not handled, one at a time and in order. Each gets
+    /// at most one answer and none is left out, whenever the process is killed, and however many copies of it run. A handler that
+    /// fails is called again until it succeeds or the message is deleted; later messages wait.
+    ///
+    /// It returns only with an error. To stop, drop the future at any time. For several rooms, join one call for each.
+    ///
+    /// # Errors
+    /// When the token is withdrawn or expires, or the bot may not read or write in the room. It waits for a server that is
+    /// unreachable or busy.
+    pub async fn answer(
+        &self,
+        room: RoomId,
+        handler: impl AsyncFnMut(BotMessage) -> Result<Option<BotAnswer>>,
+    ) -> Result<()> {
+        // Boxed, so that the futures of callers stay small.
+        Box::pin(RoomBot::new(self, room).run(handler)).await.map_err(explain_refused_token)
+    }
+}
+
+/// A failure that does not end a [`Bot`].
+#[derive(Debug)]
+#[non_exhaustive]
+pub struct BotProblem {
+    /// The room.
+    pub room: RoomId,
+    /// The message that it is about, if it is about one.
+    pub seq: Option<Seq>,
+    /// `true`: the answer is refused for good, or entries can't be read any more; the bot goes on behind them. `false`: it tries
+    /// again.
+    pub is_skipped: bool,
+    /// What has failed.
+    pub error: Error,
+}
+
+impl fmt::Display for BotProblem {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let message = self.seq.map(|seq| format!(", message {seq}")).unwrap_or_default();
+        let outcome = if self.is_skipped { "skipped" } else { "retrying" };
+        write!(f, "room {}{message}: {outcome}: {:#}", self.room, self.error)
+    }
+}
