@@ -17,7 +17,7 @@ use client::{
 };
 use protocol::{Seq, server::Page};
 use serde_json::{Value, json};
-use tokio::runtime::Builder;
+use tokio::{runtime::Builder, time::Instant};
 
 use crate::{
     accounts::{Account, Accounts},
@@ -72,7 +72,7 @@ pub enum TerminalCommand {
         #[arg(long)]
         json: bool,
         #[command(flatten)]
-        choice: AccountChoice,
+        choice: ScriptAccount,
     },
     /// Send a message, once. Prints its number when it is stored.
     Send {
@@ -90,7 +90,7 @@ pub enum TerminalCommand {
         #[arg(long, value_name = "SECONDS", default_value_t = 30)]
         timeout: u64,
         #[command(flatten)]
-        choice: AccountChoice,
+        choice: ScriptAccount,
     },
     /// Save the files of a message, and print where they are. Replaces no other file.
     Download {
@@ -102,7 +102,7 @@ pub enum TerminalCommand {
         #[arg(long, value_name = "FOLDER", default_value = ".")]
         to: PathBuf,
         #[command(flatten)]
-        choice: AccountChoice,
+        choice: ScriptAccount,
     },
     /// Print new messages of a room until Ctrl C, also after a broken connection.
     Tail {
@@ -115,7 +115,7 @@ pub enum TerminalCommand {
         #[arg(long)]
         json: bool,
         #[command(flatten)]
-        choice: AccountChoice,
+        choice: ScriptAccount,
     },
     /// Print the newest messages of a room.
     History {
@@ -134,7 +134,7 @@ pub enum TerminalCommand {
         #[arg(long)]
         json: bool,
         #[command(flatten)]
-        choice: AccountChoice,
+        choice: ScriptAccount,
     },
 }
 
@@ -156,11 +156,47 @@ pub struct AccountChoice {
     files: Files,
 }
 
-impl AccountChoice {
-    fn session(&self) -> Result<Session> {
-        let accounts = self.files.open()?;
-        Session::open(accounts.choose(self.account.as_deref())?)
+/// Which account a script uses: one that has signed in, or a bot.
+#[derive(Debug, Args)]
+pub struct ScriptAccount {
+    /// Token of a bot, instead of an account. Prefer the variable: other users of this computer can see arguments.
+    #[arg(
+        long,
+        env = "ROOKERY_TOKEN",
+        hide_env_values = true,
+        requires = "server",
+        conflicts_with = "account"
+    )]
+    token: Option<String>,
+    /// URL of the server that the token is for.
+    #[arg(long, value_name = "URL", env = "ROOKERY_SERVER", requires = "token")]
+    server: Option<String>,
+    #[command(flatten)]
+    choice: AccountChoice,
+}
+
+impl ScriptAccount {
+    async fn session(&self) -> Result<Session> {
+        match self.bot()? {
+            Some((server, token)) => Session::with_token(&server, token).await,
+            None => Session::open(self.choice.files.open()?.choose(self.choice.account.as_deref())?),
+        }
     }
+
+    /// The same, but it goes on trying for so long if the server has to be asked about a token.
+    async fn session_within(&self, patience: Duration) -> Result<Session> {
+        let Some((server, token)) = self.bot()? else { return self.session().await };
+        send::repeat(Instant::now() + patience, || Session::with_token(&server, token)).await
+    }
+
+    fn bot(&self) -> Result<Option<(Server, &str)>> {
+        let (Some(url), Some(token)) = (&self.server, &self.token) else { return Ok(None) };
+        Ok(Some((Server::new(&with_scheme(url))?, token)))
+    }
+}
+
+fn with_scheme(url: &str) -> String {
+    if url.contains("://") { url.to_owned() } else { format!("https://{url}") }
 }
 
 impl Files {
@@ -217,25 +253,29 @@ impl TerminalCommand {
                 say(&format!("signed in as {}", account.label()))
             }
             Self::Logout { choice } => logout(&choice).await,
-            Self::Rooms { json, choice } => list_rooms(&choice.session()?, json).await,
+            Self::Rooms { json, choice } => list_rooms(&choice.session().await?, json).await,
             Self::Send { room, text, files, reply, timeout, choice } => {
                 let message = send::Message { text, files, reply };
-                let seq = send::run(&choice.session()?, &room, message, Duration::from_secs(timeout)).await?;
+                let patience = Duration::from_secs(timeout);
+                let seq =
+                    send::run(&choice.session_within(patience).await?, &room, message, patience).await?;
                 say(&seq.map_or_else(String::new, |seq| seq.to_string()))
             }
-            Self::Download { room, seq, to, choice } => download(&choice.session()?, &room, seq, &to).await,
+            Self::Download { room, seq, to, choice } => {
+                download(&choice.session().await?, &room, seq, &to).await
+            }
             Self::Tail { room, after, json, choice } => {
-                log::tail(choice.session()?, &room, after, json).await
+                log::tail(choice.session().await?, &room, after, json).await
             }
             Self::History { room, limit, before, after, json, choice } => {
-                log::history(&choice.session()?, &room, log::Part { limit, before, after }, json).await
+                log::history(&choice.session().await?, &room, log::Part { limit, before, after }, json).await
             }
         }
     }
 }
 
 async fn login(accounts: &Accounts, url: &str, name: Option<String>, register: bool) -> Result<Account> {
-    let url = if url.contains("://") { url.to_owned() } else { format!("https://{url}") };
+    let url = with_scheme(url);
     let rest = Rest::new(Server::new(&url)?);
     let name = match name {
         Some(name) => name,

@@ -11,6 +11,8 @@ use protocol::ErrorCode;
 pub(crate) enum Failure {
     #[error("not signed in: run `rookery login URL`")]
     NotSignedIn,
+    #[error("the token was withdrawn, has expired, or lacks the scope `read`")]
+    TokenEnded,
     #[error("{0}")]
     NotFound(String),
     #[error("{0}")]
@@ -36,7 +38,7 @@ pub(crate) fn status_of(error: &Error) -> ExitCode {
 fn code_of(error: &Error) -> u8 {
     if let Some(failure) = error.downcast_ref::<Failure>() {
         return match failure {
-            Failure::NotSignedIn => SIGNED_OUT,
+            Failure::NotSignedIn | Failure::TokenEnded => SIGNED_OUT,
             Failure::NotFound(_) => NOT_FOUND,
             Failure::Ambiguous(_) => OTHER,
             Failure::Unknown => UNKNOWN,

@@ -14,7 +14,6 @@ use tokio::signal::ctrl_c;
 
 use crate::{
     command::say,
-    exit_status::Failure,
     files::size_of,
     rooms::{self, Room},
     session::Session,
@@ -92,7 +91,7 @@ pub(crate) async fn tail(session: Session, room: &str, after: Option<Seq>, as_js
                 _ = writeln!(io::stderr(), "{error}");
                 continue;
             }
-            Err(WaitError::Ended(Ending::SignedOut)) => return Err(Failure::NotSignedIn.into()),
+            Err(WaitError::Ended(Ending::SignedOut)) => return Err(session.ended().into()),
             Err(error) => return Err(error).context("you can't read this room any more"),
         };
         printer.learn(std::slice::from_ref(&entry)).await;

@@ -118,7 +118,10 @@ fn read_input() -> Result<String> {
 }
 
 /// Repeats a request until it has an answer that is final, or the time is over.
-async fn repeat<T, F: Future<Output = Result<T>>>(deadline: Instant, request: impl Fn() -> F) -> Result<T> {
+pub(crate) async fn repeat<T, F: Future<Output = Result<T>>>(
+    deadline: Instant,
+    request: impl Fn() -> F,
+) -> Result<T> {
     let mut wait = RETRY;
     loop {
         let Ok(answer) = timeout_at(deadline, request()).await else {

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 
 use anyhow::Result;
-use client::{Client, ClientBuilder, Rest, rest::HttpMethod};
+use client::{Client, ClientBuilder, Rest, net::Server, rest::HttpMethod};
 use protocol::UserId;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -15,7 +15,8 @@ const PROFILES: usize = 100;
 
 /// A signed-in account.
 pub(crate) struct Session {
-    account: Account,
+    /// `None` with the token of a bot.
+    account: Option<Account>,
     rest: Rest,
 }
 
@@ -37,11 +38,21 @@ pub(crate) struct Items<T> {
 impl Session {
     pub(crate) fn open(account: Account) -> Result<Self> {
         let rest = account.session_file().load()?.ok_or(Failure::NotSignedIn)?;
-        Ok(Self { account, rest })
+        Ok(Self { account: Some(account), rest })
+    }
+
+    /// As the bot with this token. It leaves no files.
+    pub(crate) async fn with_token(server: &Server, token: &str) -> Result<Self> {
+        Ok(Self { account: None, rest: Rest::new(server.clone()).sign_in_with_token(token).await? })
     }
 
     pub(crate) fn account(&self) -> &Account {
-        &self.account
+        self.account.as_ref().expect("only the commands for scripts take a token")
+    }
+
+    /// The error when the server has ended the sign-in.
+    pub(crate) fn ended(&self) -> Failure {
+        if self.account.is_some() { Failure::NotSignedIn } else { Failure::TokenEnded }
     }
 
     pub(crate) fn user(&self) -> UserId {
