@@ -94,7 +94,9 @@ test-long: rust web chromium cassandra s3
 	cargo test --workspace --locked --test black_box rust_sdk -- --ignored
 	cargo test --workspace --locked --test black_box webhooks -- --ignored --test-threads 1
 	cargo test --workspace --locked --lib a_mebibyte_of_repetitions -- --ignored
-	$(BUILD_CHAOS)
+	$(BUILD_CHAOS) --example bot
+	cargo test --workspace --locked --test black_box bots:: -- --ignored --nocapture
+	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" BOT_KILLS=1000 npm run test:integration -- bot-kills
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
 	$(MAKE) test-return firefox-test image-test package-test readme-test
 

@@ -12,6 +12,7 @@ import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { ADDRESS, blocks, blocksOf, examples, isScript, root, type Block, type Example } from "../readmes.js";
 import { Server, until } from "../server.js";
 import { connectUser } from "../users.js";
+import { createBot } from "./botaccounts.js";
 
 const nodes = process.env["ROOKERY_TEST_NODES"]?.split(" ");
 /** Longest time of a command that compiles the server. */
@@ -43,8 +44,8 @@ const SERVING: Record<string, { folder: string; after?: string; ready: RegExp }>
   },
   "npm run dev": { folder: "client-web", ready: /http:\/\/localhost:\d+/ },
   "python3 -m http.server 8000 --bind 127.0.0.1": { folder: ".", ready: /http:\/\/127\.0\.0\.1:\d+/ },
-  [`npm run echo-bot -- ${ADDRESS} ID`]: { folder: "client-web", ready: /Ctrl C stops/ },
-  [`cargo run --package rookery-client --example bot -- ${ADDRESS} ID`]: { folder: ".", ready: /Ctrl C stops/ },
+  [`ROOKERY_TOKEN=TOKEN npm run echo-bot -- ${ADDRESS} ID`]: { folder: "client-web", ready: /Ctrl C stops/ },
+  [`ROOKERY_TOKEN=TOKEN cargo run --package rookery-client --example bot -- ${ADDRESS} ID`]: { folder: ".", ready: /Ctrl C stops/ },
 };
 
 const read = (path: string) => readFileSync(join(root, path), "utf8");
@@ -127,9 +128,10 @@ describe.each(nodes ?? [process.execPath])("on %s", (node) => {
 if (nodes) test.each(Object.entries(SERVING))("%s gets ready", async (command, { folder: where, after, ready }) => {
   const owner = await connectUser(server, `owner-${Object.keys(SERVING).indexOf(command)}`);
   const room = await owner.rest.createRoom({ name: "Engines", visibility: "public" });
+  const { token } = await createBot(owner, room.id);
   owner.close();
   // Free ports, and data that is removed afterwards.
-  const line = command.replace(`${ADDRESS} ID`, `${server.url} ${room.id}`).replace("http.server 8000", "http.server 0");
+  const line = command.replace(`${ADDRESS} ID`, `${server.url} ${room.id}`).replace("=TOKEN", `=${token}`).replace("http.server 8000", "http.server 0");
   const data = mkdtempSync(join(folder, "data-"));
   const child = spawn("sh", ["-c", after ? `${after} && ${line}` : line], {
     cwd: join(root, where), detached: true, stdio: ["ignore", "pipe", "pipe"],

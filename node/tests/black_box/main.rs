@@ -19,6 +19,7 @@
 //! * [`released`]: data folders of released servers;
 //! * [`rust_sdk`]: bots, and the examples in its README;
 //! * [`webhooks`]: Alertmanager, a flood, and deliveries through kills;
+//! * [`bots`]: a bot that is killed at random moments answers each message exactly once;
 //! * [`terminal`]: the commands for scripts;
 //! * [`traces`]: the spans of a message, from its sender to its receivers;
 //! * [`admin`]: admin commands; [`diagnostics`]: those about sockets, memory and deleted rooms;
@@ -30,6 +31,7 @@
 
 mod admin;
 mod backup;
+mod bots;
 mod clocks;
 mod configuration;
 mod copy_store;
