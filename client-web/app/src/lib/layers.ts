@@ -24,7 +24,8 @@ export function layer(onback: () => void, always = false): () => void {
   else history.pushState(state, "");
   open.add(id);
   const listen = () => {
-    if (topmost() !== id) onback();
+    // Later layers have larger numbers: this one stays open under them.
+    if ((topmost() ?? 0) < id) onback();
   };
   addEventListener("popstate", listen);
   return () => {
