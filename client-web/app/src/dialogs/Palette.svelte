@@ -11,6 +11,7 @@
   import { searchPanel } from "../lib/search.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import AvatarImage from "../parts/AvatarImage.svelte";
+  import BotBadge from "../parts/BotBadge.svelte";
   import Icon, { type IconName } from "../parts/Icon.svelte";
 
   /** A command of the application. */
@@ -145,10 +146,11 @@
         {#each group.choices as choice (choice.key)}
           {@const at = choices.indexOf(choice)}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_interactive_supports_focus -->
-          <div class="item" role="option" id="{id}-{at}" aria-label={[choice.label, choice.more, choice.unread ? t.newCount(choice.unread) : ""].filter(Boolean).join(" ")}
+          <div class="item" role="option" id="{id}-{at}" aria-label={[choice.label, choice.face?.bot && t.bot, choice.more, choice.unread ? t.newCount(choice.unread) : ""].filter(Boolean).join(" ")}
             aria-selected={highlighted.is(choice)} {@attach highlighted.is(choice) && inSight} onpointermove={() => highlighted.goTo(choice)} onclick={() => run(choice)}>
             {#if choice.face}<Avatar size="small" name={choice.face.display_name} colour={choice.face.colour} avatar={choice.face.avatar} />{:else}<span class="sign"><Icon name={choice.icon ?? "hash"} size={16} /><AvatarImage avatar={choice.avatar} width={22} /></span>{/if}
             <span class="name cut" class:unread={!!choice.unread} dir="auto">{choice.text}</span>
+            {#if choice.face?.bot}<BotBadge />{/if}
             <span class="grow soft tiny cut" dir="auto">{choice.more}</span>
             {#if choice.unread}<span class="soft tiny">{t.newCount(choice.unread)}</span>{/if}
           </div>

@@ -1,7 +1,7 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  isMessage, reactionKey, Rookery, type ConnectionState, type Id, type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type PresenceStatus,
-  type Profile, type Refusal, type Seq, type StatusText, type Timeline,
+  isChange, isMessage, reactionKey, Rookery, type ConnectionState, type Id, type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage,
+  type PresenceStatus, type Profile, type Refusal, type Seq, type StatusText, type Timeline,
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import { account } from "./account.js";
@@ -25,6 +25,7 @@ import { settings } from "./settings.svelte.js";
 import { steadyNow } from "./steady.js";
 import { browser, tab } from "./storage.js";
 import { Threads } from "./threads.svelte.js";
+import { editOf } from "./unfurls.js";
 
 /** Set while somebody is signed in, so that the page does not try to refresh a session that does not exist. */
 const SIGNED_IN = "signed_in";
@@ -89,7 +90,11 @@ class Chat {
     rookery.on("signed_out", ({ reason }) => void this.#signedOut(reason));
     rookery.on("state", ({ retryAt, ...link }) => {
       this.link = { ...link, ...(retryAt !== undefined && { retryAt: steadyNow() + retryAt - Date.now() }) };
-      if (link.state === "ready") for (const log of this.#logs.values()) log.present.refresh();
+      if (link.state !== "ready") return;
+      for (const log of this.#logs.values()) {
+        log.present.refresh();
+        log.unfurler.refresh();
+      }
     });
     preferences.begin(rookery, this.tellError);
     rookery.on("rooms", (rooms) => {
@@ -121,6 +126,7 @@ class Chat {
     rookery.timelines.on("entries", ({ room, entries }) => {
       this.#logs.get(room)?.heard(entries);
       this.pins.heard(room, entries);
+      if (entries.some(isChange)) for (const log of this.#logs.values()) log.unfurler.heard(room, entries);
       for (const entry of entries) {
         const { read_seq = Infinity } = rookery.room(room) ?? {};
         // Whoever writes has read what is above.
@@ -215,6 +221,11 @@ class Chat {
   react(room: Id, { seq, reactions }: MessageLine, emoji: string): void {
     const known = reactions.find((reaction) => reactionKey(reaction.emoji) === reactionKey(emoji));
     this.rookery.react(room, seq, known?.emoji ?? emoji, known?.users.includes(this.me?.id ?? ""));
+  }
+
+  /** Hides the link previews of one of the user's messages for everybody, or shows them again. */
+  hidePreviews(room: Id, { seq, text, files }: MessageLine, isHidden: boolean): void {
+    this.rookery.send(room, editOf(text, files, isHidden), { kind: "edit", target: seq });
   }
 
   room(id: Id): ListedRoom | undefined {

@@ -1,9 +1,10 @@
 /** The lines of the message list. They are kept up to date entry by entry, so that a message costs the same in a long list. */
 import {
-  filesOf, isChange, isMessage, isOnlyInThread, mentionsOf, MessageFold, textOf, threadOf, type Entry, type FileInfo, type FoldedReaction, type Hole,
-  type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
+  filesOf, isChange, isMessage, isOnlyInThread, mentionsOf, MessageFold, textOf, threadOf, type Body, type Entry, type FileInfo, type FoldedReaction,
+  type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
 } from "@rookery/sdk";
 import { midnight } from "./calendar.js";
+import { appearanceOf } from "./cards.js";
 import type { Shown } from "./past.js";
 
 /** Messages of one author share a heading for this long, and up to this many: so every screen shows who writes. */
@@ -25,6 +26,8 @@ export interface MessageLine {
   seq: Seq;
   at: number;
   from: Id;
+  /** That of its last edit, unchecked. */
+  body: Body;
   text: string;
   files: readonly FileInfo[];
   mentions: Mentions;
@@ -101,6 +104,8 @@ export interface LineOptions {
 /** Messages by one author under one heading. */
 interface Group {
   from: Id;
+  /** The name and picture that a bot has chosen. */
+  appearance: string;
   since: number;
   size: number;
 }
@@ -198,10 +203,10 @@ export class Lines {
     for (const entry of entries) this.#add(entry);
   }
 
-  #content(entry: Entry): Pick<MessageLine, "text" | "files" | "masked" | "isEdited" | "versions" | "reactions"> {
-    const { text, files, masked, edited, versions, reactions } = this.#fold.of(entry);
+  #content(entry: Entry): Pick<MessageLine, "body" | "text" | "files" | "masked" | "isEdited" | "versions" | "reactions"> {
+    const { body, text, files, masked, edited, versions, reactions } = this.#fold.of(entry);
     return {
-      text, files, masked, isEdited: edited, reactions: masked ? [] : shownReactions(reactions),
+      body, text, files, masked, isEdited: edited, reactions: masked ? [] : shownReactions(reactions),
       versions: versions.map((version) => ({ at: version.at, text: textOf(version), files: filesOf(version) })),
     };
   }
@@ -288,9 +293,10 @@ const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
   a.me === b.me && a.direct === b.direct && a.group === b.group && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
 
 /** The group that a message belongs to: the one before, or a new one. */
-function join(group: Group | null, next: { from: Id; at: number }): Group {
-  const fits = group !== null && group.from === next.from && next.at - group.since < TOGETHER_MS && group.size < TOGETHER_MOST;
-  if (!fits) return { from: next.from, since: next.at, size: 1 };
+function join(group: Group | null, next: Pick<Entry, "from" | "at" | "body">): Group {
+  const appearance = appearanceOf(next.body);
+  const fits = group !== null && group.from === next.from && group.appearance === appearance && next.at - group.since < TOGETHER_MS && group.size < TOGETHER_MOST;
+  if (!fits) return { from: next.from, appearance, since: next.at, size: 1 };
   group.size += 1;
   return group;
 }

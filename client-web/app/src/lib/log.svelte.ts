@@ -3,6 +3,7 @@ import { filesOf, maskDeleted, textOf, type Entry, type FileInfo, type Id, type 
 import type { MessageLine } from "./lines.js";
 import { fromPage, grow, show, type Past, type Shown } from "./past.js";
 import { PresentMessages } from "./present.svelte.js";
+import { Unfurler } from "./unfurler.svelte.js";
 
 /** Entries of a page: some five screens. */
 const PAGE = 100;
@@ -22,6 +23,7 @@ export class RoomLog {
   /** The last page could not be loaded. */
   failed = $state(false);
   readonly present: PresentMessages;
+  readonly unfurler: Unfurler;
 
   /** It shows a copy of the last visit, until the server has answered. */
   #copied: boolean;
@@ -30,6 +32,7 @@ export class RoomLog {
     this.#past = copy;
     this.#copied = copy !== null;
     this.present = new PresentMessages(rookery.rest, room);
+    this.unfurler = new Unfurler(rookery.auth, room);
   }
 
   shown(timeline: Timeline): Shown {
@@ -86,8 +89,8 @@ export class RoomLog {
   /** A line with the edit or deletion that is behind the loaded entries, if there is one. */
   asNow(line: MessageLine): MessageLine {
     const now = line.masked ? null : this.present.get(line.seq);
-    if (now?.masked) return { ...line, text: "", files: [], masked: now.masked, versions: [], reactions: [] };
-    return now?.edited_at === undefined ? line : { ...line, text: textOf(now), files: filesOf(now), isEdited: true };
+    if (now?.masked) return { ...line, body: {}, text: "", files: [], masked: now.masked, versions: [], reactions: [] };
+    return now?.edited_at === undefined ? line : { ...line, body: now.body ?? {}, text: textOf(now), files: filesOf(now), isEdited: true };
   }
 
   #load(from: Parameters<Rookery["rest"]["entries"]>[1], take: (page: PageOfLog) => Past | null): Promise<void> {

@@ -134,6 +134,22 @@ export class Scroller<T extends Keyed> {
     this.#arrange();
   }
 
+  /**
+   * Lets `change` alter the heights of lines on the screen, while this line stays where it is; without one, the line in the middle.
+   * A list that is at its start or end stays there.
+   */
+  hold(key: string | undefined, change: () => void): void {
+    if (this.#parts && typeof this.#place !== "string") {
+      const position = this.#parts.box.scrollTop - this.#shift;
+      const found = key === undefined ? -1 : this.#find(key, this.#index);
+      const offset = found < 0 ? -1 : this.#heights.top(found) - position;
+      const isSeen = found >= 0 && offset > -this.#heights.height(found) && offset < this.#height;
+      this.#keep(this.#parts.box.scrollTop, isSeen ? found : this.#heights.at(position + this.#height / 2));
+    }
+    flushSync(change);
+    this.#arrange();
+  }
+
   /** Whether nobody is scrolling. */
   get resting(): boolean {
     return this.#resting;
@@ -194,10 +210,10 @@ export class Scroller<T extends Keyed> {
     return Math.abs(box.scrollTop - this.#position) >= 1;
   }
 
-  /** Makes the first steady line on the screen the place. */
-  #keep(scrollTop: number): void {
+  /** Makes the first steady line on the screen the place, or the first one from line `from` on. */
+  #keep(scrollTop: number, from?: number): void {
     const position = scrollTop - this.#shift;
-    this.#index = this.#heights.at(position);
+    this.#index = from ?? this.#heights.at(position);
     const end = this.#heights.at(position + this.#height);
     while (this.#index < end && !this.options.steady(this.#line(this.#index)!)) this.#index += 1;
     const line = this.#line(this.#index);

@@ -1,11 +1,11 @@
 <script lang="ts">
   import type { Mentions } from "@rookery/sdk";
+  import { opening } from "../lib/anchors.js";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup.js";
   import { personIn } from "../lib/mentions.js";
   import { EVERYBODY } from "../lib/people.js";
-  import { parseRoute, router } from "../lib/route.svelte.js";
   import Code from "./Code.svelte";
 
   /** `mentions`: whose names are highlighted. `stop`: the `tabindex` of links and buttons. */
@@ -21,25 +21,11 @@
     }
     return mentions?.room ? all.set(EVERYBODY, { title: t.everybodyHere, me: true }) : all;
   });
-
-  /** The hash of an address that leads to a room, a message or an invitation of this server. */
-  function ownHash(href: string): string | null {
-    const page = (address: string) => address.split(/[?#]/)[0]!.replace(/\/(?:index\.html)?$/, "").toLowerCase();
-    const hash = href.slice(href.indexOf("#"));
-    return page(href) === page(location.href) && ["room", "invite"].includes(parseRoute(hash).page) ? hash : null;
-  }
-
-  /** The router also follows a link to the place that the address bar has already. */
-  function follow(event: MouseEvent, hash: string) {
-    if (event.ctrlKey || event.metaKey || event.shiftKey || event.altKey) return;
-    event.preventDefault();
-    router.go(hash);
-  }
 </script>
 
 {#snippet run(nodes: Inline[])}{#each nodes as node}{#if node.type === "text"}{node.text}{:else if node.type === "name"}{@render name(node.text)}{:else if node.type === "code"}<code dir="ltr">{node.text}</code>{:else if node.type === "bold"}<strong>{@render run(node.children)}</strong>{:else if node.type === "italic"}<em>{@render run(node.children)}</em>{:else if node.type === "struck"}<s>{@render run(node.children)}</s>{:else if node.type === "link"}{@render link(node.href, node.children)}{/if}{/each}{/snippet}
 
-{#snippet link(href: string, children: Inline[])}{@const hash = ownHash(href)}<a {href} title={href} tabindex={stop} target={hash ? undefined : "_blank"} rel="noopener noreferrer nofollow" onclick={hash ? (event) => follow(event, hash) : undefined}>{@render run(children)}</a>{/snippet}
+{#snippet link(href: string, children: Inline[])}<a {href} {...opening(href)} tabindex={stop}>{@render run(children)}</a>{/snippet}
 
 <!-- The marker is text, so that it is copied with its item. -->
 {#snippet item({ marker, blocks }: Item)}

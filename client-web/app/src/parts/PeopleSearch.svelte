@@ -4,6 +4,7 @@
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import Avatar from "./Avatar.svelte";
+  import BotBadge from "./BotBadge.svelte";
   import Failure from "./Failure.svelte";
 
   /** `without`: people who are not listed. `full`: nobody else can be chosen. `ondone`: Enter in the empty field. */
@@ -75,9 +76,9 @@
   {#each shown as profile (profile.id)}
     <li>
       <button class="item" type="button" data-highlighted={highlighted.is(profile)} {@attach highlighted.is(profile) && inSight}
-        onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)} aria-label="{act} {profile.display_name} (@{profile.name})">
+        onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)} aria-label="{act} {profile.display_name} (@{profile.name}){profile.bot ? `, ${t.bot}` : ""}">
         <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} />
-        <span class="grow"><span class="cut name" dir="auto">{profile.display_name}</span><span class="soft tiny">@{profile.name}</span></span>
+        <span class="grow"><span class="line"><span class="cut name" dir="auto">{profile.display_name}</span>{#if profile.bot}<BotBadge />{/if}</span><span class="soft tiny">@{profile.name}</span></span>
         <span class="soft tiny">{act}</span>
       </button>
     </li>

@@ -2,9 +2,11 @@
   import type { Id, Profile, RestRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { iconOf } from "../lib/conversations.js";
+  import { isolated } from "../lib/direction.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { roomHref } from "../lib/route.svelte.js";
   import Avatar from "./Avatar.svelte";
+  import BotBadge from "./BotBadge.svelte";
   import Icon from "./Icon.svelte";
   import Popover from "./Popover.svelte";
 
@@ -16,11 +18,16 @@
   /** Rooms in the card. */
   const MOST = 5;
   let shared = $state.raw<RestRoom[]>([]);
+  /** Of a bot. Lists of users don't name it, and replace the profile. */
+  let owner = $state<Id | undefined>();
 
   $effect(() => {
     if (me) return;
     chat.rookery.rest.sharedRooms(user).then(({ items }) => (shared = items), () => {});
-    void chat.rookery.people.refresh(user).catch(() => {});
+    chat.rookery.rest.user(user).then((found) => {
+      owner = found.owner;
+      chat.rookery.people.learn([found]);
+    }, () => {});
     return chat.rookery.people.watch([user]);
   });
 
@@ -36,13 +43,15 @@
       {@const status = me ? chat.status : (chat.presence.get(user) ?? "offline")}
       <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} size="large" {status} />
       <div>
-        <h2><bdi>{profile.display_name}</bdi>{me ? t.isYou : ""}</h2>
-        <p class="soft">@{profile.name} · {t.status[status]}</p>
+        <h2><bdi>{profile.display_name}</bdi>{me ? t.isYou : ""} {#if profile.bot}<BotBadge />{/if}</h2>
+        <p class="soft">@{profile.name}{profile.bot && status === "offline" ? "" : ` · ${t.status[status]}`}</p>
+        {#if owner}<p>{t.ownedBy(isolated(chat.name(owner)))}</p>{/if}
         {#if doing}<p dir="auto">{doing.text}{#if doing.until}<span class="soft tiny"> · {t.untilWhen(shortMoment(doing.until))}</span>{/if}</p>{/if}
         {#if profile.disabled}<p class="soft">{t.isDisabled}</p>{/if}
       </div>
       <div class="line">
-        {#if !me}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{t.message}</button>{/if}
+        <!-- The bots of webhooks and commands have no owner, and read nothing. -->
+        {#if !me && (!profile.bot || owner)}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{t.message}</button>{/if}
         <button class="button small" type="button" onclick={() => { void chat.copy(`@${profile.name}`); onclose(); }}><Icon name="copy" size={16} />{t.copyName}</button>
       </div>
       {#if shared.length}

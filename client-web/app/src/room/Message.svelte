@@ -18,17 +18,24 @@
 
 <script lang="ts">
   import Files from "../files/Files.svelte";
+  import { cardsOf, commandOf, foreignPictures, leadOf, senderOf } from "../lib/cards.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isRightToLeft } from "../lib/direction.js";
+  import { isolated, isRightToLeft } from "../lib/direction.js";
   import { likes } from "../lib/emoji.svelte.js";
   import { gist } from "../lib/gist.js";
   import { bareTime, clockTime, shortMoment, t, wholeMoment } from "../lib/language.svelte.js";
   import type { Quotation } from "../lib/log.svelte.js";
+  import { whileOnScreen } from "../lib/onscreen.js";
   import { longPress } from "../lib/press.js";
   import { roomHref } from "../lib/route.svelte.js";
+  import { hasLinks, hidesPreviews, NOTHING } from "../lib/unfurls.js";
   import Avatar from "../parts/Avatar.svelte";
+  import BotBadge from "../parts/BotBadge.svelte";
   import Icon from "../parts/Icon.svelte";
   import Markup from "../parts/Markup.svelte";
+  import Cards from "./Cards.svelte";
+  import LinkPreviews from "./LinkPreviews.svelte";
+  import SenderAvatar from "./SenderAvatar.svelte";
 
   /** `active`: the pointer or the keyboard is at this message, so that its buttons are there. */
   let { line, room, active, found = false, quotation = null, threads = false, replies = 0, actions }: {
@@ -37,24 +44,52 @@
     threads?: boolean; replies?: number | undefined;
   } = $props();
 
+  let article: HTMLElement;
   const me = $derived(chat.me?.id ?? "");
   const answers = $derived(Math.max(replies, line.thread?.replies ?? 0));
-  const name = $derived(chat.name(line.from));
+  /** People can write the same fields into a body, and so could pose as somebody else. */
+  const isBot = $derived(!!chat.profile(line.from)?.bot);
+  const cards = $derived(isBot ? cardsOf(line.body) : []);
+  /** As the message was sent: that has decided about its heading. */
+  const sender = $derived(isBot ? senderOf(line.entry.body) : null);
+  const command = $derived(isBot && !line.masked ? commandOf(line.entry.body) : null);
+  const name = $derived(sender?.name || chat.name(line.from));
+  const mayHavePreviews = $derived(!cards.length && !hidesPreviews(line.body) && hasLinks(line.text));
+  /** What its previews and pictures depend on; empty if it can't have any. The server reads only stored messages. */
+  const subject = $derived.by(() => {
+    const all = [mayHavePreviews ? line.text : "", ...(sender ? foreignPictures(sender, cards) : [])].join("\n").trim();
+    return all && !line.masked && chat.room(room)?.durability === "durable" ? all : "";
+  });
+  const unfurled = $derived(subject ? chat.log(room).unfurler.of(line.seq, subject) : NOTHING);
+  const seq = $derived(line.seq);
+  const watched = $derived(subject && chat.started ? watch(seq, subject) : undefined);
   const isForMe = $derived(line.from !== me && !line.masked && (line.mentions.room || line.mentions.users.includes(me)));
   /** Only the active message has places where the Tab key stops. */
   const stop = $derived(active ? 0 : -1);
   const showsWho = longPress((anchor) => actions.open("reactions", line, anchor));
+
+  function watch(seq: number, subject: string) {
+    return whileOnScreen(() => chat.log(room).unfurler.watch(seq, subject));
+  }
+
+  /** The button disappears with the previews, so the keyboard goes to the message. */
+  function hidePreviews() {
+    chat.hidePreviews(room, line, true);
+    article.focus({ preventScroll: true });
+  }
 </script>
 
-<article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label="{name}, {clockTime(line.at)}">
+<article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label="{name}, {isBot ? `${t.bot}, ` : ""}{clockTime(line.at)}"
+  bind:this={article} {@attach watched}>
   <div class="gutter">
-    {#if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><Avatar {name} colour={chat.colour(line.from)} avatar={chat.profile(line.from)?.avatar} /></button>
+    {#if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={chat.profile(line.from)?.avatar} />{/if}</button>
     {:else}<time class="soft" datetime={new Date(line.at).toISOString()}>{bareTime(line.at)}</time>{/if}
   </div>
   <div class="content">
     {#if line.heading}
-      <p class="head"><button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><strong class="name" dir="auto">{name}</strong></button> <time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time></p>
+      <p class="head"><button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><strong class="name" dir="auto">{name}</strong></button> {#if isBot}<BotBadge />{/if} <time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time></p>
     {/if}
+    {#if command}<p class="used soft">{t.usedCommand(isolated(chat.name(command.user)), command.name)}</p>{/if}
     {#if line.replyTo !== null}
       <a class="quoted" href={roomHref(room, line.replyTo)} tabindex={stop}>
         <span class="cut"><span class="unseen">{t.inReplyTo}</span>{#if quotation}<strong dir="auto">{chat.name(quotation.from)}</strong> <span dir="auto">{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</span>{:else}{t.originalMissing}{/if}</span>
@@ -62,8 +97,10 @@
     {/if}
     {#if line.masked}<p class="masked">{line.masked === "deleted" ? t.messageDeleted : t.messageErased}</p>
     {:else}
-      {#if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} {stop} />{#if line.isEdited}<span class="soft tiny">{t.edited}</span>{/if}</div>{/if}
+      {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
+      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} {stop} />{#if line.isEdited}<span class="soft tiny">{t.edited}</span>{/if}</div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
+      {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me ? hidePreviews : undefined} />{/if}
     {/if}
     {#if line.reactions.length}
       <ul class="reactions" aria-label={t.reactions}>
@@ -107,7 +144,8 @@
   .head time { margin-inline-start: var(--s1); font-size: var(--text-s); }
   .who { height: fit-content; padding: 0; border: 0; background: none; text-align: start; }
   .who:hover .name { text-decoration: underline; }
-  .name { font-weight: 650; }
+  .name { font-weight: 650; overflow-wrap: anywhere; }
+  .used { font-size: var(--text-m); overflow-wrap: anywhere; }
   .text { max-width: var(--measure); }
   .masked { color: var(--soft); font-style: italic; }
   .quoted { display: flex; max-width: min(100%, var(--measure)); width: fit-content; margin: 2px 0; padding: 1px var(--s2); border-inline-start: 3px solid var(--line); border-radius: 2px; color: var(--soft); font-size: var(--text-m); text-decoration: none; }

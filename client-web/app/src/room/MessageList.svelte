@@ -1,6 +1,7 @@
 <script lang="ts">
   import { isMessage, isOnlyInThread, threadOf, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
+  import { listOf } from "../lib/cards.js";
   import { chat } from "../lib/chat.svelte.js";
   import { heightOf } from "../lib/files.js";
   import { gist } from "../lib/gist.js";
@@ -10,6 +11,7 @@
   import { focusTapped, seqAt } from "../lib/pointing.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import { Scroller, type Place } from "../lib/scroller.svelte.js";
+  import { steadyNow } from "../lib/steady.js";
   import { viewer } from "../lib/viewer.svelte.js";
   import { watchUsers } from "../lib/watch.svelte.js";
   import Icon from "../parts/Icon.svelte";
@@ -37,6 +39,9 @@
   const ABOVE = 0.25;
   const FOUND_MS = 2_200;
   const POINT_MS = 150;
+  /** At the end of the list, previews push the lines up. They wait until the pointer has rested this long, but only so many times. */
+  const AIMING_MS = 500;
+  const AIMING_WAITS = 10;
   /** The server counts the replies to so many entries at once. */
   const MOST_COUNTED = 1_000;
   /** Authors whose names and pictures stay current. */
@@ -82,6 +87,21 @@
   const asNow = (line: MessageLine): MessageLine => (shown.hasNewer ? log.asNow(line) : line);
   // The room may have changed while it was not open.
   onMount(() => log.present.refresh());
+
+  // Link previews make messages higher. The one that the user is at stays where it is.
+  let aimedAt = -Infinity;
+  onMount(() => {
+    log.unfurler.present = present;
+    return () => void (log.unfurler.present === present && (log.unfurler.present = null));
+  });
+
+  async function present(show: () => void) {
+    for (let waits = 0; waits < AIMING_WAITS && scroller.atEnd && steadyNow() - aimedAt < AIMING_MS; waits++) {
+      await new Promise((resolve) => setTimeout(resolve, AIMING_MS));
+    }
+    if (gone) show();
+    else scroller.hold(active === null ? undefined : `e${active}`, show);
+  }
 
   // While newer entries are not loaded, the server counts the replies.
   let longThreads = $state.raw<ReadonlyMap<Seq, number>>(new Map());
@@ -295,7 +315,8 @@
     if (line.type !== "message") return line.type === "day" || line.type === "new" ? 36 : 30;
     const letters = Math.max(20, (Math.min(width, 736) - 60) / 7.2);
     const rows = !line.text && line.files.length ? 0 : line.text.length < letters ? 1 : line.text.split("\n").reduce((sum, row) => sum + Math.max(1, Math.ceil(row.length / letters)), 0);
-    return rows * 22 + 4 + (line.heading ? 26 : 0) + (line.reactions.length ? 34 : 0) + (line.replyTo === null ? 0 : 26) + (line.thread ? 30 : 0) + heightOf(line.files, width - 80);
+    return rows * 22 + 4 + (line.heading ? 26 : 0) + (line.reactions.length ? 34 : 0) + (line.replyTo === null ? 0 : 26) + (line.thread ? 30 : 0) + heightOf(line.files, width - 80)
+      + listOf(line.body["cards"]).length * 36;
   }
 
   const actions: MessageActions = {
@@ -322,6 +343,7 @@
 
   function onpointermove(event: PointerEvent) {
     clearTimeout(pointing);
+    aimedAt = steadyNow();
     if (event.pointerType !== "touch") pointed = seqAt(event.target);
   }
   /** A message has come to a pointer that rests. While the list moves, that changes with every line. */

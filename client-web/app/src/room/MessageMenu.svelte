@@ -6,6 +6,7 @@
   import type { MessageLine } from "../lib/lines.js";
   import { roomHref } from "../lib/route.svelte.js";
   import { settings } from "../lib/settings.svelte.js";
+  import { hasLinks, hidesPreviews } from "../lib/unfurls.js";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
 
@@ -44,6 +45,10 @@
   {#if mayPin}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
   {#if line.reactions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("reactions")}><Icon name="smile" />{t.whoReacted}</button>{/if}
   {#if line.versions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
+  {#if line.from === chat.me?.id && hasLinks(line.text) && room.durability === "durable"}
+    {@const isHidden = hidesPreviews(line.body)}
+    <button class="item" role="menuitem" type="button" onclick={() => { chat.hidePreviews(room.id, line, !isHidden); onclose(); }}><Icon name="picture" />{isHidden ? t.showPreviews : t.hidePreviews}</button>
+  {/if}
   {#if onunread}<button class="item" role="menuitem" type="button" onclick={onunread}><Icon name="unread" />{t.markUnread}</button>{/if}
   {#if line.from !== chat.me?.id}<button class="item" role="menuitem" type="button" onclick={() => onopen("report")}><Icon name="flag" />{t.reportMessage}</button>{/if}
   {#if line.from === chat.me?.id || moderates}<button class="item danger" role="menuitem" type="button" onclick={() => onopen("delete")}><Icon name="trash" />{t.delete}</button>{/if}

@@ -87,7 +87,7 @@
   // The end stays in sight, if it is.
   let atEnd = true;
   $effect(() => {
-    void shown;
+    void [shown, log.unfurler.round];
     if (atEnd) box.scrollTo({ top: box.scrollHeight });
   });
 

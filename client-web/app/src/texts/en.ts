@@ -174,6 +174,20 @@ export const en = {
   joinedTogether: (names: string[], others: number) => `${people(names, others)} joined`,
   leftTogether: (names: string[], others: number) => `${people(names, others)} left`,
 
+  // Bots and link previews
+  bot: "Bot",
+  bots: "Bots",
+  ownedBy: (name: string) => `Owner: ${name}`,
+  usedCommand: (name: string, command: string) => `${name} used /${command}`,
+  botsHelp: "Accounts for your programs. They sign in with tokens.",
+  manageBots: "Manage bots",
+  integrations: "Integrations",
+  webhooksAndCommands: "Webhooks and commands",
+  linkPreviews: "Link previews",
+  hidePreviews: "Hide link previews",
+  showPreviews: "Show link previews",
+  noPagePreviews: "This server fetches no pages: only links to messages get previews.",
+
   // Unsent messages
   yourMessage: "Your message",
   isSent: "sent",
