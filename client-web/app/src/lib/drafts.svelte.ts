@@ -14,6 +14,8 @@ export interface Edit {
   text: string;
   /** Those that it keeps. */
   files: readonly FileInfo[];
+  /** Its link previews are hidden, and stay so. */
+  hidesPreviews?: boolean;
   before: { text: string; files: number; mentions: Mentions };
 }
 

@@ -41,6 +41,10 @@ export const language = new Language();
 /** The texts: `t.save`. Components that use one are rendered again when the language changes. */
 export const t: Texts = new Proxy(en, { get: (_, name) => language.texts[name as keyof Texts] });
 
+/** As `t`, for texts that are loaded with the code that shows them. English stands in for a language that they lack. */
+export const inLanguage = <T extends object>(all: { en: T } & Record<string, T>): T =>
+  new Proxy(all.en, { get: (_, name) => (all[language.code] ?? all.en)[name as keyof T] });
+
 const FORMATS = {
   time: { hour: "numeric", minute: "2-digit" },
   weekday: { weekday: "long", day: "numeric", month: "long" },

@@ -1,11 +1,13 @@
-/** The people and emoji that the word before the cursor may stand for, and which of them Enter takes. */
-import type { Mentions, Profile } from "@rookery/sdk";
+/** The people, emoji and commands that the word before the cursor may stand for, and which of them Enter takes. */
+import type { ListedRoom, Mentions, Profile } from "@rookery/sdk";
+import { chat } from "./chat.svelte.js";
+import { catalogue, type Command } from "./commands/catalogue.svelte.js";
 import { isMeant } from "./completion.js";
 import { emojiGroups, findEmoji, type Emoji } from "./emoji.svelte.js";
 import { EVERYBODY, type RoomPeople } from "./people.js";
 
 /** `room`: everybody in it. */
-export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room" };
+export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room" } | { type: "command"; command: Command };
 
 const MOST = 8;
 
@@ -17,13 +19,19 @@ export class Suggester {
   /** The word that was asked for last. */
   word = "";
 
-  constructor(private readonly people: RoomPeople, private readonly complete: (suggestion: Suggestion) => void) {}
+  constructor(private readonly room: () => ListedRoom, private readonly people: RoomPeople, private readonly complete: (suggestion: Suggestion) => void) {}
 
-  /** `only`: an edit mentions nobody who was not mentioned before. A whole `:name:` is completed at once. */
-  async suggest(word: string, only: Mentions | undefined): Promise<void> {
+  /**
+   * `only`: an edit mentions nobody who was not mentioned before, and a command such as `/invite` takes anybody on the server. A whole
+   * `:name:` is completed at once.
+   */
+  async suggest(word: string, only: Mentions | "anybody" | undefined): Promise<void> {
     this.word = word;
     if (!word) return this.close();
-    const found = word.startsWith(":") ? await findEmojis(word) : await this.#findPeople(word.slice(1), only);
+    if (word.startsWith("/")) return this.#suggestCommands(word);
+    // Enter must not take somebody who was found for an earlier word while the server is asked.
+    if (only === "anybody") this.list = [];
+    const found = await (word.startsWith(":") ? findEmojis(word) : only === "anybody" ? findAnybody(word.slice(1)) : this.#findPeople(word.slice(1), only));
     // Something else may have been written meanwhile.
     if (this.word !== word) return;
     const isWhole = word.endsWith(":");
@@ -45,9 +53,28 @@ export class Suggester {
     if (key === "ArrowDown") this.chosen = (chosen + 1) % list.length;
     else if (key === "ArrowUp") this.chosen = chosen > 0 ? chosen - 1 : list.length - 1;
     else if (key === "Escape") this.close();
+    else if (key === "Enter" && this.#isWhole(list[chosen])) return false;
     else if (key === "Tab" || (key === "Enter" && !shiftKey && chosen >= 0)) this.complete(list[Math.max(0, chosen)]!);
     else return false;
     return true;
+  }
+
+  /** Enter runs a command whose name is complete. */
+  #isWhole(suggestion: Suggestion | undefined): boolean {
+    return suggestion?.type === "command" && `/${suggestion.command.name}` === this.word.toLowerCase();
+  }
+
+  /** The known ones at once; the room's own may follow. The highlighted one stays highlighted. */
+  async #suggestCommands(word: string): Promise<void> {
+    const name = word.slice(1).toLowerCase();
+    const show = (kept?: Suggestion) => {
+      const found = catalogue.of(this.room()).filter((one) => one.name.startsWith(name)).sort((a, b) => Number(b.name === name) - Number(a.name === name));
+      this.list = found.map((command) => ({ type: "command", command }));
+      this.chosen = Math.max(0, found.findIndex((one) => kept?.type === "command" && one.name === kept.command.name));
+    };
+    show();
+    await catalogue.load(this.room()).catch(() => {});
+    if (this.word === word) show(this.chosen > 0 ? this.list[this.chosen] : undefined);
   }
 
   async #findPeople(name: string, only: Mentions | undefined): Promise<Suggestion[]> {
@@ -56,6 +83,13 @@ export class Suggester {
     const all = EVERYBODY.startsWith(name.toLowerCase()) && (only ? only.room : this.people.mayCallAll);
     return all ? [...found.slice(0, MOST - 1), { type: "room" }] : found;
   }
+}
+
+async function findAnybody(prefix: string): Promise<Suggestion[]> {
+  const found = prefix ? await chat.rookery.rest.findUsers(prefix.toLowerCase(), MOST).catch(() => null) : null;
+  const others = found?.items.filter(({ id }) => id !== chat.me?.id) ?? [];
+  // Nothing is left to complete in a whole name, and Enter runs the command.
+  return others.some(({ name }) => name === prefix.toLowerCase()) ? [] : others.map((person) => ({ type: "person", person }));
 }
 
 const findEmojis = async (word: string): Promise<Suggestion[]> =>

@@ -3,6 +3,10 @@
   import { onMount, untrack } from "svelte";
   import { attachments } from "../lib/attachments.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { answers } from "../lib/commands/answers.svelte.js";
+  import { catalogue } from "../lib/commands/catalogue.svelte.js";
+  import { CommandLine } from "../lib/commands/line.svelte.js";
+  import { commandToComplete, escaped, readTyped } from "../lib/commands/syntax.js";
   import { wordToComplete } from "../lib/completion.js";
   import { drafts, type Edit } from "../lib/drafts.svelte.js";
   import { likes } from "../lib/emoji.svelte.js";
@@ -14,10 +18,12 @@
   import { pasted } from "../lib/paste.js";
   import { EVERYBODY, RoomPeople } from "../lib/people.js";
   import { Suggester, type Suggestion } from "../lib/suggestions.svelte.js";
+  import { editOf, hidesPreviews } from "../lib/unfurls.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import Icon from "../parts/Icon.svelte";
   import AttachButton from "./AttachButton.svelte";
   import Attachments from "./Attachments.svelte";
+  import CommandNotes from "./CommandNotes.svelte";
   import Outsiders from "./Outsiders.svelte";
   import Suggestions from "./Suggestions.svelte";
 
@@ -39,7 +45,13 @@
   let area: HTMLTextAreaElement;
   let picker = $state<HTMLElement | null>(null);
   const people = new RoomPeople(() => room);
-  const suggester = new Suggester(people, complete);
+  const suggester = new Suggester(() => room, people, complete);
+  const commandLine = new CommandLine(() => room, () => place);
+  /** Indentation belongs to the text; empty lines around it do not. */
+  const said = $derived(isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd());
+  /** A message that is being corrected is text, whatever it begins with. */
+  const typed = $derived(edit ? null : readTyped(said));
+  const hint = $derived(typed?.type === "command" && !suggester.list.length && !commandLine.remark ? catalogue.find(room, typed.name) : undefined);
   /** The message that is answered, as it was on the screen. After a reload, the server has it. */
   let answered = $state.raw<MessageLine | null>(null);
   const quotation = $derived(reply && (chat.log(room.id).quotation(reply.seq) ?? (answered?.seq === reply.seq ? answered : null)));
@@ -58,6 +70,7 @@
 
   onMount(() => {
     if (!touch) area.focus({ preventScroll: true });
+    return () => commandLine.close();
   });
   const isOnline = $derived(chat.link.state === "ready");
   $effect(() => {
@@ -82,16 +95,18 @@
   /** Begins a reply or an edit, or takes back a message that was not sent. What is written already is kept. */
   export function begin(intent: Intent) {
     if (intent.type === "edit") {
-      const { seq, text, files, mentions } = intent.line;
-      if (edit?.seq !== seq || intent.text !== undefined) drafts.change(place, { edit: { seq, text: intent.text ?? text, files, before: { text, files: files.length, mentions } } });
+      const { seq, body, text, files, mentions } = intent.line;
+      const before = { text, files: files.length, mentions };
+      if (edit?.seq !== seq || intent.text !== undefined) drafts.change(place, { edit: { seq, text: intent.text ?? text, files, hidesPreviews: hidesPreviews(body), before } });
     } else {
       const written = drafts.get(place).text;
       answered = intent.type === "reply" ? intent.line : null;
       drafts.change(place, {
-        text: [intent.text, written].filter((part) => part?.trim()).join("\n"), edit: undefined, reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
+        text: [escaped(intent.text ?? ""), written].filter((part) => part?.trim()).join("\n"), edit: undefined, reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
       });
     }
     if (intent.files?.length) void attach(intent.files);
+    commandLine.remark = null;
     area.focus();
   }
 
@@ -112,16 +127,22 @@
 
   function submit() {
     if (isEmpty || tooLong) return;
-    // Indentation belongs to the text; empty lines around it do not.
-    const said = isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd();
-    if (edit) correct(edit, said);
-    else say(said);
+    answers.dismissHelp(place);
+    if (typed?.type !== "command") return send(typed?.text ?? said);
+    finish();
+    void commandLine.enter(typed);
+  }
+
+  function send(text: string) {
+    if (isEmpty || tooLong) return;
+    if (edit) correct(edit, text);
+    else say(text);
     drafts.sent(place);
     finish();
   }
 
-  function correct({ seq, files, before }: Edit, text: string) {
-    if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, { text, ...(files.length && { files }) }, { kind: "edit", target: seq });
+  function correct({ seq, files, hidesPreviews = false, before }: Edit, text: string) {
+    if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, editOf(text, files, hidesPreviews), { kind: "edit", target: seq });
   }
 
   function say(text: string) {
@@ -140,31 +161,37 @@
 
   function finish() {
     suggester.close();
+    commandLine.remark = null;
     complaints = [];
     area.focus();
   }
 
   const beforeCursor = (): string => area.value.slice(0, area.selectionStart);
+  const wordAtCursor = (): string => (!edit && commandToComplete(beforeCursor())) || wordToComplete(beforeCursor());
 
   function oninput() {
-    if (area.value.trim()) chat.rookery.typing(room.id);
-    void suggester.suggest(wordToComplete(beforeCursor()), edit?.before.mentions);
+    const command = typed?.type === "command" ? typed.name : null;
+    commandLine.remark = null;
+    // Others don't wait for a message while a command is written.
+    if (said && said !== "/" && !command) chat.rookery.typing(room.id);
+    void suggester.suggest(wordAtCursor(), command === "invite" || command === "dm" ? "anybody" : edit?.before.mentions);
   }
 
   /** Suggestions are for the word at which the cursor was. */
   function oncursor() {
-    if (suggester.word && wordToComplete(beforeCursor()) !== suggester.word) suggester.close();
+    if (suggester.word && wordAtCursor() !== suggester.word) suggester.close();
   }
 
   /** Puts what was chosen where its name stands. */
   function complete(suggestion: Suggestion) {
-    area.setSelectionRange(area.selectionStart - wordToComplete(beforeCursor()).length, area.selectionStart);
+    area.setSelectionRange(area.selectionStart - wordAtCursor().length, area.selectionStart);
     if (suggestion.type === "emoji") {
       insert(likes.toned(suggestion.emoji));
       likes.used(likes.toned(suggestion.emoji));
     } else {
       const next = /^\s/.test(text.slice(area.selectionEnd));
-      insert(`@${suggestion.type === "room" ? EVERYBODY : suggestion.person.name}${next ? "" : " "}`);
+      const name = suggestion.type === "command" ? `/${suggestion.command.name}` : `@${suggestion.type === "room" ? EVERYBODY : suggestion.person.name}`;
+      insert(next ? name : `${name} `);
       if (next) area.setSelectionRange(area.selectionEnd + 1, area.selectionEnd + 1);
     }
     suggester.close();
@@ -206,7 +233,9 @@
     oncursor();
     if (suggester.onkeydown(event)) { /* The list has taken it. */ }
     else if (sends(event)) submit();
+    else if (event.key === "Escape" && commandLine.remark) commandLine.remark = null;
     else if (event.key === "Escape" && (edit || reply)) cancel();
+    else if (event.key === "Escape" && answers.of(place).length) answers.dismiss(place, answers.of(place).at(-1)!.key);
     else if (event.key === "ArrowUp" && !event.altKey && !text && !edit && oneditlast()) { /* The draft has changed. */ }
     else if (isShortcut(event, "b")) wrap("**");
     else if (isShortcut(event, "i")) wrap("*");
@@ -216,9 +245,10 @@
 </script>
 
 <form class="composer" onsubmit={(event) => { event.preventDefault(); submit(); }}>
-  {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}
   {#if lastSent.includes("@")}<Outsiders {room} {people} text={lastSent} />{/if}
+  <CommandNotes id="{id}-hint" {room} {place} line={commandLine} {hint} onsend={() => send(said)} ondone={focus} />
   <div class="box">
+    {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}
     {#if edit || reply}
       <div class="about">
         <Icon name={edit ? "edit" : "reply"} size={15} />
@@ -229,7 +259,7 @@
     {#if files.length}<Attachments {files} onremove={detach} />{/if}
     <div class="line">
       <textarea bind:this={area} bind:value={() => text, write} {disabled} rows="1" dir="auto" aria-label={label} placeholder={label}
-        {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : undefined}
+        {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
         aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
       {#if mayAttach}<AttachButton {disabled} onfiles={attach} />{/if}
@@ -245,7 +275,7 @@
 
 <style>
   .composer { position: relative; width: 100%; max-width: var(--column); margin: 0 auto; padding: var(--s2) var(--s4) 0; }
-  .box { border: 1px solid var(--line-strong); border-radius: var(--radius-l); background: var(--raised); transition: border-color var(--quick), box-shadow var(--quick); }
+  .box { position: relative; border: 1px solid var(--line-strong); border-radius: var(--radius-l); background: var(--raised); transition: border-color var(--quick), box-shadow var(--quick); }
   .box:focus-within { border-color: var(--accent); box-shadow: 0 0 0 1px var(--accent); }
   .line { align-items: flex-end; gap: 2px; padding: 3px; }
   textarea { flex: 1; min-width: 0; padding: calc((var(--tap) - 1.45em) / 2) 0 calc((var(--tap) - 1.45em) / 2) var(--s3); border: 0; background: none; resize: none; line-height: 1.45; outline: none; }

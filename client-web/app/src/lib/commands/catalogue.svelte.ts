@@ -1,0 +1,72 @@
+/** The commands of each room: the built-in ones, and those that its administrators have added. */
+import type { Id, List, ListedRoom } from "@rookery/sdk";
+import { SvelteMap } from "svelte/reactivity";
+import { commandTexts as words } from "../../texts/commands.js";
+import { chat } from "../chat.svelte.js";
+import { isConversation } from "../conversations.js";
+import { isMissing } from "../missing.js";
+import { steadyNow } from "../steady.js";
+import { BUILT_IN, isBuiltIn, type BuiltIn } from "./syntax.js";
+
+export interface Command {
+  name: string;
+  description?: string;
+  /** What follows the name, such as `[branch]`. */
+  usage?: string;
+  /** The account that answers. Built-in commands have none. */
+  bot?: Id;
+  /** Where the server sends it. */
+  host?: string;
+}
+
+/** The server does not announce new commands. */
+const FRESH_MS = 30_000;
+
+/** Whether a built-in command can do anything in a room. */
+function fits(name: BuiltIn, room: ListedRoom): boolean {
+  if (name === "topic") return !isConversation(room);
+  return name !== "invite" || (!isConversation(room) && room.role !== "member");
+}
+
+class Catalogue {
+  readonly #own = new SvelteMap<Id, Command[]>();
+  readonly #loading = new Map<Id, { at: number; done: Promise<void> }>();
+
+  /** As far as they are loaded. The room's own come first. */
+  of(room: ListedRoom): Command[] {
+    const builtIn = BUILT_IN.filter((name) => fits(name, room)).map((name) => ({ name, ...words.builtIn[name] }));
+    return [...(this.#own.get(room.id) ?? []), ...builtIn];
+  }
+
+  find(room: ListedRoom, name: string): Command | undefined {
+    return this.of(room).find((one) => one.name === name);
+  }
+
+  /** Loads the room's own commands, unless that was done less than `freshMs` ago. An older server has none. */
+  load(room: ListedRoom, freshMs = FRESH_MS): Promise<void> {
+    const known = this.#loading.get(room.id);
+    if (known && steadyNow() - known.at < freshMs) return known.done;
+    const done = isConversation(room) ? Promise.resolve() : this.#ask(room.id);
+    this.#loading.set(room.id, { at: steadyNow(), done });
+    return done;
+  }
+
+  /** They have changed: the next `load` asks the server. */
+  forget(room: Id): void {
+    this.#loading.delete(room);
+    this.#own.delete(room);
+  }
+
+  async #ask(room: Id): Promise<void> {
+    try {
+      const { items } = await chat.rookery.auth.request<List<Command>>("GET", `/v1/rooms/${room}/commands`);
+      this.#own.set(room, items.filter(({ name }) => !isBuiltIn(name)));
+    } catch (error) {
+      if (isMissing(error)) return;
+      this.#loading.delete(room);
+      throw error;
+    }
+  }
+}
+
+export const catalogue = new Catalogue();

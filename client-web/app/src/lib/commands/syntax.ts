@@ -1,0 +1,48 @@
+/** Whether what was written is a command or a message. Functions without side effects. */
+
+export interface TypedCommand {
+  type: "command";
+  /** Without the slash, in lower case. */
+  name: string;
+  /** What follows the name. */
+  text: string;
+}
+
+export type Typed = TypedCommand | { type: "message"; text: string };
+
+/** A first word with a second slash is a path, and one that begins with a sign is code or a formula. */
+const COMMAND = /^\/([\p{L}\p{N}_-][^\s/]*)(?:\s+|$)/u;
+/** Slashes before a space begin a comment in pasted code, and stay as they are. */
+const ESCAPE = /^\/\/(?!\/*\s)/;
+
+/** Two slashes at the beginning stand for one. */
+export function readTyped(text: string): Typed {
+  const found = COMMAND.exec(text);
+  if (found) return { type: "command", name: found[1]!.toLowerCase(), text: text.slice(found[0].length).trimEnd() };
+  return { type: "message", text: ESCAPE.test(text) ? text.slice(1) : text };
+}
+
+/** What has to be written to send this text as a message. */
+export const escaped = (text: string): string => (COMMAND.test(text) || ESCAPE.test(text) ? `/${text}` : text);
+
+/** The `/name` that a text consists of so far; empty if it is anything else. */
+export const commandToComplete = (before: string): string => (/^\/[\w-]{0,32}$/.test(before) ? before : "");
+
+const UNITS_S: Record<string, number> = { m: 60, min: 60, h: 3_600, d: 86_400 };
+/** As the longest pause in a room's settings. */
+const PAUSE_MOST_S = 7 * 86_400;
+
+/** The seconds of a text such as `30m`, `2h` or `1d`; null if it is none, or too long for a pause. */
+export function pauseOf(text: string): number | null {
+  const [, count, unit] = /^(\d{1,5}) ?(m|min|h|d)$/.exec(text.toLowerCase()) ?? [];
+  const seconds = unit ? Number(count) * UNITS_S[unit]! : 0;
+  return seconds > 0 && seconds <= PAUSE_MOST_S ? seconds : null;
+}
+
+/** The names of the commands that the application carries out itself. A room's command with such a name is never run. */
+export const BUILT_IN = ["help", "topic", "invite", "mute", "unmute", "dm", "join", "create", "leave", "online", "away", "dnd", "invisible"] as const;
+export type BuiltIn = (typeof BUILT_IN)[number];
+export const isBuiltIn = (name: string): name is BuiltIn => (BUILT_IN as readonly string[]).includes(name);
+
+/** The pause before the next question for later answers to a command: it grows from 1 to 30 seconds. */
+export const pollPause = (asked: number): number => Math.min(30_000, Math.round(1_000 * 1.3 ** asked));
