@@ -12,6 +12,7 @@
   import PeopleSearch from "../parts/PeopleSearch.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import AvatarField from "./AvatarField.svelte";
+  import RoomIntegrations from "./RoomIntegrations.svelte";
   import RoomNotifications from "./RoomNotifications.svelte";
 
   /** The people of a group conversation, and what each of them can do. */
@@ -61,6 +62,7 @@
     <button class="button low" disabled={!name.trim()}>{t.save}</button>
   </form>
   <RoomNotifications {room} />
+  {#if room.role !== "member"}<RoomIntegrations {room} />{/if}
   <Failure error={attempt.failure} />
   {#if leaving}
     <div class="note danger form">

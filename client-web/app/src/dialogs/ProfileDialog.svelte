@@ -12,6 +12,7 @@
   import ConfirmDialog from "./ConfirmDialog.svelte";
   import EmailSettings from "./EmailSettings.svelte";
   import NotificationPreferences from "./NotificationPreferences.svelte";
+  import OwnBots from "./OwnBots.svelte";
   import Preferences from "./Preferences.svelte";
   import StatusForm from "./StatusForm.svelte";
 
@@ -96,6 +97,7 @@
       {#if devices.length > 1}<button class="button danger" type="button" onclick={() => (isAsking = true)}>{t.signOutEverywhere}</button>{/if}
     </div>
   </section>
+  <OwnBots />
   <EmailSettings />
   <details class="part">
     <summary>{t.changePassword}</summary>

@@ -10,6 +10,7 @@
   import RoomSign from "../parts/RoomSign.svelte";
   import AvatarField from "./AvatarField.svelte";
   import Reports from "./Reports.svelte";
+  import RoomIntegrations from "./RoomIntegrations.svelte";
   import RoomNotifications from "./RoomNotifications.svelte";
 
   let { room, onclose }: { room: ListedRoom; onclose: () => void } = $props();
@@ -64,6 +65,7 @@
   {/if}
   {#if admin}<Reports {room} onleave={onclose} />{/if}
   <RoomNotifications {room} />
+  {#if admin || direct}<RoomIntegrations {room} />{/if}
   <Failure error={attempt.failure} />
   {#if asking}
     <div class="note danger form">
