@@ -1,0 +1,294 @@
+/** Programs in a room, as a user sets them up and sees them: webhooks, bots, commands and link previews. All receivers are on loopback. */
+import { once } from "node:events";
+import { createServer } from "node:http";
+import type { AddressInfo } from "node:net";
+import { text as readText } from "node:stream/consumers";
+import { SUBPROTOCOL, type Id, type Rookery } from "@rookery/sdk";
+import type { Locator, Route } from "playwright-core";
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { Server, until, WITHOUT_LIMITS } from "../server.js";
+import { connectUser, fill } from "../users.js";
+import { Person } from "./person.js";
+
+/** As Alertmanager 0.25 posts it. */
+const ALERT = {
+  channel: "#kitchen", username: "Alertmanager",
+  attachments: [{
+    title: "[FIRING:2] OvenTooHot (critical)", title_link: "http://alerts.example:9093/#/alerts?receiver=ok",
+    text: "*Oven 1 is > 250 °C & rising*\n<!here> see <https://grafana.example/d/oven|the dashboard>\n*Oven 2 is > 250 °C*\nno dashboard\n",
+    fallback: "[FIRING:2] OvenTooHot (critical) | http://alerts.example:9093/#/alerts?receiver=ok", callback_id: "",
+    fields: [{ title: "Severity", value: "critical", short: false }], actions: [{ type: "button", text: "Runbook", url: "https://wiki.example/runbooks/oven?a=1&b=2" }],
+    footer: "", color: "danger", mrkdwn_in: ["fallback", "pretext", "text"],
+  }],
+};
+const PREVIEWS = /\/v1\/rooms\/\w+\/previews$/;
+
+let server: Server;
+let ada: Person;
+let bob: Rookery;
+let room: Id;
+let receiverUrl: string;
+/** The forms of the commands that the receiver has got, and the bodies of the events. */
+const runs: URLSearchParams[] = [];
+const events: string[] = [];
+let eventStatus = 200;
+/** What the page has asked other hosts for. */
+const foreign: string[] = [];
+
+const receiver = createServer((asked, answer) => void readText(asked).then((body) => {
+  if (asked.url === "/events") {
+    events.push(body);
+    return answer.writeHead(eventStatus).end("noted");
+  }
+  const form = new URLSearchParams(body);
+  runs.push(form);
+  const text = form.get("text");
+  if (text === "fail") return answer.writeHead(500).end();
+  const said = { text: `Deploying ${text}`, response_type: text === "loudly" ? "in_channel" : "ephemeral" };
+  return answer.writeHead(200, { "content-type": "application/json" }).end(JSON.stringify(said));
+}));
+
+beforeAll(async () => {
+  await once(receiver.listen(0, "127.0.0.1"), "listening");
+  receiverUrl = `http://127.0.0.1:${(receiver.address() as AddressInfo).port}`;
+  server = await (await new Server({ ...WITHOUT_LIMITS, ROOKERY__WEBHOOKS__ALLOWED_NETWORKS: "127.0.0.0/8" }).start()).serveDist();
+  [ada, bob] = await Promise.all([Person.arrive("ada", server.page).then((one) => one.register()), connectUser(server, "bob")]);
+  ada.page.on("request", (request) => new URL(request.url()).hostname === "127.0.0.1" || foreign.push(request.url()));
+  room = await ada.createRoom("Kitchen");
+  bob.learnRoom(await bob.rest.join(room));
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === "fail") await ada.shot(`failed-integrations-${task.id}`);
+  expect(ada.complaints.splice(0)).toEqual([]);
+  expect(foreign).toEqual([]);
+});
+afterAll(async () => {
+  await ada.leave();
+  bob.close();
+  await server.stop();
+  receiver.closeAllConnections();
+  receiver.close();
+});
+
+const post = (url: string, body: object) => fetch(url, { method: "POST", headers: { "content-type": "application/json" }, body: JSON.stringify(body) });
+const field = () => ada.page.getByRole("textbox", { name: /^Message to/ });
+const press = (within: Locator, name: string) => within.getByRole("button", { name, exact: true }).click();
+const texts = async () => (await bob.rest.entries(room)).entries.map(({ body }) => body?.["text"]);
+const stored = () => ada.page.evaluate(() => JSON.stringify([{ ...localStorage }, { ...sessionStorage }, history.state]));
+
+/** Removes the browser's own reports of requests that were meant to be refused. */
+async function excuse(status: number): Promise<void> {
+  const isMeant = (complaint: string) => complaint.includes(`status of ${status}`);
+  await until(() => ada.complaints.some(isMeant), "the browser's report");
+  ada.complaints.push(...ada.complaints.splice(0).filter((one) => !isMeant(one)));
+}
+
+async function openSection(name: string): Promise<Locator> {
+  await ada.page.getByRole("button", { name: "About this room" }).click();
+  await ada.page.getByRole("button", { name: "Webhooks and commands" }).click();
+  return ada.page.getByRole("region", { name, exact: true });
+}
+
+async function closeDialogs(): Promise<void> {
+  for (let open = await ada.page.getByRole("dialog").count(); open > 0; open--) await press(ada.page.getByRole("dialog").last(), "Close");
+}
+
+/** Fills in the form of a section, and sends it. */
+async function create(section: Locator, what: string, values: Record<string, string>): Promise<void> {
+  await press(section, what);
+  const form = section.getByRole("form", { name: what });
+  for (const [label, value] of Object.entries(values)) await form.getByLabel(new RegExp(`^${label}`)).fill(value);
+  await press(form, "Create");
+  await form.waitFor({ state: "detached" });
+}
+
+test("an alert that is posted to a new webhook appears as a card, and the address can be renewed", async () => {
+  // In a narrow window, each of the three dialogs is an entry of the history, and closing one must leave the others open.
+  const size = ada.page.viewportSize()!;
+  await ada.page.setViewportSize({ width: 390, height: size.height });
+  const section = await openSection("Incoming webhooks");
+  await create(section, "New incoming webhook", { Name: "Alerts" });
+  const address = section.getByRole("textbox", { name: "Address", exact: true });
+  const url = await address.inputValue();
+  expect(await section.getByRole("textbox", { name: "Address for GitHub" }).inputValue()).toBe(`${url}/github`);
+  await ada.isAccessible("the webhooks");
+  expect(await (await post(url, ALERT)).text()).toBe("ok");
+  await post(url, { username: "Jenkins", icon_url: "https://ci.example/me.png", attachments: [{ text: "Build failed", image_url: "https://ci.example/trend.png" }] });
+
+  await press(section, "Renew address: Alerts");
+  await press(ada.page.getByRole("dialog", { name: "Renew the address of Alerts?" }), "Renew address");
+  await until(async () => (await address.inputValue()) !== url, "the new address");
+  expect((await post(url, ALERT)).ok).toBe(false);
+  expect(await stored()).not.toContain((await address.inputValue()).split("/").at(-1));
+  await closeDialogs();
+  await ada.page.setViewportSize(size);
+
+  const alert = ada.page.getByRole("article", { name: /^Alertmanager, Bot/ });
+  expect(await alert.locator(".card").getByRole("link", { name: "[FIRING:2] OvenTooHot (critical)" }).getAttribute("href")).toBe(ALERT.attachments[0]!.title_link);
+  expect(await alert.getByRole("link", { name: "Runbook" }).getAttribute("href")).toBe("https://wiki.example/runbooks/oven?a=1&b=2");
+  expect(await alert.locator("strong").allTextContents()).toEqual(["Alertmanager", "Oven 1 is > 250 °C & rising", "Oven 2 is > 250 °C"]);
+  expect(await alert.locator(".card").evaluate((card) => getComputedStyle(card, "::before").backgroundColor)).toMatch(/^rgb\((1[5-9]|2\d)\d, \d\d?, \d\d?\)$/);
+  await ada.stored("Build failed").getByRole("button", { name: "Profile of Jenkins" }).click();
+  await ada.page.getByRole("dialog", { name: "Profile" }).getByRole("heading", { name: "Alerts Bot" }).waitFor();
+  await ada.page.keyboard.press("Escape");
+
+  bob.send(room, { text: "only a person", sender: { name: "Alertmanager" }, cards: [{ text: "forged" }] });
+  expect(await ada.stored("only a person").getAttribute("aria-label")).toMatch(/^bob, \d/);
+  expect(await ada.stored("forged").count()).toBe(0);
+  await ada.shot("integrations-cards");
+});
+
+test("a bot connects with its token, until that is revoked", async () => {
+  await ada.page.getByRole("button", { name: /profile and settings/ }).click();
+  await ada.page.getByRole("button", { name: "Manage bots" }).click();
+  const dialog = ada.page.getByRole("dialog", { name: "Bots" });
+  await create(dialog, "New bot", { Name: "baker" });
+  await dialog.getByLabel("Add to a room").selectOption({ label: "Kitchen" });
+  await press(dialog, "Add");
+  await dialog.getByText("It is in: Kitchen").waitFor();
+  await create(dialog, "New token", { Name: "oven" });
+  const token = await dialog.getByRole("textbox", { name: "Token" }).inputValue();
+  expect(await stored()).not.toContain(token);
+  await ada.isAccessible("the bots");
+
+  const socket = new WebSocket(`${server.url.replace("http", "ws")}/v1/socket`, [SUBPROTOCOL]);
+  let [isWelcome, code] = [false, 0];
+  socket.onopen = () => socket.send(JSON.stringify({ type: "identify", id: 1, token }));
+  socket.onmessage = ({ data }) => (isWelcome ||= String(data).includes('"welcome"'));
+  socket.onclose = (event) => (code = event.code);
+  await until(() => isWelcome, "the welcome");
+  await press(dialog, "Revoke: oven");
+  await press(ada.page.getByRole("dialog", { name: "Revoke “oven”?" }), "Revoke");
+  expect(await until(() => code, "the end of the connection")).toBe(4103);
+  await closeDialogs();
+
+  await ada.page.getByRole("button", { name: "Members", exact: true }).click();
+  await ada.page.getByRole("button", { name: /baker Bot/ }).click();
+  await ada.page.getByText("Owner: ada").waitFor();
+  await ada.page.keyboard.press("Escape");
+  await ada.page.getByRole("button", { name: "Close the member list" }).click();
+});
+
+test("a room's command answers its user, the room, or later, and keeps the draft when it fails", async () => {
+  const section = await openSection("Commands");
+  await create(section, "New command", { Name: "deploy", Address: `${receiverUrl}/deploy`, Description: "Ships a branch" });
+  expect(await section.getByRole("textbox", { name: "Signing secret" }).inputValue()).not.toBe("");
+  await closeDialogs();
+
+  await field().pressSequentially("/de");
+  await ada.page.getByRole("option", { name: "/deploy Ships a branch" }).waitFor();
+  await ada.page.keyboard.press("Enter");
+  await ada.page.keyboard.type("quietly\n");
+  const own = ada.page.getByRole("group", { name: "Answers to your commands" });
+  await own.getByText("Deploying quietly").waitFor();
+  expect((await post(runs[0]!.get("response_url")!, { attachments: [{ title: "Deployed at last" }] })).ok).toBe(true);
+  await own.getByText("Deployed at last").waitFor();
+  expect(await own.getByText("Only you can see this").count()).toBe(2);
+  await ada.say("/deploy loudly");
+  await ada.stored("Deploying loudly").getByText("ada used /deploy").waitFor();
+  expect((await texts()).join() + (await stored())).not.toMatch(/quietly|at last/);
+
+  await ada.say("/deploy fail");
+  await ada.page.getByRole("alert").getByText("/deploy has failed").waitFor();
+  expect(await field().inputValue()).toBe("/deploy fail");
+  await excuse(502);
+  await ada.isAccessible("cards and answers");
+  await ada.shot("integrations-commands");
+  await press(own.locator(".answer").first(), "Dismiss");
+  await ada.page.keyboard.press("Escape");
+  await ada.page.keyboard.press("Escape");
+  await own.waitFor({ state: "detached" });
+  expect(runs.map((form) => form.get("text"))).toEqual(["quietly", "loudly", "fail"]);
+});
+
+test("built-in commands work, an unknown one is sent only on request, and paths and edits are text", async () => {
+  await ada.say("/topic Bread and butter");
+  await ada.page.getByText("ada set the topic: Bread and butter").waitFor();
+  await ada.say("/mute");
+  await until(() => ada.page.getByRole("navigation").getByRole("link", { name: /Kitchen.*No notifications/ }).count(), "the muted room");
+
+  await ada.say("/depoly secret");
+  await ada.page.getByText("/depoly is not a command here").waitFor();
+  await field().press("Enter");
+  await ada.say("/etc/hosts is broken");
+  await ada.say("//leave now");
+  await ada.hears("/leave now");
+  await field().press("ArrowUp");
+  await ada.say("/leave");
+  await ada.hears(/\/leave\s*\(edited\)/);
+  await ada.say("/tmp is full");
+  await ada.page.getByRole("button", { name: "Send as a message" }).click();
+  await ada.hears("/tmp is full");
+  expect((await texts()).filter((text) => String(text).startsWith("/"))).toEqual(["/etc/hosts is broken", "/leave now", "/leave", "/tmp is full"]);
+});
+
+test("an outgoing webhook shows its deliveries, ends at 410, and can be resumed", async () => {
+  const section = await openSection("Outgoing webhooks");
+  eventStatus = 410;
+  await create(section, "New outgoing webhook", { Address: `${receiverUrl}/events` });
+  expect(await section.getByRole("textbox", { name: "Signing secret" }).inputValue()).toMatch(/^whsec_/);
+  bob.send(room, "for the receiver");
+  await section.getByText("the receiver has answered 410").waitFor();
+  eventStatus = 200;
+  await section.getByRole("button", { name: /^Resume now/ }).click();
+  await section.getByText("Last deliveries").click();
+  await section.getByRole("cell", { name: "200 noted" }).waitFor();
+  expect(events.filter((body) => body.includes("for the receiver")).length).toBeGreaterThan(1);
+  await ada.shot("integrations-dialog");
+  await closeDialogs();
+});
+
+test("a link to a message has a preview, which its sender hides for good", async () => {
+  const link = `${server.url}/#/room/${room}/${await fill(bob, room, ["The yeast is in the cellar"])}`;
+  await ada.say(`look at ${link}`);
+  const message = ada.stored("look at");
+  const previews = message.getByRole("list", { name: "Link previews" });
+  await previews.getByRole("link", { name: /bob.*Kitchen.*The yeast is in the cellar/ }).waitFor();
+  await press(message, "Hide link previews");
+  await previews.waitFor({ state: "detached" });
+  await field().press("ArrowUp");
+  await ada.say(`look at this: ${link}`);
+  await ada.hears("look at this");
+  expect((await bob.rest.entries(room)).entries.at(-1)!.body).toEqual({ text: `look at this: ${link}`, previews: false });
+});
+
+test("previews of pages are asked for what is on the screen, and leave the line under the pointer in its place", async () => {
+  // The server must not fetch pages, so the browser gets its answers from here.
+  const waiting: Route[] = [];
+  await ada.page.goto(`${server.page}/#/`);
+  await ada.page.getByRole("log").waitFor({ state: "detached" });
+  const first = (await fill(bob, room, Array.from({ length: 90 }, (_, at) => (at % 5 === 0 ? `page https://bakery.example/${at}` : `line ${at}.`)))) - 89;
+  await ada.page.route(PREVIEWS, (route) => void waiting.push(route));
+  await ada.page.goto(`${server.page}/#/room/${room}/${first + 39}`);
+  const line = ada.stored("line 43.");
+  await line.hover();
+  await line.getByRole("button", { name: "More" }).waitFor();
+  const asked = () => waiting.flatMap((route) => (route.request().postDataJSON() as { seqs: number[] }).seqs);
+  await until(() => asked().includes(first + 40), "the request");
+  const before = (await line.boundingBox())!.y;
+  for (const route of waiting) {
+    const previews = [{ type: "page", url: "https://bakery.example/", title: "Fresh bread", text: "Baked today", picture: { url: "https://bakery.example/a.png" } }];
+    await route.fulfill({ json: { items: asked().map((seq) => ({ seq, previews, pictures: {} })) } });
+  }
+  await ada.stored("bakery.example/40").getByRole("link", { name: "bakery.example Fresh bread Baked today" }).waitFor();
+  expect(Math.abs((await line.boundingBox())!.y - before)).toBeLessThanOrEqual(1);
+  expect(asked().map((seq) => seq - first).filter((at) => at % 5 !== 0 || at < 25 || at > 70), "without links, or off the screen").toEqual([]);
+  await ada.shot("integrations-previews");
+  await ada.page.unroute(PREVIEWS);
+});
+
+test("with a server that lacks these routes, links and built-in commands work without errors", async () => {
+  const refused = ada.page.waitForResponse((answer) => PREVIEWS.test(answer.url()) && answer.status() === 404);
+  await ada.page.route(/\/v1\/rooms\/\w+\/(previews|commands)/, (route) => route.fulfill({ status: 404, json: { code: "not_found" } }));
+  await ada.say("old https://bakery.example/old");
+  await refused;
+  await ada.say("/ship it");
+  await ada.page.getByText("/ship is not a command here").waitFor();
+  await ada.say("/help");
+  await ada.page.getByText("Show or set the topic").waitFor();
+  await ada.page.getByRole("button", { name: "About this room" }).click();
+  await ada.page.getByRole("heading", { name: "Notifications" }).waitFor();
+  await ada.page.getByRole("heading", { name: "Integrations" }).waitFor({ state: "detached" });
+  expect(await ada.page.getByRole("alert").count()).toBe(0);
+  await excuse(404);
+});
