@@ -259,20 +259,29 @@ test("previews of pages are asked for what is on the screen, and leave the line 
   await ada.page.getByRole("log").waitFor({ state: "detached" });
   const first = (await fill(bob, room, Array.from({ length: 90 }, (_, at) => (at % 5 === 0 ? `page https://bakery.example/${at}` : `line ${at}.`)))) - 89;
   await ada.page.route(PREVIEWS, (route) => void waiting.push(route));
+  // Firefox does not show the bodies of requests to a route, so the page notes them.
+  const bodies = await ada.page.evaluateHandle(() => {
+    const [noted, send] = [[] as string[], window.fetch];
+    window.fetch = (url, options) => {
+      if (String(url).endsWith("/previews")) noted.push(options!.body as string);
+      return send(url, options);
+    };
+    return noted;
+  });
   await ada.page.goto(`${server.page}/#/room/${room}/${first + 39}`);
   const line = ada.stored("line 43.");
   await line.hover();
   await line.getByRole("button", { name: "More" }).waitFor();
-  const asked = () => waiting.flatMap((route) => (route.request().postDataJSON() as { seqs: number[] }).seqs);
-  await until(() => asked().includes(first + 40), "the request");
+  const asked = async () => (await bodies.jsonValue()).flatMap((body) => (JSON.parse(body) as { seqs: number[] }).seqs);
+  await until(async () => (await asked()).includes(first + 40) && waiting.length === (await bodies.jsonValue()).length, "the request");
   const before = (await line.boundingBox())!.y;
   for (const route of waiting) {
     const previews = [{ type: "page", url: "https://bakery.example/", title: "Fresh bread", text: "Baked today", picture: { url: "https://bakery.example/a.png" } }];
-    await route.fulfill({ json: { items: asked().map((seq) => ({ seq, previews, pictures: {} })) } });
+    await route.fulfill({ json: { items: (await asked()).map((seq) => ({ seq, previews, pictures: {} })) } });
   }
   await ada.stored("bakery.example/40").getByRole("link", { name: "bakery.example Fresh bread Baked today" }).waitFor();
   expect(Math.abs((await line.boundingBox())!.y - before)).toBeLessThanOrEqual(1);
-  expect(asked().map((seq) => seq - first).filter((at) => at % 5 !== 0 || at < 25 || at > 70), "without links, or off the screen").toEqual([]);
+  expect((await asked()).map((seq) => seq - first).filter((at) => at % 5 !== 0 || at < 25 || at > 70), "without links, or off the screen").toEqual([]);
   await ada.shot("integrations-previews");
   await ada.page.unroute(PREVIEWS);
 });

@@ -203,7 +203,8 @@
   const live = $derived(timeline.live);
   $effect(() => {
     if (live) untrack(() => {
-      if (!miss(timeline.head) || (placed && scroller.place !== "end")) return;
+      const isElsewhere = placed ? scroller.place !== "end" : target !== undefined;
+      if (!miss(timeline.head) || isElsewhere) return;
       // Nothing is drawn before, and so nothing is marked as read that passes by.
       placed = false;
       void toUnread();
