@@ -348,6 +348,18 @@ async fn a_bot_skips_what_is_not_for_it_and_reports_what_fails() {
 }
 
 #[tokio::test]
+async fn a_bot_that_includes_bots_answers_them() {
+    let desk = Desk::start().await;
+    let other = BotAccount::create(&desk.ada, "other", desk.room, &["write"]).await;
+    let seq = desk.say(&desk.sign_in(&other).await, "of a bot").await;
+    let bot = Bot::new(desk.sign_in(&desk.bot).await).unwrap().include_bots();
+    tokio::select! {
+        ended = bot.answer(desk.room, async |_| Ok(Some(BotAnswer::text("beep")))) => panic!("{ended:?}"),
+        () = desk.answered(seq) => {}
+    }
+}
+
+#[tokio::test]
 async fn a_bot_that_may_not_read_or_write_ends() {
     let desk = Desk::start().await;
     for scope in ["read", "write"] {
