@@ -2,8 +2,10 @@ import { fileURLToPath } from "node:url";
 import { defineConfig } from "vitest/config";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-// The longer name first: the other one is its prefix.
-const alias = { "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk": here("sdk/src/node.ts") };
+// The longer names first: the last one is their prefix.
+const alias = {
+  "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"), "@rookery/sdk": here("sdk/src/node.ts"),
+};
 
 /** Three kinds of tests: `unit` needs nothing, `integration` a server, `browser` a server and Chromium or Firefox. */
 export default defineConfig(({ mode }) => {

@@ -14,7 +14,7 @@ import { Refusal } from "./rest.js";
 import type { Rookery } from "./rookery.js";
 import { byteLength, refusalOf, wellFormed } from "./sendable.js";
 import { inThread, threadOf } from "./threads.js";
-import { DEFAULT_LIMITS, type Body, type Entry, type Id, type Seq } from "./wire.js";
+import { DEFAULT_LIMITS, type Body, type Entry, type Id, type Kind, type Seq } from "./wire.js";
 
 /** The position is saved after so many messages: at most these are handled again after a crash. */
 const SAVE_MESSAGES = 20;
@@ -119,6 +119,7 @@ class RoomBot {
   async #read(): Promise<void> {
     const { signal } = this.#over;
     await this.#repeat(() => this.rookery.start());
+    await this.#checkKeys();
     while (!signal.aborted) {
       const { after } = await this.#repeat(() => this.#request<{ after: Seq }>("GET", "position"));
       this.#position = this.#saved = after;
@@ -135,6 +136,7 @@ class RoomBot {
     };
     try {
       for await (const entry of this.rookery.entries(this.room, after, { signal: this.#over.signal, onGap })) {
+        if (entry.kind === "commit") await this.#checkKeys(true);
         if (await this.#isForHandler(entry)) await this.#handle(entry);
         this.#position = entry.seq;
         if (this.#unsaved >= SAVE_MESSAGES) await this.#repeat(() => this.#save());
@@ -145,9 +147,25 @@ class RoomBot {
     }
   }
 
+  /** Makes the bot's first keys if the room is encrypted. Fails if they are elsewhere: the bot would wait for ever. */
+  async #checkKeys(isEncrypted = this.rookery.room(this.room)?.encrypted): Promise<void> {
+    if (!isEncrypted) return;
+    const encryption = await this.rookery.encryption();
+    if (encryption.account?.state === "ready") return;
+    const { state } = await this.#repeat(async () => {
+      const account = await encryption.loadAccount();
+      return account.state === "no_keys" ? encryption.createKeys() : account;
+    });
+    if (state !== "ready") throw new Refusal("locked", "the bot's keys belong to another token or folder: call `recover` or `resetKeys`", 0);
+  }
+
   async #isForHandler(entry: Entry): Promise<boolean> {
     const { from } = entry;
     if (!isMessage(entry) || !entry.body || from === this.rookery.me) return false;
+    if (entry.sealed) {
+      this.#report("skipped", new Refusal("encrypted", `the message is ${entry.encryption}`, 0), entry.seq);
+      return false;
+    }
     if (this.options.includeBots) return true;
     if (!this.#isBot.has(from)) {
       const { items } = await this.#repeat(() => this.rookery.rest.users([from]), entry.seq);
@@ -188,11 +206,25 @@ class RoomBot {
     const code = refusalOf({ room: this.room, kind, body, bytes: byteLength(JSON.stringify(body)) }, limits);
     if (code) return this.#report("skipped", new Refusal(code, `the answer can't be sent: ${code}`, 0), seq);
     try {
-      await this.#repeat(() => this.#request("PUT", `entries/${seq}/answer`, { body, kind }), seq);
+      await this.#repeat(() => this.#putAnswer(entry, kind, body), seq);
     } catch (error) {
       if (!isAboutAnswer(error, body)) throw error;
       this.#report("skipped", error, seq);
     }
+  }
+
+  async #putAnswer(entry: Entry, kind: Kind, body: Body): Promise<unknown> {
+    const { rookery, room } = this;
+    const put = (body: Body) => this.#request("PUT", `entries/${entry.seq}/answer`, { body, kind });
+    try {
+      if (!rookery.room(room)?.encrypted) return await put(body);
+    } catch (error) {
+      if ((error as Refusal).code !== "encrypted") throw error;
+    }
+    await this.#checkKeys(true);
+    // The target that the server gives the answer.
+    const target = kind === "message" ? undefined : (kind === "reply" && threadOf(entry)) || entry.seq;
+    return (await rookery.encryption()).sendSealed(room, defined({ id: `answer-${entry.seq}`, kind, target, body }), put);
   }
 
   async #saveRegularly(): Promise<never> {
@@ -264,11 +296,12 @@ function explained(error: unknown): unknown {
 }
 
 /** Whether the same request may succeed later. */
-const mayPass = ({ code, status }: Refusal): boolean => code === "unreachable" || code === "muted" || status >= 500 || status === 408 || status === 429;
+const mayPass = ({ code, status }: Refusal): boolean =>
+  ["unreachable", "unavailable", "muted", "no_access", "stale_keys"].includes(code) || status >= 500 || status === 408 || status === 429;
 
 /** Whether the server refuses only this answer. What it would refuse for every message ends the bot instead, which loses none. */
 function isAboutAnswer(error: unknown, body: Body): boolean {
   if (!(error instanceof Refusal)) return false;
   if (error.code === "forbidden") return mentionsOf({ kind: "message", body }).room;
-  return error.code === "invalid" || error.code === "not_found" || error.status === 413;
+  return ["invalid", "not_found", "too_large"].includes(error.code) || error.status === 413;
 }

@@ -49,6 +49,8 @@ export interface ConnectionOptions {
   client: string;
   /** The position in each room, for every `identify`. */
   resume(): Record<Id, Resume>;
+  /** Gets each frame before the listeners do, and passes it on when it is decrypted. */
+  receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
 }
 
 /** See the top of this file. */
@@ -191,8 +193,10 @@ export class Connection extends Emitter<ConnectionEvents> {
       return this.emit("unreadable", { error });
     }
     if (frame.type === "goodbye") this.#goodbye = frame;
+    const socket = this.#socket;
+    const pass = (frame: ServerFrame) => socket === this.#socket && this.emit("frame", frame);
     if (frame.type === "welcome") this.#stands(frame);
-    else if (frame.type !== "pong") this.emit("frame", frame);
+    else if (frame.type !== "pong") (this.options.receive ?? pass)(frame, pass);
   }
 
   #stands(welcome: Welcome): void {

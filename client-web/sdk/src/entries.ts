@@ -8,6 +8,8 @@ import { TRANSIENT_CODES, type Entry, type Id, type PageOfLog, type Seq } from "
 
 /** Wait before a page is requested again, if the server does not say how long. */
 const AGAIN_MS = 1_000;
+/** Wait before a missing key is looked for again. */
+const KEY_AGAIN_MS = 3_000;
 /** A longer timeline is forgotten if only loops read its room: a bot may run for months. */
 const TIMELINE_ENTRIES = 2_000;
 
@@ -104,6 +106,10 @@ class Reader {
       if (timeline.live) this.#position ??= timeline.head;
       const position = this.#position ?? Infinity;
       const entry = this.#page.shift() ?? (timeline.live ? timeline.entries[position - timeline.base] : undefined);
+      if (entry?.encryption === "waiting" && !entry.masked) {
+        await this.#awaitKey(entry);
+        continue;
+      }
       if (entry) {
         this.#position = entry.seq;
         return entry;
@@ -117,6 +123,13 @@ class Reader {
   stop(): void {
     this.#isStopped = true;
     for (const off of this.#offs) off();
+  }
+
+  /** Tries once more to decrypt the next entry. Later ones wait for it. */
+  async #awaitKey(entry: Entry): Promise<void> {
+    const [now] = await (await this.sources.client.encryption()).decryptAgain(this.room, [entry]);
+    this.#page.unshift(now!);
+    if (now!.encryption === "waiting") await this.#pause(KEY_AGAIN_MS);
   }
 
   /** Reads the page behind `position`. */

@@ -6,7 +6,7 @@
  * server and to storage) · `fold` (applies edits, reactions and deletions) · `messages` (what people see of all that) ·
  * `files`, `uploads` and `links` (pictures and other files) · `connection` and `auth` (stay connected, stay signed in) ·
  * `rooms` (their list) · `entries` (the loop for bots) · `rookery` (puts all together) · `node` (the entry in Node) ·
- * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once).
+ * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`).
  *
  * Parts that are loaded by `import()` use only what this file exports, and get the rest as arguments: otherwise a bundler adds a
  * file that only passes the exports on.

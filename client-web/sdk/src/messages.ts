@@ -11,7 +11,7 @@ import type { PendingMessage } from "./rookery.js";
 import { isEqual } from "./snapshots.js";
 import { threadOf } from "./threads.js";
 import type { Timeline } from "./timeline.js";
-import type { Body, Entry, Id, Millis, Seq } from "./wire.js";
+import type { Body, Entry, EntryEncryption, Id, Millis, Seq } from "./wire.js";
 
 /** The author of a message, or of a reaction. */
 export interface Person {
@@ -55,6 +55,8 @@ export interface Message {
   mentions: Mentions;
   /** Its content was deleted, or erased with its author's account. */
   masked: "deleted" | "erased" | null;
+  /** Missing unless it is stored, and was written in an encrypted room. */
+  encryption?: EntryEncryption | undefined;
   reactions: Reaction[];
   replyTo: Quote | null;
   /** The first message of the thread that it belongs to: an application that knows threads shows it there. */
@@ -104,7 +106,7 @@ export function buildMessages({ me, timeline, pending, quoted, keys, person }: M
       key, seq: said.seq ?? null, state, local, at: said.at, from: person(said.from), ...content, mentions: mentionsOf(said),
       reactions: reactions.map(({ emoji, users }) => ({ emoji, people: [...users].map(person) })),
       replyTo: said.kind === "reply" && said.target !== undefined ? quote(said.target) : null,
-      thread: threadOf(said),
+      thread: threadOf(said), encryption: said.encryption,
     };
   };
 

@@ -12,7 +12,7 @@ import { SendQueue } from "./sendqueue.js";
 import { fromDraft, isFailed, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
 import { refusalOf } from "./sendable.js";
 import type { StoredSendQueue } from "./storage/store.js";
-import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type Seq, type Welcome } from "./wire.js";
+import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Body, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type Seq, type Welcome } from "./wire.js";
 
 /** An unanswered message is sent again after this time; the server's own retries take five seconds each. */
 export const ANSWER_MS = 30_000;
@@ -36,6 +36,9 @@ export class Outbox {
   /** Messages wait here, not in the connection, where they would count as sent. The server's bucket outlasts a connection, too. */
   #buckets = new Buckets();
   #out: OutboxOutput[] = [];
+
+  /** `isEncrypted`: undefined while that is not known. */
+  constructor(private readonly isEncrypted: (room: Id) => boolean | undefined = () => false) {}
 
   /** The messages of a room that are not known to be stored, oldest first. */
   pending(room: Id): Pending[] {
@@ -150,6 +153,20 @@ export class Outbox {
     return this.pump(now);
   }
 
+  /** The answer to `seal`: what to send, or an error code, which counts like a refusal by the server. */
+  sealed(item: Pending, result: Body | string, now: number): OutboxOutput[] {
+    const queue = this.queue(item.writer!, item.room);
+    if (!queue?.live.includes(item)) return [];
+    if (typeof result === "string") {
+      item.wires += 1;
+      this.#answer(queue, item, { code: result, definite: true } as Refused, now);
+    } else {
+      item.sealed = result;
+      this.#commit({ sends: [item], saved: [item] });
+    }
+    return this.pump(now);
+  }
+
   /** The answer to `locate`. Even without `seq`, the message is stored: the server has said so. */
   located(local: string, seq: Seq | undefined, now: number): OutboxOutput[] {
     const item = this.get(local);
@@ -220,14 +237,22 @@ export class Outbox {
       this.#out.push({ type: "locate", pending: item, seq: frame.seq });
     } else if (frame.code === "out_of_order") {
       this.#outOfOrder(queue, item, definite, frame.expected ?? item.n!);
+    } else if (frame.n && frame.code === (item.sealed ? "stale_keys" : "encrypted")) {
+      // Only the server's refusals have `n`. The room looks for repeats first, so no earlier attempt has stored the message either.
+      delete item.sealed;
+      item.wires = 0;
+      item.notBefore = now + this.#pause(item) - RETRY_FIRST_MS;
+      queue.careful = true;
+      this.#set(item, "queued");
     } else if (TRANSIENT_CODES.has(frame.code) || (FAULTS.has(frame.code) && item.attempts < ATTEMPTS)) {
       if (definite) item.wires = 0;
       item.notBefore = now + Math.max(frame.retry_after_ms ?? 0, this.#pause(item));
       queue.careful = true;
       this.#set(item, "queued");
     } else if (frame.code === "conflict") {
-      // The number was used for other content, because local storage was lost or copied. This content was not stored.
-      this.#fail(item, frame.code);
+      // The number was used for other content, because local storage was lost or copied. This content was not stored,
+      // unless it is sealed: the other content may be the same message, from before the room was encrypted.
+      if (!item.sealed) this.#fail(item, frame.code);
       this.#retire(queue);
     } else if (definite) {
       queue.free(item);
@@ -287,7 +312,7 @@ export class Outbox {
 
   /** Gives the message a number, unless every server would refuse it, or files are missing. */
   #submit(item: Pending): void {
-    const code = refusalOf(item, this.#limits);
+    const code = item.uploads && this.isEncrypted(item.room) ? "encrypted" : refusalOf(item, this.#limits);
     if (code !== undefined) this.#fail(item, code);
     else if (this.#mayGo(item)) this.#assign(item);
     else this.#wait(item);
@@ -345,6 +370,7 @@ export class Outbox {
       if (item.state === "saving" || (item.state === "queued" && !this.#fits(item))) return;
       if (item.state === "locating") continue;
       if (now < item.notBefore) return void this.#out.push({ type: "wake", at: item.notBefore });
+      if (!item.sealed && (item.code === "encrypted" || this.isEncrypted(item.room) !== false)) return void this.#out.push({ type: "seal", pending: item });
       const wait = this.#buckets.take("send", this.#rates!, now);
       if (wait) return void this.#out.push({ type: "wake", at: now + wait });
       item.wires += 1;

@@ -38,6 +38,8 @@ export interface Pending {
   readonly kind: Kind;
   readonly target?: Seq;
   body: Body;
+  /** In an encrypted room: what is sent instead of the body. It stays the same until the server refuses it. */
+  sealed?: Body;
   uploads?: readonly Upload[];
   /** W3C trace context of the application's span. Lost when the page is reloaded. */
   readonly traceparent?: string;
@@ -76,6 +78,8 @@ export type OutboxOutput =
   /** Store this, then call `saved`. Nothing of it is sent before. */
   | ({ type: "commit" } & Commit)
   | { type: "send"; frame: SendFrame }
+  /** Encrypt the message, and call `sealed`. Repeated until then. */
+  | { type: "seal"; pending: Pending }
   /** Upload the files that the message lacks, and call `uploading`. */
   | { type: "upload"; pending: Pending }
   /** These files are not needed here any more. `isSent`: but on the server. */
@@ -152,14 +156,14 @@ export function fromStored(stored: StoredSend): Pending {
 
 /** A message for storage. `owner`: the writer of the tab that has it, until it has a number. */
 export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSend {
-  const { local, room, kind, body, createdAt, target, writer, n, uploads, code } = pending;
+  const { local, room, kind, body, sealed, createdAt, target, writer, n, uploads, code } = pending;
   const state = isFailed(pending) ? pending.state : "queued";
   return defined({
-    local, user, room, kind, body, createdAt, state, target, writer, n, uploads, code, owner: (pending.state === "waiting" && owner) || undefined,
+    local, user, room, kind, body, sealed, createdAt, state, target, writer, n, uploads, code, owner: (pending.state === "waiting" && owner) || undefined,
   });
 }
 
 /** The frame that sends it. */
-export function toFrame({ room, writer, n, kind, target, body, traceparent }: Pending): SendFrame {
-  return defined({ type: "send", room, writer: writer!, n: n!, kind, target, body, traceparent });
+export function toFrame({ room, writer, n, kind, target, body, sealed, traceparent }: Pending): SendFrame {
+  return defined({ type: "send", room, writer: writer!, n: n!, kind, target, body: sealed ?? body, traceparent });
 }

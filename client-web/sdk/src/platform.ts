@@ -59,6 +59,8 @@ export interface Platform {
   store: Store;
   /** Opens the storage for the files of unsent messages. Default: they are in memory. */
   files?(): Promise<FileStore>;
+  /** Whether an earlier page has stored something about encrypted rooms. */
+  hasKeys?(): boolean;
   locks: Locks;
   channel(name: string): Channel;
   /** Whether pages here can use cookies of the server at this origin; empty for the page's own. Default: yes. */
@@ -186,6 +188,7 @@ export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): 
     fetch: (url, init) => fetch(url, init),
     store: shared ? new IndexedDbStore(`${space}rookery`) : new MemoryStore(),
     ...(shared && { files: async () => new (await import("./storage/filestore.js")).IndexedDbFiles(`${space}rookery.files`) }),
+    hasKeys: () => keeps && `${space}rookery.keys` in localStorage,
     locks,
     channel: keeps && typeof BroadcastChannel !== "undefined" ? (name) => browserChannel(space + name) : noChannel,
     sharesCookies: (server) => !browser || (keeps && sharesCookies(server, globalThis)),

@@ -63,6 +63,8 @@ export interface Room {
   member_count?: number | null;
   /** Its picture, as that of people. */
   avatar?: string;
+  /** It is encrypted end to end, for good. Missing otherwise. */
+  encrypted?: boolean;
 }
 /** A room, with the user's membership. `role` is null without one. */
 export interface MyRoom extends Room {

@@ -5,6 +5,9 @@ import { Connection, type ConnectionState } from "./connection.js";
 import { Conversations } from "./conversations.js";
 import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
+import type { Encryption } from "./encryption/encryption.js";
+import type { EncryptionHooks, EncryptionModule } from "./encryption/hooks.js";
+import type { KeyStorage } from "./encryption/storage.js";
 import type { EntriesOptions } from "./entries.js";
 import { Files } from "./files.js";
 import type { Message, Person } from "./messages.js";
@@ -16,7 +19,7 @@ import { loaded, Refusal, Rest, type MyRoom, type OwnProfile, type Room } from "
 import type { ListedRoom } from "./roomlist.js";
 import { Rooms } from "./rooms.js";
 import { Sender } from "./sender.js";
-import { snapshots } from "./snapshots.js";
+import { isEqual, snapshots } from "./snapshots.js";
 import { lastSeq, type Timeline } from "./timeline.js";
 import { inThread } from "./threads.js";
 import { Timelines } from "./timelines.js";
@@ -51,6 +54,10 @@ export interface RookeryOptions {
    * Asks before each connection which server of a cluster to use. The page's `connect-src` has to allow all of them.
    */
   spread?: boolean;
+  /** For encrypted rooms: `() => import("@rookery/sdk/encryption")`. Called when the client meets the first one. */
+  encryption?: () => Promise<EncryptionModule>;
+  /** Where the keys of encrypted rooms are kept. Node needs the path of a folder; browsers use IndexedDB by default. */
+  keys?: string | KeyStorage;
   /** Replaces parts of the environment, such as storage, or `socket` on older versions of Node. */
   platform?: Partial<Platform>;
 }
@@ -92,6 +99,12 @@ export type PendingMessage = Omit<Pending, "state"> & { state: Pending["state"] 
 /** The error of waits when the client ends. */
 const ending = (code: ErrorCode, reason?: string): Refusal => new Refusal(code, `the client has ended: ${reason || code}`, 0);
 
+/** Whether a frame or an answer has an encrypted room, or entries of one. */
+function showsEncryption(value: unknown): boolean {
+  const { encrypted, kind, body, entries, items = entries } = Object(value) as Partial<Room & Entry & Record<"entries" | "items", unknown[]>>;
+  return !!(encrypted || kind === "commit" || body?.["sealed"] || items?.some(showsEncryption));
+}
+
 /** See the top of this file. */
 export class Rookery extends Emitter<RookeryEvents> {
   readonly auth: Auth;
@@ -102,6 +115,9 @@ export class Rookery extends Emitter<RookeryEvents> {
   readonly files: Files;
   #platform: Platform;
   #server: string;
+  #options: RookeryOptions;
+  /** Once this is set, all frames and REST requests pass through it. */
+  #encryption: Promise<EncryptionHooks> | undefined;
   #requests: Requests;
   #conversations: Conversations;
   #sender: Sender | null = null;
@@ -127,6 +143,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     super();
     const server = (options.server ?? "").replace(/\/$/, "");
     this.#server = server;
+    this.#options = options;
     this.#platform = detectPlatform(options.platform, server);
     const client = options.client ?? (typeof document === "undefined" ? "sdk" : "web");
     this.auth = new Auth(this.#platform, { ...options, server, client });
@@ -136,6 +153,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     const advice = options.spread ? import("./advice.js").catch(() => null) : undefined;
     this.connection = new Connection(this.#platform, this.auth, {
       url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
+      receive: (frame, pass) => this.#hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
       ask: advice && (async (signal) => (await advice)?.askWhere(this.#platform, server, url, signal) ?? null),
     });
     this.#requests = new Requests(this.#platform.clock, this.connection);
@@ -154,6 +172,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.#wire();
     // Last, so that it hears of frames when the timelines have them.
     this.#rooms = new Rooms(this.#platform.clock, this, this.#requests, (name, event) => this.emit(name, event));
+    void this.#hooks(options.keys || this.#platform.hasKeys?.())?.catch(() => {});
   }
 
   register = (account: Registration): Promise<LiveSession> => this.auth.register(account);
@@ -213,6 +232,11 @@ export class Rookery extends Emitter<RookeryEvents> {
       if (connected) this.connection.start();
       throw error;
     }
+  }
+
+  /** The keys of this device, and of encrypted rooms. Needs the option `encryption`. */
+  async encryption(): Promise<Encryption> {
+    return (await this.#neededHooks()).encryption;
   }
 
   get me(): Id {
@@ -374,6 +398,25 @@ export class Rookery extends Emitter<RookeryEvents> {
     await this.people.refresh(this.me);
   }
 
+  /** The part for encrypted rooms, if it is or was needed. */
+  #hooks(isNeeded?: unknown): Promise<EncryptionHooks> | undefined {
+    const options = this.#options;
+    if (isNeeded && options.encryption) {
+      this.#encryption ??= loaded(options.encryption()).then(({ attach }) => attach(this, options, this.#platform, this.#conversations));
+    }
+    return this.#encryption;
+  }
+
+  #neededHooks(): Promise<EncryptionHooks> {
+    return this.#hooks(true) ?? Promise.reject(new Refusal("encrypted", "the option `encryption` is missing", 0));
+  }
+
+  /** Undefined if the server has to be asked. A client that can't encrypt leaves unknown rooms to the server. */
+  #isEncrypted(room: Id): boolean | undefined {
+    const listed = this.room(room);
+    return listed || !this.#options.encryption ? !!listed?.encrypted : undefined;
+  }
+
   #enqueue(room: Id, body: Body | string, options: Partial<Draft>, files?: readonly Blob[]): string {
     if (!this.#sender) throw new Error("start() comes before send()");
     const local = this.#platform.randomId();
@@ -423,6 +466,8 @@ export class Rookery extends Emitter<RookeryEvents> {
         if (this.me !== user) throw new Refusal("unauthenticated", "another user has signed in", 401);
         return this.auth.ask(method, path, body, options);
       },
+      isEncrypted: (room) => this.#isEncrypted(room),
+      seal: (pending, done) => this.#neededHooks().then((hooks) => hooks.seal(pending, done), ({ code }: Refusal) => done(code)),
       read: (room, around) => this.#requests.history(room, around === undefined ? undefined : { around }, around === undefined ? 200 : 1),
     });
     sender.on("changed", ({ room }) => this.#pendingChanged(room));
@@ -522,7 +567,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     const sent = this.#queued(room).filter((item) => item.state === "sent");
     for (const entry of entries) {
       if (entry.from !== this.me || entry.writer !== undefined || sent.length === 0) continue;
-      const at = sent.findIndex((item) => item.kind === entry.kind && JSON.stringify(item.body) === JSON.stringify(entry.body));
+      const at = sent.findIndex((item) => item.kind === entry.kind && isEqual(item.body, entry.body));
       if (at < 0) continue;
       const { local } = sent.splice(at, 1)[0]!;
       this.#shown.add(local);
@@ -557,7 +602,10 @@ export class Rookery extends Emitter<RookeryEvents> {
   }
 
   async #ask<T>(method: string, path: string, body?: unknown): Promise<T> {
+    const room = /(\w+)\/entries$/.exec(path)?.[1];
+    if (body && room && this.#isEncrypted(room) !== false) return (await this.#neededHooks()).post<T>(room, body);
     const answer = await this.auth.request<T>(method, path, body);
+    await this.#hooks(showsEncryption(answer))?.then((hooks) => hooks.answered(path, body, answer), () => {});
     if (method === "PATCH" && path === "/v1/me") this.auth.profileChanged(answer as OwnProfile);
     return answer;
   }
@@ -576,6 +624,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.#echoes = [];
     // Signing out deletes everything. After an expired sign-in the user may come back, and finds unsent messages.
     if (reason === "asked" && user) await this.forgetUser(user);
+    if (this.#hooks(this.#platform.hasKeys?.())) await this.#encryption!.then((hooks) => hooks.signedOut(reason)).catch(() => {});
     this.emit("signed_out", { reason });
     // Without a user, `start` has only found that nobody is signed in. Later, so that those who wait for `auth` get its event.
     if (user) queueMicrotask(() => this.#interrupt("signed_out"));

@@ -41,7 +41,7 @@ export function listRoom(rooms: RoomMap, room: MyRoom): RoomMap {
   const { unread = 0, mentions = 0 } = isCurrent ? room : known;
   // A missing field means that the value is empty, not that it is unchanged.
   const bare = { name: null, topic: null, peer: known?.peer ?? null, ...(known?.people && { people: known.people }) };
-  return new Map(rooms).set(room.id, { ...bare, ...room, head, read_seq, last, unread, mentions });
+  return new Map(rooms).set(room.id, { ...bare, ...room, ...(known?.encrypted && { encrypted: true }), head, read_seq, last, unread, mentions });
 }
 
 /** Adds the user's role to an answer that is about the room alone, such as the one to its creation. */

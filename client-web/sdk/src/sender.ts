@@ -8,7 +8,7 @@ import { timeOfDay, type Platform } from "./platform.js";
 import { MemoryStore, type StoredSend } from "./storage/store.js";
 import type { AskServer, UploadPlatform } from "./transfer.js";
 import type { Uploads } from "./uploads.js";
-import type { Ack, Entry, Id, Millis, PageOfLog, Refused, SendFrame, Seq, Welcome } from "./wire.js";
+import type { Ack, Body, Entry, Id, Millis, PageOfLog, Refused, SendFrame, Seq, Welcome } from "./wire.js";
 import { WriterPool } from "./writers.js";
 
 /** Longest wait for local storage when a page starts: some browsers never open a damaged database. */
@@ -33,11 +33,15 @@ export interface SenderLink {
   read(room: Id, around?: Seq): Promise<PageOfLog>;
   /** Sends a request as the user. */
   ask: AskServer;
+  /** Undefined while that is not known. */
+  isEncrypted(room: Id): boolean | undefined;
+  /** Calls `done` with what to send, or with an error code. */
+  seal(pending: Pending, done: (result: Body | string) => void): void;
 }
 
 /** See the top of this file. */
 export class Sender extends Emitter<SenderEvents> {
-  readonly outbox = new Outbox();
+  readonly outbox = new Outbox((room) => this.link.isEncrypted(room));
   #pool: WriterPool;
   #platform: UploadPlatform;
   #main: Id | null = null;
@@ -144,6 +148,7 @@ export class Sender extends Emitter<SenderEvents> {
     switch (output.type) {
       case "commit": return this.#commit(output);
       case "send": return this.link.send(output.frame);
+      case "seal": return this.link.seal(output.pending, (result) => this.#stopped || this.#do(this.outbox.sealed(output.pending, result, this.#now())));
       case "upload": return void this.#upload(output.pending);
       case "drop_files": return void this.#uploader().then((uploads) => uploads.drop(output.uploads, output.isSent), () => {});
       case "acked": return this.#acked(output);

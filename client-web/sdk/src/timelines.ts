@@ -76,6 +76,12 @@ export class Timelines extends Emitter<TimelinesEvents> {
     this.#timelines.delete(room);
   }
 
+  /** Replaces a timeline, such as by one in which more entries are decrypted. */
+  set(room: Id, timeline: Timeline): void {
+    this.#timelines.set(room, timeline);
+    this.emit("timeline", { room, timeline });
+  }
+
   /** The positions in the open rooms. */
   resume(): Record<Id, Resume> {
     const known = [...this.#wanted].filter((room) => this.get(room).incarnation !== null);

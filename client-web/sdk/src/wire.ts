@@ -34,7 +34,17 @@ export interface Entry {
   /** The sender's writer and number. Only the sender receives them, and only in entries that are read from the log. */
   writer?: Id;
   n?: number;
+  /** Set by this client on what people have written in an encrypted room. */
+  encryption?: EntryEncryption;
+  /** The body as the server has it. Only present if this device can't read the entry; the text of such a message is a lock. */
+  sealed?: Body;
 }
+
+/**
+ * `decrypted`: its author is proven · `out_of_place`: the same, but the author saw other messages before it · `waiting`: its key is yet
+ * to come · `withheld`: from before the user was let in · `rejected`: forged, moved, repeated, damaged or not encrypted.
+ */
+export type EntryEncryption = "decrypted" | "out_of_place" | "waiting" | "withheld" | "rejected";
 
 export type Role = "member" | "admin" | "owner";
 export type Visibility = "public" | "private" | "direct";
@@ -68,7 +78,7 @@ export interface RoomChange {
 export const ERROR_CODES = [
   "invalid", "unsupported", "unauthenticated", "expired", "forbidden", "not_found", "not_a_member", "banned", "muted",
   "blocked", "disabled", "taken", "conflict", "out_of_order", "stored", "unknown", "rate_limited", "overloaded",
-  "too_large", "too_many", "invite_invalid", "unavailable", "internal",
+  "too_large", "too_many", "invite_invalid", "unavailable", "internal", "encrypted", "stale_keys",
 ] as const;
 /** Later versions may add codes. */
 export type ErrorCode = (typeof ERROR_CODES)[number] | (string & {});

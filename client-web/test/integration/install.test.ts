@@ -10,7 +10,7 @@ import { build, transformWithEsbuild, type Rollup } from "vite";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
 /** Most bytes that the SDK adds to a page, minified and compressed. The parts for files are loaded when they are needed. */
-const BUDGET_BYTES = 24_000;
+const BUDGET_BYTES = 25_000;
 /** What a git URL has to bring for the SDK, from the root of the repository. */
 const NEEDED = ["package.json", "README.md", "LICENSE", ".gitignore", "client-web/tsconfig.json", "client-web/sdk"];
 
@@ -48,6 +48,12 @@ test("Node runs it", async () => {
 test("Node finds the entry for bots", async () => {
   const script = ways.map((way) => `import * as ${way} from "${way}/bot"; console.log(typeof ${way}.answerMessages);`);
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
+});
+
+test("Node finds the entry for encrypted rooms, and the archive has its library", async () => {
+  const script = ways.map((way) => `import * as ${way} from "${way}/encryption"; console.log(typeof ${way}.attach);`);
+  expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
+  expect(WebAssembly.validate(new Uint8Array(readFileSync(join(project, "node_modules/packed/encryption.wasm"))))).toBe(true);
 });
 
 test.each(ways)("Vite bundles it within its size budget (%s)", async (way) => {

@@ -17,6 +17,8 @@ export interface StoredSend {
   kind: Kind;
   target?: Seq;
   body: Body;
+  /** In an encrypted room: what may have been sent instead of the body. */
+  sealed?: Body;
   createdAt: number;
   state: "queued" | "failed" | "unknown";
   /** The error code, if it failed. */

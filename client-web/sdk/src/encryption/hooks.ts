@@ -1,0 +1,192 @@
+/** Stands between the client and the server, so that the rest of the client has only entries in the clear. */
+import type { SignedOutReason } from "../auth.js";
+import type { Conversations } from "../conversations.js";
+import { defined } from "../defined.js";
+import type { Pending } from "../pending.js";
+import type { Platform } from "../platform.js";
+import { Refusal, type MyRoom, type Rest } from "../rest.js";
+import type { Rookery, RookeryOptions } from "../rookery.js";
+import type { Body, Entry, Id, ServerFrame } from "../wire.js";
+import { Decrypter } from "./decrypter.js";
+import { Encryption, type SignIn } from "./encryption.js";
+import { deviceOf, Keys, type Context } from "./keys.js";
+import { Scheduler } from "./scheduler.js";
+import { Sealer } from "./sealer.js";
+
+/** The exports of `@rookery/sdk/encryption`. */
+export interface EncryptionModule {
+  attach(client: Rookery, options: RookeryOptions, platform: Platform, conversations: Conversations): EncryptionHooks;
+}
+
+/** Frames of one room that wait to be decrypted: far more than the server sends in that time. Beyond it, the client reconnects. */
+const QUEUED_FRAMES = 10_000;
+
+interface QueuedFrame {
+  frame: ServerFrame;
+  pass(frame: ServerFrame): void;
+}
+
+/** The places where REST answers, and the items of their lists, have rooms and entries. */
+type Answer = Partial<MyRoom & { room: Id; root: Entry; entries: Entry[]; items: unknown[] }>;
+
+const isEntry = (value: unknown): value is Entry => typeof (value as Entry | null)?.kind === "string";
+const entriesIn = (frame: ServerFrame): Entry[] => (frame.type === "entries" || frame.type === "page" ? frame.entries : []);
+const looksEncrypted = ({ kind, body }: Entry): boolean => kind === "commit" || !!body?.["sealed"];
+
+/** See the top of this file. */
+export class EncryptionHooks {
+  readonly encryption: Encryption;
+  #signIn: SignIn | undefined;
+  #scheduler: Scheduler;
+  #queues = new Map<Id, QueuedFrame[]>();
+  #sealing = new Set<Pending>();
+  #report: (error: unknown) => void = () => {};
+
+  constructor(private readonly context: Context) {
+    const { client } = context;
+    this.encryption = new Encryption(client, () => this.#current(), (report) => (this.#report = report));
+    this.#scheduler = new Scheduler(context, this.encryption, (error) => this.#failed(error));
+    this.encryption.on("account", ({ state }) => state === "ready" && this.#unlocked());
+    // Later, so that other listeners get the lists in order.
+    client.on("rooms", (rooms) => queueMicrotask(() => rooms.forEach(({ id, last }) => last?.sealed && this.#signIn?.decrypter.showLast(id))));
+  }
+
+  /** The frames of an encrypted room stay in order. Other rooms don't wait for them. */
+  receive(frame: ServerFrame, pass: QueuedFrame["pass"]): void {
+    const { connection } = this.context.client;
+    const room = ("room" in frame && frame.room) || "";
+    const entries = entriesIn(frame);
+    const queue = this.#queues.get(room);
+    if (!queue && entries.length && (this.#signIn?.keys.rooms.has(room) || entries.some(looksEncrypted))) void this.#drain(room, [{ frame, pass }]);
+    else if (!queue) pass(frame);
+    else if (queue.push({ frame, pass }) > QUEUED_FRAMES) {
+      queue.length = 0;
+      connection.stop();
+      connection.start();
+    }
+  }
+
+  /** Decrypts a REST answer in place, and does what the request means for the keys. */
+  async answered(path: string, body: unknown, answer: unknown): Promise<void> {
+    if (!this.context.client.auth.session) return;
+    const { keys } = this.#current();
+    await keys.restored;
+    const [, room, invited] = /^\/v1\/rooms\/([0-9a-f]{32})(?:\/members\/(\w+)\/invite$)?/.exec(path) ?? [];
+    const whole: Answer = Object(answer);
+    await Promise.all([whole, ...(whole.items ?? [])].map((part) => this.#read(Object(part), room)));
+    if (!room || !keys.rooms.has(room)) return;
+    // The invitation stands. If this fails, the person is `waiting`, and any member can let them in.
+    if (invited) await this.encryption.add(room, [invited]).catch(this.#report);
+    if ((body as Answer | undefined)?.history === "all") await this.encryption.openHistory(room);
+  }
+
+  /** For the outbox, which asks again and again until it has the result: a body, or an error code. */
+  seal(pending: Pending, done: (result: Body | string) => void): void {
+    if (this.#sealing.has(pending)) return;
+    this.#sealing.add(pending);
+    void this.#seal(pending).catch((error: Refusal) => this.#whyUnsent(error)).then((result) => {
+      this.#sealing.delete(pending);
+      done(result);
+    });
+  }
+
+  /** `rest.post` for a room that is or may be encrypted. */
+  async post<T>(room: Id, request: unknown): Promise<T> {
+    const { client, platform } = this.context;
+    const entry = request as Parameters<Rest["post"]>[1];
+    const { kind, target, body, writer, n } = entry;
+    const send = (body: Body) => client.auth.request<T>("POST", `/v1/rooms/${room}/entries`, { ...entry, body });
+    if (!client.room(room)?.encrypted && !(await client.rest.room(room)).encrypted) return send(body);
+    return this.encryption.sendSealed(room, defined({ id: writer ? `${writer}-${n}` : platform.randomId(), kind, target, body }), send);
+  }
+
+  async signedOut(reason: SignedOutReason): Promise<void> {
+    const keys = this.#signIn?.keys;
+    this.#signIn = undefined;
+    if (keys) await keys.delete(reason);
+    else if (reason !== "other_user" && !this.context.client.auth.session) await this.context.storage.clear();
+  }
+
+  #current(): SignIn {
+    const { session } = this.context.client.auth;
+    if (!session) throw new Refusal("unauthenticated", "nobody is signed in", 401);
+    if (this.#signIn?.keys.device === deviceOf(session)) return this.#signIn;
+    const keys = new Keys(this.context, session.user.id, deviceOf(session));
+    const sealer = new Sealer(keys);
+    const decrypter = new Decrypter(this.context, keys, sealer, (error) => this.#failed(error));
+    return (this.#signIn = { keys, decrypter, sealer, statuses: new Map() });
+  }
+
+  /** Decrypts together what has arrived meanwhile. */
+  async #drain(room: Id, queue: QueuedFrame[]): Promise<void> {
+    this.#queues.set(room, queue);
+    while (queue.length) {
+      const frames = queue.splice(0);
+      // It fails only when the sign-in has ended, and the connection with it: then nothing is passed on.
+      await this.#decrypt(room, frames.flatMap(({ frame }) => entriesIn(frame))).catch(this.#report);
+      for (const { frame, pass } of frames) pass(frame);
+    }
+    this.#queues.delete(room);
+  }
+
+  async #read(part: Answer, room: Id | undefined): Promise<void> {
+    if (part.id && part.visibility) return this.#readRoom(part as MyRoom);
+    const entries = [part.root, part.last, ...(part.entries ?? []), ...(part.items ?? [])].filter(isEntry);
+    const place = room ?? part.room;
+    if (place && entries.length) await this.#decrypt(place, entries);
+  }
+
+  #readRoom(room: MyRoom): void {
+    const { keys, decrypter } = this.#current();
+    if (!room.encrypted && !keys.rooms.has(room.id)) return;
+    const listed = this.context.client.room(room.id);
+    if (!listed?.encrypted || !listed.role) this.#scheduler.soon();
+    keys.remember(room.id);
+    room.encrypted = true;
+    if (room.last) room.last = decrypter.lastMessage(room.id, room.last);
+  }
+
+  /** Changes entries in place, which nobody else has yet. */
+  async #decrypt(room: Id, entries: Entry[]): Promise<void> {
+    const { keys, decrypter } = this.#current();
+    if (entries.some(({ kind }) => kind === "commit")) keys.remember(room);
+    // Anybody may have written a body that looks sealed, so the room decides. Without an answer, the library asks again.
+    const ask = () => this.context.client.rest.room(room).then(({ encrypted }) => encrypted, () => true);
+    if (!keys.rooms.has(room) && !(entries.some(looksEncrypted) && (await ask()))) return;
+    const shown = await decrypter.decrypt(room, entries);
+    entries.forEach((entry, at) => {
+      for (const field of ["body", "sealed", "encryption"] as const) delete entry[field];
+      Object.assign(entry, shown[at]);
+    });
+  }
+
+  async #seal({ room, local, createdAt, kind, target, body, code }: Pending): Promise<Body | string> {
+    const { client } = this.context;
+    if (!client.room(room)) client.learnRoom(await client.rest.room(room));
+    const listed = client.room(room);
+    if (!listed) return "not_a_member";
+    // The outbox tries again, and knows the room then.
+    if (!listed.encrypted && code !== "encrypted") return "unavailable";
+    // A message that the user sends again is another one: the first may be stored.
+    return this.#current().sealer.seal(room, defined({ id: `${local}-${createdAt}`, kind, target, body }), code !== undefined);
+  }
+
+  /** To the outbox, a `conflict` would be about the message's number. */
+  #whyUnsent(error: Refusal): string {
+    this.#failed(error);
+    return ["unreachable", "conflict", "stale_keys"].includes(error.code) ? "unavailable" : error.code;
+  }
+
+  #unlocked(): void {
+    const { client } = this.context;
+    this.#scheduler.soon();
+    for (const { id, encrypted } of client.rooms) if (encrypted && client.timelines.isOpen(id)) this.#scheduler.soon(id);
+  }
+
+  #failed(error: unknown): void {
+    // Another device has replaced the user's keys.
+    if ((error as Refusal).code === "locked") this.encryption.loadAccount().catch(this.#report);
+    this.#report(error);
+    this.#scheduler.again();
+  }
+}

@@ -1,0 +1,25 @@
+/** The entry `@rookery/sdk/encryption` in Node. */
+import { webcrypto } from "node:crypto";
+import { readFile } from "node:fs/promises";
+import { Refusal } from "../rest.js";
+import { FolderKeys } from "./folder.js";
+import { EncryptionHooks, type EncryptionModule } from "./hooks.js";
+
+/** Shared by all clients of this process. */
+let compiled: Promise<WebAssembly.Module> | undefined;
+
+/** Called by the client. */
+export const attach: EncryptionModule["attach"] = (client, { keys }, platform, conversations) => {
+  if (!keys) throw new Refusal("no_storage", "encrypted rooms need the option `keys`: a folder", 0);
+  // The library takes its random numbers from there, and Node 18 lacks it.
+  globalThis.crypto ??= webcrypto as Crypto;
+  const storage = typeof keys === "string" ? new FolderKeys(keys) : keys;
+  return new EncryptionHooks({ client, platform, conversations, storage, library: () => (compiled ??= loadLibrary()) });
+};
+
+async function loadLibrary(): Promise<WebAssembly.Module> {
+  const bytes = await readFile(new URL("../../encryption.wasm", import.meta.url)).catch(() => {
+    throw new Refusal("unsupported", "this package lacks encryption.wasm: run `make web` in a checkout, and install it from there", 0);
+  });
+  return WebAssembly.compile(new Uint8Array(bytes));
+}

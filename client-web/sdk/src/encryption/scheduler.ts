@@ -1,0 +1,76 @@
+/** Decides when to look for new keys. Without a connection it has no timers, so that a process can end. */
+import type { Entry, Id, ServerFrame } from "../wire.js";
+import type { Encryption } from "./encryption.js";
+import type { Context } from "./keys.js";
+
+/** After connecting, and after opening a room: its messages are shown first. */
+const SOON_MS = 500;
+/** After something has happened in a room that is not open. */
+const CLOSED_MS = 2_000;
+/** Added for each person in a room. One device makes the commit that a change needs, and most others then find it done. */
+const PER_PERSON_MS = 50;
+/** After a failure. */
+const AGAIN_MS = 5_000;
+/** Without any sign of a change. */
+const IDLE_MS = 120_000;
+
+const changesKeys = ({ kind }: Entry): boolean => ["commit", "keys_changed", "membership", "room"].includes(kind);
+
+/** See the top of this file. Each wait is between once and twice its constant. */
+export class Scheduler {
+  /** By room; undefined stands for all. */
+  #timers = new Map<Id | undefined, { at: number; handle: unknown }>();
+
+  constructor(private readonly context: Context, private readonly encryption: Encryption, private readonly onFailure: (error: unknown) => void) {
+    const { connection } = context.client;
+    connection.on("ready", () => this.soon());
+    connection.on("frame", (frame) => this.#heard(frame));
+    connection.on("down", () => {
+      for (const { handle } of this.#timers.values()) context.platform.clock.clearTimeout(handle);
+      this.#timers.clear();
+    });
+  }
+
+  soon(room?: Id): void {
+    this.#plan(room, SOON_MS);
+  }
+
+  again(): void {
+    this.#plan(undefined, AGAIN_MS);
+  }
+
+  #heard(frame: ServerFrame): void {
+    const isEncrypted = ({ room }: { room?: Id }) => this.context.client.room(room ?? "")?.encrypted;
+    // The server says this also when the user's keys change, and when a device asks for them.
+    if (frame.type === "changed" && frame.preferences && this.encryption.account) this.encryption.loadAccount().catch(this.onFailure);
+    if (frame.type === "heads" && frame.rooms.some(isEncrypted)) this.#plan(undefined, CLOSED_MS);
+    if ((frame.type === "opened" || frame.type === "reset" || frame.type === "gap") && isEncrypted(frame)) this.soon(frame.room);
+    if (frame.type === "entries" && isEncrypted(frame) && frame.entries.some(changesKeys)) {
+      this.#plan(frame.room, PER_PERSON_MS * (this.encryption.room(frame.room)?.people.length || 1));
+    }
+  }
+
+  #plan(room: Id | undefined, ms: number): void {
+    const { client, platform: { clock, random } } = this.context;
+    const wait = ms * (1 + random());
+    const [at, known] = [clock.now() + wait, this.#timers.get(room)];
+    if (client.connection.state !== "ready" || (known && known.at <= at)) return;
+    clock.clearTimeout(known?.handle);
+    this.#timers.set(room, { at, handle: clock.setTimeout(() => void this.#run(room), wait) });
+  }
+
+  async #run(room: Id | undefined): Promise<void> {
+    const { encryption, context: { client } } = this;
+    this.#timers.delete(room);
+    if (!client.rooms.some(({ id, encrypted, role }) => encrypted && role && id === (room ?? id))) return;
+    this.#plan(undefined, IDLE_MS);
+    try {
+      // Another tab or process may have got the keys.
+      if (encryption.account?.state !== "ready" && (await encryption.loadAccount()).state !== "ready") return;
+      await (room ? encryption.syncRoom(room) : encryption.sync());
+    } catch (error) {
+      this.onFailure(error);
+      if (room) this.#plan(room, AGAIN_MS);
+    }
+  }
+}

@@ -1,0 +1,44 @@
+/** Where a device keeps its keys. */
+import type { Id } from "../wire.js";
+
+/**
+ * The record with hashes of whom the user saw removed from rooms. It outlasts a sign-in that the server ends, as restoring a backup does,
+ * which would otherwise bring these people back.
+ */
+export const REMOVALS = "removals";
+
+/**
+ * Storage for secret keys, which an application can replace. A device is one sign-in, or one token of a bot. The record `removals` is
+ * stored under the id of the user instead.
+ */
+export interface KeyStorage {
+  /** Names consist of `a-z`, `0-9` and `-`. */
+  load(device: Id, name: string): Promise<Uint8Array | undefined>;
+  /** Replaces a record, completely or not at all. It is durable when the promise resolves. */
+  store(device: Id, name: string, value: Uint8Array): Promise<void>;
+  /** Runs `work` while no other tab or process does so for this device. */
+  exclusively<T>(device: Id, work: () => Promise<T>): Promise<T>;
+  /** Deletes the records of a device. Without one, the client has found that nobody is signed in. */
+  clear(device?: Id): Promise<void>;
+}
+
+/** For browsers that block site data, where a sign-in ends with its page, too. */
+export class MemoryKeys implements KeyStorage {
+  #records = new Map<string, Uint8Array>();
+
+  async load(device: Id, name: string): Promise<Uint8Array | undefined> {
+    return this.#records.get(`${device} ${name}`);
+  }
+
+  async store(device: Id, name: string, value: Uint8Array): Promise<void> {
+    this.#records.set(`${device} ${name}`, value);
+  }
+
+  exclusively<T>(_: Id, work: () => Promise<T>): Promise<T> {
+    return work();
+  }
+
+  async clear(device?: Id): Promise<void> {
+    for (const key of this.#records.keys()) if (key.startsWith(`${device} `)) this.#records.delete(key);
+  }
+}
