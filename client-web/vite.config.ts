@@ -11,7 +11,7 @@ export default defineConfig({
   // The server may be under a path.
   base: "./",
   plugins: [emoji(), worker(["rook.svg", "app.webmanifest"]), svelte({ configFile: here("svelte.config.js") })],
-  resolve: { alias: { "@rookery/sdk": here("sdk/src/index.ts") } },
+  resolve: { alias: { "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"), "@rookery/sdk": here("sdk/src/index.ts") } },
   build: {
     outDir: here("dist"),
     emptyOutDir: true,

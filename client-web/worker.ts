@@ -169,7 +169,7 @@ export function worker(extra: string[]): Plugin {
       // The page is written last.
       order: "post",
       handler(_, bundle) {
-        const styles = Object.keys(bundle).filter((name) => name.endsWith(".css"));
+        const styles = Object.keys(bundle).filter((name) => name.endsWith(".css") && !name.startsWith("assets/encryption-"));
         const begin = Object.values(bundle).flatMap((one) => (one.type === "chunk" && (one.isEntry || OFFLINE.includes(one.name)) ? [one.fileName] : []));
         const files = ["", ...extra, ...styles, ...withImports(bundle, begin)].sort();
         const version = createHash("sha256").update(Object.keys(bundle).sort().join()).digest("hex").slice(0, 12);

@@ -69,7 +69,7 @@
     if (chat.typing.get(room.id)?.some((user) => user !== chat.me?.id)) return t.isTyping;
     const last = room.last;
     if (!room.role && room.invited_by) return t.invitedBy(isolated(room.invited_by.display_name));
-    if (!last) return "";
+    if (!last || last.sealed) return "";
     const text = last.masked ? t.messageDeleted : gistOf(last);
     return last.from === chat.me?.id ? `${t.you}: ${isolated(text)}` : text;
   }
@@ -140,6 +140,7 @@
               <span class="name cut" dir="auto">{title}{#if room.peer}{@const doing = chat.statusText(room.peer.id)}{#if doing}<span class="doing">{` · ${doing.text}`}</span>{/if}{/if}</span>
               <span class="last cut" dir="auto">{lastLine(room)}</span>
               {#if room.id !== current && (drafts.has(room.id) || attachments.of(room.id).length)}<span class="draft" title={t.hasDraft}><Icon name="edit" size={13} /><span class="unseen">{t.hasDraft}</span></span>{/if}
+              {@render chat.encryption?.listMark(room)}
               {#if muted}<span title={t.isMuted}><Icon name="muted" size={13} /><span class="unseen">{t.isMuted}</span></span>{/if}
               {#if highlights > 0 && !isConversation(room)}<span class="count for-me">@{count(highlights)}<span class="unseen">{t.mentions}</span></span>{/if}
               {#if unread > 0}<span class="count" class:for-me={isConversation(room) && !muted}>{count(unread)}<span class="unseen">{t.unread}</span></span>{/if}

@@ -124,6 +124,7 @@
       <option value="best">{t.bestFirst}</option>
     </select>
   </div>
+  {@render chat.encryption?.searchNote()}
   {#if choices.all.length}
     <div class="choices" {id} role="listbox" aria-label={filter?.name === "from" ? t.people : filter?.name === "in" ? t.rooms : t.filterValues}>
       {#each choices.all as choice, at (at)}

@@ -1,3 +1,11 @@
+<script lang="ts" module>
+  /** From here, so that the components that both use stay in one file. Browsers repeat a failed import only after a reload. */
+  export const loadEncryption = () => import("./encryption/encryption.js").catch((error: unknown) => {
+    update.ready = true;
+    throw error;
+  });
+</script>
+
 <script lang="ts">
   import { onMount } from "svelte";
   import BrowseDialog from "./dialogs/BrowseDialog.svelte";
@@ -60,7 +68,7 @@
     { name: t.savedMessages, icon: "bookmark", run: () => (dialog = "saved") },
     { name: t.settings, icon: "settings", run: () => (dialog = "profile") },
     ...Object.entries(t.themes).map(([theme, name]): Command => ({ name: `${t.theme}: ${name}`, icon: "theme", run: () => settings.change({ theme }) })),
-    { name: t.signOut, icon: "leave", run: () => chat.rookery.signOut().catch(chat.tellError) },
+    { name: t.signOut, icon: "leave", run: () => chat.signOut().catch(chat.tellError) },
   ]);
 
   function onkeydown(event: KeyboardEvent) {

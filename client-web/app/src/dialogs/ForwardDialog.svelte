@@ -20,7 +20,7 @@
 
   /** As a quotation with the name of its author. Files need a connection: the server makes them readable in the other room. */
   async function forward(room: ListedRoom) {
-    if (busy) return;
+    if (busy || (chat.encryption && !(await chat.encryption.mayForward(from, room)))) return;
     busy = true;
     try {
       const files = await Promise.all(line.files.map(({ id }) => chat.rookery.rest.shareFile(room.id, { room: from, seq: line.seq, file: id })));

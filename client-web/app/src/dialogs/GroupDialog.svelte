@@ -30,7 +30,11 @@
     await rest.invite(room.id, id);
     chat.rookery.learnRoom(await rest.room(room.id));
   });
-  const beginAnew = ({ id }: Profile) => attempt.run(() => chat.writeToGroup([...people.map((one) => one.id), id]));
+  const beginAnew = ({ id }: Profile) => attempt.run(async () => {
+    const { encrypted } = room;
+    const next = await chat.writeToGroup([...people.map((one) => one.id), id]);
+    if (encrypted) chat.encryption?.offer(next);
+  });
   const leave = () => attempt.run(() => chat.leave(room.id));
 </script>
 

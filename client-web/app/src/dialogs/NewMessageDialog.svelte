@@ -11,6 +11,7 @@
 
   let { onclose }: { onclose: () => void } = $props();
   let chosen = $state.raw<Profile[]>([]);
+  let encrypts = $state(false);
   const attempt = new Attempt(() => onclose());
   let search: PeopleSearch;
 
@@ -21,7 +22,11 @@
 
   async function open() {
     if (attempt.busy || !chosen.length) return;
-    await attempt.run(() => (chosen.length === 1 ? chat.writeTo(chosen[0]!) : chat.writeToGroup(chosen.map(({ id }) => id))));
+    await attempt.run(async () => {
+      if (encrypts) await chat.rookery.encryption();
+      const room = await (chosen.length === 1 ? chat.writeTo(chosen[0]!) : chat.writeToGroup(chosen.map(({ id }) => id)));
+      if (encrypts) chat.encryption?.offer(room);
+    });
   }
 </script>
 
@@ -34,6 +39,7 @@
     </ul>
   {/if}
   <PeopleSearch bind:this={search} act={t.choose} without={chosen.map(({ id }) => id)} onchoose={add} ondone={open} full={chosen.length >= MOST_OTHERS} />
+  <label class="line"><input type="checkbox" bind:checked={encrypts} />{t.encrypt}</label>
   <Failure error={attempt.failure} />
   <div class="line end">
     <span class="grow soft tiny">{t.oneOrSeveral(MOST_OTHERS)}</span>

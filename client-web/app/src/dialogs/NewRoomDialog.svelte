@@ -11,14 +11,17 @@
   let topic = $state("");
   let visibility = $state<"public" | "private">("public");
   let wholeHistory = $state(true);
+  let encrypts = $state(false);
   const attempt = new Attempt(() => onclose());
 
   const submit = attempt.submit(async () => {
+    if (encrypts) await chat.rookery.encryption();
     const room = await chat.rookery.rest.createRoom({
       name: name.trim(), visibility, history: wholeHistory ? "all" : "since_joined", ...(topic.trim() && { topic: topic.trim() }),
     });
     chat.rookery.learnRoom({ head: 1, unread: 0, read_seq: 1, ...room, role: "owner" });
     router.go(roomHref(room.id));
+    if (encrypts) chat.encryption?.offer(room.id);
   });
 </script>
 
@@ -35,10 +38,11 @@
     </div>
     <fieldset>
       <legend>{t.visibility}</legend>
-      <label><input type="radio" bind:group={visibility} value="public" /><span><strong>{t.public}</strong><br /><span class="soft tiny">{t.publicHelp}</span></span></label>
+      <label><input type="radio" bind:group={visibility} value="public" disabled={encrypts} /><span><strong>{t.public}</strong><br /><span class="soft tiny">{t.publicHelp}</span></span></label>
       <label><input type="radio" bind:group={visibility} value="private" /><span><strong>{t.private}</strong><br /><span class="soft tiny">{t.privateHelp}</span></span></label>
     </fieldset>
     <label class="check"><input type="checkbox" bind:checked={wholeHistory} /><span>{t.newMembersRead}</span></label>
+    <label class="check"><input type="checkbox" bind:checked={encrypts} onchange={() => (visibility = "private")} /><span>{t.encrypt}</span></label>
     <Failure error={attempt.failure} />
     <div class="line end">
       <button class="button" type="button" onclick={onclose}>{t.cancel}</button>

@@ -48,7 +48,7 @@
   const labelOf = ({ label }: Device): string => label.replace(/^(\w+) on ([\w ]+)$/, (_, browser: string, system: string) => t.browserOn(browser, system)) || t.aDevice;
 
   const signOutDevice = (device: Device) => attempt.run(async () => {
-    await rest.signOutDevice(device.device);
+    await (chat.encryption ?? rest).signOutDevice(device.device);
     await list();
   });
 </script>
@@ -93,10 +93,11 @@
       {/each}
     </ul>
     <div class="line">
-      <button class="button" type="button" onclick={() => attempt.run(() => chat.rookery.signOut())}>{t.signOut}</button>
+      <button class="button" type="button" onclick={() => attempt.run(() => chat.signOut())}>{t.signOut}</button>
       {#if devices.length > 1}<button class="button danger" type="button" onclick={() => (isAsking = true)}>{t.signOutEverywhere}</button>{/if}
     </div>
   </section>
+  {@render chat.encryption?.keySettings()}
   <OwnBots />
   <EmailSettings />
   <details class="part">
@@ -111,7 +112,7 @@
 </Dialog>
 {#if isAsking}
   <ConfirmDialog title={t.askSignOutEverywhere} text={t.askSignOutEverywhereWhy} act={t.signOut} onclose={() => (isAsking = false)}
-    onconfirm={() => { isAsking = false; void attempt.run(() => rest.signOutEverywhere()); }} />
+    onconfirm={() => { isAsking = false; void attempt.run(() => (chat.encryption ?? rest).signOutEverywhere()); }} />
 {/if}
 
 <style>

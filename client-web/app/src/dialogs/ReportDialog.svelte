@@ -29,6 +29,7 @@
       <input class="input" {id} bind:value={why} maxlength="256" autocomplete="off" autofocus dir="auto" />
       <small>{isConversation(room) ? t.reportToServer : t.reportToRoom}{room.durability === "ephemeral" ? ` ${t.reportIsKept}` : ""}</small>
     </div>
+    {@render chat.encryption?.reportNote(room)}
     <Failure error={attempt.failure} />
     <div class="line end">
       <button class="button" type="button" onclick={onclose}>{t.cancel}</button>

@@ -47,7 +47,7 @@
         {@const { seq, author, text } = about[0]!}
         <li>
           <p dir="auto"><strong>{author.display_name}</strong></p>
-          <p class="text" dir="auto">{plain(text) || t.files(1)}</p>
+          <p class="text" dir="auto">{plain(text) || (room.encrypted ? chat.encryption?.whyNot("reports") : t.files(1))}</p>
           {#each about as { reporter, at, reason: why } (reporter.id)}<p class="soft tiny" dir="auto">{t.reportedBy(reporter.display_name, shortMoment(at))}{why ? `: ${why}` : ""}</p>{/each}
           <div class="line">
             <button class="button small" type="button" onclick={() => show(seq)}>{t.showInRoom}</button>

@@ -19,6 +19,11 @@
 
   onMount(() => void ask<typeof previews>("GET").then((found) => (previews = found), (error: unknown) => (isOlder = isMissing(error))));
 
+  const encrypt = () => attempt.run(async () => {
+    await chat.rookery.encryption();
+    chat.encryption?.offer(room.id);
+  });
+
   async function change(enabled: boolean) {
     previews!.enabled = enabled;
     await attempt.run(() => ask("PUT", { enabled }));
@@ -27,7 +32,9 @@
   }
 </script>
 
-{#if !isOlder}
+{#if room.encrypted}{@render chat.encryption?.integrationsNote()}
+{:else if !isOlder}
+  {#if room.visibility !== "public" && room.durability === "durable"}<div class="part"><button class="button" type="button" onclick={encrypt}>{t.encrypt}</button></div>{/if}
   <section class="form part" aria-labelledby={id}>
     <h3 {id}>{t.integrations}</h3>
     <div class="field">

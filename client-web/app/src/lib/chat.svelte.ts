@@ -4,6 +4,7 @@ import {
   type PresenceStatus, type Profile, type Refusal, type Seq, type StatusText, type Timeline,
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
+import type { EncryptionParts } from "../encryption/encryption.js";
 import { account } from "./account.js";
 import { Batch } from "./batch.js";
 import { deleteDraftFiles } from "./draftfiles.js";
@@ -22,6 +23,7 @@ import { forgetSubscription } from "./push.js";
 import { reason } from "./reasons.js";
 import { isForServer, roomHref, router } from "./route.svelte.js";
 import { settings } from "./settings.svelte.js";
+import { loadShell } from "./shell.js";
 import { steadyNow } from "./steady.js";
 import { browser, tab } from "./storage.js";
 import { Threads } from "./threads.svelte.js";
@@ -52,7 +54,9 @@ interface Link {
 }
 
 class Chat {
-  readonly rookery = new Rookery({ server, deviceLabel: deviceLabel(), spread: true });
+  readonly rookery = new Rookery({ server, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
+  /** What the page shows of encryption. Loaded with the first encrypted room. */
+  encryption = $state.raw<EncryptionParts>();
   phase = $state<"starting" | "signed_out" | "ready">("starting");
   /** The session has ended, though the user did not sign out here. */
   wasSignedOut = $state(tab.get(FAREWELL) === true);
@@ -177,18 +181,25 @@ class Chat {
     await this.#start();
   }
 
+  /** Asks first if the keys of encrypted rooms are nowhere else. */
+  signOut(): Promise<void> {
+    return (this.encryption ?? this.rookery).signOut();
+  }
+
   /** Opens the conversation with a user. */
-  async writeTo(profile: Profile): Promise<void> {
+  async writeTo(profile: Profile): Promise<Id> {
     const room = await this.rookery.rest.direct(profile.id);
     this.rookery.learnRoom({ ...room, role: room.role ?? "member", peer: room.peer ?? profile });
     router.go(roomHref(room.id));
+    return room.id;
   }
 
   /** Opens the group conversation with some users. */
-  async writeToGroup(users: Id[]): Promise<void> {
+  async writeToGroup(users: Id[]): Promise<Id> {
     const room = await this.rookery.rest.group(users);
     this.rookery.learnRoom(room);
     router.go(roomHref(room.id));
+    return room.id;
   }
 
   /** Joins a public room, and opens it. */
@@ -398,10 +409,12 @@ class Chat {
     if (known) this.phase = "starting";
     this.started = false;
     clearTimeout(this.#copyTimer);
-    // After a session has ended by itself, the same user may come back, and finds what was not sent.
+    // After a session has ended by itself, the same user may come back, and finds what was not sent. But a lost device must keep no
+    // text of encrypted rooms.
+    const keepsUnsent = reason === "ended" && !this.rooms.some((room) => room.encrypted);
     const { user } = account;
-    account.leave(reason === "ended");
-    await Promise.all([deleteCopy(), closeNotifications(), forgetSubscription(), reason !== "ended" && user && this.#forgetUnsent(user)]);
+    account.leave(keepsUnsent);
+    await Promise.all([deleteCopy(), closeNotifications(), forgetSubscription(), !keepsUnsent && user && this.#forgetUnsent(user)]);
     if (known && reason === "ended") tab.set(FAREWELL, true);
     if (known) restart();
     else this.phase = "signed_out";

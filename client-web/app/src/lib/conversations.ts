@@ -6,9 +6,9 @@ export const MOST_OTHERS = 19;
 
 export const isConversation = ({ visibility, people }: Pick<MyRoom, "visibility" | "people">): boolean => visibility === "direct" || !!people;
 
-/** The sign of a room in lists without faces. */
-export const iconOf = (room: Pick<MyRoom, "visibility" | "people">): "people" | "message" | "lock" | "hash" =>
-  room.people ? "people" : room.visibility === "direct" ? "message" : room.visibility === "private" ? "lock" : "hash";
+/** The sign of a room in lists without faces. The lock is for encrypted rooms alone. */
+export const iconOf = (room: Pick<MyRoom, "visibility" | "people">): "people" | "message" | "door" | "hash" =>
+  room.people ? "people" : room.visibility === "direct" ? "message" : room.visibility === "private" ? "door" : "hash";
 
 /**
  * The name that somebody has given to a group conversation; empty if nobody has. The server names each one after its first people,

@@ -58,8 +58,11 @@ class Likes {
     return [...new Set([...this.recent, ...FIRST])].slice(0, FIRST.length);
   }
 
+  /** Set while an encrypted room is open: the server keeps the recent ones. */
+  isPaused = false;
+
   used(emoji: string): void {
-    if (this.recent[0] !== emoji) preferences.change({ [RECENT]: [emoji, ...this.recent.filter((one) => one !== emoji)].slice(0, MOST_RECENT) });
+    if (!this.isPaused && this.recent[0] !== emoji) preferences.change({ [RECENT]: [emoji, ...this.recent.filter((one) => one !== emoji)].slice(0, MOST_RECENT) });
   }
 
   choose(tone: number): void {

@@ -87,6 +87,7 @@ export type Happening =
   | { type: "topic"; topic: string }
   | { type: "pin"; seq: Seq; isPinned: boolean }
   | { type: "reason"; reason: string }
+  | { type: "remark"; text(): string }
   | { type: "settings" };
 
 export interface LineOptions {
@@ -99,6 +100,8 @@ export interface LineOptions {
   group?: boolean;
   /** Shows a thread: its entries without those of the room. */
   thread?: boolean;
+  /** What there is to say about an entry of an encrypted room. */
+  remarkOn?: ((entry: Entry) => RoomEvent | undefined) | undefined;
 }
 
 /** Messages by one author under one heading. */
@@ -113,6 +116,10 @@ interface Group {
 /** See the top of this file. */
 export class Lines {
   readonly list: Line[] = [];
+  /** Whether the newest message is left out until its key comes. */
+  awaitsKey = false;
+  /** The entries that this device can't read. They are replaced when their keys come. */
+  #sealed: Entry[] = [];
   #options: LineOptions;
   #base: Seq = -1;
   #entries: readonly Entry[] = [];
@@ -138,7 +145,8 @@ export class Lines {
     this.#changed = this.list.length;
     const known = this.#entries.length;
     const grows = shown.base === this.#base && shown.hasOlder === this.#hasOlder && !shown.hole && !this.#hole && sameOptions(options, this.#options) && known > 0
-      && shown.entries.length >= known && shown.entries[known - 1]!.seq === this.#entries[known - 1]!.seq;
+      && shown.entries.length >= known && shown.entries[known - 1]!.seq === this.#entries[known - 1]!.seq
+      && this.#sealed.every((entry) => shown.entries[entry.seq - shown.base - 1] === entry);
     this.#options = options;
     if (!grows) this.#begin(!shown.hasOlder);
     this.#append(shown.entries.slice(grows ? known : 0));
@@ -179,6 +187,7 @@ export class Lines {
   #begin(beginning: boolean): void {
     this.list.length = 0;
     this.list.push({ type: "top", key: "top", beginning });
+    this.#sealed = [];
     this.#places.clear();
     this.#threads.clear();
     this.#fold = new MessageFold();
@@ -212,6 +221,10 @@ export class Lines {
   }
 
   #add(entry: Entry): void {
+    const remark = this.#options.remarkOn?.(entry);
+    if (remark) this.#happen(remark);
+    if (isMessage(entry)) this.awaitsKey = entry.encryption === "waiting";
+    if (entry.sealed) return void this.#sealed.push(entry);
     if (isMessage(entry)) return this.#isElsewhere(entry) ? undefined : this.#say(entry);
     if (entry.kind === "deletion") {
       this.#count(this.#threads.get(entry.target!), -1);
@@ -290,7 +303,7 @@ function shownReactions(reactions: FoldedReaction[]): Reaction[] {
 }
 
 const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
-  a.me === b.me && a.direct === b.direct && a.group === b.group && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
+  a.me === b.me && a.direct === b.direct && a.group === b.group && a.remarkOn === b.remarkOn && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
 
 /** The group that a message belongs to: the one before, or a new one. */
 function join(group: Group | null, next: Pick<Entry, "from" | "at" | "body">): Group {

@@ -18,7 +18,8 @@ export interface Quotation {
 
 /** See the top of this file. */
 export class RoomLog {
-  #past = $state.raw<Past | null>(null);
+  /** The pages that are loaded. */
+  past = $state.raw<Past | null>(null);
   #loading: Promise<void> | null = null;
   /** The last page could not be loaded. */
   failed = $state(false);
@@ -29,14 +30,14 @@ export class RoomLog {
   #copied: boolean;
 
   constructor(private readonly rookery: Rookery, readonly room: Id, copy: Past | null = null) {
-    this.#past = copy;
+    this.past = copy;
     this.#copied = copy !== null;
     this.present = new PresentMessages(rookery.rest, room);
     this.unfurler = new Unfurler(rookery.auth, room);
   }
 
   shown(timeline: Timeline): Shown {
-    return show(this.#past, timeline);
+    return show(this.past, timeline);
   }
 
   /** Loads the entries around a message, or the newest ones, unless they are shown already. */
@@ -49,18 +50,18 @@ export class RoomLog {
       // A timeline that was just opened is empty, though the room is not.
       if (blank || hasNewer) await this.#load(undefined, (page) => fromPage(page, page.head));
     } else if (target <= base || target > base + entries.length) {
-      await this.#load({ around: target }, (page) => grow(this.#past, page));
+      await this.#load({ around: target }, (page) => grow(this.past, page));
     }
   }
 
   older(): Promise<void> {
     const { base, hasOlder } = this.shown(this.rookery.timeline(this.room));
-    return this.#loading ?? (hasOlder ? this.#load({ before: base + 1 }, (page) => grow(this.#past, page)) : Promise.resolve());
+    return this.#loading ?? (hasOlder ? this.#load({ before: base + 1 }, (page) => grow(this.past, page)) : Promise.resolve());
   }
 
   newer(): Promise<void> {
     const { base, entries, hasNewer } = this.shown(this.rookery.timeline(this.room));
-    return this.#loading ?? (hasNewer ? this.#load({ after: base + entries.length }, (page) => grow(this.#past, page)) : Promise.resolve());
+    return this.#loading ?? (hasNewer ? this.#load({ after: base + entries.length }, (page) => grow(this.past, page)) : Promise.resolve());
   }
 
   /** The last entries, for the next visit. Null while older ones are shown. */
@@ -69,14 +70,14 @@ export class RoomLog {
     const { base, entries, hole, hasNewer } = this.shown(timeline);
     if (timeline.incarnation === null || timeline.durability === "ephemeral" || hole || hasNewer || !entries.length) return null;
     const from = Math.max(0, entries.length - most);
-    return { incarnation: timeline.incarnation, base: base + from, entries: entries.slice(from), first: this.#past?.first ?? 1 };
+    return { incarnation: timeline.incarnation, base: base + from, entries: entries.slice(from), first: this.past?.first ?? 1 };
   }
 
   /** Forgets the text of deleted messages. */
   heard(entries: readonly Entry[]): void {
-    const past = this.#past;
+    const past = this.past;
     const kept = maskDeleted(past?.entries ?? [], entries);
-    if (past && kept !== past.entries) this.#past = { ...past, entries: kept };
+    if (past && kept !== past.entries) this.past = { ...past, entries: kept };
     this.present.heard(entries);
   }
 
@@ -96,7 +97,7 @@ export class RoomLog {
   #load(from: Parameters<Rookery["rest"]["entries"]>[1], take: (page: PageOfLog) => Past | null): Promise<void> {
     this.#loading = this.rookery.rest.entries(this.room, from, PAGE)
       .then((page) => {
-        this.#past = take(page);
+        this.past = take(page);
         this.#copied = false;
         this.failed = false;
       }, () => void (this.failed = true))

@@ -16,6 +16,7 @@
   import Compass from "lucide/dist/esm/icons/compass.mjs";
   import Copy from "lucide/dist/esm/icons/copy.mjs";
   import CornerUpLeft from "lucide/dist/esm/icons/corner-up-left.mjs";
+  import DoorClosed from "lucide/dist/esm/icons/door-closed.mjs";
   import Download from "lucide/dist/esm/icons/download.mjs";
   import Ellipsis from "lucide/dist/esm/icons/ellipsis.mjs";
   import Eye from "lucide/dist/esm/icons/eye.mjs";
@@ -54,7 +55,7 @@
 
   const ICONS = {
     attach: Paperclip, back: ArrowLeft, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
-    down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
+    door: DoorClosed, down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
     link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
     right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, zoomIn: ZoomIn, zoomOut: ZoomOut,
   };

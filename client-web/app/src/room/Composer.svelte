@@ -35,6 +35,8 @@
 
   /** What the server adds to the name and size of a file. */
   const FILE_BYTES = 250;
+  /** What fits into a message once it is encrypted. */
+  const SEALED_BYTES = 11_000;
   const id = $props.id();
   /** Drafts of threads have names of their own. */
   const place = $derived(thread === undefined ? room.id : `${room.id}.${thread}`);
@@ -62,7 +64,7 @@
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
   const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit);
   const bytes = $derived(new TextEncoder().encode(JSON.stringify({ text, files })).length + files.length * FILE_BYTES);
-  const limit = $derived(chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384);
+  const limit = $derived(room.encrypted ? SEALED_BYTES : (chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384));
   const tooLong = $derived(bytes > limit);
   const isEmpty = $derived(isBlank(text) && !files.length);
   /** On a touch screen, Enter begins a new line instead of sending. */
@@ -74,7 +76,7 @@
   });
   const isOnline = $derived(chat.link.state === "ready");
   $effect(() => {
-    if (isOnline && room.durability === "durable") void attachments.learn(room.id);
+    if (isOnline && !room.encrypted && room.durability === "durable") void attachments.learn(room.id);
   });
   // Whoever is named in a draft or in a pasted text is mentioned, too.
   const hasNames = $derived(text.includes("@"));
@@ -112,6 +114,7 @@
 
   /** Adds files to the message. */
   export async function attach(chosen: readonly File[]) {
+    if (room.encrypted) return chat.encryption?.explain("files");
     if (!mayAttach) return void (complaints = [edit ? t.noFilesInEdit : t.noFilesHere]);
     complaints = await attachments.add(room.id, place, chosen);
     if (!touch) area.focus();
@@ -245,7 +248,8 @@
 </script>
 
 <form class="composer" onsubmit={(event) => { event.preventDefault(); submit(); }}>
-  {#if lastSent.includes("@")}<Outsiders {room} {people} text={lastSent} />{/if}
+  <!-- It would ask the server for the names in the text. -->
+  {#if lastSent.includes("@") && !room.encrypted}<Outsiders {room} {people} text={lastSent} />{/if}
   <CommandNotes id="{id}-hint" {room} {place} line={commandLine} {hint} onsend={() => send(said)} ondone={focus} />
   <div class="box">
     {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}
@@ -262,7 +266,7 @@
         {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
         aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
-      {#if mayAttach}<AttachButton {disabled} onfiles={attach} />{/if}
+      {#if mayAttach}<AttachButton {disabled} encrypted={room.encrypted} onfiles={attach} />{/if}
       <button class="icon-button" type="button" aria-label={t.emoji} title={t.emoji} {disabled} aria-expanded={!!picker} onclick={(event) => (picker = picker ? null : event.currentTarget)}><Icon name="smile" /></button>
       <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || isEmpty || tooLong}><Icon name="send" /></button>
     </div>

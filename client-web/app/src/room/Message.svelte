@@ -58,7 +58,7 @@
   /** What its previews and pictures depend on; empty if it can't have any. The server reads only stored messages. */
   const subject = $derived.by(() => {
     const all = [mayHavePreviews ? line.text : "", ...(sender ? foreignPictures(sender, cards) : [])].join("\n").trim();
-    return all && !line.masked && chat.room(room)?.durability === "durable" ? all : "";
+    return all && !line.masked && !chat.room(room)?.encrypted && chat.room(room)?.durability === "durable" ? all : "";
   });
   const unfurled = $derived(subject ? chat.log(room).unfurler.of(line.seq, subject) : NOTHING);
   const seq = $derived(line.seq);

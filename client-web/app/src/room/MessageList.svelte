@@ -68,7 +68,7 @@
 
   /** Entries behind the line "New messages". */
   let unread = $state.raw(untrack(() => chat.unreadIn(room)));
-  const options = (): LineOptions => ({ me, unread, direct: room.visibility === "direct", group: !!room.people });
+  const options = (): LineOptions => ({ me, unread, direct: room.visibility === "direct", group: !!room.people, remarkOn: chat.encryption?.remarkOn });
   const lines = new Lines(untrack(options));
   const scroller = new Scroller<Line>({ home: "end", estimate, steady: (line) => line.type === "message" || line.type === "events", moved });
   const shown = $derived(log.shown(timeline));
@@ -116,7 +116,7 @@
 
   // Drawn after all effects, and before the page is painted.
   $effect(() => {
-    void [shown, pending, unread, me, focused];
+    void [shown, pending, unread, me, focused, chat.encryption];
     if (!waiting) queueMicrotask(() => waiting && draw());
     waiting = true;
   });
@@ -278,7 +278,7 @@
   }
 
   function see(last: number) {
-    if (!focused || !timeline.live) return;
+    if (!focused || !timeline.live || lines.awaitsKey) return;
     const seq = seenUpto(last);
     if (seq > room.read_seq) chat.rookery.markRead(room.id, seq);
   }

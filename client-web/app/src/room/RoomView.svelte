@@ -117,9 +117,9 @@
         {#if conversation || listed.avatar}<RoomSign room={listed} size="normal" />{/if}
         <div class="grow">
           <h1 class="cut" dir="auto">{chat.title(listed)}</h1>
-          <p class="soft cut" dir="auto">{about}</p>
+          <p class="soft cut" dir="auto">{@render chat.encryption?.headerLock(listed)}{about}</p>
         </div>
-        {#if listed.durability === "durable"}<button class="icon-button" type="button" aria-label={t.searchRoom} title={t.searchRoom} onclick={() => (searchPanel.text = searchIn(listed!))}><Icon name="search" /></button>{/if}
+        {#if listed.durability === "durable"}<button class="icon-button" type="button" aria-label={t.searchRoom} title={t.searchRoom} onclick={() => (listed!.encrypted ? chat.encryption?.explain("search") : (searchPanel.text = searchIn(listed!)))}><Icon name="search" /></button>{/if}
         <button class="icon-button" type="button" aria-label={favourite ? t.removeFavourite : t.addFavourite} title={favourite ? t.removeFavourite : t.addFavourite} aria-pressed={favourite}
           onclick={() => settings.toggleFavourite(id)}><Icon name="star" filled={favourite} /></button>
         {#if pins}<button class="icon-button" type="button" aria-label={t.pinnedMessages} title={t.pinnedMessages} onclick={() => (dialog = "pins")}><Icon name="pin" /></button>{/if}
@@ -133,14 +133,17 @@
       </header>
       <div class="phone-note"><ConnectionNote /></div>
       {#if listed.durability === "ephemeral"}<p class="note ephemeral">{t.notStored}</p>{/if}
-      <!-- After a copy of the last visit, the list opens anew: there may be unread messages. -->
-      {#key chat.started}
-        <MessageList bind:this={messages} room={listed} {timeline} {pending} {target} threads={hasThreads} onthread={openThread}
-          onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
-      {/key}
-      {#if invited.length}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}
-      {#if absent}<p class="note absent">{t.cantRead(absent)}</p>{/if}
-      <Composer bind:this={composer} room={listed} disabled={!!absent} oneditlast={() => messages?.editLast() ?? false} />
+      {@render chat.encryption?.roomNotices(listed)}
+      {#if !chat.encryption?.isLocked(listed)}
+        <!-- After a copy of the last visit, the list opens anew: there may be unread messages. -->
+        {#key chat.started}
+          <MessageList bind:this={messages} room={listed} {timeline} {pending} {target} threads={hasThreads} onthread={openThread}
+            onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
+        {/key}
+        {#if invited.length}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}
+        {#if absent}<p class="note absent">{t.cantRead(absent)}</p>{/if}
+        <Composer bind:this={composer} room={listed} disabled={!!absent} oneditlast={() => messages?.editLast() ?? false} />
+      {/if}
       <p class="typing soft cut" aria-live="polite">{typingWords(typing)}</p>
     </section>
     {#if thread !== null}{#key thread}<ThreadPanel room={listed} root={thread} {timeline} {pending} onclose={closeThread} />{/key}

@@ -347,6 +347,7 @@ export const de: Texts = {
   hasNoTopic: "Dieser Raum hat kein Thema.",
   privateLong: "Privat: Nur eingeladene Personen können beitreten.",
   publicLong: "Öffentlich: Alle können ihn finden und beitreten.",
+  encrypt: "Ende-zu-Ende verschlüsseln (Beta)",
   onlyTwo: "Nur ihr beide könnt diese Nachrichten lesen.",
   askDeleteRoom: "Diesen Raum mit allen Nachrichten löschen?",
   askLeaveDirect: "Diese Unterhaltung verlassen? Eine neue Nachricht bringt sie zurück.",
@@ -511,6 +512,7 @@ export const de: Texts = {
 function sentence(what: Happening, from: string, name: Names): string {
   const who = name(from);
   switch (what.type) {
+    case "remark": return what.text();
     case "created": return `${who} hat den Raum angelegt`;
     case "deleted": return `${who} hat den Raum gelöscht`;
     case "renamed": return `${who} hat den Raum „${what.name}“ genannt`;

@@ -361,6 +361,7 @@ export const en = {
   hasNoTopic: "This room has no topic.",
   privateLong: "Private: only invited people can join.",
   publicLong: "Public: everybody can find and join it.",
+  encrypt: "Encrypt end to end (beta)",
   onlyTwo: "Only the two of you can read these messages.",
   askDeleteRoom: "Delete this room and all its messages?",
   askLeaveDirect: "Leave this conversation? A new message brings it back.",
@@ -539,6 +540,7 @@ const people = (names: string[], others: number): string => list.format(others ?
 function sentence(what: Happening, from: string, name: Names): string {
   const who = name(from);
   switch (what.type) {
+    case "remark": return what.text();
     case "created": return `${who} created the room`;
     case "deleted": return `${who} deleted the room`;
     case "renamed": return `${who} named the room “${what.name}”`;

@@ -46,7 +46,7 @@ class Catalogue {
   load(room: ListedRoom, freshMs = FRESH_MS): Promise<void> {
     const known = this.#loading.get(room.id);
     if (known && steadyNow() - known.at < freshMs) return known.done;
-    const done = isConversation(room) ? Promise.resolve() : this.#ask(room.id);
+    const done = isConversation(room) || room.encrypted ? Promise.resolve() : this.#ask(room.id);
     this.#loading.set(room.id, { at: steadyNow(), done });
     return done;
   }

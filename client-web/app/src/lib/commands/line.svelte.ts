@@ -37,6 +37,7 @@ export class CommandLine {
       if (name !== "leave" || text || room.visibility !== "private") return run();
       return void (this.remark = { text: room.people ? t.askLeaveGroup : t.askLeave, offer: { label: t.leave, run } });
     }
+    if (room.encrypted) return void (this.remark = { text: chat.encryption?.whyNot("commands") ?? words.unknown(name), offer: "send" });
     if (this.#isLookingUp) return;
     const failure = catalogue.find(room, name) ? null : await this.#lookUp(room);
     if (drafts.get(place).text !== written) return;

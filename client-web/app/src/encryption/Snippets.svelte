@@ -1,0 +1,51 @@
+<script lang="ts" module>
+  /** What the components of all pages show of encryption. */
+  import type { ListedRoom } from "@rookery/sdk";
+  import { chat } from "../lib/chat.svelte.js";
+  import { t } from "../lib/language.svelte.js";
+  import Icon from "../parts/Icon.svelte";
+  import { encryptionTexts as words } from "../texts/encryption.js";
+  import EncryptDialog from "./EncryptDialog.svelte";
+  import { keys } from "./keys.svelte.js";
+  import KeySettings from "./KeySettings.svelte";
+  import RoomNotices from "./RoomNotices.svelte";
+
+  export { headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote };
+</script>
+
+{#snippet listMark(room: ListedRoom)}
+  {#if room.encrypted}<span class="mark" title={words.encrypted}><Icon name="lock" size={13} /><span class="unseen">{words.encrypted}</span></span>{/if}
+{/snippet}
+
+{#snippet headerLock(room: ListedRoom)}
+  {#if room.encrypted}<button class="link lock" type="button" title={words.whoHasKeys} onclick={() => (keys.detailed = room.id)}><Icon name="lock" size={13} />{words.encrypted}</button>{/if}
+{/snippet}
+
+{#snippet roomNotices(room: ListedRoom)}
+  {#if room.encrypted}<RoomNotices {room} />{/if}
+  {#if keys.offered === room.id}<EncryptDialog {room} onclose={() => (keys.offered = null)} />{/if}
+{/snippet}
+
+{#snippet keySettings()}<KeySettings />{/snippet}
+
+{#snippet searchNote()}
+  {#if chat.rooms.some((room) => room.encrypted)}<p class="soft tiny beside">{words.limits.search}</p>{/if}
+{/snippet}
+
+{#snippet reportNote(room: ListedRoom)}
+  {#if room.encrypted}<p class="note">{words.limits.reports} {words.reasonIsReadable}</p>{/if}
+{/snippet}
+
+{#snippet integrationsNote()}
+  <p class="soft tiny">{words.limits.notifications}</p>
+  <section class="form part" aria-label={t.integrations}>
+    <h3>{t.integrations}</h3>
+    <p class="soft tiny">{words.limits.previews} {words.limits.webhooks} {words.limits.commands}</p>
+  </section>
+{/snippet}
+
+<style>
+  .mark { color: var(--accent); }
+  .lock { display: inline-flex; align-items: center; gap: var(--s1); margin-inline-end: var(--s2); font-weight: 550; vertical-align: top; outline-offset: -2px; }
+  .beside { padding: var(--s2) var(--s4); }
+</style>

@@ -1,0 +1,68 @@
+/** All that the page loads for encrypted rooms: the SDK's part, and what the rest of the application finds in `chat.encryption`. */
+import type { Id, ListedRoom } from "@rookery/sdk";
+import { attach as attachToClient } from "@rookery/sdk/encryption";
+import { mount } from "svelte";
+import { chat } from "../lib/chat.svelte.js";
+import { encryptionTexts as words, type Feature } from "../texts/encryption.js";
+import { keys } from "./keys.svelte.js";
+import Overlays from "./Overlays.svelte";
+import { remarkOn } from "./remarks.js";
+import { headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote } from "./Snippets.svelte";
+
+const whyNot = (feature: Feature): string => words.limits[feature];
+
+const parts = {
+  headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote, remarkOn, whyNot,
+  explain: (feature: Feature) => chat.tell(whyNot(feature)),
+  isLocked: (room: ListedRoom) => keys.isLocked(room),
+
+  /** Asks whether to encrypt a room, as soon as that is shown. */
+  offer(room: Id): void {
+    if (!chat.rookery.room(room)?.encrypted) keys.offered = room;
+  },
+
+  async mayForward(from: Id, to: ListedRoom): Promise<boolean> {
+    return !chat.room(from)?.encrypted || !!to.encrypted || keys.ask(words.askForward);
+  },
+
+  async signOut(): Promise<void> {
+    if (!(await isLastWithKeys()) || (await askLastSignOut())) await chat.rookery.signOut();
+  },
+
+  async signOutEverywhere(): Promise<void> {
+    if (keys.account?.state === "no_keys" || (await askLastSignOut())) await chat.rookery.rest.signOutEverywhere();
+  },
+
+  /** Done when its dialog is closed. */
+  async signOutDevice(device: Id): Promise<void> {
+    const account = await keys.api.loadAccount().catch(() => keys.account);
+    if (account?.state === "ready" && account.devices.includes(device)) return new Promise((done) => (keys.lost = { device, done }));
+    const isLocked = account && account.state !== "ready" && account.state !== "no_keys";
+    if (!isLocked || (await keys.ask(words.askSignOutWhileLocked))) await chat.rookery.rest.signOutDevice(device);
+  },
+};
+
+export type EncryptionParts = typeof parts;
+
+async function isLastWithKeys(): Promise<boolean> {
+  const account = await keys.api.loadAccount().catch(() => keys.account);
+  if (account?.state !== "ready") return false;
+  const { items } = await chat.rookery.rest.devices();
+  return !items.some(({ device, current }) => !current && account.devices.includes(device));
+}
+
+function askLastSignOut(): Promise<boolean> {
+  const { text, ...question } = words.askLastSignOut;
+  return keys.ask({ ...question, text: keys.recoveryCode ? `${text} ${words.codeUnsaved}` : text });
+}
+
+/** Called by the SDK. */
+export const attach: typeof attachToClient = (...link) => {
+  const hooks = attachToClient(...link);
+  // The page before may have been reloaded before it had deleted the keys.
+  if (chat.phase === "signed_out") hooks.signedOut("ended").catch(() => {});
+  keys.begin(hooks.encryption);
+  chat.encryption = parts;
+  mount(Overlays, { target: document.body });
+  return hooks;
+};

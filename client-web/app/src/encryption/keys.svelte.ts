@@ -1,0 +1,102 @@
+/** The state of this device's keys as reactive values, and which dialog about them is open. */
+import type { Id, ListedRoom } from "@rookery/sdk";
+import type { AccountStatus, Encryption, RoomStatus } from "@rookery/sdk/encryption";
+import { SvelteMap } from "svelte/reactivity";
+import { chat } from "../lib/chat.svelte.js";
+
+export interface Question {
+  title: string;
+  text: string;
+  /** The word on the button. */
+  act: string;
+}
+
+class Keys {
+  api!: Encryption;
+  account = $state.raw<AccountStatus>();
+  /** Why the account could not be loaded. */
+  failure = $state.raw<unknown>(null);
+  readonly rooms = new SvelteMap<Id, RoomStatus>();
+  readonly isReady = $derived(this.account?.state === "ready");
+  /** Until the user has saved it. */
+  readonly recoveryCode = $derived(this.account?.state === "ready" ? this.account.recovery_code : null);
+  /** The user's devices that ask for the keys. */
+  readonly requests = $derived(this.account?.state === "ready" ? this.account.requests : []);
+
+  dialog = $state<"code" | "unlock" | null>(null);
+  /** The room that the user is asked to encrypt, and the one whose details are shown. */
+  offered = $state<Id | null>(null);
+  detailed = $state<Id | null>(null);
+  approving = $state<Id | null>(null);
+  lost = $state.raw<{ device: Id; done(): void } | null>(null);
+  question = $state.raw<(Question & { answer(isYes: boolean): void }) | null>(null);
+  #isLoading = false;
+
+  begin(api: Encryption): void {
+    this.api = api;
+    api.on("account", (account) => {
+      // Otherwise a browser that lacks space may delete the keys. Some ask the user, so only when the keys have just come.
+      if (this.account && !this.isReady && account.state === "ready") void navigator.storage?.persist?.().catch(() => {});
+      this.account = account;
+    });
+    api.on("room", (status) => this.rooms.set(status.room, status));
+    api.on("decrypted", ({ room }) => void this.#showDecrypted(room).catch(() => {}));
+  }
+
+  /** Whether a notice takes the place of the room's messages. */
+  isLocked({ id, encrypted }: ListedRoom): boolean {
+    const access = this.rooms.get(id)?.access;
+    return !!encrypted && !!this.account && (!this.isReady || access === "waiting" || access === "unconfirmed");
+  }
+
+  /** Loads the account now and at an interval, until the returned function is called. */
+  poll(ms: number): () => void {
+    const load = () => void this.#load();
+    const timer = setInterval(load, ms);
+    addEventListener("focus", load);
+    queueMicrotask(load);
+    return () => {
+      clearInterval(timer);
+      removeEventListener("focus", load);
+    };
+  }
+
+  ask(question: Question): Promise<boolean> {
+    return new Promise<boolean>((answer) => (this.question = { ...question, answer })).finally(() => (this.question = null));
+  }
+
+  async create(): Promise<void> {
+    await this.api.createKeys();
+    this.dialog = "code";
+  }
+
+  /** Makes new keys, if the user agrees. */
+  async reset(question: Question): Promise<void> {
+    if (!(await this.ask(question))) return;
+    await this.api.resetKeys();
+    this.dialog = "code";
+  }
+
+  /** Decrypts the loaded pages of a room whose keys have come since. */
+  async decryptPages(room: Id): Promise<void> {
+    const log = chat.log(room);
+    const sealed = log.past?.entries.filter((entry) => entry.sealed) ?? [];
+    const now = await this.api.decryptAgain(room, sealed);
+    const changed = new Map(sealed.flatMap((entry, at) => (entry === now[at] ? [] : [[entry, now[at]!]])));
+    if (log.past && changed.size) log.past = { ...log.past, first: 1, entries: log.past.entries.map((entry) => changed.get(entry) ?? entry) };
+  }
+
+  async #showDecrypted(room: Id): Promise<void> {
+    chat.log(room).present.refresh();
+    await Promise.all([this.decryptPages(room), chat.pins.of(room) && chat.pins.load(room), chat.threads.followed?.some((one) => one.room === room) && chat.threads.load()]);
+  }
+
+  async #load(): Promise<void> {
+    if (this.#isLoading || document.hidden || chat.link.state !== "ready") return;
+    this.#isLoading = true;
+    this.failure = await this.api.loadAccount().then(() => null, (error: unknown) => error);
+    this.#isLoading = false;
+  }
+}
+
+export const keys = new Keys();

@@ -1,0 +1,37 @@
+/** What the message list says about encryption. */
+import { isMessage, type Entry, type Id } from "@rookery/sdk";
+import { chat } from "../lib/chat.svelte.js";
+import { isolated } from "../lib/direction.js";
+import type { RoomEvent } from "../lib/lines.js";
+import { router } from "../lib/route.svelte.js";
+import { encryptionTexts as words } from "../texts/encryption.js";
+
+export const nameOf = (user: Id): string => isolated(chat.name(user));
+
+/** Nothing for most entries. Messages without keys have one notice for all, above the list. */
+export function remarkOn(entry: Entry): RoomEvent | undefined {
+  const { seq, at, from } = entry;
+  const text = sentence(entry);
+  return text && { seq, at, from, what: { type: "remark", text } };
+}
+
+/** A function, because names and the language change. */
+function sentence(entry: Entry): (() => string) | undefined {
+  const { kind, from, body, encryption, masked } = entry;
+  if (isMessage(entry) && !masked && encryption === "rejected") return () => words.rejected(nameOf(from));
+  if (isMessage(entry) && !masked && encryption === "out_of_place") return () => words.outOfPlace(nameOf(from));
+  if (kind !== "commit" || !body) return undefined;
+  if (body["number"] === 1) return () => words.switchedOn(nameOf(from));
+  if (body["started"]) return () => words.restarted(nameOf(from));
+  const added = Array.isArray(body["added"]) ? (body["added"] as Id[]).filter((user) => user !== from && !isInvitedBy(entry, user)) : [];
+  return added.length ? () => words.hasLetIn(nameOf(from), added.map(nameOf).join(", ")) : undefined;
+}
+
+/** Whether the entry before a commit of the open room is the invitation that it belongs to. */
+function isInvitedBy({ seq, from }: Entry, user: Id): boolean {
+  if (router.current.page !== "room") return false;
+  const { room } = router.current;
+  const { base, entries } = chat.log(room).shown(chat.rookery.timeline(room));
+  const before = entries[seq - base - 2];
+  return before?.kind === "membership" && before.from === from && before.body?.["user"] === user;
+}

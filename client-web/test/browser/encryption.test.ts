@@ -1,0 +1,318 @@
+/**
+ * Encrypted rooms, as one story: each test goes on where the one before has ended. `ROOKERY_TEST_LONG=1` adds the rarer paths, the checks
+ * of accessibility, and screenshots; Firefox always has them.
+ */
+import { Rookery } from "@rookery/sdk";
+import type { Page } from "playwright-core";
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { Server, until, WITHOUT_LIMITS } from "../server.js";
+import { connectUser, PASSWORD } from "../users.js";
+import type { Options } from "./driver.js";
+import {
+  compareNumbers, confirmDevice, createRoomToEncrypt, dialog, ENCRYPT, invite, letIn, makeNewKeys, openRoom, press, saveCode, setUp, signIn,
+  signOutLostDevice, switchOn, unlockWithCode, unlockWithDevice,
+} from "./encrypting.js";
+import { isFirefox, Person } from "./person.js";
+
+const isLong = isFirefox || !!process.env["ROOKERY_TEST_LONG"];
+const longTest = test.runIf(isLong);
+/** Browsers report each refused request: lost races for a commit, and the last requests of a device that was signed out. */
+const EXPECTED = /status of 409.*\/(group|keys)|status of 401/;
+
+let server: Server;
+let ada: Person, grace: Person, phone: Person;
+let room: string, plainRoom: string, code: string;
+const people: Person[] = [];
+/** All requests and frames of the browsers. The word "secret" must not be in them. */
+const sent: string[] = [];
+
+beforeAll(async () => {
+  server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
+  [ada, grace, phone] = await Promise.all([arrive("ada"), arrive("grace", { dark: true }), arrive("grace", { phone: true })]);
+  await Promise.all([ada.register(), grace.register()]);
+});
+afterAll(async () => {
+  await Promise.all(people.map((person) => person.leave()));
+  await server.stop();
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === "fail") for (const [name, person] of Object.entries({ ada, grace, phone })) await person.shot(`failed-encryption-${name}`);
+  expect(people.flatMap((person) => person.complaints.splice(0)).filter((text) => !EXPECTED.test(text))).toEqual([]);
+  expect(sent.filter((text) => /secret|🦉/.test(text))).toEqual([]);
+});
+
+async function arrive(name: string, options?: Options): Promise<Person> {
+  const person = await Person.arrive(name, server.page, options);
+  person.context.on("request", (request) => sent.push(`${request.url()} ${request.postData()}`));
+  person.page.on("websocket", (socket) => socket.on("framesent", ({ payload }) => sent.push(String(payload))));
+  people.push(person);
+  return person;
+}
+
+const sees = ({ page }: Person, text: string) => page.getByText(text).first().waitFor();
+
+async function look(person: Person, text: string, name: string): Promise<void> {
+  await sees(person, text);
+  if (!isLong) return;
+  await person.isAccessible(name);
+  await person.shot(`encryption-${name}`);
+}
+
+async function choose(person: Person, message: string, item: RegExp): Promise<void> {
+  await person.stored(message).first().hover();
+  await press(person.stored(message), "More");
+  await person.page.getByRole("menuitem", { name: item }).click();
+}
+
+/** All that a page has in `localStorage`, and the records in IndexedDB with the names of their databases. `removals` has only hashes. */
+const storedBy = (page: Page): Promise<string> => page.evaluate(async () => {
+  const result = <T>(request: IDBRequest<T>) => new Promise<T>((resolve) => (request.onsuccess = () => resolve(request.result)));
+  const all: unknown[] = Object.entries(localStorage);
+  for (const { name } of await indexedDB.databases()) {
+    const database = await result(indexedDB.open(name!));
+    for (const table of database.objectStoreNames) {
+      const store = database.transaction(table).objectStore(table);
+      const [keys, records] = await Promise.all([result(store.getAllKeys()), result(store.getAll())]);
+      all.push(records.map((record, at) => (String(keys[at]).endsWith(",removals") ? "removals" : [name, ArrayBuffer.isView(record) || record])));
+    }
+    database.close();
+  }
+  return JSON.stringify(all);
+});
+
+async function signOutLast(person: Person): Promise<void> {
+  await person.page.evaluate(() => (location.hash = "#/"));
+  await press(person.page, /profile and settings/);
+  await press(person.page, "Sign out");
+  await look(person, "no device has your keys", "last-device");
+  await press(dialog(person, "Do you have your recovery code?"), "Sign out");
+  await person.page.getByLabel("Password", { exact: true }).waitFor();
+}
+
+test("without encrypted rooms, neither the page nor its service worker loads anything for them", async () => {
+  plainRoom = await ada.createRoom("Yard");
+  await ada.say("Hello");
+  await ada.hears("Hello");
+  const worker = await (await fetch(`${server.page}/sw.js`)).text();
+  expect([...sent, worker].filter((text) => /assets\/encryption|\.wasm|\/me\/keys/.test(text))).toEqual([]);
+});
+
+test("a room is encrypted after its limits were shown, and an invited person reads all of it", async () => {
+  room = await createRoomToEncrypt(ada, "Vault");
+  await look(ada, "This web app comes from the server", "switch-on");
+  await switchOn(ada);
+  await look(ada, "Your recovery code", "code");
+  await saveCode(ada);
+  await ada.say("secret plan for @secretary at https://secret.invalid/");
+  await ada.hears("secret plan");
+  await invite(ada, "grace");
+  await sees(ada, "Can't read here before setting up encryption");
+  await openRoom(grace, room, true);
+  await look(grace, "You need keys of your own", "invited");
+  code = await setUp(grace);
+  await grace.hears("secret plan");
+  await grace.say("secret answer");
+  await ada.hears("secret answer");
+  await ada.page.getByRole("link", { name: /Vault.*secret answer.*Encrypted/ }).waitFor();
+  await look(ada, "switched on encryption", "room");
+});
+
+test("what would tell the server a text says why it does not work, or asks first", async () => {
+  await press(ada.page, /^Attach/);
+  await sees(ada, "Files can't be sent");
+  await press(ada.page.getByRole("main"), /^Search/);
+  await sees(ada, "Search finds no encrypted messages");
+  await ada.say("/deploy secret");
+  await sees(ada, "Commands that programs answer");
+  const field = ada.page.getByRole("textbox", { name: /^Message to/ });
+  await field.fill(":owl:");
+  await until(async () => (await field.inputValue()) === "🦉", "the emoji");
+  await choose(ada, "secret answer", /^Report/);
+  await sees(ada, "Reports have no proof");
+  await press(dialog(ada, /^Report/), "Report");
+  await choose(ada, "secret answer", /^Forward/);
+  await press(dialog(ada, /^Forward/), "Yard");
+  await press(dialog(ada, "Forward without encryption?"), "Cancel");
+  await press(dialog(ada, /^Forward/), "Close");
+  expect(sent.filter((text) => text.includes(`${room}/previews`))).toEqual([]);
+});
+
+test("a new device shows one notice, and everything after six digits", async () => {
+  await choose(ada, "secret plan", /^Pin/);
+  await signIn(phone);
+  await openRoom(phone, room);
+  await look(phone, "does not have your keys yet", "locked");
+  expect(await phone.page.locator("article").count()).toBe(0);
+  await unlockWithDevice(phone, async (digits) => {
+    await look(grace, "A new device asks", "request");
+    await confirmDevice(grace, () => look(phone, "Type these digits", "digits").then(digits));
+  });
+  await phone.hears("secret plan");
+  await press(phone.page, "Pinned messages");
+  await dialog(phone, "Pinned messages").getByText("secret plan").waitFor();
+  await press(phone.page, "Close");
+  await look(phone, "switched on encryption", "phone");
+});
+
+test("a lost device is signed out in all rooms, and keeps neither keys nor texts", async () => {
+  await phone.page.getByRole("textbox", { name: /^Message to/ }).fill("secret draft");
+  await phone.hasCopied("secret plan");
+  expect(await storedBy(phone.page)).toContain("rookery.keys");
+  await phone.page.goto("about:blank");
+  await signOutLostDevice(grace, code, 1);
+  await ada.say("secret after the loss");
+  await grace.hears("secret after the loss");
+  await phone.page.goto(server.page);
+  await phone.page.getByLabel("Password", { exact: true }).waitFor();
+  // The page reloads meanwhile.
+  await until(() => storedBy(phone.page).then((all) => !/rookery\.keys|secret/.test(all), () => false), "the deletion");
+});
+
+longTest("two tabs write with the same keys, and what is written offline outlasts a reload", async () => {
+  const tab = await ada.context.newPage();
+  await tab.goto(ada.page.url());
+  await ada.say("secret from a tab", tab);
+  await ada.hears("secret from a tab");
+  await tab.close();
+  await ada.hasCopied("secret from a tab");
+  await ada.offline(true);
+  await ada.page.reload();
+  await ada.hears("secret from a tab");
+  await ada.say("secret from a tunnel");
+  await ada.page.locator('[data-pending="queued"]').waitFor();
+  await ada.page.reload();
+  await ada.offline(false);
+  await grace.hears("secret from a tunnel");
+});
+
+longTest("a thread has its replies and their edits", async () => {
+  await grace.stored("secret plan").hover();
+  await press(grace.stored("secret plan"), /thread/i);
+  const field = grace.page.getByRole("textbox", { name: /thread/ });
+  for (const text of ["secret aside", "secret aside, corrected"]) {
+    await field.press("ArrowUp");
+    await field.fill(text);
+    await field.press("Enter");
+    await grace.hears(text);
+  }
+  await press(ada.stored("secret plan"), /1 reply/);
+  await ada.hears("secret aside, corrected");
+  await press(ada.page, /^Close.* thread/);
+});
+
+longTest("the last device warns before it signs out, and the recovery code brings everything back", async () => {
+  await signOutLast(grace);
+  expect(await storedBy(grace.page)).not.toMatch(/rookery\.keys|secret|removals/);
+  await ada.say("secret while away");
+  await signIn(phone);
+  await openRoom(phone, room);
+  await press(phone.page, "Unlock this device");
+  await phone.page.getByLabel("Recovery code").fill(code.slice(1));
+  await press(phone.page, "Use recovery code");
+  await look(phone, "has a typing error", "mistyped");
+  await press(phone.page, "Close");
+  await unlockWithCode(phone, code);
+  for (const text of ["secret while away", "secret plan"]) await phone.hears(text);
+});
+
+longTest("a browser that has lost its keys is unlocked again", async () => {
+  await phone.page.evaluate(() => new Promise((resolve) => (indexedDB.deleteDatabase("rookery.keys").onsuccess = () => resolve(null))));
+  await phone.page.reload();
+  await unlockWithCode(phone, code);
+  await ada.say("secret after a full disk");
+  await phone.hears("secret after a full disk");
+});
+
+longTest("new keys open what follows when a member lets them in, and the history after comparing numbers", async () => {
+  await signIn(grace);
+  await openRoom(grace, room);
+  expect(await makeNewKeys(grace)).not.toBe(code);
+  await look(grace, "has let you in", "waiting");
+  await sees(phone, "does not have your keys yet");
+  await look(ada, "has new keys", "new-keys");
+  await letIn(ada);
+  await look(grace, "before you were let in", "withheld");
+  await ada.say("secret for new keys");
+  await grace.hears("secret for new keys");
+  expect(await grace.stored("secret plan").count()).toBe(0);
+  expect(await compareNumbers(grace, "ada")).toBe(await compareNumbers(ada, "grace", true));
+  await grace.hears("secret plan");
+  await press(ada.page, "Encrypted");
+  await look(ada, "safety number compared", "people");
+  await press(ada.page, "Safety number with grace");
+  await look(ada, "in person or in a call", "safety-number");
+});
+
+longTest("somebody with keys who is missing from the members is pointed out", async () => {
+  await ada.page.addInitScript(() => {
+    const { fetch } = window;
+    window.fetch = async (url, init) => (String(url).includes("/members?") && sessionStorage["hides"] ? Response.json({ items: [] }) : fetch(url, init));
+  });
+  await ada.page.evaluate(() => sessionStorage.setItem("hides", "yes"));
+  await ada.page.reload();
+  await look(ada, "is not in its list of members", "unlisted");
+  await ada.page.evaluate(() => sessionStorage.removeItem("hides"));
+});
+
+longTest("a direct room is encrypted later, and a group on a phone when it begins", async () => {
+  await ada.writeTo("grace");
+  await ada.say("in the clear");
+  await grace.writeTo("ada");
+  await press(ada.page, "About this conversation");
+  await press(ada.page, ENCRYPT);
+  await dialog(ada, ENCRYPT).getByText("@grace").waitFor();
+  await switchOn(ada);
+  await look(ada, "Links get no previews", "about");
+  await press(ada.page, "Close");
+  await sees(grace, "switched on encryption");
+  await grace.say("secret for two");
+  for (const text of ["in the clear", "secret for two"]) await ada.hears(text);
+
+  (await connectUser(server, "alan")).close();
+  await unlockWithDevice(phone, (digits) => confirmDevice(grace, digits));
+  await phone.page.getByRole("link", { name: /^Back/ }).click();
+  await press(phone.page, "New message");
+  for (const name of ["ada", "alan"]) {
+    await phone.page.getByRole("searchbox").fill(name);
+    await press(phone.page, new RegExp(`^Choose ${name}`));
+  }
+  await phone.page.getByLabel(ENCRYPT).check();
+  await press(phone.page, "Write a message");
+  await look(phone, "@alan", "group");
+  await switchOn(phone);
+  await phone.say("secret for three");
+  await press(phone.page, "Send");
+  await sees(ada, "secret for three");
+});
+
+longTest("somebody whom nobody lets in restarts encryption, and the others are asked", async () => {
+  await openRoom(ada, plainRoom);
+  await openRoom(grace, room);
+  for (const button of [/profile and settings/, "I have lost my recovery code", "Make new keys"]) await press(grace.page, button);
+  await saveCode(grace);
+  for (const button of ["Close", "Nobody can let me in", "Restart encryption"]) await press(grace.page, button);
+  await grace.say("secret after the restart");
+  await openRoom(ada, room);
+  await look(ada, "no known member has let in", "unconfirmed");
+  await press(ada.page, "Accept their keys");
+  await ada.hears("secret after the restart");
+});
+
+longTest("a browser remembers whom it saw removed when the server ends its sign-in", async () => {
+  const other = new Rookery({ server: server.url });
+  await other.signIn("ada", PASSWORD);
+  await other.rest.kick(room, (await other.rest.findUsers("grace")).items[0]!.id);
+  await ada.say("secret alone");
+  await ada.hears("secret alone");
+  await other.rest.signOutEverywhere();
+  other.close();
+  await ada.page.getByLabel("Password", { exact: true }).waitFor();
+  expect((await storedBy(ada.page)).match(/rookery\.keys|secret|removals/g)).toEqual(["removals"]);
+});
+
+longTest("it speaks German", async () => {
+  await press(grace.page, /profile and settings/);
+  await grace.page.getByLabel("Language").selectOption("de");
+  await press(phone.page, "Gerät entsperren");
+  await look(phone, "Wiederherstellungscode verwenden", "german");
+});
