@@ -1,18 +1,24 @@
 # The image of a server: the program with its web client, the libraries that it loads, CA certificates, and nothing else.
 # `make image` builds it; docs/install.md shows how to run it.
 
+FROM docker.io/library/rust:1.95-bookworm AS sources
+# Otherwise rust-toolchain.toml would install rustfmt and Clippy, too.
+ENV RUSTUP_TOOLCHAIN=1.95.0
+WORKDIR /src
+COPY . .
+
+FROM sources AS wasm
+RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target scripts/wasm
+
 FROM docker.io/library/node:22-bookworm-slim AS web
 WORKDIR /src
 COPY client-web/package.json client-web/package-lock.json ./
 RUN npm ci --no-audit --no-fund
 COPY client-web ./
+COPY --from=wasm /src/client-web/sdk/encryption.wasm sdk/
 RUN npm run build
 
-FROM docker.io/library/rust:1.95-bookworm AS build
-# Otherwise rust-toolchain.toml would install rustfmt and Clippy, too.
-ENV RUSTUP_TOOLCHAIN=1.95.0
-WORKDIR /src
-COPY . .
+FROM sources AS build
 COPY --from=web /src/dist client-web/dist
 RUN --mount=type=cache,target=/usr/local/cargo/registry --mount=type=cache,target=/src/target \
     cargo build --release --locked && scripts/strip target/release/rookery /program

@@ -228,7 +228,7 @@ bench-peers: rust
 
 clean:
 	cargo clean
-	rm -rf client-web/dist client-web/node_modules
+	rm -rf client-web/dist client-web/node_modules client-web/sdk/encryption.wasm
 
 # What the targets above need.
 
@@ -294,5 +294,8 @@ web: node client-web/dist/index.html
 client-web/node_modules/.package-lock.json: client-web/package-lock.json
 	cd client-web && npm ci --no-audit --no-fund
 
-client-web/dist/index.html: client-web/node_modules/.package-lock.json $(shell find client-web/app client-web/sdk/src client-web/*.ts client-web/package.json -type f 2>/dev/null)
+client-web/sdk/encryption.wasm: Cargo.lock $(shell find encryption protocol/src -name '*.rs' -not -path '*/tests*') | rust
+	scripts/wasm
+
+client-web/dist/index.html: client-web/node_modules/.package-lock.json client-web/sdk/encryption.wasm $(shell find client-web/app client-web/sdk/src client-web/*.ts client-web/package.json -type f 2>/dev/null)
 	cd client-web && npm run build

@@ -1,0 +1,105 @@
+/** `Device` of the crate `encryption/`, which documents its methods. `encryption/wasm` is the other side of this file. */
+import type { Body, Entry, Id } from "../wire.js";
+import type { AccountStatus, Draft, Opened, RoomStatus, SignOutProgress } from "./status.js";
+import { instantiate, type Message } from "./wasi.js";
+
+/** The server, and the storage of one sign-in. */
+export interface Host {
+  /** Resolves with the body of a successful answer, and otherwise rejects with an error that has the server's `code`. */
+  request(method: string, path: string, body: string | undefined): Promise<string>;
+  load(name: string): Promise<Uint8Array | undefined>;
+  store(name: string, value: Uint8Array): Promise<void>;
+  /** Runs `work` while no other tab or process uses the storage. */
+  exclusively<T>(work: () => Promise<T>): Promise<T>;
+}
+
+export class EncryptionError extends Error {
+  override name = "EncryptionError";
+
+  constructor(
+    /** A code of the server, or `locked`, `no_access`, `mistyped_code`, `wrong_code` or `wrong_number`. */
+    readonly code: string,
+    message: string,
+  ) {
+    super(message);
+  }
+}
+
+type Input = { call: { user: Id; device: Id; now: number; method: object } } | "found" | "absent" | { failed: { code: unknown; message: string } };
+type Question = { request: { method: string; path: string; body: string | null } } | { load: string } | { store: string };
+type Output = Question | { result: unknown } | { error: { code: string; message: string } };
+
+/** Calls run one after the other. */
+export class Device {
+  constructor(private readonly call: <T>(method: Record<string, unknown[]>) => Promise<T>) {}
+
+  account = (): Promise<AccountStatus> => this.call({ account: [] });
+  createKeys = (): Promise<AccountStatus> => this.call({ createKeys: [] });
+  resetKeys = (): Promise<AccountStatus> => this.call({ resetKeys: [] });
+  forgetRecoveryCode = (): Promise<void> => this.call({ forgetRecoveryCode: [] });
+  recover = (code: string): Promise<AccountStatus> => this.call({ recover: [code] });
+  requestApproval = (): Promise<AccountStatus> => this.call({ requestApproval: [] });
+  finishApproval = (): Promise<AccountStatus> => this.call({ finishApproval: [] });
+  beginApproval = (device: Id): Promise<void> => this.call({ beginApproval: [device] });
+  approve = (device: Id, digits: string): Promise<void> => this.call({ approve: [device, digits] });
+  signOut = (device: Id, code?: string): Promise<void> => this.call({ signOut: [device, code] });
+  continueSignOut = (): Promise<SignOutProgress> => this.call({ continueSignOut: [] });
+  sync = (): Promise<RoomStatus[]> => this.call({ sync: [] });
+  syncRoom = (room: Id): Promise<RoomStatus> => this.call({ syncRoom: [room] });
+  isEncrypted = (room: Id): Promise<boolean> => this.call({ isEncrypted: [room] });
+  encrypt = (room: Id, users: Id[]): Promise<RoomStatus> => this.call({ encrypt: [room, users] });
+  add = (room: Id, users: Id[]): Promise<RoomStatus> => this.call({ add: [room, users] });
+  letIn = (room: Id, user: Id, safetyNumber: string): Promise<RoomStatus> => this.call({ letIn: [room, user, safetyNumber] });
+  verify = (room: Id, user: Id, safetyNumber: string): Promise<RoomStatus> => this.call({ verify: [room, user, safetyNumber] });
+  shareHistory = (room: Id, user: Id): Promise<RoomStatus> => this.call({ shareHistory: [room, user] });
+  openHistory = (room: Id): Promise<RoomStatus> => this.call({ openHistory: [room] });
+  confirm = (room: Id): Promise<RoomStatus> => this.call({ confirm: [room] });
+  restart = (room: Id, users: Id[]): Promise<RoomStatus> => this.call({ restart: [room, users] });
+  renew = (room: Id): Promise<RoomStatus> => this.call({ renew: [room] });
+  seal = (room: Id, draft: Draft, refresh: boolean): Promise<Body> => this.call({ seal: [room, draft, refresh] });
+  open = (room: Id, entries: readonly Entry[]): Promise<Opened[]> => this.call({ open: [room, entries] });
+}
+
+export async function loadDevice(module: WebAssembly.Module, host: Host, user: Id, device: Id): Promise<Device> {
+  let step = await instantiate<Input, Output>(module);
+  let last: Promise<unknown> = Promise.resolve();
+
+  async function stepOrRestart(input: Message<Input>): Promise<Required<Message<Output>>> {
+    try {
+      return step(input);
+    } catch (error) {
+      // A panic leaves its memory in any state. All that matters is in the storage.
+      step = await instantiate(module);
+      throw new EncryptionError("internal", `the encryption library has failed: ${String(error)}`);
+    }
+  }
+
+  async function run(method: object): Promise<unknown> {
+    let input: Message<Input> = [{ call: { user, device, now: Date.now(), method } }];
+    for (;;) {
+      const [output, bytes] = await stepOrRestart(input);
+      if ("result" in output) return output.result ?? undefined;
+      if ("error" in output) throw new EncryptionError(output.error.code, output.error.message);
+      input = await answer(host, output, bytes).catch(failure);
+    }
+  }
+
+  return new Device(<T>(method: object) => {
+    const result = last.then(() => host.exclusively(() => run(method)));
+    last = result.catch(() => undefined);
+    return result as Promise<T>;
+  });
+}
+
+async function answer(host: Host, question: Question, bytes: Uint8Array): Promise<Message<Input>> {
+  if ("request" in question) {
+    const { method, path, body } = question.request;
+    return ["found", new TextEncoder().encode(await host.request(method, path, body ?? undefined))];
+  }
+  const record = await ("load" in question ? host.load(question.load) : host.store(question.store, bytes));
+  return record instanceof Uint8Array ? ["found", record] : ["absent"];
+}
+
+function failure(error: { code?: unknown; message?: unknown } | null | undefined): Message<Input> {
+  return [{ failed: { code: error?.code ?? null, message: String(error?.message ?? error) } }];
+}
