@@ -535,7 +535,7 @@ components:
             type: array
             description: Users whose profile has changed. They are watched and may be seen, or are the user of this connection.
             items: { $ref: '#/components/schemas/UserId' }
-          preferences: { type: boolean, description: Whether the user's preferences have changed. }
+          preferences: { type: boolean, description: "Whether the user's preferences have changed, or the answer to `GET /v1/me/keys`." }
     server.refreshed:
       name: refreshed
       summary: The server has accepted the new access token.
@@ -770,3 +770,5 @@ components:
         - invite_invalid
         - unavailable
         - internal
+        - encrypted
+        - stale_keys

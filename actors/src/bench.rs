@@ -128,6 +128,7 @@ fn room(members: usize) -> RoomState {
         deleted: false,
         applied_seq: 1,
         avatar: None,
+        encryption: None,
     };
     let members = (0..members).map(member).collect();
     let roster = RoomMembers { room, members, openings: Vec::new() };

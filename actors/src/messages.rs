@@ -4,6 +4,7 @@
 use protocol::{
     Body, Entry, ErrorCode, FileId, Incarnation, Kind, Millis, RoomId, Seq, UserId, WriterId,
     client::{HistoryFrom, RequestId},
+    encryption::CommitEntry,
     entry::{Durability, HistoryAccess, Role, Visibility},
     server::{Ack, Gap, Opened, Page, Reset},
 };
@@ -131,6 +132,15 @@ pub enum RoomCommand {
     Delete,
     /// Set or remove the room's picture. Only for nodes that know [`crate::peers::FILES`].
     SetAvatar(Option<FileId>),
+    /// Give the room a new key. Only for nodes that know [`crate::peers::ENCRYPTION`].
+    Commit {
+        /// The entry for a commit that is checked and stored.
+        entry: CommitEntry,
+        /// It was checked against the log up to here. If somebody was removed or their keys have changed since, it is a `conflict`.
+        checked_upto: Seq,
+    },
+    /// The user has new keys, or has lost a device. Only for nodes that know [`crate::peers::ENCRYPTION`].
+    KeysChanged,
 }
 
 /// Messages and replies that a room has just committed, for those who notify users who are not connected.

@@ -52,7 +52,7 @@ pub struct LinkUnavailable;
 
 /// The newest messages between nodes that this program knows, as it announces them to the others. Rises with each group of
 /// new messages; 0 is version 0.1.0.
-pub const KNOWN_MESSAGES: u32 = SUMMARIES;
+pub const KNOWN_MESSAGES: u32 = ENCRYPTION;
 /// From this number on, a node knows the heads of rooms with message counts.
 pub(crate) const COUNTED_HEADS: u32 = 1;
 /// From this number on, a node knows threads.
@@ -73,6 +73,8 @@ pub(crate) const SOCKET_REPORTS: u32 = 8;
 pub(crate) const FIRST_READABLE: u32 = 9;
 /// From this number on, a node counts unread messages for others, and tells them whether they have all its announcements.
 pub(crate) const SUMMARIES: u32 = 10;
+/// From this number on, a node knows encrypted rooms.
+pub(crate) const ENCRYPTION: u32 = 11;
 
 /// The cluster as this node sees it. Never blocks.
 pub trait Peers: Send + Sync + 'static {

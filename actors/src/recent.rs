@@ -5,7 +5,7 @@ use std::{
     sync::atomic::{AtomicUsize, Ordering::Relaxed},
 };
 
-use protocol::{Body, Entry, Kind, Seq, UserId, client::HistoryFrom, entry::Mask};
+use protocol::{Body, Entry, Kind, Seq, UserId, client::HistoryFrom, encryption::changes_keys, entry::Mask};
 
 /// Most bytes of bodies that are held. The newest entry is held however large it is.
 const MAX_BYTES: usize = 256 * 1024;
@@ -155,7 +155,9 @@ pub(crate) fn amended_by(entry: &Entry) -> Option<Seq> {
 
 /// Whether an erasure of this user's content removes the body of this entry.
 pub(crate) fn is_content_of(entry: &Entry, user: UserId) -> bool {
-    let stays = matches!(entry.kind, Kind::Membership | Kind::Room) || entry.masked == Some(Mask::Erased);
+    let stays = matches!(entry.kind, Kind::Membership | Kind::Room)
+        || changes_keys(&entry.kind)
+        || entry.masked == Some(Mask::Erased);
     entry.from == user && !stays
 }
 

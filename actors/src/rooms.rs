@@ -41,7 +41,7 @@ use crate::{
     counters::{MailboxDepth, RoomCounters},
     flush_scheduler::FlushScheduler,
     messages::{OpenAttempt, OpenGuard, ReplyTo},
-    peers::FILES,
+    peers::{ENCRYPTION, FILES},
     remote::{
         Location,
         rpc::{RoomRequest, RoomResponse, unknown_outcome},
@@ -373,8 +373,17 @@ impl Rooms {
 
     /// Whether all servers of the cluster note which entries show files. A file that an older one does not note would be removed.
     pub fn knows_files(&self) -> bool {
+        self.all_know(FILES)
+    }
+
+    /// Whether all servers of the cluster know encrypted rooms.
+    pub fn knows_encryption(&self) -> bool {
+        self.all_know(ENCRYPTION)
+    }
+
+    fn all_know(&self, messages: u32) -> bool {
         let Some(peers) = self.context.remote.peers() else { return true };
-        peers.others().iter().all(|peer| peers.known_messages(*peer) >= FILES)
+        peers.others().iter().all(|peer| peers.known_messages(*peer) >= messages)
     }
 
     /// Whether work for this key is placed on this node, so that one node does it. While placement changes, it may be none or two.

@@ -258,7 +258,7 @@ impl Digests {
         };
         let mut part = format!("{title}\n{}/#/room/{}\n", self.public_url, candidate.room.room);
         if choice == DigestChoice::Messages {
-            for message in unread.iter().take(MAX_TEXTS) {
+            for message in unread.iter().filter(|message| !message.text.is_empty()).take(MAX_TEXTS) {
                 part += &format!("    {}: {}\n", name_of(&message.from), one_line(&message.text));
             }
         }

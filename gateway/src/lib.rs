@@ -11,7 +11,7 @@
 //! * [`send_window`]: the sends that no room has answered yet;
 //! * [`frames`]: encodes frames for sockets;
 //! * [`auth`]: passwords, sign-ins and tokens; [`mail`]: mails to users, and [`digest`]: those about unread messages;
-//! * [`file_service`]: files and pictures that users upload;
+//! * [`file_service`]: files and pictures that users upload; [`key_service`]: public keys and commits of encrypted rooms;
 //! * [`rest`]: the REST API, and [`web`]: the web client;
 //! * [`settings`], [`limits`], [`counters`], [`uptime`], [`heartbeat`] (timers), [`send_tracer`] (tracing): what all
 //!   sockets share.
@@ -35,6 +35,7 @@ pub mod file_service;
 pub mod frames;
 pub mod gateway;
 mod heartbeat;
+pub mod key_service;
 pub mod limits;
 pub mod listener;
 pub mod mail;

@@ -10,6 +10,7 @@
 //! * [`emails`] and [`password_reset`], with [`mail_links`]; [`digests`]; [`preferences`];
 //! * [`rooms`] (with [`access`]), [`members`], [`entries`], [`messages`], [`unread`], [`invites`] (with [`strangers`]), [`notifications`];
 //! * [`uploads`], [`file_links`], [`downloads`], [`avatars`]: files in messages, and pictures of users and rooms;
+//! * [`keys`] and [`room_keys`] (with [`key_schema`]): encrypted rooms;
 //! * [`mod@search`]: search in messages;
 //! * [`bots`] (with [`bot_accounts`] and [`bot_tokens`]), [`answers`], [`feed`]: programs with an account;
 //! * [`hooks`] (with [`senders`]), [`outgoing_hooks`], [`commands`] (with [`command_runs`]), [`previews`]: other servers;
@@ -42,7 +43,10 @@ use self::{
     problem::Problem,
     rates::RateLimiters,
 };
-use crate::web::{self, Sources};
+use crate::{
+    key_service::KeyService,
+    web::{self, Sources},
+};
 
 mod access;
 mod accounts;
@@ -74,6 +78,8 @@ mod guard;
 pub mod health;
 mod hooks;
 mod invites;
+mod key_schema;
+mod keys;
 mod mail_links;
 mod members;
 mod messages;
@@ -89,6 +95,7 @@ pub(crate) mod problem;
 mod rates;
 pub mod registration;
 mod reports;
+mod room_keys;
 mod rooms;
 pub mod routes;
 mod schema;
@@ -110,6 +117,11 @@ pub use advice::{Advice, ConnectAdvice, Sockets};
 pub use context::{MessageSearch, RestParts};
 pub use health::Health;
 pub use settings::{Registration, RestSettings, split_url};
+
+/// Commits that are checked at the same time. Each takes a thread, for some 100 ms in the largest rooms; others wait.
+const COMMIT_CHECKS: usize = 2;
+/// Commits that wait or are being checked, of up to 2 MiB each. Further ones are refused as `overloaded`.
+const WAITING_COMMITS: usize = 128;
 
 /// The REST API and the web client, for the listener.
 pub fn router(parts: RestParts) -> Router {
@@ -151,6 +163,8 @@ pub fn router(parts: RestParts) -> Router {
         .merge(commands::routes())
         .merge(command_runs::routes())
         .merge(previews::routes())
+        .merge(keys::routes())
+        .merge(room_keys::routes())
         .split_for_parts();
     if !parts.settings.path_prefix().is_empty() {
         api.servers = Some(vec![utoipa::openapi::Server::new(parts.settings.path_prefix())]);
@@ -160,6 +174,9 @@ pub fn router(parts: RestParts) -> Router {
     let rest: Rest = Arc::new(RestContext {
         rates: RateLimiters::new(&parts.settings, &parts.clock),
         stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
+        keys: KeyService::new(Arc::clone(&parts.store), parts.rooms.clone(), Arc::clone(&parts.clock)),
+        commit_checks: Arc::new(tokio::sync::Semaphore::new(COMMIT_CHECKS)),
+        waiting_commits: tokio::sync::Semaphore::new(WAITING_COMMITS),
         parts,
         server_invites: tokio::sync::Mutex::default(),
         pins: tokio::sync::RwLock::default(),

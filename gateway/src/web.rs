@@ -14,11 +14,11 @@ use data_encoding::HEXLOWER;
 use flate2::{Compression, write::GzEncoder};
 use http::{HeaderMap, HeaderValue, StatusCode, header};
 
-/// The content security policy: the application may load its own files, and no inline code. It may also connect to the
-/// sockets of other servers, where `/v1/gateway` may send it.
-const POLICY: &str = "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self' data: blob:; \
-    media-src 'self' blob:; font-src 'self'; connect-src 'self'; manifest-src 'self'; worker-src 'self'; base-uri 'none'; \
-    form-action 'self'; frame-ancestors 'none'";
+/// The content security policy: the application may load its own files and run WebAssembly, but no inline code. It may also
+/// connect to the sockets of other servers, where `/v1/gateway` may send it.
+const POLICY: &str = "default-src 'none'; script-src 'self' 'wasm-unsafe-eval'; style-src 'self'; \
+    img-src 'self' data: blob:; media-src 'self' blob:; font-src 'self'; connect-src 'self'; manifest-src 'self'; \
+    worker-src 'self'; base-uri 'none'; form-action 'self'; frame-ancestors 'none'";
 /// The part of the policy that these sockets are added to.
 const CONNECT: &str = "connect-src 'self'";
 /// Sockets in the policy, at most: some 3 KB of a header, which proxies still accept. A page that is sent to another

@@ -14,6 +14,7 @@ use gateway::{
     auth::Auth,
     digest::Digests,
     file_service::FileAccess,
+    key_service::KeyService,
     mail::Mailer,
     rest::{Health, MessageSearch, RestParts, RestSettings, router},
 };
@@ -277,11 +278,13 @@ impl Server {
         Ok(())
     }
 
-    /// Starts the summaries in the log, the deletion of old records, and the removal of erased names.
+    /// Starts the summaries in the log, the deletion of old records, the checks of keys, and the removal of erased names.
     async fn start_maintenance(&self, repeats: &LogThrottle) {
         let node = &self.node;
         node.spawn_until_stop(log_repeats(repeats.clone()));
         node.spawn_until_stop(cleanup::run(node.clone()));
+        let keys = KeyService::new(node.store.clone(), self.actors.rooms.clone(), node.clock.clone());
+        node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(keys.run_checks()));
         let erasing = erased_names::run(node.store.clone(), self.actors.rooms.clone());
         let erasing = node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(erasing));
         // It goes on in the background if it takes longer.

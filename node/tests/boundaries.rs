@@ -20,6 +20,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("rookery-cluster", &["rookery-protocol", "rookery-credentials", "rookery-actors", "rookery-telemetry"]),
     ("rookery-outbound", &["rookery-credentials"]),
     ("rookery-cards", &["rookery-protocol"]),
+    ("rookery-encryption", &["rookery-protocol"]),
+    ("rookery-encryption-wasm", &["rookery-protocol", "rookery-encryption"]),
     ("rookery-profiler", &[]),
     (
         "rookery-push",
@@ -41,6 +43,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
         "rookery-gateway",
         &[
             "rookery-cards",
+            "rookery-encryption",
             "rookery-integrations",
             "rookery-protocol",
             "rookery-credentials",
@@ -52,8 +55,8 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     ("rookery-search", &["rookery-protocol", "rookery-credentials", "rookery-store", "rookery-actors"]),
-    ("rookery-client", &["rookery-protocol"]),
-    ("rookery-terminal", &["rookery-protocol", "rookery-client"]),
+    ("rookery-client", &["rookery-protocol", "rookery-encryption"]),
+    ("rookery-terminal", &["rookery-protocol", "rookery-encryption", "rookery-client"]),
     ("rookery-load", &["rookery-protocol", "rookery-client"]),
     ("rookery-chaos", &["rookery-protocol", "rookery-client", "rookery-test-cassandra"]),
     ("rookery-test-cassandra", &[]),
@@ -98,7 +101,8 @@ const SOLE_OWNERS: &[(&str, &[&str])] = &[
     ("tracing-opentelemetry", &["rookery-telemetry"]),
     ("console-subscriber", &["rookery-telemetry"]),
     ("tracing-subscriber", &["rookery-telemetry"]),
-    ("getrandom", &["rookery", "rookery-client"]),
+    ("getrandom", &["rookery", "rookery-client", "rookery-encryption"]),
+    ("openmls*", &["rookery-encryption"]),
     ("config", &["rookery"]),
 ];
 

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 
-use crate::{Body, Entry, Kind, Millis, files, markup};
+use crate::{Body, Entry, Kind, Millis, encryption::is_sealed, files, markup};
 
 /// Most messages that one request reads.
 pub const MAX_MESSAGES: usize = 100;
@@ -51,13 +51,13 @@ impl CurrentMessage {
         Some(Self { entry: Entry { body: Some(body), ..message.clone() }, edited_at: Some(edit.at) })
     }
 
-    /// What it says, in one line and without markup; the names of its files if its text is empty.
+    /// What it says, in one line and without markup; the names of its files if its text is empty. `None` if it is sealed.
     pub fn plain_text(&self) -> Option<String> {
         #[derive(Deserialize)]
         struct Text {
             text: String,
         }
-        let body = self.entry.body.as_ref()?;
+        let body = self.entry.body.as_ref().filter(|body| !is_sealed(body))?;
         let Text { text } = body.parse().ok()?;
         if text.is_empty() { files::text_of(body) } else { Some(markup::plain(&text)) }
     }

@@ -2,10 +2,13 @@
 
 use std::fmt;
 
-use serde::{Deserialize, Serialize};
+use serde::{
+    Deserialize, Deserializer, Serialize,
+    de::{self, DeserializeSeed, EnumAccess, VariantAccess, Visitor},
+};
 
 /// Why a request or message was refused.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum ErrorCode {
@@ -56,8 +59,11 @@ pub enum ErrorCode {
     /// An error in the server.
     Internal,
     /// A code of a later version.
-    #[serde(other)]
     Other,
+    /// The room is encrypted: it takes no body in the clear, and some features don't work there.
+    Encrypted,
+    /// The body is not sealed with the room's newest key, or the room needs a commit first.
+    StaleKeys,
 }
 
 impl ErrorCode {
@@ -86,7 +92,41 @@ impl ErrorCode {
         Self::InviteInvalid,
         Self::Unavailable,
         Self::Internal,
+        Self::Encrypted,
+        Self::StaleKeys,
     ];
+
+    /// The name in frames.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Self::Invalid => "invalid",
+            Self::Unsupported => "unsupported",
+            Self::Unauthenticated => "unauthenticated",
+            Self::Expired => "expired",
+            Self::Forbidden => "forbidden",
+            Self::NotFound => "not_found",
+            Self::NotAMember => "not_a_member",
+            Self::Banned => "banned",
+            Self::Muted => "muted",
+            Self::Blocked => "blocked",
+            Self::Disabled => "disabled",
+            Self::Taken => "taken",
+            Self::Conflict => "conflict",
+            Self::OutOfOrder => "out_of_order",
+            Self::Stored => "stored",
+            Self::Unknown => "unknown",
+            Self::RateLimited => "rate_limited",
+            Self::Overloaded => "overloaded",
+            Self::TooLarge => "too_large",
+            Self::TooMany => "too_many",
+            Self::InviteInvalid => "invite_invalid",
+            Self::Unavailable => "unavailable",
+            Self::Internal => "internal",
+            Self::Other => "other",
+            Self::Encrypted => "encrypted",
+            Self::StaleKeys => "stale_keys",
+        }
+    }
 
     /// The HTTP status of a REST answer with this code.
     pub fn http_status(self) -> u16 {
@@ -100,7 +140,13 @@ impl ErrorCode {
             | Self::Blocked
             | Self::Disabled => 403,
             Self::NotFound => 404,
-            Self::Taken | Self::Conflict | Self::OutOfOrder | Self::Stored | Self::TooMany => 409,
+            Self::Taken
+            | Self::Conflict
+            | Self::OutOfOrder
+            | Self::Stored
+            | Self::TooMany
+            | Self::Encrypted
+            | Self::StaleKeys => 409,
             Self::InviteInvalid => 410,
             Self::TooLarge => 413,
             Self::RateLimited => 429,
@@ -119,7 +165,45 @@ impl ErrorCode {
 /// The name of the code, as in frames.
 impl fmt::Display for ErrorCode {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        self.serialize(f)
+        f.write_str(self.as_str())
+    }
+}
+
+// Not derived: `#[serde(other)]` has to be the last variant, but servers exchange codes by position, so new ones follow it.
+impl<'de> Deserialize<'de> for ErrorCode {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_enum("ErrorCode", &[], CodeVisitor)
+    }
+}
+
+struct CodeVisitor;
+
+impl<'de> DeserializeSeed<'de> for CodeVisitor {
+    type Value = ErrorCode;
+
+    fn deserialize<D: Deserializer<'de>>(self, deserializer: D) -> Result<ErrorCode, D::Error> {
+        deserializer.deserialize_identifier(self)
+    }
+}
+
+impl<'de> Visitor<'de> for CodeVisitor {
+    type Value = ErrorCode;
+
+    fn expecting(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("an error code")
+    }
+
+    fn visit_enum<A: EnumAccess<'de>>(self, data: A) -> Result<ErrorCode, A::Error> {
+        let (code, variant) = data.variant_seed(self)?;
+        variant.unit_variant().map(|()| code)
+    }
+
+    fn visit_str<E: de::Error>(self, name: &str) -> Result<ErrorCode, E> {
+        Ok(ErrorCode::ALL.iter().copied().find(|code| code.as_str() == name).unwrap_or(ErrorCode::Other))
+    }
+
+    fn visit_u64<E: de::Error>(self, position: u64) -> Result<ErrorCode, E> {
+        Ok(ErrorCode::ALL.iter().copied().find(|code| *code as u64 == position).unwrap_or(ErrorCode::Other))
     }
 }
 
@@ -130,11 +214,14 @@ mod tests {
     #[test]
     fn a_code_is_shown_as_on_the_wire() {
         assert_eq!(ErrorCode::RateLimited.to_string(), "rate_limited");
+        for code in ErrorCode::ALL {
+            assert_eq!(serde_json::json!(code), code.as_str());
+        }
     }
 
     #[test]
     fn all_lists_every_code_but_that_of_later_versions() {
-        assert!(ErrorCode::ALL.iter().enumerate().all(|(place, code)| *code as usize == place));
-        assert_eq!(ErrorCode::ALL.len(), ErrorCode::Other as usize);
+        let places = (0..=ErrorCode::StaleKeys as usize).filter(|place| *place != ErrorCode::Other as usize);
+        assert!(ErrorCode::ALL.iter().map(|code| *code as usize).eq(places));
     }
 }

@@ -6,7 +6,7 @@
 //! * [`ids`]: rooms, users, devices, writers;
 //! * [`entry`]: entries of a room's log; [`moderation`]: those that only administrators cause; [`mentions`]: whom a message mentions;
 //!   [`threads`]: replies beside the room; [`files`]: files in messages; [`markup`]: what their text means;
-//!   [`current`]: messages after their edits; [`cards`]: structured messages of bots;
+//!   [`current`]: messages after their edits; [`cards`]: structured messages of bots; [`encryption`]: sealed messages;
 //! * [`client`] and [`server`]: the frames, one enum for each direction;
 //! * [`error`] and [`close`]: why a request is refused, and why a connection ends;
 //! * [`codec`]: encodes frames as JSON or MessagePack, and decodes them; [`input`]: the rules for reading them;
@@ -36,6 +36,7 @@ pub mod client;
 pub mod close;
 pub mod codec;
 pub mod current;
+pub mod encryption;
 pub mod entry;
 pub mod error;
 pub mod files;

@@ -323,7 +323,7 @@ pub struct Changed {
     /// Users whose profile has changed: watched ones, and the user of this connection.
     #[serde(default, skip_serializing_if = "Vec::is_empty", deserialize_with = "input::or_default")]
     pub profiles: Vec<UserId>,
-    /// Whether the user's preferences have changed.
+    /// Whether the user's preferences have changed, or their keys, or what their devices ask of each other to get those.
     #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub preferences: bool,
 }

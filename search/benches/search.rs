@@ -161,6 +161,7 @@ async fn create(store: &SqliteStore, room: RoomId) -> Box<Ownership> {
         created_by: READER,
         joined: 1,
         avatar: None,
+        encryption: None,
         deleted: false,
         applied_seq: 2,
     };

@@ -1,6 +1,6 @@
 //! What is found of a message: its text and the names of its files.
 
-use protocol::{Body, Entry, Kind, Millis, Seq, UserId, markup, mentions::Mentions};
+use protocol::{Body, Entry, Kind, Millis, Seq, UserId, encryption::is_sealed, markup, mentions::Mentions};
 use serde::Deserialize;
 use serde_json::Value;
 use store::log::Row;
@@ -25,9 +25,9 @@ pub struct Document {
 }
 
 impl Document {
-    /// The document of a row; `None` if it is no message, or its content is gone.
+    /// The document of a row; `None` if it is no message, or its content is gone or sealed.
     pub fn of(row: &Row) -> Option<Self> {
-        let body = row.body.clone().filter(|_| row.kind.is_message())?;
+        let body = row.body.clone().filter(|body| row.kind.is_message() && !is_sealed(body))?;
         let mentions = mentions_of(&row.kind, &body);
         Some(Self { seq: row.seq, edit: None, at: row.at, from: row.from, mentions, body })
     }
@@ -65,6 +65,10 @@ impl Content {
             text: Value,
             #[serde(default)]
             files: Value,
+        }
+        // An edit of a message from before its room was encrypted.
+        if is_sealed(body) {
+            return Self::default();
         }
         let Ok(Fields { text, files }) = body.parse() else { return Self::default() };
         let files = files.as_array().map(Vec::as_slice).unwrap_or_default();

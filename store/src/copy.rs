@@ -12,12 +12,13 @@ use protocol::{RoomId, Seq};
 
 use crate::{
     Store, StoreError,
+    encryption::{COMMIT, GROUP, KEY_BACKUP, SUMMARY, commit_parent},
     files::FileUse,
     integrations::OF_ROOMS,
     log::{
         Append, BUCKET_ROWS, BucketHeader, CasOutcome, MAX_APPEND_BYTES, MAX_APPEND_ROWS, Row, newest_bucket,
     },
-    members::DerivedUpdates,
+    members::{DerivedUpdates, RoomRecord},
     owner::derive_again,
     paging::Pager,
     pins,
@@ -245,9 +246,20 @@ impl RoomCopy<'_> {
             pins::set_position(to, room, pinned).await?;
         }
         let record = from.room(room).await?;
+        self.copy_keys(record.as_ref().map_or(0, RoomRecord::commits)).await?;
         let openings = from.openings(room).await?;
         to.put_derived(room, &DerivedUpdates { room: record, openings, ..DerivedUpdates::default() }).await?;
         Ok(count)
+    }
+
+    /// Copies the commits of an encrypted room, and its members' sealed keys.
+    async fn copy_keys(&self, commits: u64) -> Result<(), StoreError> {
+        let Self { from, to, room } = *self;
+        for number in 1..=commits {
+            accounts::copy_documents(from, to, &[COMMIT, GROUP, SUMMARY], commit_parent(room, number))
+                .await?;
+        }
+        accounts::copy_documents(from, to, &[KEY_BACKUP], room.as_u128()).await
     }
 
     /// Compares the room in both stores, and returns its number of entries.

@@ -1,5 +1,5 @@
-//! Small JSON documents that change by compare-and-set. One table holds all kinds: see [`crate::bots`] and
-//! [`crate::integrations`].
+//! JSON documents that change by compare-and-set. One table holds all kinds: see [`crate::bots`], [`crate::integrations`] and
+//! [`crate::encryption`].
 
 use std::{
     hash::{BuildHasher, RandomState},
@@ -98,7 +98,12 @@ impl<'a, R: Record> Records<'a, R> {
 
     /// The records of a parent, by id; at most [`MAX_DOCUMENTS`].
     pub async fn list(&self, parent: u128) -> Result<Vec<R>, StoreError> {
-        self.store.documents(R::KIND, parent, 0).await?.iter().map(|(_, json)| Self::decode(json)).collect()
+        self.list_from(parent, 0).await
+    }
+
+    /// The same from this id on.
+    pub async fn list_from(&self, parent: u128, id: u128) -> Result<Vec<R>, StoreError> {
+        self.store.documents(R::KIND, parent, id).await?.iter().map(|(_, json)| Self::decode(json)).collect()
     }
 
     /// Stores a new record; `false` if there is one with its key.
@@ -129,6 +134,14 @@ impl<'a, R: Record> Records<'a, R> {
     /// Deletes a record; `false` if there was none.
     pub async fn delete(&self, key: (u128, u128)) -> Result<bool, StoreError> {
         self.store.delete_document(Self::named(key)).await
+    }
+
+    /// Deletes the records of a parent; at most [`MAX_DOCUMENTS`].
+    pub async fn delete_all(&self, parent: u128) -> Result<(), StoreError> {
+        for (id, _) in self.store.documents(R::KIND, parent, 0).await? {
+            self.delete((parent, id)).await?;
+        }
+        Ok(())
     }
 
     async fn replace(&self, old: Option<&str>, new: &R) -> Result<bool, StoreError> {

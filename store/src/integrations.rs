@@ -115,6 +115,8 @@ pub enum HookState {
     Failed,
     /// Its maker does not administer the room any more.
     Forbidden,
+    /// The room has become encrypted.
+    Encrypted,
 }
 
 /// One attempt to deliver an event.

@@ -21,6 +21,7 @@
 //! * [`files`]: files and pictures;
 //! * [`notifications`]: what users want to be notified of, and where;
 //! * [`bots`], [`integrations`]: bots, webhooks, commands and previews, which are stored as [`documents`];
+//! * [`encryption`]: the newest commit of an encrypted room, and where its documents are;
 //! * `search`: how people find rooms and each other, with [`fold()`], which makes texts comparable;
 //! * [`copy`]: copies everything from one store to another;
 //! * [`folder`]: the data folder and its lock; [`metrics`]: response times and errors;
@@ -40,6 +41,7 @@ pub mod copy;
 pub mod deleted;
 pub mod documents;
 pub mod emails;
+pub mod encryption;
 mod enum_names;
 pub mod erasure;
 mod error;

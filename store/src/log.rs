@@ -8,8 +8,8 @@
 mod operations;
 
 use protocol::{
-    Body, Incarnation, Kind, Millis, RoomId, Seq, UserId, WriterId, mentions::Mentions, moderation::PINS,
-    threads::ThreadReply,
+    Body, Incarnation, Kind, Millis, RoomId, Seq, UserId, WriterId, encryption::changes_keys,
+    mentions::Mentions, moderation::PINS, threads::ThreadReply,
 };
 
 pub use self::operations::{AppendPermit, ReadTask, RoomLog, newest_bucket};
@@ -178,9 +178,9 @@ impl Row {
         if self.seq <= seq { self.counts() } else { self.counts().since(self.own_counts()) }
     }
 
-    /// Whether it changes the room's settings or members, so that [`BucketHeader::member_seq`] has to include it.
+    /// Whether it changes the room's settings, members or keys, so that [`BucketHeader::member_seq`] has to include it.
     pub fn changes_room(&self) -> bool {
-        matches!(self.kind, Kind::Membership | Kind::Room)
+        matches!(self.kind, Kind::Membership | Kind::Room) || changes_keys(&self.kind)
     }
 
     /// Whether it changes or comments on its target, so that its content is deleted with it.
@@ -242,7 +242,7 @@ pub struct BucketHeader {
     pub write_id: u128,
     /// All rows up to this one are included in the writer marks.
     pub marks_upto: Seq,
-    /// The newest membership or room entry of the whole log, not only of this bucket.
+    /// The newest entry of the whole log that [changes the room](Row::changes_room), not only of this bucket.
     pub member_seq: Seq,
 }
 

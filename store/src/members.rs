@@ -12,6 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{
     Listing, Store, StoreError,
+    encryption::RoomEncryption,
     files::FileUse,
     groups,
     log::{Row, WriterMark},
@@ -52,6 +53,9 @@ pub struct RoomRecord {
     /// The room's picture. Missing in the answers of other servers.
     #[serde(skip)]
     pub avatar: Option<FileId>,
+    /// The newest commit, if the room is encrypted. Missing in the answers of other servers.
+    #[serde(skip)]
+    pub encryption: Option<RoomEncryption>,
 }
 
 impl RoomRecord {

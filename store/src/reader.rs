@@ -9,6 +9,7 @@ use std::{collections::BTreeMap, sync::Arc};
 use protocol::{
     Body, Entry, Incarnation, InviteId, Kind, RoomId, Seq, UserId,
     client::HistoryFrom,
+    encryption::COMMIT,
     entry::{Durability, HistoryAccess, Mask, MembershipChange, RoomChange, Visibility},
     limits::PAGE_ENTRIES,
     server::Page,
@@ -181,12 +182,20 @@ impl StateReplay {
             let is_newer = self.openings.last().is_none_or(|newest| newest.seq < row.seq);
             self.openings.extend(Opening::of(record, &change, row.seq).filter(|_| is_newer));
             record.apply(&change);
-        } else {
+        } else if row.kind == Kind::Membership {
             let change: MembershipChange = body.parse()?;
             let member =
                 self.members.entry(change.user).or_insert_with(|| MemberRecord::non_member(change.user));
             if member.changed_seq < row.seq {
                 member.apply(&change, row.seq);
+            }
+            if let Some(record) = &mut self.record {
+                record.apply_membership(change.change, row.seq);
+            }
+        } else if let Some(record) = &mut self.record {
+            match row.kind.as_str() {
+                COMMIT => record.apply_commit(&body.parse()?, row.seq),
+                _ => record.outdate_key(row.seq),
             }
         }
         if let Some(record) = &mut self.record {
@@ -212,6 +221,7 @@ fn created(room: RoomId, row: &Row, change: &RoomChange) -> RoomRecord {
         deleted: false,
         applied_seq: row.seq,
         avatar: None,
+        encryption: None,
     }
 }
 
@@ -332,6 +342,18 @@ pub async fn is_member(store: &dyn Store, user: UserId, room: RoomId) -> Result<
     let (_, header) = newest_bucket(store, room).await?.ok_or(ReadError::NotFound)?;
     let access = access_of(store, user, room, header.member_seq).await?;
     Ok(access.member.is_joined() && !access.record.deleted)
+}
+
+/// The room according to its log, except for its number of members.
+///
+/// # Errors
+/// When the store fails.
+pub async fn current_room(store: &dyn Store, room: RoomId) -> Result<Option<RoomRecord>, StoreError> {
+    let Some((_, header)) = newest_bucket(store, room).await? else { return Ok(None) };
+    let record = store.room(room).await?;
+    let mut replay = StateReplay { room, record, members: BTreeMap::new(), openings: Vec::new() };
+    replay.catch_up(store, header.member_seq).await?;
+    Ok(replay.record)
 }
 
 /// The part of a log that a user may read.

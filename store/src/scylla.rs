@@ -39,6 +39,7 @@ mod limiter;
 mod log;
 mod log_index;
 mod marks;
+mod member_locks;
 mod members;
 mod names;
 mod notifications;

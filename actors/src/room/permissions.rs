@@ -86,6 +86,9 @@ pub(crate) fn may_command(command: &RoomCommand, at: &CommandContext<'_>) -> Res
         RoomCommand::Join { .. } if direct => return Ok(!at.actor.has_accepted()),
         RoomCommand::Join { invite } => return may_join(invite.as_ref(), at),
         RoomCommand::Leave => return may_leave(at, direct),
+        // Also for muted and blocked members, whose new devices join by a commit.
+        RoomCommand::Commit { .. } => needs(at, Role::Member)?,
+        RoomCommand::KeysChanged => return Ok(true),
         // Also for somebody who has left.
         RoomCommand::Block | RoomCommand::Unblock if direct => {
             return at.subject.map_or(Ok(false), |subject| may_concern(command, at, subject));
@@ -234,7 +237,9 @@ fn may_concern(
         | RoomCommand::Leave
         | RoomCommand::Update { .. }
         | RoomCommand::Delete
-        | RoomCommand::SetAvatar(_) => Ok(true),
+        | RoomCommand::SetAvatar(_)
+        | RoomCommand::Commit { .. }
+        | RoomCommand::KeysChanged => Ok(true),
     }
 }
 
@@ -272,6 +277,7 @@ mod tests {
             deleted: false,
             applied_seq: 1,
             avatar: None,
+            encryption: None,
         };
         let join = |state| {
             let actor = MemberRecord { state, ..MemberRecord::non_member(user) };

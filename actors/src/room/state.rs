@@ -9,6 +9,7 @@ mod commands;
 pub(crate) mod commit;
 mod deleted;
 mod direct;
+mod encryption;
 mod erasure;
 pub(crate) mod io;
 pub(crate) mod retention;

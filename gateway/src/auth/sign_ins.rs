@@ -6,8 +6,10 @@ use std::net::IpAddr;
 use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::{
+    StoreError,
     accounts::{SignIn, TokenFamily, UserRecord},
     bots::is_bot,
+    encryption::{CheckSubject, request_check},
 };
 
 use crate::{
@@ -241,7 +243,7 @@ impl Auth {
                     return Ok(self.tokens(user, next, sign_in.expires_at).await?);
                 }
                 Decision::Reuse => {
-                    self.store.end_sign_in(token.device).await.map_err(store_failed)?;
+                    self.end_sign_in(sign_in.user, token.device).await.map_err(store_failed)?;
                     return Err(RefreshError::Reused { user: sign_in.user, device: token.device });
                 }
             }
@@ -289,8 +291,26 @@ impl Auth {
             Decision::Reuse => Err(RefreshError::Reused { user, device }),
             Decision::Unrecognised => return Err(unknown_token().into()),
         };
-        self.store.end_sign_in(device).await.map_err(store_failed)?;
+        self.end_sign_in(user, device).await.map_err(store_failed)?;
         ended
+    }
+
+    /// Ends a sign-in so that the user's encrypted rooms learn of it even after a crash; `false` if it had ended before.
+    ///
+    /// # Errors
+    /// Those of the store.
+    pub async fn end_sign_in(&self, user: UserId, device: DeviceId) -> Result<bool, StoreError> {
+        request_check(&*self.store, self.random.bits(), CheckSubject::User(user)).await?;
+        self.store.end_sign_in(device).await
+    }
+
+    /// The same for all sign-ins of a user except one.
+    ///
+    /// # Errors
+    /// Those of the store.
+    pub async fn end_sign_ins(&self, user: UserId, except: Option<DeviceId>) -> Result<(), StoreError> {
+        request_check(&*self.store, self.random.bits(), CheckSubject::User(user)).await?;
+        self.store.end_sign_ins(user, except).await.map(drop)
     }
 
     /// What to do with a token. One that is [`Decision::Unrecognised`] was never issued, as far as can be told.

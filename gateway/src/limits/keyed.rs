@@ -62,8 +62,14 @@ impl KeyedRateLimiter {
 
     /// Takes one token.
     pub(crate) fn take(&self, key: &impl Hash) -> Result<(), RateLimited> {
+        self.take_many(key, 1)
+    }
+
+    /// Takes so many tokens, or none. More than the burst are never there.
+    pub(crate) fn take_many(&self, key: &impl Hash, tokens: u32) -> Result<(), RateLimited> {
         let bucket = self.hasher.hash_one(key) % BUCKETS;
-        self.buckets.check_key(&bucket).map_err(|not_until| {
+        let taken = self.buckets.check_key_n(&bucket, at_least_one(tokens));
+        taken.map_err(|_| RateLimited { retry_after_ms: u64::MAX })?.map_err(|not_until| {
             let wait = not_until.wait_time_from(clock::Clock::now(&self.clock));
             let millis = u64::try_from(wait.as_millis()).unwrap_or(u64::MAX);
             RateLimited { retry_after_ms: millis.max(1) }

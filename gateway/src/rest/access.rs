@@ -41,6 +41,17 @@ impl RoomAccess {
         }
     }
 
+    /// Refuses a feature for which the server would have to read or write in the clear. `feature` is a plural.
+    pub(crate) fn not_encrypted(self, feature: &str) -> Result<Self, Problem> {
+        if self.room.encryption.is_some() {
+            return Err(Problem::new(
+                ErrorCode::Encrypted,
+                format!("{feature} don't work in encrypted rooms"),
+            ));
+        }
+        Ok(self)
+    }
+
     /// Administrators and owners.
     pub(crate) fn may_administer(self) -> Result<Self, Problem> {
         require_joined(self.member.state)?;
@@ -51,7 +62,7 @@ impl RoomAccess {
     }
 }
 
-fn require_joined(state: MemberState) -> Result<(), Problem> {
+pub(crate) fn require_joined(state: MemberState) -> Result<(), Problem> {
     match state {
         MemberState::Joined => Ok(()),
         MemberState::Banned => Err(Problem::new(ErrorCode::Banned, "you are banned from this room")),

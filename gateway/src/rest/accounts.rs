@@ -3,7 +3,7 @@
 use actors::users::SignOutScope;
 use axum::{Json as Answer, extract::State, response::Response};
 use http::{HeaderMap, StatusCode};
-use protocol::{CloseCode, UserId, input, limits};
+use protocol::{UserId, input, limits};
 use serde::Deserialize;
 use store::{
     accounts::{ProfileChange, UserRecord},
@@ -180,8 +180,8 @@ async fn change_password(
     if !rest.store.set_password(caller.user, &hash).await? {
         return Err(account_deleted());
     }
-    rest.store.end_sign_ins(caller.user, Some(caller.device)).await?;
-    rest.users.sign_out(caller.user, SignOutScope::AllExcept(Some(caller.device)), CloseCode::SignedOut);
+    rest.auth.end_sign_ins(caller.user, Some(caller.device)).await?;
+    rest.finish_sign_out(caller.user, SignOutScope::AllExcept(Some(caller.device))).await;
     rest.audit(caller.action("account.password_changed", caller.user)).await;
     Ok(StatusCode::NO_CONTENT)
 }

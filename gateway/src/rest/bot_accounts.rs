@@ -4,7 +4,7 @@ use actors::{
     rooms::{RoomCommand, is_group},
     users::SignOutScope,
 };
-use protocol::{CloseCode, ErrorCode, RoomId, UserId, entry::Visibility};
+use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use store::{
     accounts::UserRecord,
     bots::{Bot, bot_id},
@@ -32,7 +32,8 @@ impl RestContext {
         room: RoomId,
         user: UserId,
     ) -> Result<RoomRecord, Problem> {
-        let found = self.access(room, user).await?.may_administer()?.room;
+        let found =
+            self.access(room, user).await?.may_administer()?.not_encrypted("webhooks and commands")?.room;
         if found.visibility == Visibility::Direct || is_group(room) {
             return Err(Problem::new(
                 ErrorCode::Forbidden,
@@ -105,8 +106,8 @@ impl RestContext {
     /// Disables a bot, and ends its tokens and sockets. The account stays as the author of its messages.
     pub(crate) async fn disable_bot(&self, bot: UserId) -> Result<(), Problem> {
         self.store.set_disabled(bot, true).await?;
-        self.store.end_sign_ins(bot, None).await?;
-        self.users.sign_out(bot, SignOutScope::AllExcept(None), CloseCode::SignedOut);
+        self.auth.end_sign_ins(bot, None).await?;
+        self.finish_sign_out(bot, SignOutScope::AllExcept(None)).await;
         Ok(())
     }
 

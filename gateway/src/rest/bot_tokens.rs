@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use actors::users::SignOutScope;
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use protocol::{CloseCode, DeviceId, ErrorCode, Millis, RoomId, UserId};
+use protocol::{DeviceId, ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
     bots::{BotToken, Scope},
@@ -110,7 +110,7 @@ async fn create(
         return Err(Problem::new(ErrorCode::TooMany, format!("a bot can have at most {MAX_TOKENS} tokens")));
     }
     for token in ended {
-        rest.store.end_sign_in(token.id).await?;
+        rest.auth.end_sign_in(bot, token.id).await?;
         rest.records::<BotToken>().delete(token.key()).await?;
     }
     let wish = TokenWish { name, scopes, room, lifetime: expires_in_s.map(|seconds| seconds * 1_000) };
@@ -144,8 +144,8 @@ async fn revoke(
     rest.own_bot(bot, caller.user).await?;
     let found = rest.records::<BotToken>().get((bot.as_u128(), id.as_u128())).await?;
     let token = found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such token"))?;
-    rest.store.end_sign_in(id).await?;
-    rest.users.sign_out(bot, SignOutScope::Device(id), CloseCode::SignedOut);
+    rest.auth.end_sign_in(bot, id).await?;
+    rest.finish_sign_out(bot, SignOutScope::Device(id)).await;
     rest.audit(caller.action("bot.token_revoked", bot).with_detail(id)).await;
     rest.records::<BotToken>().delete(token.key()).await?;
     Ok(StatusCode::NO_CONTENT)

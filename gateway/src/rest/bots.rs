@@ -141,6 +141,7 @@ async fn delete(
     for token in rest.records::<BotToken>().list(bot.as_u128()).await? {
         rest.records::<BotToken>().delete(token.key()).await?;
     }
+    rest.keys.erase(bot).await?;
     // Last, so that the request can be repeated after a failure.
     rest.records::<OwnedBot>().delete(OwnedBot { owner: found.owner, bot }.key()).await?;
     rest.records::<Bot>().delete(found.key()).await?;

@@ -79,7 +79,7 @@ async fn run(
     if text.len() > limits::BODY_BYTES {
         return Err(Problem::new(ErrorCode::TooLarge, "the text of a command has at most 16 KiB"));
     }
-    let room_name = rest.access(room, caller.user).await?.may_send(now)?.room.name;
+    let room_name = rest.access(room, caller.user).await?.may_send(now)?.not_encrypted("commands")?.room.name;
     let command = rest.command(room, &name).await?;
     rest.rates.commands.take(&caller.user)?;
     let id = RecordId::from_u128(rest.random.bits());

@@ -2,9 +2,10 @@
 
 use std::{ops::Deref, sync::Arc};
 
-use actors::{Clock, Rooms, SecureRandom, Users};
+use actors::{Clock, Rooms, SecureRandom, Users, users::SignOutScope};
 use axum::body::Bytes;
 use integrations::Integrations;
+use protocol::{CloseCode, UserId};
 use search::{Finder, IndexerHandle};
 use store::{Store, strangers::StrangerLimits};
 use telemetry::Tracer;
@@ -13,6 +14,7 @@ use tokio_util::task::TaskTracker;
 use crate::{
     auth::Auth,
     file_service::FileAccess,
+    key_service::KeyService,
     mail::Mailer,
     rest::{
         advice::{ConnectAdvice, Sockets},
@@ -72,6 +74,11 @@ pub(crate) struct RestContext {
     pub(crate) parts: RestParts,
     pub(crate) rates: RateLimiters,
     pub(crate) stranger_limits: StrangerLimits,
+    pub(crate) keys: KeyService,
+    /// Held while a commit waits for `commit_checks`, or has it.
+    pub(crate) waiting_commits: tokio::sync::Semaphore,
+    /// Held while a commit is checked.
+    pub(crate) commit_checks: Arc<tokio::sync::Semaphore>,
     /// Held while an account is created with an invitation to the server, so that its uses are counted exactly.
     pub(crate) server_invites: tokio::sync::Mutex<()>,
     /// Held while the pinned messages of a room change.
@@ -86,6 +93,14 @@ pub(crate) struct RestContext {
 
 /// The state of all handlers.
 pub(crate) type Rest = Arc<RestContext>;
+
+impl RestContext {
+    /// After sign-ins have ended: closes their sockets, and tells the user's encrypted rooms.
+    pub(crate) async fn finish_sign_out(&self, user: UserId, which: SignOutScope) {
+        self.users.sign_out(user, which, CloseCode::SignedOut);
+        self.keys.announce_changes(user).await;
+    }
+}
 
 impl Deref for RestContext {
     type Target = RestParts;

@@ -45,6 +45,7 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
         (name = "invites", description = "Invitation links"),
         (name = "notifications", description = "What you are notified of, and in which browsers"),
         (name = "search", description = "Find messages"),
+        (name = "encryption", description = "Keys and commits of encrypted rooms, which the SDKs manage. Binary values are Base64"),
         (name = "bots", description = "Accounts and tokens of programs; answering each message once"),
         (name = "webhooks", description = "Messages from other programs, and entries for them"),
         (name = "commands", description = "Commands such as /deploy, which other programs answer"),

@@ -4,15 +4,16 @@ use std::{convert::Infallible, net::IpAddr};
 
 use axum::{
     body::Bytes,
-    extract::{FromRequest, FromRequestParts, Request, rejection::BytesRejection},
+    extract::{DefaultBodyLimit, FromRequest, FromRequestParts, Request, rejection::BytesRejection},
 };
 use http::{HeaderMap, StatusCode, Uri, header, request::Parts};
-use protocol::{DeviceId, ErrorCode, UserId, input};
+use protocol::{DeviceId, ErrorCode, UserId, input, limits};
 use serde::{
     Deserializer,
     de::{DeserializeOwned, Error as _},
 };
 use serde_json::{Map, Value};
+use tokio::time::timeout;
 
 use crate::{
     ClientAddress,
@@ -50,6 +51,22 @@ impl<T: DeserializeOwned + Default> FromRequest<Rest> for MaybeJson<T> {
     }
 }
 
+/// A JSON body of up to `MOST` bytes, and its size.
+pub(crate) struct LargeJson<T, const MOST: usize>(pub(crate) T, pub(crate) usize);
+
+impl<T: DeserializeOwned, const MOST: usize> FromRequest<Rest> for LargeJson<T, MOST> {
+    type Rejection = Problem;
+
+    async fn from_request(mut request: Request, rest: &Rest) -> Result<Self, Problem> {
+        let is_json = is_json_declared(request.headers());
+        DefaultBodyLimit::max(MOST).apply(&mut request);
+        let read = timeout(rest.settings.request_timeout, Bytes::from_request(request, rest)).await;
+        let read = read.map_err(|_| Problem::new(ErrorCode::Unavailable, "the body came too slowly"))?;
+        let bytes = read.map_err(|rejection| unreadable_within(&rejection, MOST))?;
+        Ok(Self(parse(is_json, &bytes)?, bytes.len()))
+    }
+}
+
 /// Whether the request declares a JSON body. Pages of other origins can do so only after a CORS preflight.
 pub(crate) fn is_json_declared(headers: &HeaderMap) -> bool {
     let kind = headers.get(header::CONTENT_TYPE).and_then(|kind| kind.to_str().ok()).unwrap_or_default();
@@ -82,8 +99,12 @@ pub(crate) fn unless_empty<'de, D: Deserializer<'de>, T: DeserializeOwned>(
 }
 
 fn unreadable(rejection: BytesRejection) -> Problem {
+    unreadable_within(&rejection, limits::FRAME_BYTES)
+}
+
+fn unreadable_within(rejection: &BytesRejection, most: usize) -> Problem {
     if rejection.status() == StatusCode::PAYLOAD_TOO_LARGE {
-        return Problem::new(ErrorCode::TooLarge, "the body is larger than 64 KiB");
+        return Problem::new(ErrorCode::TooLarge, format!("the body is larger than {} KiB", most / 1024));
     }
     Problem::new(ErrorCode::Invalid, "the body can't be read")
 }

@@ -124,7 +124,7 @@ async fn renew(
     caller: SignedIn,
     Path((room, id)): Path<(RoomId, UserId)>,
 ) -> Result<Answer<Hook>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
+    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("webhooks")?;
     let token = KeyedSecret::new((room.as_u128(), id.as_u128()), &*rest.random);
     let renewed = |hook: Option<IncomingHook>| hook.map(|hook| IncomingHook { hash: token.hash(), ..hook });
     let hook = rest.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;

@@ -217,7 +217,7 @@ async fn resume(
     caller: SignedIn,
     Path((room, id)): Path<(RoomId, RecordId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
+    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("webhooks")?;
     let resumed = |hook: Option<OutgoingHook>| {
         let own = hook.filter(|hook| hook.created_by == caller.user)?;
         Some(OutgoingHook { state: HookState::Active, failures: 0, ..own })

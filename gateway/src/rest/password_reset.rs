@@ -5,7 +5,6 @@ use std::net::IpAddr;
 use actors::users::SignOutScope;
 use axum::extract::State;
 use http::StatusCode;
-use protocol::CloseCode;
 use serde::Deserialize;
 use store::emails::{LinkPurpose, confirmed_email};
 use tokio::time::timeout;
@@ -101,12 +100,12 @@ async fn reset(
     let hash = rest.auth.hash_password(&request.new_password).await?;
     let user = link.user.user;
     // Before the link is used up: if the store fails here, the request can be repeated.
-    rest.store.end_sign_ins(user, None).await?;
+    rest.auth.end_sign_ins(user, None).await?;
     link.take(&rest).await?;
     rest.store.set_password(user, &hash).await?;
     // Somebody may have signed in with the old password since.
-    rest.store.end_sign_ins(user, None).await?;
-    rest.users.sign_out(user, SignOutScope::AllExcept(None), CloseCode::SignedOut);
+    rest.auth.end_sign_ins(user, None).await?;
+    rest.finish_sign_out(user, SignOutScope::AllExcept(None)).await;
     rest.audit(AuditEntry::new(Some(user), address, "account.password_reset", user)).await;
     Ok(StatusCode::NO_CONTENT)
 }

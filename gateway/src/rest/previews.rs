@@ -137,7 +137,7 @@ async fn list(
     if seqs.len() > MAX_MESSAGES {
         return Err(Problem::field("seqs", format!("at most {MAX_MESSAGES} numbers")));
     }
-    rest.access(room, caller.user).await?.may_read()?;
+    rest.access(room, caller.user).await?.may_read()?.not_encrypted("previews of links")?;
     if !is_enabled(&rest, room).await? {
         return Ok(Answer(All { items: Vec::new() }));
     }
@@ -158,9 +158,9 @@ async fn settings(
     caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<Answer<PreviewSettings>, Problem> {
-    rest.access(room, caller.user).await?.may_read()?;
+    let is_encrypted = rest.access(room, caller.user).await?.may_read()?.room.encryption.is_some();
     Ok(Answer(PreviewSettings {
-        enabled: is_enabled(&rest, room).await?,
+        enabled: !is_encrypted && is_enabled(&rest, room).await?,
         on_server: rest.integrations.previews.is_some(),
     }))
 }
@@ -174,7 +174,7 @@ async fn set_settings(
     Path(room): Path<RoomId>,
     Json(PreviewSettings { enabled, .. }): Json<PreviewSettings>,
 ) -> Result<Answer<PreviewSettings>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
+    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("previews of links")?;
     let setting = PreviewSetting { room, enabled };
     rest.records().change(setting.key(), |_| Some(setting.clone())).await?;
     rest.audit(caller.action("room.changed", room)).await;

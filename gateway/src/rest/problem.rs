@@ -131,6 +131,15 @@ impl From<StoreError> for Problem {
     }
 }
 
+impl From<encryption::Error> for Problem {
+    fn from(error: encryption::Error) -> Self {
+        match error {
+            encryption::Error::Refused { code, message } => Self::new(code, message),
+            error => Self::new(ErrorCode::Invalid, error.to_string()),
+        }
+    }
+}
+
 impl From<RateLimited> for Problem {
     fn from(limited: RateLimited) -> Self {
         Self::new(ErrorCode::RateLimited, limited.to_string()).retry_after(limited.retry_after_ms)
@@ -222,6 +231,8 @@ fn title(code: ErrorCode) -> &'static str {
         ErrorCode::TooMany => "Too many",
         ErrorCode::InviteInvalid => "Invitation not valid",
         ErrorCode::Unavailable => "Unavailable",
+        ErrorCode::Encrypted => "Encrypted room",
+        ErrorCode::StaleKeys => "Keys out of date",
         _ => "Internal error",
     }
 }

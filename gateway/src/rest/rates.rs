@@ -51,6 +51,16 @@ pub(crate) struct RateLimiters {
     pub(crate) feeds: KeyedRateLimiter,
     /// Links that are fetched for previews, by the reader.
     pub(crate) previews: KeyedRateLimiter,
+    /// Changes of a key box, by user. Each may add an entry to all their encrypted rooms.
+    pub(crate) key_boxes: KeyedRateLimiter,
+    /// Commits, by user. A new device makes one in each encrypted room.
+    pub(crate) commits: KeyedRateLimiter,
+    /// Their size in KiB, by user: they are kept as long as their room.
+    pub(crate) commit_kib: KeyedRateLimiter,
+    /// Commits that start a new group, by user.
+    pub(crate) group_starts: KeyedRateLimiter,
+    /// Requests that use up key packages, by user.
+    pub(crate) package_claims: KeyedRateLimiter,
 }
 
 impl RateLimiters {
@@ -77,6 +87,11 @@ impl RateLimiters {
             commands: limiter(Rate { per_second: 1, burst: 20 }),
             feeds: limiter(Rate { per_second: 2, burst: 20 }),
             previews: daily(1_000),
+            key_boxes: one_every(Duration::from_secs(60), 60),
+            commits: limiter(Rate { per_second: 2, burst: 2_000 }),
+            commit_kib: daily(512 << 10),
+            group_starts: daily(500),
+            package_claims: daily(2_000),
         }
     }
 }

@@ -7,6 +7,7 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use protocol::{
     Entry, ErrorCode, Millis, RoomId, Seq, UserId,
+    encryption::is_sealed,
     entry::{Durability, Visibility},
     files,
 };
@@ -84,7 +85,7 @@ struct ReportView {
     room: RoomId,
     /// Its sequence number.
     seq: Seq,
-    /// What it said when it was reported. Edits and its deletion don't change this.
+    /// What it said when it was reported. Edits and its deletion don't change this. Empty if it is encrypted.
     text: String,
     /// Who has written it.
     author: Profile,
@@ -250,7 +251,7 @@ impl RestContext {
 
 /// The text of a message, or its whole body if that has none.
 fn text_of(message: &Entry) -> String {
-    let Some(body) = &message.body else { return String::new() };
+    let Some(body) = message.body.as_ref().filter(|body| !is_sealed(body)) else { return String::new() };
     let text = files::text_of(body).unwrap_or_else(|| body.as_json().to_owned());
     text.chars().take(TEXT_CHARS).collect()
 }

@@ -6,12 +6,13 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
 use protocol::{
     ErrorCode, Millis, RoomId, UserId,
-    entry::{Durability, HistoryAccess, Visibility},
+    entry::{Durability, HistoryAccess, Role, Visibility},
     input,
 };
 use serde::Deserialize;
 use store::{
     Listing,
+    encryption::{CheckSubject, request_check},
     members::{MemberState, RoomRecord, UserRoom},
 };
 use utoipa::{IntoParams, ToSchema};
@@ -246,8 +247,9 @@ async fn update(
     let (visibility, history, slow_mode_s) = (request.visibility, request.history, request.slow_mode_s);
     let command = RoomCommand::Update { name, topic, visibility, history, slow_mode_s };
     let mut changed = rest.rooms.command(room, caller.user, command).await?;
-    // The answers of other servers have none.
-    changed.avatar = rest.store.room(room).await?.and_then(|room| room.avatar);
+    // The answers of other servers have neither.
+    (changed.avatar, changed.encryption) =
+        rest.store.room(room).await?.map(|room| (room.avatar, room.encryption)).unwrap_or_default();
     rest.audit(caller.action("room.changed", room)).await;
     Ok(Answer(changed.into()))
 }
@@ -262,6 +264,9 @@ async fn delete(
 ) -> Result<StatusCode, Problem> {
     // The first check is for the case that this server fails before it asks for the second.
     rest.store.put_file_checks(&[room.as_u128()], rest.clock.now() + LATE_CHECK).await?;
+    if rest.store.member(room, caller.user).await?.is_some_and(|member| member.role == Role::Owner) {
+        request_check(&*rest.store, rest.random.bits(), CheckSubject::Room(room)).await?;
+    }
     rest.rooms.command(room, caller.user, RoomCommand::Delete).await?;
     rest.audit(caller.action("room.deleted", room)).await;
     rest.store.put_file_checks(&[room.as_u128()], rest.clock.now()).await?;

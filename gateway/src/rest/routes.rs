@@ -184,6 +184,19 @@ pub const ROUTES: &[Route] = &[
     route(Method::GET, "/v1/rooms/{room}/previews/settings", Permission::Read),
     route(Method::PUT, "/v1/rooms/{room}/previews/settings", Permission::Admin),
     route(Method::GET, "/v1/preview-pictures/{picture}", Permission::Proof),
+    route(Method::GET, "/v1/me/keys", Permission::SignedIn),
+    route(Method::PUT, "/v1/me/keys", Permission::SignedIn),
+    route(Method::PUT, "/v1/me/keys/approvals", Permission::SignedIn),
+    route(Method::POST, "/v1/me/keys/packages", Permission::SignedIn),
+    route(Method::GET, "/v1/me/keys/rooms", Permission::SignedIn),
+    route(Method::GET, "/v1/rooms/{room}/group", Permission::Member),
+    route(Method::GET, "/v1/rooms/{room}/group/commits", Permission::Member),
+    route(Method::POST, "/v1/rooms/{room}/group/commits", Permission::Member),
+    route(Method::GET, "/v1/rooms/{room}/group/info", Permission::Member),
+    route(Method::GET, "/v1/rooms/{room}/group/devices", Permission::Member),
+    route(Method::POST, "/v1/rooms/{room}/group/packages", Permission::Member),
+    route(Method::GET, "/v1/rooms/{room}/group/backup", Permission::Member),
+    route(Method::PUT, "/v1/rooms/{room}/group/backup", Permission::Member),
 ];
 
 /// Whether a route moves files. Then each part of the body has a deadline, and not the whole request.

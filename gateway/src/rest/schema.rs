@@ -70,7 +70,7 @@ pub(crate) enum EventFormat {
 }
 
 /// Whether an outgoing webhook delivers (`active`), or why not. `gone`: the receiver has answered 410. `failed`: no attempt has
-/// succeeded for five days. `forbidden`: its maker does not administer the room any more.
+/// succeeded for five days. `forbidden`: its maker does not administer the room any more. `encrypted`: the room is encrypted now.
 #[derive(ToSchema)]
 #[schema(rename_all = "snake_case")]
 pub(crate) enum HookState {
@@ -78,6 +78,7 @@ pub(crate) enum HookState {
     Gone,
     Failed,
     Forbidden,
+    Encrypted,
 }
 
 /// The bytes of a file.
@@ -104,6 +105,12 @@ pub(crate) struct EntryRequestBody {
     emoji: Option<String>,
     /// Whether a reaction is removed.
     remove: Option<bool>,
+    /// In an encrypted room: the content, in Base64.
+    sealed: Option<String>,
+    /// In an encrypted room: the number of its newest commit.
+    commit: Option<u64>,
+    /// In an encrypted room: the id of that commit's key.
+    key: Option<String>,
 }
 
 /// Whom a message mentions.

@@ -24,6 +24,9 @@ fn needs(method: &Method, route: &str) -> Option<(&'static [Scope], Reach)> {
             "" | "/members" | "/entries" | "/messages" | "/unread" | "/threads" | "/pins" if reads => &[Read],
             "/read" | "/position" | "/threads/{seq}" => &[Read],
             "/entries" | "/entries/{seq}/answer" => &[Write],
+            // A device that only reads has to commit, too.
+            "/group" | "/group/commits" | "/group/info" | "/group/devices" | "/group/packages"
+            | "/group/backup" => &[Read],
             "/join" | "/leave" => &[Join],
             "/uploads" | "/links" => &[Files],
             // The file comes from another room.
@@ -37,6 +40,9 @@ fn needs(method: &Method, route: &str) -> Option<(&'static [Scope], Reach)> {
         "/v1/users" | "/v1/users/query" | "/v1/users/{user}" => (&[], Reach::Limited),
         "/v1/rooms" if reads => (&[Read], Reach::Limited),
         "/v1/feed" => (&[Read], Reach::Limited),
+        "/v1/me/keys" | "/v1/me/keys/approvals" | "/v1/me/keys/packages" | "/v1/me/keys/rooms" => {
+            (&[Read], Reach::Limited)
+        }
         "/v1/uploads/{upload}" => (&[Files], Reach::Limited),
         "/v1/search" | "/v1/threads" | "/v1/users/{user}/rooms" => (&[Read], Reach::All),
         "/v1/direct/{user}" | "/v1/me/status" => (&[Write], Reach::All),

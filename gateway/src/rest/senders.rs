@@ -58,6 +58,7 @@ impl From<Refusal> for SenderError {
             ErrorCode::NotAMember | ErrorCode::Banned | ErrorCode::Muted | ErrorCode::Forbidden => {
                 Self::new(StatusCode::FORBIDDEN, "action_prohibited")
             }
+            ErrorCode::Encrypted => Self::new(StatusCode::FORBIDDEN, "channel_is_encrypted"),
             ErrorCode::Invalid | ErrorCode::TooLarge => PayloadError::InvalidPayload.into(),
             ErrorCode::RateLimited => Self::later("rate_limited", wait),
             _ => Self::later("service_unavailable", wait),

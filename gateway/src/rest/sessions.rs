@@ -7,7 +7,7 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderMap, StatusCode};
-use protocol::{CloseCode, DeviceId, ErrorCode, Millis, UserId};
+use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::StoreError;
 use utoipa::ToSchema;
@@ -188,7 +188,7 @@ async fn sign_out_current(
     };
     let (user, device) = match identified {
         Some(Identity { user, device, .. }) => {
-            rest.store.end_sign_in(device).await?;
+            rest.auth.end_sign_in(user, device).await?;
             (user, device)
         }
         None => {
@@ -199,7 +199,7 @@ async fn sign_out_current(
             }
         }
     };
-    rest.users.sign_out(user, SignOutScope::Device(device), CloseCode::SignedOut);
+    rest.finish_sign_out(user, SignOutScope::Device(device)).await;
     rest.audit(AuditEntry::new(Some(user), address, "session.ended", device)).await;
     Ok(signed_out(&rest))
 }
@@ -207,8 +207,8 @@ async fn sign_out_current(
 /// Sign out all your devices.
 #[utoipa::path(delete, path = "/v1/sessions", tag = "sessions", responses((status = 204)))]
 async fn sign_out_everywhere(State(rest): State<Rest>, caller: SignedIn) -> Result<Response, Problem> {
-    rest.store.end_sign_ins(caller.user, None).await?;
-    rest.users.sign_out(caller.user, SignOutScope::AllExcept(None), CloseCode::SignedOut);
+    rest.auth.end_sign_ins(caller.user, None).await?;
+    rest.finish_sign_out(caller.user, SignOutScope::AllExcept(None)).await;
     rest.audit(caller.action("session.all_ended", caller.user)).await;
     Ok(signed_out(&rest))
 }
@@ -232,10 +232,10 @@ async fn sign_out_device(
     Path(device): Path<DeviceId>,
 ) -> Result<StatusCode, Problem> {
     let own = rest.store.sign_in(device).await?.is_some_and(|sign_in| sign_in.user == caller.user);
-    if !own || !rest.store.end_sign_in(device).await? {
+    if !own || !rest.auth.end_sign_in(caller.user, device).await? {
         return Err(Problem::new(ErrorCode::NotFound, "no such device"));
     }
-    rest.users.sign_out(caller.user, SignOutScope::Device(device), CloseCode::SignedOut);
+    rest.finish_sign_out(caller.user, SignOutScope::Device(device)).await;
     rest.audit(caller.action("session.ended", device)).await;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -312,7 +312,7 @@ async fn refresh_refused(rest: &Rest, error: RefreshError, address: std::net::Ip
         RefreshError::Refused(refusal) => refusal.into(),
         RefreshError::Reused { user, device } => {
             tracing::warn!(%user, %device, "an old refresh token was used again: the device is signed out");
-            rest.users.sign_out(user, SignOutScope::Device(device), CloseCode::SignedOut);
+            rest.finish_sign_out(user, SignOutScope::Device(device)).await;
             let entry = AuditEntry::new(None, address, "session.token_reused", device);
             rest.audit(entry.with_detail(user)).await;
             Problem::new(ErrorCode::Unauthenticated, "this refresh token was already used: sign in again")
@@ -329,8 +329,8 @@ async fn end_surplus_devices(rest: &Rest, user: UserId, new: DeviceId) -> Result
     devices.sort_by_key(|one| (one.device == new, one.tokens.previous.is_some(), one.last_used_at));
     devices.truncate(devices.len().saturating_sub(KEPT_DEVICES));
     for sign_in in devices {
-        rest.store.end_sign_in(sign_in.device).await?;
-        rest.users.sign_out(user, SignOutScope::Device(sign_in.device), CloseCode::SignedOut);
+        rest.auth.end_sign_in(user, sign_in.device).await?;
+        rest.finish_sign_out(user, SignOutScope::Device(sign_in.device)).await;
     }
     Ok(())
 }

@@ -127,7 +127,7 @@ impl RestContext {
         room: RoomId,
         user: UserId,
     ) -> Result<&Arc<FileService>, Problem> {
-        let access = self.access(room, user).await?.may_send(self.clock.now())?;
+        let access = self.access(room, user).await?.may_send(self.clock.now())?.not_encrypted("files")?;
         let files = self.file_service()?;
         if access.room.durability == Durability::Ephemeral {
             return Err(no_files("the messages of this room are not stored, and neither are files"));
@@ -254,7 +254,7 @@ async fn append(
         return Err(problem.with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE));
     }
     // They may have been removed from the room since the upload began.
-    rest.access(upload.room, caller.user).await?.may_send(rest.clock.now())?;
+    rest.access(upload.room, caller.user).await?.may_send(rest.clock.now())?.not_encrypted("files")?;
     let offset = number(&parts.headers, &UPLOAD_OFFSET)?;
     let received = files.offset(&upload).await?;
     if offset != received {

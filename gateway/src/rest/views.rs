@@ -251,6 +251,10 @@ pub(crate) struct RoomView {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     avatar: Option<FileId>,
+    /// Whether it is encrypted end to end. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    encrypted: bool,
 }
 
 impl From<RoomRecord> for RoomView {
@@ -267,6 +271,7 @@ impl From<RoomRecord> for RoomView {
             created_by: room.created_by,
             member_count: room.joined,
             avatar: room.avatar,
+            encrypted: room.encryption.is_some(),
         }
     }
 }

@@ -3,6 +3,7 @@
 //! public room. Strangers get the same answer for a private room as for one that never existed. The list of routes says what to expect; a
 //! route without a request here fails the test.
 
+mod encryption;
 mod integrations;
 
 use std::time::Duration;
@@ -312,9 +313,9 @@ impl Scene {
             ("PUT", "/v1/rooms/{room}/read") => json!({ "seq": 1 }),
             ("POST", "/v1/rooms/{room}/invites") => json!({}),
             ("POST", "/v1/invites/preview") => json!({ "room": self.room, "secret": self.secret }),
-            (method, path) => {
-                integrations::body(path).unwrap_or_else(|| panic!("{method} {path} needs a request here"))
-            }
+            (method, path) => integrations::body(path)
+                .or_else(|| encryption::body(route))
+                .unwrap_or_else(|| panic!("{method} {path} needs a request here")),
         };
         Some(body)
     }
@@ -386,7 +387,7 @@ fn expected_of(route: &Route, caller: Caller, kind: Kind) -> Outcome {
             Err(&["blocked"])
         }
         Permission::Proof => expected_of_proof(route, caller),
-        permission => expected(permission, caller, kind),
+        permission => expected(permission, caller, kind).and(encryption::expected(route, kind)),
     }
 }
 

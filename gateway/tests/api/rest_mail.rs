@@ -16,7 +16,7 @@ const MINUTE: u64 = 60_000;
 const NEW_PASSWORD: &str = "another long one";
 
 /// The secret of the link in the only mail that waits, which is for `to`.
-async fn secret(server: &RestServer, to: &str, page: &str) -> String {
+pub(crate) async fn secret(server: &RestServer, to: &str, page: &str) -> String {
     let mails = server.mails().await;
     let [mail] = &mails[..] else { panic!("{mails:?}") };
     assert_eq!(mail.to, to);

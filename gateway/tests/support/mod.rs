@@ -1,6 +1,7 @@
 //! What the tests of this crate share.
 //!
 //! * [`fakes`]: a clock and a source of randomness, also for the unit tests in `src`;
+//! * [`devices`]: devices with keys; [`leaks`]: finds their secrets;
 //! * [`empty_index`]: for servers on which nobody searches;
 //! * [`other_servers`]: receivers and pages on loopback, and the clients that may reach them;
 //! * [`programs`]: bots and incoming webhooks;
@@ -13,9 +14,11 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
+pub mod devices;
 pub mod empty_index;
 #[path = "../../src/fakes.rs"]
 pub mod fakes;
+pub mod leaks;
 pub mod other_servers;
 pub mod programs;
 pub mod rest;

@@ -154,9 +154,14 @@ pub async fn server_on(store: Arc<dyn Store>, auth: AuthSettings, settings: Rest
 
 /// A server in a cluster, whose other members are as `peers` says.
 pub async fn server_among(peers: Arc<dyn Peers>) -> RestServer {
+    server_sharing(Arc::new(MemoryStore::new()), peers).await
+}
+
+/// The same with the store of the others.
+pub async fn server_sharing(store: Arc<dyn Store>, peers: Arc<dyn Peers>) -> RestServer {
     let (auth, rest) = lenient();
     let surroundings = Surroundings { peers: Some(peers), ..Surroundings::default() };
-    start(Arc::new(MemoryStore::new()), auth, rest, surroundings).await
+    start(store, auth, rest, surroundings).await
 }
 
 /// A server whose virus scanner is at this address.

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 use actors::{Clock, Rooms, session::Refusal};
 use http::header;
 use outbound::RequestError;
-use protocol::{ErrorCode, entry::Role};
+use protocol::{ErrorCode, encryption::changes_keys, entry::Role};
 use store::{
     Store, StoreError,
     documents::{Record, Records},
@@ -94,7 +94,8 @@ impl HookWorker {
 
     async fn deliver_page(&self) -> Result<Next, ReadFailure> {
         let Some(mut hook) = self.hooks().get(self.key()).await? else { return self.forget().await };
-        if self.parts.store.room(hook.room).await?.is_some_and(|room| room.deleted) {
+        let room = self.parts.store.room(hook.room).await?;
+        if room.as_ref().is_some_and(|room| room.deleted) {
             self.hooks().delete(self.key()).await?;
             return self.forget().await;
         }
@@ -105,13 +106,18 @@ impl HookWorker {
             match self.parts.rooms.missed_page(hook.created_by, hook.room, hook.after, PAGE_ENTRIES).await {
                 Ok(page) => page,
                 Err(refusal) if matches!(refusal.code, ErrorCode::NotAMember | ErrorCode::Banned) => {
-                    return self.forbid(&hook).await;
+                    return self.stop(&hook, HookState::Forbidden).await;
                 }
                 Err(refusal) => return Err(ReadFailure::Room(refusal)),
             };
         let Some(last) = page.entries.last().map(|entry| entry.seq) else { return Ok(Next::WaitForEntries) };
+        // The page may be newer than the room's record.
+        let has_commit = page.entries.iter().any(|entry| changes_keys(&entry.kind));
+        if has_commit || room.is_some_and(|room| room.encryption.is_some()) {
+            return self.stop(&hook, HookState::Encrypted).await;
+        }
         if !self.is_maker_allowed(&hook).await? {
-            return self.forbid(&hook).await;
+            return self.stop(&hook, HookState::Forbidden).await;
         }
         for event in events(&hook, &page.entries) {
             let Some((attempt, asked)) = self.attempt(&hook, event).await else {
@@ -172,8 +178,8 @@ impl HookWorker {
         Ok(administers && user.is_some_and(|user| !user.disabled))
     }
 
-    async fn forbid(&self, hook: &OutgoingHook) -> Result<Next, ReadFailure> {
-        self.save(hook, |hook| OutgoingHook { state: HookState::Forbidden, ..hook }).await?;
+    async fn stop(&self, hook: &OutgoingHook, state: HookState) -> Result<Next, ReadFailure> {
+        self.save(hook, |hook| OutgoingHook { state, ..hook }).await?;
         Ok(Next::ReadAgain)
     }
 

@@ -134,6 +134,7 @@ impl AdminService {
         self.store.erase_reports(user).await?;
         // Their files go with the messages. Those in rooms that failed stay until the command is repeated.
         self.store.put_file_checks(&[user.as_u128()], self.clock.now()).await?;
+        self.keys().erase(user).await.context("the keys are not erased yet: run the command again")?;
         let ErasureTotals { rooms, erased, already_erased, failures } = totals;
         let told = json!({
             "user": user, "rooms": rooms, "erased": erased, "already_erased": already_erased, "failures": failures,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::{Clock, Rooms, SecureRandom, users::SignOutScope};
 use anyhow::{Context, Result, bail};
-use gateway::{auth::Auth, file_service::FileAccess, rest::MessageSearch};
+use gateway::{auth::Auth, file_service::FileAccess, key_service::KeyService, rest::MessageSearch};
 use protocol::{CloseCode, RoomId, UserId, limits};
 use search::IndexerHandle;
 use serde_json::{Value, json};
@@ -207,11 +207,16 @@ impl AdminService {
 
     /// Ends the sign-ins in the database first: otherwise a disconnected client could reconnect before that.
     pub(super) async fn sign_out(&self, user: UserId, code: CloseCode) -> Result<()> {
-        self.store.end_sign_ins(user, None).await?;
+        self.auth.end_sign_ins(user, None).await?;
         if let Some(users) = self.connected() {
             users.sign_out(user, SignOutScope::AllExcept(None), code);
         }
+        self.keys().announce_changes(user).await;
         Ok(())
+    }
+
+    pub(super) fn keys(&self) -> KeyService {
+        KeyService::new(self.store.clone(), self.rooms.clone(), self.clock.clone())
     }
 
     async fn list_users(&self, prefix: &str, output: &OutputSender) -> Result<()> {

@@ -9,7 +9,7 @@ use serde_json::{Value, json};
 use crate::support::{Server, until};
 
 #[path = "../../../outbound/tests/support/mod.rs"]
-mod https;
+pub(crate) mod https;
 
 const PUSH: &str = "/v1/me/push";
 

@@ -1,5 +1,6 @@
 //! Operators update servers from a release to this build and back, and clients notice nothing.
 
+mod encrypted;
 mod meeting;
 
 use std::{fs, path::Path};
@@ -8,6 +9,7 @@ use client::rest::HttpMethod;
 use protocol::{Body, Encoding, Kind, ServerFrame};
 use serde_json::json;
 
+use self::encrypted::EncryptedRooms;
 use crate::{
     files::with_bucket,
     nodes::{Nodes, name},
@@ -103,6 +105,7 @@ async fn update_a_cluster_and_go_back(release: Release) {
     let mut nodes = Nodes::three_of(&released, &variables).await;
     let mut workload = Workload::start(&nodes).await;
     let mut meetings = 0..;
+    let mut encrypted = None;
     for program in [present(), &released] {
         workload.send_continuously();
         for place in 0..3 {
@@ -123,6 +126,10 @@ async fn update_a_cluster_and_go_back(release: Release) {
                 let changed = &nodes.servers[place];
                 let (old, new) = if program == present() { (next, changed) } else { (changed, next) };
                 assert_old_servers_are_not_asked(new, &workload);
+                encrypted::assert_it_cannot_be_switched_on(
+                    &new.user(&format!("early{}", meetings.next().unwrap())).await,
+                )
+                .await;
                 assert_old_servers_refuse_bots(old, new, meetings.next().unwrap()).await;
                 if release >= Release::A36f68c {
                     meeting::delete_unread_messages(old, new, meetings.next().unwrap()).await;
@@ -132,8 +139,18 @@ async fn update_a_cluster_and_go_back(release: Release) {
         workload.finish(&nodes).await;
         println!("the slowest acknowledgement took {:?}", workload.slowest_ack());
         assert!(workload.slowest_ack() < MAX_ACK_TIME);
+        if program == present() {
+            encrypted = Some(EncryptedRooms::create(&nodes.servers[0]).await);
+        }
     }
     assert_eq!(workload.errors(), []);
+    let mut encrypted = encrypted.unwrap();
+    encrypted.assert_nobody_writes().await;
+    for server in &mut nodes.servers {
+        stop(server).await;
+        start(server, present());
+    }
+    encrypted.assert_they_go_on().await;
     nodes.servers.iter().for_each(assert_no_errors);
     nodes.assert_quiet(&workload);
 }

@@ -1,13 +1,14 @@
 //! What the tests of the real program share.
 //!
 //! * [`server`]: a server process with a folder of its own, and what operators ask of it; [`wall_clock`]: its clock;
-//! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets;
+//! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets; [`keys`]: their devices with keys;
 //! * [`uploads`]: files over connections that break;
 //! * [`programs`]: bots, webhooks and their receivers;
 //! * [`release`]: released servers;
 //! * [`windows_text`]: files of Windows editors.
 
 mod clients;
+pub(crate) mod keys;
 pub(crate) mod programs;
 mod release;
 mod server;

@@ -15,19 +15,13 @@ use actors::{
     session::{FrameClass, PushOutcome},
 };
 use bytes::Bytes;
-use data_encoding::BASE64URL_NOPAD;
 use http::{HeaderMap, Response, StatusCode};
 use outbound::{GuardedClient, OutboundSettings};
-use p256::{PublicKey, SecretKey};
 use protocol::{
     Body, DeviceId, Encoding, Kind, Millis, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
 };
-use ring::{
-    aead::{AES_128_GCM, Aad, LessSafeKey, Nonce, UnboundKey},
-    hkdf::{HKDF_SHA256, KeyType, Prk, Salt},
-    signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey},
-};
+use ring::signature::{ECDSA_P256_SHA256_FIXED, UnparsedPublicKey};
 use rookery_push::{Notifier, NotifierSettings, VapidKey, WebPush};
 use serde_json::{Value, json};
 use store::{
@@ -40,6 +34,7 @@ use telemetry::{TraceContext, Tracer};
 use tokio_util::sync::CancellationToken;
 
 use self::https::HttpsServer;
+use crate::browser::{PUBLIC, SECRET, bytes, decrypt};
 
 #[path = "../../../outbound/tests/support/mod.rs"]
 mod https;
@@ -134,45 +129,10 @@ impl Drop for Scene {
     }
 }
 
-/// The keys of the receiver in the example of RFC 8291.
-const PRIVATE: &str = "q1dXpw3UpT5VOmu_cf_v6ih07Aems3njxI-JWgLcM94";
-const SECRET: &str = "BTBZMqHH6r4Tts7J_aSIgg";
-
-fn bytes(text: &str) -> Vec<u8> {
-    BASE64URL_NOPAD.decode(text.as_bytes()).unwrap()
-}
-
-struct Length(usize);
-
-impl KeyType for Length {
-    fn len(&self) -> usize {
-        self.0
-    }
-}
-
-fn derive<const N: usize>(from: &Prk, info: &[&[u8]]) -> [u8; N] {
-    let mut key = [0; N];
-    from.expand(info, Length(N)).unwrap().fill(&mut key).unwrap();
-    key
-}
-
 impl Received {
     /// Decrypts the payload, as a browser does.
     pub(crate) fn payload(&self) -> Value {
-        let (salt, rest) = self.body.split_at(16);
-        let (sender, record) = rest[5..].split_at(usize::from(rest[4]));
-        let private = SecretKey::from_slice(&bytes(PRIVATE)).unwrap();
-        let shared = private.diffie_hellman(&PublicKey::from_sec1_bytes(sender).unwrap());
-        let both = Salt::new(HKDF_SHA256, &bytes(SECRET)).extract(shared.raw_secret_bytes());
-        let own = private.public_key().to_sec1_bytes();
-        let input: [u8; 32] = derive(&both, &[b"WebPush: info\0", &own, sender]);
-        let keys = Salt::new(HKDF_SHA256, salt).extract(&input);
-        let key: [u8; 16] = derive(&keys, &[b"Content-Encoding: aes128gcm\0"]);
-        let nonce = Nonce::assume_unique_for_key(derive(&keys, &[b"Content-Encoding: nonce\0"]));
-        let mut record = record.to_vec();
-        let cipher = LessSafeKey::new(UnboundKey::new(&AES_128_GCM, &key).unwrap());
-        let payload = cipher.open_in_place(nonce, Aad::empty(), &mut record).unwrap();
-        serde_json::from_slice(payload.strip_suffix(&[2]).unwrap()).unwrap()
+        decrypt(&self.body)
     }
 
     /// Checks the signature of the sender, as a push service does, and returns the claims.
@@ -299,13 +259,12 @@ impl Scene {
             tokens: TokenFamily { current: [1; 32], previous: None, rotated_at: NOW },
         };
         self.store.create_sign_in(&sign_in).await.unwrap();
-        let public_key = SecretKey::from_slice(&bytes(PRIVATE)).unwrap().public_key().to_sec1_bytes();
         let subscription = PushSubscription {
             id: number.to_be_bytes(),
             user,
             device,
             endpoint: self.server.url(path),
-            public_key: public_key.to_vec(),
+            public_key: bytes(PUBLIC),
             secret: bytes(SECRET),
             created_at: NOW,
         };

@@ -6,8 +6,9 @@ use super::{CopyReport, PAGE_ITEMS, differs, files};
 use crate::{
     Store, StoreError,
     accounts::{NewUser, SERVER_INVITES, UserRecord},
-    documents::{DocumentKey, MAX_DOCUMENTS},
+    documents::{DocumentKey, MAX_DOCUMENTS, Record},
     emails::{EmailConfirmation, confirmed_email},
+    encryption::{KEY_BOX, KEY_PACKAGES, KeyCheck, KeyOwner, SLOTS},
     integrations::{OF_ACCOUNTS, OF_SERVER},
     members::{DerivedUpdates, Mention},
     notifications::{SERVER_KEYS, UserNotifications},
@@ -48,6 +49,7 @@ pub(super) async fn copy(
             copy_notifications(from, to, user.user).await?;
             copy_preferences(from, to, user.user).await?;
             copy_documents(from, to, &OF_ACCOUNTS, user.user.as_u128()).await?;
+            copy_documents(from, to, &[KEY_BOX, KEY_PACKAGES], user.user.as_u128()).await?;
         }
         let ids: Vec<UserId> = items.iter().map(|user| user.user).collect();
         for (user, status) in ids.iter().zip(from.status_texts(&ids).await?) {
@@ -63,6 +65,9 @@ pub(super) async fn copy(
     }
     copy_reports(from, to, SERVER_REPORTS).await?;
     copy_documents(from, to, &OF_SERVER, 0).await?;
+    for slot in 0..SLOTS {
+        copy_documents(from, to, &[KeyOwner::KIND, KeyCheck::KIND], slot).await?;
+    }
     copied.acts = copy_acts(from, to).await?;
     Ok(())
 }

@@ -155,6 +155,7 @@ pub(super) struct RoomRow {
     deleted: bool,
     applied_seq: i64,
     avatar: Option<Vec<u8>>,
+    encryption: Option<String>,
 }
 
 impl Decode for RoomRecord {
@@ -162,7 +163,7 @@ impl Decode for RoomRecord {
 
     fn decode(row: RoomRow) -> Result<Self, StoreError> {
         let room = RoomId::decode(row.room)?;
-        Ok(Self {
+        let record = Self {
             room,
             visibility: NamedEnum::from_name(&row.visibility)?,
             durability: NamedEnum::from_name(&row.durability)?,
@@ -176,7 +177,9 @@ impl Decode for RoomRecord {
             deleted: row.deleted,
             applied_seq: row.applied_seq.cast_unsigned(),
             avatar: Decode::decode(row.avatar)?,
-        })
+            encryption: None,
+        };
+        record.with_encryption_column(row.encryption)
     }
 }
 

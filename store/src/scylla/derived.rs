@@ -241,6 +241,9 @@ impl Core {
     }
 
     async fn put_room(&self, record: &RoomRecord) -> Result<(), StoreError> {
+        if record.encryption.is_some() {
+            Box::pin(self.lock_members(record)).await?;
+        }
         let id = record.room.to_bytes();
         self.upsert(&self.statements.put_index, (index_slot(record.room), id)).await?;
         let listed = record.visibility == Visibility::Public && !record.deleted;
@@ -267,6 +270,7 @@ impl Core {
             record.deleted,
             int(record.applied_seq),
             record.avatar.map(FileId::to_bytes),
+            record.encryption_column(),
             int(record.applied_seq),
         );
         self.upsert(&self.statements.put_room, values).await

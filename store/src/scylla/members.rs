@@ -8,6 +8,7 @@ use protocol::{InviteId, Millis, RoomId, Seq, UserId, entry::Visibility};
 use super::{
     Core, ScyllaStore,
     codec::{InviteRow, MemberColumns, int, limit, member_record},
+    member_locks::{LockedMember, unlocked},
 };
 use crate::{
     Accounts, Listing, Members, RoomLog, StoreError, listing,
@@ -32,8 +33,8 @@ impl Core {
         most: usize,
     ) -> Result<Vec<MemberRecord>, StoreError> {
         let values = (room.to_bytes(), after, limit(most));
-        let found: Vec<MemberColumns<UserId>> = self.rows(&self.statements.members, values).await?;
-        Ok(found.into_iter().map(|columns| member_record(columns.0, columns)).collect())
+        let found: Vec<LockedMember> = self.rows(&self.statements.members, values).await?;
+        Ok(found.into_iter().map(unlocked).collect())
     }
 
     /// A user's memberships in rooms after `after`, in any state.
@@ -119,8 +120,8 @@ impl Members for ScyllaStore {
 
     async fn member(&self, room: RoomId, user: UserId) -> Result<Option<MemberRecord>, StoreError> {
         let (core, values) = (&self.core, (room.to_bytes(), user.to_bytes()));
-        let found: Option<MemberColumns<UserId>> = core.first(&core.statements.member, values).await?;
-        Ok(found.map(|columns| member_record(user, columns)))
+        let found: Option<LockedMember> = core.first(&core.statements.member, values).await?;
+        Ok(found.map(unlocked))
     }
 
     async fn members(

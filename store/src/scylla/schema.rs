@@ -27,8 +27,8 @@ const STEPS: &[&str] = &[include_str!("schema/1.cql")];
 pub const VERSION: u32 = STEPS.len() as u32;
 
 /// Number of additions: tables, columns and rows that released servers ignore. 1: the home data centre; 2: the display names
-/// of accounts, by which people are found; 3 to 11: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
-const ADDITIONS: u32 = 11;
+/// of accounts, by which people are found; 3 to 12: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
+const ADDITIONS: u32 = 12;
 const ADDED_TABLES: &str = include_str!("schema/additions.cql");
 /// Table, column and type.
 const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
@@ -36,6 +36,8 @@ const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
     ("room_log", "room_mentions", "bigint"),
     ("account", "avatar", "blob"),
     ("room", "avatar", "blob"),
+    ("room", "encryption", "text"),
+    ("member", "locked_by", "text"),
 ];
 
 /// The rows of `schema_version`.

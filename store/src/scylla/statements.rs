@@ -128,24 +128,29 @@ statements! {
     // Rooms, members and invitations.
     room: Read =
         "SELECT room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by, joined, deleted,
-         applied_seq, avatar FROM {ks}.room WHERE room = ?";
+         applied_seq, avatar, encryption FROM {ks}.room WHERE room = ?";
     put_room: Upsert =
         "INSERT INTO {ks}.room (room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by,
-         joined, deleted, applied_seq, avatar) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
+         joined, deleted, applied_seq, avatar, encryption) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
     rooms_of_slot: Read = "SELECT room FROM {ks}.room_index WHERE slot = ? AND room > ? LIMIT ?";
     put_index: Upsert = "INSERT INTO {ks}.room_index (slot, room) VALUES (?, ?) USING TIMESTAMP 1";
     directory: Read = "SELECT room, name_key, listed, WRITETIME(name_key) FROM {ks}.room_directory WHERE slot = ?";
     put_directory: Upsert =
         "INSERT INTO {ks}.room_directory (slot, room, name_key, listed) VALUES (?, ?, ?, ?) USING TIMESTAMP ?";
     member: Read =
-        "SELECT user, state, role, muted_until, blocked, joined_seq, changed_seq, invite FROM {ks}.member
+        "SELECT user, state, role, muted_until, blocked, joined_seq, changed_seq, invite, locked_by FROM {ks}.member
          WHERE room = ? AND user = ?";
     members: Read =
-        "SELECT user, state, role, muted_until, blocked, joined_seq, changed_seq, invite FROM {ks}.member
+        "SELECT user, state, role, muted_until, blocked, joined_seq, changed_seq, invite, locked_by FROM {ks}.member
          WHERE room = ? AND user > ? LIMIT ?";
     put_member: Upsert =
         "INSERT INTO {ks}.member (room, user, state, role, muted_until, blocked, joined_seq, changed_seq, invite)
          VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
+    // With a timestamp above all sequence numbers, so that nothing overwrites them.
+    lock_by_block: Upsert =
+        "UPDATE {ks}.member USING TIMESTAMP 9007199254740992 SET blocked = true, locked_by = 'block' WHERE room = ? AND user = ?";
+    lock_by_mute: Upsert =
+        "UPDATE {ks}.member USING TIMESTAMP 9007199254740992 SET muted_until = -1, locked_by = 'mute' WHERE room = ? AND user = ?";
     rooms_of_user: Read =
         "SELECT room, state, role, muted_until, blocked, joined_seq, changed_seq, invite FROM {ks}.user_room
          WHERE user = ? AND room > ? LIMIT ?";

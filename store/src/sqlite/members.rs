@@ -24,12 +24,12 @@ use crate::{
 };
 
 const ROOM: &str = "room.room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by, \
-                    joined, deleted, applied_seq, room.avatar";
+                    joined, deleted, applied_seq, room.avatar, encryption";
 const MEMBER: &str =
     "member.user, member.state, role, muted_until, blocked, joined_seq, changed_seq, member.invite";
 const INVITE: &str = "room, invite, secret_hash, created_by, created_at, expires_at, max_uses, uses, revoked";
 /// Number of columns in [`ROOM`]. Those of [`MEMBER`] follow them in joined rows.
-const ROOM_COLUMNS: usize = 13;
+const ROOM_COLUMNS: usize = 14;
 
 #[async_trait]
 impl Members for SqliteStore {
@@ -247,7 +247,7 @@ fn room(db: &Connection, room: RoomId) -> Result<Option<RoomRecord>, SqliteError
 
 fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
     let room = codec::room_id(row, 0)?;
-    Ok(RoomRecord {
+    let record = RoomRecord {
         room,
         visibility: row.named(1)?,
         durability: row.named(2)?,
@@ -261,7 +261,9 @@ fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
         deleted: row.value(10)?,
         applied_seq: row.number(11)?,
         avatar: codec::optional_file_id(row, 12)?,
-    })
+        encryption: None,
+    };
+    Ok(record.with_encryption_column(row.value(13)?)?)
 }
 
 /// Reads a member from the columns starting at `at`.
@@ -341,13 +343,13 @@ pub(super) fn put_derived(
 fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), SqliteError> {
     let mut upsert = db.prepare_cached(
         "INSERT INTO room (room, visibility, durability, history, name, name_key, topic, slow_mode_s, created_at,
-             created_by, joined, deleted, applied_seq, avatar)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14)
+             created_by, joined, deleted, applied_seq, avatar, encryption)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15)
          ON CONFLICT DO UPDATE SET visibility = excluded.visibility, durability = excluded.durability,
              history = excluded.history, name = excluded.name, name_key = excluded.name_key, topic = excluded.topic,
              slow_mode_s = excluded.slow_mode_s, created_at = excluded.created_at, created_by = excluded.created_by,
              joined = excluded.joined, deleted = excluded.deleted, applied_seq = excluded.applied_seq,
-             avatar = excluded.avatar
+             avatar = excluded.avatar, encryption = excluded.encryption
          WHERE excluded.applied_seq >= applied_seq",
     )?;
     upsert.execute(params![
@@ -365,6 +367,7 @@ fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), Sq
         record.deleted,
         int(record.applied_seq),
         record.avatar.map(FileId::to_bytes),
+        record.encryption_column(),
     ])?;
     Ok(())
 }

@@ -11,6 +11,7 @@ use rookery_store::{
     memory::MemoryStore,
     owner::{HandOver, take_over},
     pins,
+    reader::{current_room, room_members_for_owner},
 };
 use serde_json::json;
 
@@ -174,4 +175,34 @@ pub(crate) async fn pins_that_are_not_recorded_yet_are_found_in_the_log(store: A
     crash_after(&*store, talk(1), 0).await;
     pins::find_newer(&*store, ROOM, 0).await.unwrap();
     assert_eq!(pins::read(&*store, ROOM).await.unwrap(), [1]);
+}
+
+pub(crate) async fn the_key_of_a_room_is_recovered_from_its_log_and_stored(store: Arc<dyn Store>) {
+    let entries = [
+        ("room", json!({ "created": true, "visibility": "private" }), None),
+        ("membership", json!({ "user": ALICE, "change": "joined" }), None),
+        ("commit", json!({ "number": 1, "key": "a", "id": 7 }), Some((1, false))),
+        ("membership", json!({ "user": BOB, "change": "invited" }), Some((1, false))),
+        ("membership", json!({ "user": BOB, "change": "left" }), Some((1, true))),
+        ("commit", json!({ "number": 2, "key": "b", "id": 8, "needs_commit": true }), Some((2, true))),
+        ("commit", json!({ "number": 3, "key": "c", "id": 9 }), Some((3, false))),
+        ("keys_changed", json!({}), Some((3, true))),
+    ];
+    let (mut owner, mut random) = (owner_of(&*store, ROOM).await, SeededRandom(1));
+    for ((kind, body, expected), seq) in entries.into_iter().zip(1..) {
+        let row = Row {
+            kind: Kind::from_name(kind),
+            body: Body::new(&body).ok(),
+            ..message(seq, owner.epoch(), 0)
+        };
+        assert!(!row.is_erasable(ALICE));
+        owner = committed(owner.append(&*store, batch(vec![row], &mut random)).await);
+        let member_seq = store.bucket_header(ROOM, 0).await.unwrap().unwrap().member_seq;
+        let current = current_room(&*store, ROOM).await.unwrap().unwrap();
+        let recovered = room_members_for_owner(&*store, ROOM, member_seq).await.unwrap().unwrap();
+        assert_eq!(current.encryption, recovered.room.encryption);
+        assert_eq!(store.room(ROOM).await.unwrap().as_ref(), Some(&recovered.room));
+        assert_eq!(store.members(ROOM, None, None, 9).await.unwrap().items, recovered.members);
+        assert_eq!(recovered.room.encryption.map(|key| (key.number, key.needs_commit())), expected, "{seq}");
+    }
 }

@@ -7,7 +7,7 @@ use protocol::{RoomId, UserId, WriterId};
 use rookery_store::{
     Store,
     bots::{OwnedBot, Position},
-    documents::{Lifetime, Record, Records},
+    documents::{DocumentKey, Lifetime, Record, Records},
     integrations::{PreviewPicture, RecordId},
 };
 
@@ -49,4 +49,10 @@ pub(crate) async fn no_concurrent_change_of_a_record_is_lost(store: Arc<dyn Stor
     let succeeded = changes.iter().filter(|change| change.is_ok()).count() as u64;
     let counted = positions.get(key).await.unwrap().unwrap().after;
     assert!(succeeded > 0 && counted >= succeeded, "{counted} after {changes:?}");
+}
+
+pub(crate) async fn a_document_holds_the_largest_commit(store: Arc<dyn Store>) {
+    let (key, large) = (DocumentKey { kind: "commit", parent: 1, id: 1 }, "x".repeat(2_200_000));
+    assert!(store.replace_document(key, None, &large, None).await.unwrap());
+    assert!(store.documents("commit", 1, 0).await.unwrap() == [(1, large)]);
 }

@@ -96,6 +96,7 @@ macro_rules! suite {
                 a_claim_derives_what_a_crashed_owner_left_out,
                 so_does_the_next_owner_in_a_handover,
                 so_does_a_copy,
+                the_key_of_a_room_is_recovered_from_its_log_and_stored,
                 the_last_entries_of_an_earlier_version_are_derived_again,
                 deriving_again_undoes_nothing_that_users_have_done,
                 erased_replies_and_rows_of_the_first_release_move_no_mark,
@@ -189,6 +190,7 @@ macro_rules! suite {
                 notifications_from_strangers_slow_down_after_a_burst,
             }
             documents {
+                a_document_holds_the_largest_commit,
                 records_are_listed_by_parent_and_deleted,
                 no_concurrent_change_of_a_record_is_lost,
             }

@@ -107,6 +107,7 @@ fn room() -> RoomRecord {
         deleted: false,
         applied_seq: 6,
         avatar: Some(BANNER),
+        encryption: None,
     }
 }
 

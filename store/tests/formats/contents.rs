@@ -130,6 +130,7 @@ fn rooms() -> [RoomRecord; 4] {
         deleted: false,
         applied_seq: 2,
         avatar: None,
+        encryption: None,
     };
     [
         RoomRecord { applied_seq: 10, slow_mode_s: 30, ..record(SQUARE, "Square ♜") },

@@ -116,6 +116,7 @@ pub(crate) fn record(room: RoomId, name: &str) -> RoomRecord {
         deleted: false,
         applied_seq: 1,
         avatar: None,
+        encryption: None,
     }
 }
 

@@ -2,6 +2,7 @@
 
 use protocol::{
     Body, ErrorCode, Kind, Millis, UserId, WriterId,
+    encryption::{COMMIT, CommitEntry, KEYS_CHANGED},
     entry::{Membership, MembershipChange, Role, RoomChange, Visibility},
 };
 use store::{
@@ -51,6 +52,7 @@ impl RoomState {
             deleted: false,
             applied_seq: 0,
             avatar: None,
+            encryption: None,
         });
         let named = |text: &str| (!text.is_empty()).then(|| text.to_owned());
         let change = RoomChange {
@@ -103,7 +105,7 @@ impl RoomState {
             invite.and_then(|invite| self.invite_uses.get(&invite.invite)).copied().unwrap_or(0);
         let owners =
             self.members.values().filter(|member| member.is_joined() && member.role == Role::Owner).count();
-        permissions::may_command(
+        let is_change = permissions::may_command(
             command,
             &permissions::CommandContext {
                 room,
@@ -115,7 +117,8 @@ impl RoomState {
                 invite_uses,
                 now,
             },
-        )
+        )?;
+        Ok(is_change && self.check_encryption(room, by, command, now)?)
     }
 
     /// The member whom a command concerns, if that is not the one who gives it.
@@ -135,7 +138,9 @@ impl RoomState {
             | RoomCommand::Leave
             | RoomCommand::Update { .. }
             | RoomCommand::Delete
-            | RoomCommand::SetAvatar(_) => None,
+            | RoomCommand::SetAvatar(_)
+            | RoomCommand::Commit { .. }
+            | RoomCommand::KeysChanged => None,
         }
     }
 
@@ -184,6 +189,8 @@ impl RoomState {
                 let change = RoomChange { avatar: Some(avatar), ..RoomChange::default() };
                 return self.enqueue_room(by, &change, now, trace);
             }
+            RoomCommand::Commit { entry, .. } => return self.enqueue_keys(by, Some(&entry), now, trace),
+            RoomCommand::KeysChanged => return self.enqueue_keys(by, None, now, trace),
             RoomCommand::Delete => {
                 let change = RoomChange { deleted: true, ..RoomChange::default() };
                 return self.enqueue_room(by, &change, now, trace);
@@ -203,6 +210,20 @@ impl RoomState {
         self.enqueue_change(by, Kind::Room, to_body(change), effect, now, trace);
     }
 
+    /// Adds a `commit`, or else `keys_changed`.
+    fn enqueue_keys(&mut self, by: UserId, commit: Option<&CommitEntry>, now: Millis, trace: TraceContext) {
+        let Some(record) = &mut self.record else { return };
+        let (kind, body) = if let Some(commit) = commit {
+            record.apply_commit(commit, self.last_log_seq + 1);
+            (COMMIT, to_body(commit))
+        } else {
+            record.outdate_key(self.last_log_seq + 1);
+            (KEYS_CHANGED, Body::empty())
+        };
+        let effect = EntryEffect::of_room(record.clone(), &RoomChange::default(), None);
+        self.enqueue_change(by, Kind::from_name(kind), body, effect, now, trace);
+    }
+
     pub(super) fn enqueue_member(
         &mut self,
         by: UserId,
@@ -218,6 +239,7 @@ impl RoomState {
             self.removed_at.insert(change.user, now);
         }
         let Some(record) = &mut self.record else { return };
+        record.apply_membership(change.change, self.last_log_seq + 1);
         match (was_in, member.is_joined()) {
             (false, true) => record.joined += 1,
             (true, false) => record.joined = record.joined.saturating_sub(1),
@@ -276,5 +298,5 @@ impl RoomState {
 
 fn to_body(change: &impl serde::Serialize) -> Body {
     let value = serde_json::to_value(change).expect("changes have string keys");
-    Body::new(&value).expect("names and topics are bounded below a body's limit")
+    Body::new(&value).expect("names, topics and lists of people are bounded below a body's limit")
 }

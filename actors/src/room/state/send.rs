@@ -15,7 +15,7 @@ use store::{
 };
 
 use super::{
-    ParkedSends, RoomState,
+    ParkedSends, RoomState, encryption,
     io::{RoomOutput, TargetEntry},
     no_such_room,
 };
@@ -173,6 +173,7 @@ impl RoomState {
                 "replies, edits, deletions and reactions need a target; other entries have none",
             ));
         }
+        encryption::check_body(entry, record)?;
         check_mentions(entry, record, &member)?;
         self.check_slow_mode(record, &member)?;
         let Some(target) = entry.target else { return Ok(SendCheck::Allowed) };

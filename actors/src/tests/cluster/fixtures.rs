@@ -10,6 +10,7 @@ use protocol::{
     Body, DeviceId, Entry, ErrorCode, FileId, Incarnation, InviteId, Kind, RoomId, SessionId, UserId,
     WriterId,
     client::{HistoryFrom, PresenceStatus},
+    encryption::CommitEntry,
     entry::{Durability, HistoryAccess, Mask, Role, Visibility},
     server::{Ack, Page},
 };
@@ -408,6 +409,7 @@ fn room_record() -> RoomRecord {
         deleted: true,
         applied_seq: 14,
         avatar: None,
+        encryption: None,
     }
 }
 
@@ -446,6 +448,16 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
         history,
     };
     let command = |command| RoomRequest::Command { by: ANN, command };
+    let (added, removed) = (vec![ANN], vec![BOB]);
+    let commit = CommitEntry {
+        number: 81,
+        key: "a2V5".into(),
+        id: 82,
+        started: true,
+        needs_commit: true,
+        added,
+        removed,
+    };
     let recent = |from| RoomRequest::Recent { user: ANN, from, limit: 41 };
     vec![
         ("post", RoomRequest::Post(draft(Some(32)))),
@@ -504,6 +516,8 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
         ("delete", command(RoomCommand::Delete)),
         ("set a picture", command(RoomCommand::SetAvatar(Some(FileId::from_u128(8))))),
         ("remove a picture", command(RoomCommand::SetAvatar(None))),
+        ("commit", command(RoomCommand::Commit { entry: commit, checked_upto: 83 })),
+        ("keys changed", command(RoomCommand::KeysChanged)),
         ("recent, before", recent(Some(HistoryFrom::Before(42)))),
         ("recent, after", recent(Some(HistoryFrom::After(42)))),
         ("recent, around", recent(Some(HistoryFrom::Around(42)))),

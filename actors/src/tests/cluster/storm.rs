@@ -1,6 +1,8 @@
 //! A room on three nodes with random failures: links that lose messages and break, views that differ, nodes that die
 //! and restart, clients that change nodes. In the end every client has the whole log, and every answer is true.
 
+mod encrypted;
+
 use protocol::{Body, Kind, Seq, client::HistoryFrom, entry::Durability};
 use store::reader::{self, ReadAs};
 use telemetry::TraceContext;
@@ -321,10 +323,12 @@ impl Storm {
     }
 }
 
+fn paused_runtime() -> tokio::runtime::Runtime {
+    tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap()
+}
+
 fn run(seed: u64) -> Seen {
-    let runtime =
-        tokio::runtime::Builder::new_current_thread().enable_time().start_paused(true).build().unwrap();
-    runtime.block_on(async {
+    paused_runtime().block_on(async {
         let mut storm = Storm::new(seed).await;
         for _ in 0..STEPS {
             storm.step().await;

@@ -59,6 +59,9 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
             "changes the caller's own settings"
         }
         "/v1/rooms" if route.method == Method::POST => "answers with the new room alone",
+        path if path.starts_with("/v1/me/keys") || path.contains("}/group") => {
+            "is about keys, and reads no message"
+        }
         path if path.starts_with("/v1/bots") => "is about the caller's own bots",
         path if path.contains("hooks") || path.contains("command") => {
             "passes between administrators and other servers, and reads no entry"

@@ -126,6 +126,7 @@ impl Database {
             deleted: false,
             applied_seq: 1,
             avatar: None,
+            encryption: None,
         };
         let created = json!({
             "created": true,

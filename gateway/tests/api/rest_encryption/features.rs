@@ -1,0 +1,98 @@
+//! Features that need the text of messages.
+
+use std::time::Duration;
+
+use axum::response::Response;
+use rookery_gateway::digest::Digests;
+use serde_json::{Value, json};
+use tokio::time::{sleep, timeout};
+use tokio_util::sync::CancellationToken;
+
+use super::{ann_and_bob, device, person};
+use crate::{
+    rest_mail::confirmed,
+    support::{
+        PATIENCE,
+        other_servers::OtherServer,
+        rest::{ORIGIN, server},
+    },
+};
+
+#[tokio::test]
+async fn files_webhooks_commands_and_previews_stop_and_say_why() {
+    let server = server().await;
+    tokio::spawn(server.integrations.outgoing.clone().run(CancellationToken::new()));
+    let (owner, room) = server.ann_and_room().await;
+    let (mut ann, path) = (device(&server, &owner).with_new_keys().await, format!("/v1/rooms/{room}"));
+    let receiver = OtherServer::start(|_| Response::default()).await;
+    let (incoming, wish) =
+        (server.create_hook(&owner, room).await, json!({ "name": "deploy", "url": receiver.url }));
+    let outgoing = ann.call("POST", &format!("{path}/outgoing-hooks"), wish.clone()).await.unwrap();
+    ann.call("POST", &format!("{path}/commands"), wish.clone()).await.unwrap();
+    let upload = server.begin_upload(&owner, room, "a.txt", 1).await.expect(201);
+    ann.keys.encrypt(room, &[]).await.unwrap();
+    let seq = ann.say(room, "Hello").await;
+
+    let resume = format!("/outgoing-hooks/{}/resume", outgoing["id"].as_str().unwrap());
+    for (method, route, body) in [
+        ("PATCH", "", json!({ "visibility": "public" })),
+        ("POST", "/hooks", wish.clone()),
+        ("POST", "/outgoing-hooks", wish.clone()),
+        ("POST", &resume, Value::Null),
+        ("POST", "/commands", wish),
+        ("POST", "/commands/deploy/runs", json!({ "text": "now" })),
+        ("POST", "/previews", json!({ "seqs": [seq] })),
+        ("POST", "/files", json!({ "room": room, "seq": seq, "file": room })),
+    ] {
+        assert_eq!(
+            ann.call(method, &format!("{path}{route}"), body).await.unwrap_err(),
+            "encrypted",
+            "{route}"
+        );
+    }
+    server.begin_upload(&owner, room, "a.txt", 1).await.expect(409).refused("encrypted");
+    server.append(&owner, upload.headers["location"].to_str().unwrap(), 0, b"a").await.refused("encrypted");
+    let posted = server.post(&incoming).json(json!({ "text": "Hot" })).send().await;
+    assert_eq!(posted.expect(403).text, "channel_is_encrypted");
+    let stopped = async {
+        while ann.get(&format!("{path}/outgoing-hooks")).await["items"][0]["state"] != "encrypted" {
+            sleep(Duration::from_millis(5)).await;
+        }
+    };
+    timeout(PATIENCE, stopped).await.unwrap();
+    assert_eq!(ann.get(&format!("{path}/outgoing-hooks")).await["items"][0]["deliveries"], json!([]));
+}
+
+#[tokio::test]
+async fn a_sealed_message_is_pinned_and_reported_without_its_text() {
+    let server = server().await;
+    let (ann, mut bob, room) = ann_and_bob(&server).await;
+    let (path, seq) = (format!("/v1/rooms/{room}"), bob.say(room, "Rude").await);
+    ann.call("PUT", &format!("{path}/pins/{seq}"), Value::Null).await.unwrap();
+    ann.call("POST", &format!("{path}/entries/{seq}/report"), json!({ "reason": "An insult" }))
+        .await
+        .unwrap();
+    let report = ann.get(&format!("{path}/reports")).await["items"][0].take();
+    assert_eq!([&report["text"], &report["reason"]], ["", "An insult"]);
+}
+
+#[tokio::test]
+async fn a_mail_counts_sealed_messages_and_quotes_none() {
+    const DAY: u64 = 24 * 60 * 60_000;
+    let server = server().await;
+    let (ann, mut bob) = (confirmed(&server, "ann", "ann@example.org").await, person(&server, "bob").await);
+    server.put("/v1/me/digest").by(&ann).json(json!({ "digest": "messages" })).send().await.expect(204);
+    let room = bob.direct_room(ann.id).await;
+    bob.post(room, json!({ "text": "In the clear" })).await.unwrap();
+    bob.keys.encrypt(room, &[ann.id]).await.unwrap();
+    bob.say(room, "Sealed").await;
+    server.clock.advance(DAY);
+    let (store, clock, mailer) = (server.store.clone(), server.clock.clone(), server.mailer.clone());
+    Digests { store, clock, mailer, public_url: ORIGIN.to_owned(), interval: DAY }.send_due().await.unwrap();
+    let text = server.mails().await.pop().unwrap().text;
+    assert!(text.contains("2 messages from @bob"), "{text}");
+    assert_eq!(
+        text.lines().filter(|line| line.contains("@bob:")).collect::<Vec<_>>(),
+        ["    @bob: In the clear"]
+    );
+}

@@ -1,0 +1,198 @@
+//! Encrypted rooms: what follows from their logs, and where their [`documents`](crate::documents) are. The store does not
+//! interpret keys and commits.
+
+use protocol::{
+    RoomId, Seq, UserId,
+    encryption::CommitEntry,
+    entry::{Durability, Membership, Visibility},
+};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    Store, StoreError,
+    documents::{Record, Records},
+    integrations::RecordId,
+    members::{MemberRecord, MemberState, RoomRecord},
+};
+
+/// Most people who have joined an encrypted room or are invited to it.
+pub const MAX_PEOPLE: usize = 100;
+
+/// A user's public and sealed keys. Its parent is the user.
+pub const KEY_BOX: &str = "key_box";
+/// The unused key packages of a device. Their parent is the user.
+pub const KEY_PACKAGES: &str = "key_packages";
+/// A user's sealed keys of a room. Its parent is the room.
+pub const KEY_BACKUP: &str = "key_backup";
+/// A commit. Its parent is [`commit_parent`].
+pub const COMMIT: &str = "commit";
+/// The public state of the group after a commit. Its parent is [`commit_parent`].
+pub const GROUP: &str = "commit_group";
+/// The summary of a commit that is in the log. Its parent is [`summary_parent`].
+pub const SUMMARY: &str = "commit_summary";
+
+/// Lists of the whole server are spread over so many parents, from 0.
+pub const SLOTS: u128 = 16;
+/// Summaries with one parent, which are read together.
+const SUMMARIES_PER_PARENT: u64 = 128;
+
+/// The parent of all commits that were sent with this number. Commits are large, so each number has its own partition.
+pub fn commit_parent(room: RoomId, number: u64) -> u128 {
+    let mut hasher = blake3::Hasher::new_derive_key("rookery 2026-12 parent of a commit");
+    let mut id = [0; 16];
+    hasher.update(&room.to_bytes()).update(&number.to_be_bytes()).finalize_xof().fill(&mut id);
+    u128::from_be_bytes(id)
+}
+
+/// The parent of the summary with this number: the [`commit_parent`] of the first one there.
+pub fn summary_parent(room: RoomId, number: u64) -> u128 {
+    commit_parent(room, number - number.saturating_sub(1) % SUMMARIES_PER_PARENT)
+}
+
+/// Lists a user who has a key box.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct KeyOwner {
+    /// The user.
+    pub user: UserId,
+}
+
+impl Record for KeyOwner {
+    const KIND: &'static str = "key_owner";
+
+    fn key(&self) -> (u128, u128) {
+        (self.user.as_u128() % SLOTS, self.user.as_u128())
+    }
+}
+
+/// Work that has to be done even if the server that has begun it crashes.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct KeyCheck {
+    /// Random.
+    pub id: RecordId,
+    /// What to look at.
+    pub subject: CheckSubject,
+}
+
+/// What a [`KeyCheck`] is about.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CheckSubject {
+    /// The user may have new keys, or fewer devices.
+    User(UserId),
+    /// The room may be deleted.
+    Room(RoomId),
+}
+
+impl Record for KeyCheck {
+    const KIND: &'static str = "key_check";
+
+    fn key(&self) -> (u128, u128) {
+        (self.id.as_u128() % SLOTS, self.id.as_u128())
+    }
+}
+
+/// Stores a check, unless it is of a user without keys. Call it before the change that needs it.
+///
+/// # Errors
+/// Those of the store.
+pub async fn request_check(store: &dyn Store, random: u128, subject: CheckSubject) -> Result<(), StoreError> {
+    if let CheckSubject::User(user) = subject
+        && Records::<KeyOwner>::new(store).get(KeyOwner { user }.key()).await?.is_none()
+    {
+        return Ok(());
+    }
+    Records::new(store).create(&KeyCheck { id: RecordId::from_u128(random), subject }).await.map(drop)
+}
+
+/// The newest commit of a room. Its JSON is a stored format.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RoomEncryption {
+    /// As [`CommitEntry::number`].
+    pub number: u64,
+    /// As [`CommitEntry::key`].
+    pub key: String,
+    /// As [`CommitEntry::id`].
+    pub id: u64,
+    /// Its entry.
+    pub seq: Seq,
+    /// The newest entry after which the room needed another key; 0 if there is none.
+    pub outdated_seq: Seq,
+}
+
+impl RoomEncryption {
+    /// Whether somebody may have the key who must not read what follows.
+    pub fn needs_commit(&self) -> bool {
+        self.outdated_seq >= self.seq
+    }
+}
+
+/// The column `encryption` of a room.
+#[derive(Serialize, Deserialize)]
+struct Column {
+    newest: RoomEncryption,
+    /// The room's when this was written. Released servers raise the room's, and leave this one.
+    applied_seq: Seq,
+}
+
+/// Encryption.
+impl RoomRecord {
+    /// Whether it is of a kind that can be encrypted.
+    pub fn is_encryptable(&self) -> bool {
+        self.visibility != Visibility::Public && self.durability == Durability::Durable
+    }
+
+    /// The number of the newest commit; 0 if it is not encrypted.
+    pub fn commits(&self) -> u64 {
+        self.encryption.as_ref().map_or(0, |newest| newest.number)
+    }
+
+    /// Whether this user may have its keys. Who leaves a direct room is brought back by the next message.
+    pub fn may_have_keys(&self, member: &MemberRecord) -> bool {
+        matches!(member.state, MemberState::Joined | MemberState::Invited)
+            || (self.visibility == Visibility::Direct && member.is_known())
+    }
+
+    /// Applies the `commit` entry `seq`.
+    pub fn apply_commit(&mut self, commit: &CommitEntry, seq: Seq) {
+        let outdated_seq = self.encryption.as_ref().map_or(0, |last| last.outdated_seq);
+        let (number, key, id) = (commit.number, commit.key.clone(), commit.id);
+        self.encryption = Some(RoomEncryption { number, key, id, seq, outdated_seq });
+        if commit.needs_commit {
+            self.outdate_key(seq);
+        }
+    }
+
+    /// Applies the membership entry `seq` to the keys.
+    pub fn apply_membership(&mut self, change: Membership, seq: Seq) {
+        let is_removal = matches!(change, Membership::Left | Membership::Kicked | Membership::Banned);
+        if is_removal && self.visibility != Visibility::Direct {
+            self.outdate_key(seq);
+        }
+    }
+
+    /// From the entry `seq` on, an encrypted room needs a commit.
+    pub fn outdate_key(&mut self, seq: Seq) {
+        if let Some(newest) = &mut self.encryption {
+            newest.outdated_seq = newest.outdated_seq.max(seq);
+        }
+    }
+
+    pub(crate) fn encryption_column(&self) -> Option<String> {
+        let column = Column { newest: self.encryption.clone()?, applied_seq: self.applied_seq };
+        Some(serde_json::to_string(&column).expect("it has a JSON form"))
+    }
+
+    /// If a released server has changed the room, it may have removed somebody, or passed over a commit. Then the key is
+    /// outdated, and readers replay the log from before that change.
+    pub(crate) fn with_encryption_column(mut self, json: Option<String>) -> Result<Self, StoreError> {
+        let Some(json) = json else { return Ok(self) };
+        let Column { newest, applied_seq } = serde_json::from_str(&json)
+            .map_err(|error| StoreError::Corrupt(format!("room {}: encryption: {error}", self.room)))?;
+        self.encryption = Some(newest);
+        if applied_seq < self.applied_seq {
+            self.outdate_key(self.applied_seq);
+            self.applied_seq = applied_seq;
+        }
+        Ok(self)
+    }
+}
