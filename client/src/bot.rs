@@ -15,7 +15,7 @@ use protocol::{RoomId, Seq};
 
 pub use self::message::{BotAnswer, BotMessage};
 use self::room::RoomBot;
-use crate::{client::Client, credentials::explain_refused_token, rest::Rest};
+use crate::{client::Client, credentials::explain_refused_token, encryption::Encryption, rest::Rest};
 
 /// An account that answers messages, with one connection for all its rooms.
 ///
@@ -30,6 +30,7 @@ use crate::{client::Client, credentials::explain_refused_token, rest::Rest};
 pub struct Bot {
     rest: Rest,
     client: Client,
+    encryption: Option<Encryption>,
     includes_bots: bool,
     report: Box<dyn Fn(BotProblem) + Send + Sync>,
 }
@@ -44,9 +45,23 @@ impl Bot {
     /// When `rest` is not signed in.
     pub fn new(rest: Rest) -> Result<Self> {
         let client = Client::builder(rest.clone()).start()?;
+        Ok(Self::with_client(rest, client, None))
+    }
+
+    /// A bot with the sign-in of these keys, which also answers in encrypted rooms. It waits for a message's key.
+    ///
+    /// # Errors
+    /// As [`Self::new`].
+    pub fn with_encryption(encryption: Encryption) -> Result<Self> {
+        let rest = encryption.rest().clone();
+        let client = Client::builder(rest.clone()).encryption(encryption.clone()).start()?;
+        Ok(Self::with_client(rest, client, Some(encryption)))
+    }
+
+    fn with_client(rest: Rest, client: Client, encryption: Option<Encryption>) -> Self {
         // Not a log event: a program without a subscriber would fail in silence.
         let report = Box::new(|problem| _ = writeln!(io::stderr(), "{problem}"));
-        Ok(Self { rest, client, includes_bots: false, report })
+        Self { rest, client, encryption, includes_bots: false, report }
     }
 
     /// Also handles the messages of other bots and of webhooks. Two bots that do so can answer each other for ever.

@@ -5,7 +5,10 @@ use std::path::PathBuf;
 use anyhow::Result;
 use protocol::{Encoding, WriterId};
 
-use crate::{client::Client, observe::Observer, rest::Rest, session_file::SessionFile, shared::Settings};
+use crate::{
+    client::Client, encryption::Encryption, observe::Observer, rest::Rest, session_file::SessionFile,
+    shared::Settings,
+};
 
 /// A new writer, for a program that numbers its messages itself.
 ///
@@ -50,6 +53,7 @@ pub struct ClientBuilder {
     pub(crate) session_file: Option<SessionFile>,
     pub(crate) queue_file: Option<PathBuf>,
     pub(crate) observer: Option<Observer>,
+    pub(crate) encryption: Option<Encryption>,
 }
 
 impl ClientBuilder {
@@ -59,7 +63,7 @@ impl ClientBuilder {
     /// When the system has no random numbers.
     pub fn new(rest: Rest) -> Self {
         let settings = Settings::new(rest, random_writer());
-        Self { settings, session_file: None, queue_file: None, observer: None }
+        Self { settings, session_file: None, queue_file: None, observer: None, encryption: None }
     }
 
     /// Uses MessagePack or JSON.
@@ -87,6 +91,13 @@ impl ClientBuilder {
         self
     }
 
+    /// Reads and writes encrypted rooms with these keys. Without them, messages to such rooms are refused. An observer gets frames as
+    /// they are on the wire.
+    pub fn encryption(mut self, encryption: Encryption) -> Self {
+        self.encryption = Some(encryption);
+        self
+    }
+
     /// Tells an observer everything that the client sends and receives.
     pub fn observer(mut self, observer: Observer) -> Self {
         self.observer = Some(observer);
@@ -96,7 +107,8 @@ impl ClientBuilder {
     /// Starts the client; it connects in the background. Call it within a tokio runtime.
     ///
     /// # Errors
-    /// When the queue file can't be read, belongs to another user, or another client uses it.
+    /// When the queue file can't be read, belongs to another user, or another client uses it. When it has sealed messages and there
+    /// are no keys, or the keys are those of another sign-in.
     ///
     /// # Panics
     /// When the [`Rest`] is not signed in.

@@ -1,18 +1,20 @@
 //! The handle to a client that connects, resumes, sends and reconnects by itself.
 
+mod entries;
 mod waits;
 
 use std::sync::Arc;
 
-use anyhow::Result;
-use protocol::{Body, ClientFrame, Entry, Kind, RoomId, Seq};
+use anyhow::{Result, ensure};
+use protocol::{Body, ClientFrame, Kind, RoomId, Seq};
 use tokio::{task::JoinHandle, time::Instant};
 
+pub use self::entries::Entries;
 pub use crate::shared::Settings;
 use crate::{
     builder::ClientBuilder,
-    driver,
-    error::{ConnectError, WaitError},
+    driver, encryption,
+    error::ConnectError,
     events::{Ending, Events},
     observe::Observer,
     pending::PendingMessage,
@@ -63,6 +65,8 @@ pub struct Client {
     task: JoinHandle<()>,
     /// Writes unanswered messages into a file.
     saving: Option<JoinHandle<()>>,
+    /// Seals, decrypts, and syncs keys.
+    encrypting: Option<JoinHandle<()>>,
 }
 
 impl Client {
@@ -95,12 +99,12 @@ impl Client {
         }
         let shared = Arc::new(ClientShared::new(state, begun));
         let task = tokio::spawn(driver::run(settings, Arc::clone(&shared)));
-        Self { shared, task, saving: None }
+        Self { shared, task, saving: None, encrypting: None }
     }
 
     /// Starts what a builder has set up.
     pub(crate) fn run_built(builder: ClientBuilder) -> Result<Self> {
-        let ClientBuilder { settings, session_file, queue_file, observer } = builder;
+        let ClientBuilder { settings, session_file, queue_file, observer, encryption } = builder;
         let user = settings.rest.session().user.id;
         if let Some(file) = session_file {
             settings.rest.credentials().keep_in(file);
@@ -110,16 +114,25 @@ impl Client {
         if let Some(observer) = observer {
             state.set_observer(observer);
         }
+        if let Some(encryption) = &encryption {
+            let is_same =
+                encryption.rest().credentials().device()? == settings.rest.credentials().device()?;
+            ensure!(is_same, "the keys belong to another sign-in");
+            state.enable_encryption();
+        }
         let mut file = None;
         if let Some(path) = queue_file {
             let (opened, stored) = queue_file::QueueFile::open(path, user)?;
+            let needs_keys = stored.iter().flat_map(|stored| &stored.queues).any(|queue| queue.is_encrypted);
+            ensure!(encryption.is_some() || !needs_keys, "the queue file has messages for encrypted rooms");
             state.restore(stored);
             file = Some(opened);
         }
-        let shared = Arc::new(ClientShared::new(state, Instant::now()));
+        let shared = Arc::new(ClientShared::new(state, Instant::now()).with_encryption(encryption.clone()));
+        let encrypting = encryption.map(|keys| tokio::spawn(encryption::run(Arc::clone(&shared), keys)));
         let saving = file.map(|file| tokio::spawn(queue_file::run(Arc::clone(&shared), file)));
         let task = tokio::spawn(driver::run(settings, Arc::clone(&shared)));
-        Ok(Self { shared, task, saving })
+        Ok(Self { shared, task, saving, encrypting })
     }
 
     /// What happens from now on.
@@ -146,6 +159,7 @@ impl Client {
         let Some(PendingMessage { room, kind, target, body, .. }) = state.take_failed(message) else {
             return Ok(None);
         };
+        self.shared.check_encryption(&mut state, room);
         let message = state.send(room, kind, target, body);
         drop(state);
         self.queued();
@@ -181,7 +195,7 @@ impl Client {
         let reader = self.shared.state().read(room, after);
         self.shared.wake.notify_one();
         self.shared.notify_changed();
-        Entries { shared: Arc::clone(&self.shared), room, reader }
+        Entries::new(Arc::clone(&self.shared), room, reader)
     }
 
     /// Stops receiving a room.
@@ -206,6 +220,7 @@ impl Client {
         body: Body,
     ) -> Result<usize, Ending> {
         let queue = |state: &mut ClientState| {
+            self.shared.check_encryption(state, room);
             takes_messages(state).then(|| state.send(room, kind.clone(), target, body.clone()))
         };
         let message = self.wait(queue).await?;
@@ -247,6 +262,7 @@ impl Client {
         if !takes_messages(&state) {
             return Err(Busy);
         }
+        self.shared.check_encryption(&mut state, room);
         let message = state.send(room, kind, target, body);
         if let Some(traceparent) = traceparent {
             state.trace(room, traceparent);
@@ -256,12 +272,13 @@ impl Client {
         Ok(message)
     }
 
-    /// Has a queued message sent: once the file has it, if there is one.
+    /// Has a queued message sent: once it is sealed and the file has it, as far as that is needed.
     fn queued(&self) {
         let is_stored = self.shared.state().is_stored();
-        if is_stored {
+        if is_stored || self.shared.encryption.is_some() {
             self.shared.notify_changed();
-        } else {
+        }
+        if !is_stored {
             self.shared.wake.notify_one();
         }
     }
@@ -329,45 +346,6 @@ impl Drop for Client {
         self.shared.state().stop(Ending::Dropped);
         self.shared.notify_changed();
         self.task.abort();
-        if let Some(saving) = &self.saving {
-            saving.abort();
-        }
-    }
-}
-
-/// The entries of one room, from [`Client::entries`]. An application that reads slowly loses nothing: the client stops
-/// receiving the room after 1,000 unread entries, and resumes it once half of them were read.
-pub struct Entries {
-    shared: Arc<ClientShared>,
-    room: RoomId,
-    reader: u64,
-}
-
-impl Entries {
-    /// Waits for the next entry.
-    ///
-    /// Cancel-safe: no entry is lost when a `select!` drops this.
-    ///
-    /// # Errors
-    /// [`WaitError::Missing`] or [`WaitError::Reset`] when the next entry does not follow the last one; the next call goes on.
-    /// Any other error when there will be no more: the room is closed, has another reader, or the client has ended.
-    pub async fn wait_next(&mut self) -> Result<Entry, WaitError> {
-        let entry = self.shared.until(|state| state.next_entry(self.room, self.reader)).await;
-        // Reading may have made room for more.
-        self.shared.wake.notify_one();
-        entry
-    }
-
-    /// As [`Self::wait_next`], but it only logs entries that can't be read any more, and is `None` when there will be no more.
-    pub async fn next(&mut self) -> Option<Entry> {
-        loop {
-            match self.wait_next().await {
-                Ok(entry) => return Some(entry),
-                Err(error @ (WaitError::Missing { .. } | WaitError::Reset { .. })) => {
-                    tracing::warn!(room = %self.room, %error, "entries are left out");
-                }
-                Err(_) => return None,
-            }
-        }
+        self.saving.iter().chain(&self.encrypting).for_each(JoinHandle::abort);
     }
 }

@@ -7,10 +7,12 @@ use std::{
 };
 
 use anyhow::{Context, Error, Result, ensure};
+use data_encoding::BASE64URL_NOPAD;
 use protocol::DeviceId;
 use tokio::time::{Instant, sleep};
 
 use crate::{
+    encryption::KeyFolder,
     error::WaitError,
     events::Ending,
     net::Server,
@@ -33,6 +35,7 @@ struct CredentialsState {
     file: Option<SessionFile>,
     /// The tokens that the last refresh has replaced. A file that could not be written still has them.
     replaced: Option<SignedIn>,
+    key_folder: Option<KeyFolder>,
 }
 
 impl Rest {
@@ -62,7 +65,7 @@ pub(crate) fn explain_refused_token(error: Error) -> Error {
 
 impl Credentials {
     pub(crate) fn new(session: SignedIn) -> Self {
-        let state = Mutex::new(CredentialsState { session, file: None, replaced: None });
+        let state = Mutex::new(CredentialsState { session, file: None, replaced: None, key_folder: None });
         Self { state, refreshing: tokio::sync::Mutex::new(()) }
     }
 
@@ -74,6 +77,31 @@ impl Credentials {
     /// Refreshes together with the other users of this file from now on.
     pub(crate) fn keep_in(&self, file: SessionFile) {
         self.state().file = Some(file);
+    }
+
+    /// The id of the sign-in; for a bot that of its token, which consists of the bot's id, its own, and a secret.
+    pub(crate) fn device(&self) -> Result<DeviceId> {
+        let SignedIn { device, access_token, .. } = self.session();
+        let of_token = || {
+            let bytes = BASE64URL_NOPAD.decode(access_token.strip_prefix("rkb_")?.as_bytes()).ok()?;
+            Some(DeviceId::from_u128(u128::from_be_bytes(*bytes.as_chunks().0.get(1)?)))
+        };
+        let known = Some(device).filter(|device| device.as_u128() != 0);
+        known.or_else(of_token).context("keys need a sign-in, or the token of a bot")
+    }
+
+    /// Deletes this folder when the sign-in ends.
+    pub(crate) fn set_key_folder(&self, folder: KeyFolder) {
+        self.state().key_folder = Some(folder);
+    }
+
+    /// Deletes the keys if the server has refused the refresh token for good.
+    fn refresh_failed(&self, error: &Error) {
+        let has_ended = error.downcast_ref::<Refusal>().is_some_and(Refusal::ends_sign_in);
+        let folder = self.state().key_folder.take_if(|_| has_ended);
+        if let Some(Err(error)) = folder.map(|folder| folder.remove()) {
+            tracing::warn!(%error, "the keys of an ended sign-in can't be deleted");
+        }
     }
 
     /// Whether there is a way to a newer access token.
@@ -110,7 +138,9 @@ impl Credentials {
             return Ok(());
         }
         let token = session.refresh_token.context("no refresh token")?;
-        let next = exchange(&Rest::new(server.clone()), &token).await?;
+        let next = exchange(&Rest::new(server.clone()), &token)
+            .await
+            .inspect_err(|error| self.refresh_failed(error))?;
         {
             let mut state = self.state();
             (state.session, state.replaced) = (next.clone(), stored);

@@ -257,6 +257,7 @@ impl Connection<'_> {
             }
             _ => {}
         }
+        self.shared.check_frame(&frame);
         self.shared.state().received(frame, self.shared.now());
         self.shared.notify_changed();
     }

@@ -2,10 +2,14 @@
 
 use std::sync::Arc;
 
-use protocol::{CloseCode, ServerFrame};
+use protocol::{CloseCode, RoomId, ServerFrame};
 use tokio::sync::broadcast::{self, error::RecvError};
 
-use crate::{error::ConnectError, record::Outcome};
+use crate::{
+    encryption::{AccountStatus, OpenedEntry, RoomStatus},
+    error::ConnectError,
+    record::Outcome,
+};
 
 /// Events that one reader may be behind. Beyond that it loses the oldest, and gets [`Event::Missed`].
 const BEHIND: usize = 4_096;
@@ -15,6 +19,7 @@ const BEHIND: usize = 4_096;
 #[non_exhaustive]
 pub enum Event {
     /// The server has sent a frame: `welcome` when the client is connected, then entries, unread counts, typing, presence.
+    /// With [`Encryption`](crate::Encryption), entries are decrypted or have no body.
     Received(Arc<ServerFrame>),
     /// A message has its final outcome.
     Answered {
@@ -31,6 +36,19 @@ pub enum Event {
     Missed(u64),
     /// The client has ended, and will not connect again.
     Ended(Ending),
+    /// The client has learned that a room is encrypted.
+    Encrypted(RoomId),
+    /// What decryption has made of entries: right after their frame, and again when their keys have arrived.
+    Opened {
+        /// Their room.
+        room: RoomId,
+        /// For [`Timeline::update`](crate::timeline::Timeline::update).
+        entries: Arc<[OpenedEntry]>,
+    },
+    /// Whether this device has its user's keys, after each connection and change. Never with the recovery code.
+    AccountStatus(AccountStatus),
+    /// Who has the keys of an encrypted room, after it was opened and after each change.
+    RoomStatus(RoomStatus),
 }
 
 /// Why a client does not connect again.
@@ -65,6 +83,10 @@ impl EventSender {
             // Without a reader there is nobody to tell.
             let _ = events.send(event());
         }
+    }
+
+    pub(crate) fn has_readers(&self) -> bool {
+        self.0.as_ref().is_some_and(|events| events.receiver_count() > 0)
     }
 
     /// Sends the last event.

@@ -10,6 +10,7 @@
 //! * [`client`]: the handle: open rooms, send, read entries; [`builder`]: sets it up;
 //! * [`events`]: what happens to a client; [`error`]: why a wait fails;
 //! * [`bot`]: answers each message of a room exactly once;
+//! * [`encryption`](mod@crate::encryption): keys, and what a client does in encrypted rooms;
 //! * `driver`: the task behind it, which connects and reconnects after a `backoff`;
 //! * `state`: the client's decisions, without socket or clock: frames in, frames out; `pacer`: keeps to the server's rates;
 //! * [`send_queue`]: unanswered messages of one room: window, resend, renumbering; `inbox`: entries that are not read yet;
@@ -35,6 +36,7 @@ pub mod check;
 pub mod client;
 mod credentials;
 mod driver;
+pub mod encryption;
 pub mod error;
 pub mod events;
 pub mod files;
@@ -61,6 +63,7 @@ pub mod lane {
 pub use bot::{Bot, BotAnswer, BotMessage};
 pub use builder::ClientBuilder;
 pub use client::{Client, Settings};
+pub use encryption::Encryption;
 pub use error::WaitError;
 pub use events::{Event, Events};
 /// Frames, entries and ids, as this client sends and receives them.

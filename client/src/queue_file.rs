@@ -15,6 +15,7 @@ use protocol::{Body, ErrorCode, Kind, RoomId, Seq, UserId, WriterId};
 use serde::{Deserialize, Serialize};
 
 use crate::{
+    send_queue::Seal,
     session_file::{beside, private, write_private},
     shared::ClientShared,
 };
@@ -40,12 +41,16 @@ pub(crate) struct StoredQueue {
     /// The highest number of the writer that is known to be stored in the room.
     pub(crate) stored_upto: u64,
     pub(crate) messages: Vec<StoredMessage>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_encrypted: bool,
 }
 
 /// An unanswered message.
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
 pub(crate) struct StoredMessage {
     pub(crate) n: u64,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) seal: Option<Box<Seal>>,
     #[serde(flatten)]
     pub(crate) content: Content,
 }
@@ -72,15 +77,15 @@ pub(crate) struct Content {
     pub(crate) body: Body,
 }
 
-mod as_text {
+pub(crate) mod as_text {
     use protocol::Body;
     use serde::{Deserialize, Deserializer, Serializer, de::Error};
 
-    pub(super) fn serialize<S: Serializer>(body: &Body, serializer: S) -> Result<S::Ok, S::Error> {
+    pub(crate) fn serialize<S: Serializer>(body: &Body, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_str(body.as_json())
     }
 
-    pub(super) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Body, D::Error> {
+    pub(crate) fn deserialize<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Body, D::Error> {
         Body::from_stored(String::deserialize(deserializer)?).map_err(D::Error::custom)
     }
 }

@@ -23,12 +23,17 @@
 //! assert_eq!(queue.acked(ack).settled, [Settled::Acked { message: 7, ack }]);
 //! ```
 
+mod seals;
+
 use std::collections::VecDeque;
 
 use protocol::{
     Body, ErrorCode, Kind, Seq, WriterId,
     server::{Ack, Refused},
 };
+
+pub(crate) use self::seals::Seal;
+use crate::queue_file::Content;
 
 /// Refusals of one message after a resend, none of them definite, before its outcome counts as unknown.
 const INDEFINITE_REFUSALS: u32 = 5;
@@ -48,6 +53,7 @@ pub struct Pending {
     pub body: Body,
     /// The W3C trace context of the application's span, if it has one.
     pub traceparent: Option<String>,
+    pub(crate) seal: Option<Box<Seal>>,
     /// Sent on the current connection, and not answered yet.
     in_flight: bool,
     /// Times that it was sent since it was last definitely refused: each of them may have stored it.
@@ -59,7 +65,7 @@ pub struct Pending {
 impl Pending {
     /// Size of the body in bytes.
     pub fn bytes(&self) -> usize {
-        self.body.as_json().len()
+        self.wire_body().as_json().len()
     }
 
     /// Whether it was sent before, and may have been stored then.
@@ -119,10 +125,10 @@ impl SendQueue {
     }
 
     /// Adds a message of an earlier process, which has given it this number.
-    pub(crate) fn restore(&mut self, message: usize, n: u64, kind: Kind, target: Option<Seq>, body: Body) {
-        self.push(message, kind, target, body);
+    pub(crate) fn restore(&mut self, message: usize, n: u64, content: Content, seal: Option<Box<Seal>>) {
+        self.push(message, content.kind, content.target, content.body);
         if let Some(restored) = self.queue.back_mut() {
-            (restored.n, restored.attempts) = (n, 1);
+            (restored.n, restored.attempts, restored.seal) = (n, 1, seal);
         }
     }
 
@@ -182,6 +188,7 @@ impl SendQueue {
             target,
             body,
             traceparent: None,
+            seal: None,
             in_flight: false,
             attempts: 0,
             refusals: 0,
@@ -253,7 +260,7 @@ impl SendQueue {
         if definite {
             pending.attempts = 0;
         }
-        match refused.code {
+        match pending.meaning_of(refused.code) {
             ErrorCode::Stored => {
                 let settled =
                     self.remove(refused.n).map(|message| Settled::Stored { message, seq: refused.seq });

@@ -38,7 +38,7 @@ use crate::{
     rest::{Person, Rest, SignedIn},
 };
 
-/// Longest wait for another process that refreshes.
+/// Longest wait for another process that holds a lock.
 const LOCK: Duration = Duration::from_secs(35);
 /// Between two attempts to get the lock.
 const LOCK_POLL: Duration = Duration::from_millis(50);
@@ -152,18 +152,22 @@ impl SessionFile {
 
     /// Waits for the lock, which ends when the file is closed.
     pub(crate) async fn lock(&self) -> Result<File> {
-        let path = beside(&self.path, "lock");
-        let file = private().open(&path).with_context(|| format!("can't open {}", path.display()))?;
-        let deadline = Instant::now() + LOCK;
-        loop {
-            match file.try_lock() {
-                Ok(()) => return Ok(file),
-                Err(TryLockError::WouldBlock) if Instant::now() < deadline => sleep(LOCK_POLL).await,
-                Err(TryLockError::WouldBlock) => {
-                    anyhow::bail!("another process keeps {} locked", path.display())
-                }
-                Err(TryLockError::Error(error)) => return Err(error.into()),
+        lock_file(&beside(&self.path, "lock")).await
+    }
+}
+
+/// Waits for the lock of a file, which ends when the result is dropped.
+pub(crate) async fn lock_file(path: &Path) -> Result<File> {
+    let file = private().open(path).with_context(|| format!("can't open {}", path.display()))?;
+    let deadline = Instant::now() + LOCK;
+    loop {
+        match file.try_lock() {
+            Ok(()) => return Ok(file),
+            Err(TryLockError::WouldBlock) if Instant::now() < deadline => sleep(LOCK_POLL).await,
+            Err(TryLockError::WouldBlock) => {
+                anyhow::bail!("another process keeps {} locked", path.display())
             }
+            Err(TryLockError::Error(error)) => return Err(error.into()),
         }
     }
 }

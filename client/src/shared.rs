@@ -5,13 +5,17 @@ use std::{
     time::Duration,
 };
 
-use protocol::{Encoding, WriterId};
+use protocol::{Encoding, ErrorCode, RoomId, ServerFrame, WriterId, encryption::changes_keys};
 use tokio::{
     sync::{Notify, watch},
     time::Instant,
 };
 
-use crate::{rest::Rest, state::ClientState};
+use crate::{
+    encryption::Encryption,
+    rest::Rest,
+    state::{ClientState, encrypted::room_frame},
+};
 
 /// How a client connects and sends.
 #[derive(Debug, Clone)]
@@ -52,6 +56,7 @@ pub(crate) struct ClientShared {
     pub(crate) wake: Notify,
     /// Tells the connection task to drop its socket.
     pub(crate) disconnect: Notify,
+    pub(crate) encryption: Option<Encryption>,
 }
 
 impl ClientShared {
@@ -62,7 +67,39 @@ impl ClientShared {
             changed: watch::Sender::new(0),
             wake: Notify::new(),
             disconnect: Notify::new(),
+            encryption: None,
         }
+    }
+
+    pub(crate) fn with_encryption(self, encryption: Option<Encryption>) -> Self {
+        Self { encryption, ..self }
+    }
+
+    /// Tells the state if the device knows a room as encrypted: the application or another process may have switched it on.
+    pub(crate) fn check_encryption(&self, state: &mut ClientState, room: RoomId) {
+        if self.encryption.as_ref().is_some_and(|encryption| encryption.is_known_encrypted(room)) {
+            state.learn_encryption(room, true);
+        }
+    }
+
+    /// Notes whether a frame's room is encrypted, before the state gets the frame.
+    pub(crate) fn check_frame(&self, frame: &ServerFrame) {
+        let Some(encryption) = &self.encryption else { return };
+        let (room, says_encrypted) = match (frame, room_frame(frame)) {
+            (ServerFrame::Refused(refused), _) => (refused.room, refused.code == ErrorCode::Encrypted),
+            (ServerFrame::Heads(heads), _) => {
+                return heads
+                    .rooms
+                    .iter()
+                    .for_each(|head| self.check_encryption(&mut self.state(), head.room));
+            }
+            (_, Some((room, entries))) => (room, entries.iter().any(|entry| changes_keys(&entry.kind))),
+            (_, None) => return,
+        };
+        if says_encrypted {
+            encryption.remember_encrypted(room);
+        }
+        self.check_encryption(&mut self.state(), room);
     }
 
     pub(crate) fn state(&self) -> MutexGuard<'_, ClientState> {

@@ -2,7 +2,6 @@
 
 use std::{
     collections::{BTreeMap, VecDeque},
-    sync::Arc,
     time::Duration,
 };
 
@@ -56,10 +55,12 @@ pub(crate) struct ClientState {
     pub(crate) events: EventSender,
     /// Set for clients that list their unanswered messages. Those don't record what they receive.
     unsettled: Option<Unsettled>,
+    encryption: Option<encrypted::EncryptionState>,
 }
 
 struct RoomState {
     sends: SendQueue,
+    sealing: sealing::RoomSealing,
     /// What the queue file has of it: the numbering, and the highest number in it.
     saved: (u64, u64),
     sends_not_before: Duration,
@@ -94,6 +95,7 @@ impl RoomState {
     fn new(writer: WriterId) -> Self {
         Self {
             sends: SendQueue::new(writer),
+            sealing: sealing::RoomSealing::default(),
             saved: (0, 0),
             sends_not_before: Duration::ZERO,
             wanted: false,
@@ -139,11 +141,6 @@ impl ClientState {
     }
 
     fn observe(&self, observed: Observed<'_>) {
-        match observed {
-            Observed::Received(frame) => self.events.send(|| Event::Received(Arc::new(frame.clone()))),
-            Observed::Lost => self.events.send(|| Event::Disconnected),
-            Observed::Sent(_) | Observed::Seen(..) => {}
-        }
         if let Some(observer) = &self.observer {
             observer.tell(observed);
         }
@@ -266,6 +263,7 @@ impl ClientState {
     pub(crate) fn lost(&mut self, now: Duration) {
         self.is_connected = false;
         self.requests.clear();
+        self.events.send(|| Event::Disconnected);
         self.observe(Observed::Lost);
         let ids: Vec<_> = self.rooms.keys().copied().collect();
         for id in ids {
@@ -314,7 +312,8 @@ impl ClientState {
             (count + queue.in_flight(), bytes + queue.bytes_in_flight())
         });
         let fits = |room: &RoomState| {
-            let next = room.sends.peek()?;
+            let next =
+                room.sends.peek().filter(|next| self.encryption.is_none() || room.sealing.allows(next))?;
             let fits = count < self.limits.window_sends && bytes + next.bytes() <= self.limits.window_bytes;
             let is_saved = room.saved.0 == room.sends.numbering() && next.n <= room.saved.1;
             let fits = fits && (is_saved || !self.is_stored());
@@ -335,7 +334,7 @@ impl ClientState {
             n: pending.n,
             kind: pending.kind.clone(),
             target: pending.target,
-            body: pending.body.clone(),
+            body: pending.wire_body().clone(),
             traceparent: pending.traceparent.clone(),
         };
         self.record.resends += u64::from(is_repeat);
@@ -474,10 +473,14 @@ fn refusal_of(kind: &Kind, target: Option<Seq>, body: &Body) -> Option<ErrorCode
     }
 }
 
+/// Which frames wait to be decrypted, and when keys are synced.
+pub(crate) mod encrypted;
 /// The entries that the application reads one by one.
 mod reading;
 /// What each frame of the server changes.
 mod received;
+/// Which messages have to be sealed, and when.
+pub(crate) mod sealing;
 /// Listing unanswered messages, and keeping them in a file.
 mod stored;
 

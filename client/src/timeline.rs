@@ -14,7 +14,7 @@
 //! }
 //! ```
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use protocol::{
     ClientFrame, Entry, Incarnation, Kind, RoomId, Seq, ServerFrame,
@@ -22,6 +22,8 @@ use protocol::{
     entry::Mask,
     server::{Opened, Page},
 };
+
+use crate::encryption::{EntryState, OpenedEntry};
 
 /// The loaded entries of one room.
 #[derive(Debug, Clone)]
@@ -33,12 +35,21 @@ pub struct Timeline {
     entries: VecDeque<Entry>,
     /// The oldest entry that the user may read, once a page has told it.
     first: Option<Seq>,
+    /// Of the loaded entries that are encrypted.
+    states: BTreeMap<Seq, EntryState>,
 }
 
 impl Timeline {
     /// The timeline of a room of which nothing is loaded.
     pub fn new(room: RoomId) -> Self {
-        Self { room, incarnation: None, base: 0, entries: VecDeque::new(), first: None }
+        Self {
+            room,
+            incarnation: None,
+            base: 0,
+            entries: VecDeque::new(),
+            first: None,
+            states: BTreeMap::new(),
+        }
     }
 
     /// The loaded entries: each has the `seq` after that of the one before.
@@ -69,6 +80,7 @@ impl Timeline {
         let surplus = self.entries.len().saturating_sub(most);
         self.entries.drain(..surplus);
         self.base += surplus as Seq;
+        self.states.retain(|seq, _| *seq > self.base);
     }
 
     /// Applies a frame; returns whether it has changed anything here. When entries are missing because the client was away for
@@ -91,7 +103,25 @@ impl Timeline {
         true
     }
 
+    /// Applies the entries of an [`Event::Opened`](crate::Event::Opened) for this room.
+    pub fn update(&mut self, opened: &[OpenedEntry]) {
+        for OpenedEntry { entry, state } in opened {
+            // Not what was deleted meanwhile, nor the entry of another log.
+            let is_same = |loaded: &Entry| loaded.masked.is_none() && loaded.at == entry.at;
+            if self.get(entry.seq).is_some_and(is_same) {
+                self.entries[(entry.seq - self.base - 1) as usize] = entry.clone();
+                self.states.insert(entry.seq, *state);
+            }
+        }
+    }
+
+    /// What decryption has made of an entry, such as why it has no body.
+    pub fn state(&self, seq: Seq) -> EntryState {
+        self.states.get(&seq).copied().unwrap_or(EntryState::Plain)
+    }
+
     fn begin(&mut self, base: Seq) {
+        self.states.clear();
         self.entries.clear();
         self.base = base;
     }
@@ -142,6 +172,7 @@ impl Timeline {
                 && entry.target.is_some_and(|target| deleted.contains(&target));
             if (is_about || deleted.contains(&entry.seq)) && entry.masked.is_none() {
                 (entry.body, entry.masked) = (None, Some(Mask::Deleted));
+                self.states.remove(&entry.seq);
             }
         }
     }

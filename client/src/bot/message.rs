@@ -3,6 +3,8 @@
 use protocol::{Body, Entry, Kind, RoomId, UserId, entry::BodyError, threads::ThreadReply};
 use serde_json::{Value, json};
 
+use crate::encryption::Draft;
+
 /// A message or reply of somebody else, as it was sent: without later edits.
 #[derive(Debug, Clone)]
 #[non_exhaustive]
@@ -29,7 +31,7 @@ impl BotMessage {
 /// The answer to a message. One that the server does not take, for example because it is too large, is reported and skipped.
 #[derive(Debug, Clone)]
 pub struct BotAnswer {
-    pub(super) kind: Kind,
+    kind: Kind,
     body: Value,
 }
 
@@ -54,13 +56,20 @@ impl BotAnswer {
         Self { kind: Kind::Reaction, body: json!({ "emoji": emoji }) }
     }
 
-    /// Its body as the answer to `entry`.
-    pub(super) fn body_for(&self, entry: &Entry) -> Result<Body, BodyError> {
+    /// The entry that the server makes of it as the answer to `entry`.
+    pub(super) fn draft_for(&self, entry: &Entry) -> Result<Draft, BodyError> {
         let thread = entry.body.as_ref().and_then(|body| ThreadReply::of(&entry.kind, entry.target, body));
         let mut body = self.body.clone();
         if let (Kind::Reply, Some(_), Some(fields)) = (&self.kind, thread, body.as_object_mut()) {
             fields.insert("thread".to_owned(), true.into());
         }
-        Body::new(&body)
+        let root = thread.filter(|_| self.kind == Kind::Reply).map(|thread| thread.root);
+        Ok(Draft {
+            // With the time, because a restored backup gives the position to another entry.
+            id: format!("answer-{}-{}", entry.seq, entry.at),
+            kind: self.kind.clone(),
+            target: self.kind.needs_target().then(|| root.unwrap_or(entry.seq)),
+            body: Body::new(&body)?,
+        })
     }
 }

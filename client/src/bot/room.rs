@@ -7,8 +7,10 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Error, Result};
-use protocol::{Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, mentions::Mentions};
+use anyhow::{Error, Result, anyhow, ensure};
+use protocol::{
+    Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, encryption::is_sealed, mentions::Mentions,
+};
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 use tokio::time::sleep;
@@ -17,6 +19,7 @@ use super::{Bot, BotAnswer, BotMessage, BotProblem};
 use crate::{
     backoff::ReconnectBackoff,
     builder::random_writer,
+    encryption::{Draft, EncryptionError, EntryState, OpenedEntry, lasting_refusal},
     error::WaitError,
     rest::{HttpMethod, Refusal},
 };
@@ -64,6 +67,10 @@ impl<'a> RoomBot<'a> {
     ) -> Result<()> {
         // First, because its refusal says better than that of the socket what is wrong with the token or the room.
         let after = self.load_position().await?;
+        if let Some(encryption) = &self.bot.encryption {
+            // The first messages may be from before the room was encrypted.
+            self.repeat(None, || encryption.is_encrypted(self.room)).await?;
+        }
         tokio::select! {
             failed = self.read(after, &mut handler) => failed,
             failed = self.save_regularly() => failed,
@@ -81,8 +88,12 @@ impl<'a> RoomBot<'a> {
         let mut entries = self.bot.client.entries(self.room, Some(after));
         let mut is_bot = HashMap::new();
         loop {
-            match entries.wait_next().await {
-                Ok(entry) => {
+            match entries.wait_opened().await {
+                Ok(OpenedEntry { entry, state: EntryState::Waiting }) => {
+                    self.report_retrying(Some(entry.seq), anyhow!("this device does not have its key yet"));
+                }
+                Ok(OpenedEntry { entry, state }) => {
+                    self.check_readable(&entry, state).await?;
                     let is_handled = self.is_for_handler(&entry, &mut is_bot).await?;
                     if is_handled && let Some(answer) = self.call_handler(&entry, handler).await? {
                         self.send(&entry, &answer).await?;
@@ -97,6 +108,22 @@ impl<'a> RoomBot<'a> {
                 Err(error) => return Err(error.into()),
             }
         }
+    }
+
+    /// Reports an entry that will have no body. Fails at a sealed one without keys, so that the position stays before it.
+    async fn check_readable(&self, entry: &Entry, state: EntryState) -> Result<()> {
+        let seq = Some(entry.seq);
+        match state {
+            EntryState::Withheld => self.report_skipped(seq, anyhow!("it is from before the bot was let in")),
+            EntryState::Rejected => self.report_skipped(seq, anyhow!("it is forged or damaged")),
+            _ if self.bot.encryption.is_none() && entry.body.as_ref().is_some_and(is_sealed) => {
+                let room: Value =
+                    self.request(HttpMethod::GET, &format!("/v1/rooms/{}", self.room), None, seq).await?;
+                ensure!(room["encrypted"] != true, "the room is encrypted: use `Bot::with_encryption`");
+            }
+            _ => {}
+        }
+        Ok(())
     }
 
     async fn is_for_handler(&self, entry: &Entry, is_bot: &mut HashMap<UserId, bool>) -> Result<bool> {
@@ -145,19 +172,48 @@ impl<'a> RoomBot<'a> {
     }
 
     async fn send(&self, entry: &Entry, answer: &BotAnswer) -> Result<()> {
-        let (path, seq) = (self.path(&format!("entries/{}/answer", entry.seq)), Some(entry.seq));
-        let refused = match answer.body_for(entry) {
-            Ok(body) => {
-                let request = Some(json!({ "body": body, "kind": answer.kind }));
-                match self.request::<Value>(HttpMethod::PUT, &path, request, seq).await {
-                    Err(error) if is_about_answer(&error, &answer.kind, &body) => error,
-                    sent => return sent.map(drop),
-                }
-            }
+        let refused = match answer.draft_for(entry) {
+            Ok(draft) => match self.deliver(entry.seq, &draft).await {
+                Err(error) if is_about_answer(&error, &draft.kind, &draft.body) => error,
+                sent => return sent,
+            },
             Err(error) => error.into(),
         };
-        self.report_skipped(seq, refused);
+        self.report_skipped(Some(entry.seq), refused);
         Ok(())
+    }
+
+    /// Sends an answer, sealed if the room is encrypted. The server keeps the first one, whatever later ones contain.
+    async fn deliver(&self, seq: Seq, draft: &Draft) -> Result<()> {
+        let Some(encryption) = &self.bot.encryption else { return self.put(seq, draft, &draft.body).await };
+        if !encryption.is_known_encrypted(self.room) {
+            match self.put(seq, draft, &draft.body).await {
+                Err(error) if has_code(&error, ErrorCode::Encrypted) => {
+                    encryption.remember_encrypted(self.room)
+                }
+                sent => return sent,
+            }
+        }
+        let (mut retries, mut refresh) = (encryption.retries(), false);
+        loop {
+            match encryption.seal(self.room, draft, refresh).await {
+                Ok(body) => match self.put(seq, draft, &body).await {
+                    Err(error) if has_code(&error, ErrorCode::StaleKeys) => {}
+                    sent => return sent,
+                },
+                Err(error) if lasting_refusal(&error).is_some() => return Err(error.into()),
+                Err(error) => self.report_retrying(Some(seq), error.into()),
+            }
+            if std::mem::replace(&mut refresh, true) {
+                retries.wait().await;
+            }
+        }
+    }
+
+    async fn put(&self, seq: Seq, draft: &Draft, body: &Body) -> Result<()> {
+        let (path, request) =
+            (self.path(&format!("entries/{seq}/answer")), json!({ "body": body, "kind": draft.kind }));
+        self.request::<Value>(HttpMethod::PUT, &path, Some(request), Some(seq)).await.map(drop)
     }
 
     async fn load_position(&self) -> Result<Seq> {
@@ -268,8 +324,15 @@ fn may_pass(refusal: &Refusal) -> bool {
     refusal.code == Some(ErrorCode::Muted) || refusal.status >= 500 || [408, 429].contains(&refusal.status)
 }
 
+fn has_code(error: &Error, code: ErrorCode) -> bool {
+    error.downcast_ref::<Refusal>().is_some_and(|refusal| refusal.code == Some(code))
+}
+
 /// Whether the server refuses only this answer. What it would refuse for every message ends the bot instead, which loses none.
 fn is_about_answer(error: &Error, kind: &Kind, body: &Body) -> bool {
+    if let Some(error) = error.downcast_ref() {
+        return matches!(error, EncryptionError::TooLarge | EncryptionError::Invalid(_));
+    }
     error.downcast_ref::<Refusal>().is_some_and(|refusal| match refusal.code {
         Some(ErrorCode::Invalid | ErrorCode::NotFound) => true,
         Some(ErrorCode::Forbidden) => Mentions::of(kind, body).is_some_and(|mentions| mentions.room),

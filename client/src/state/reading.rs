@@ -29,7 +29,13 @@ impl ClientState {
         }
         let gap = room.gaps.first().map(|(after, _)| *after);
         let next = room.inbox.as_mut().and_then(|inbox| inbox.pop(gap));
-        next.or_else(|| self.ending.map(WaitError::Ended).or_else(|| self.closed_error(key)).map(Err))
+        next.or_else(|| self.reading_error(key, reader).map(Err))
+    }
+
+    /// Why nothing more will arrive for a reader.
+    pub(crate) fn reading_error(&self, key: RoomId, reader: u64) -> Option<WaitError> {
+        let replaced = (self.rooms.get(&key)?.reader != reader).then_some(WaitError::Closed(None));
+        replaced.or(self.ending.map(WaitError::Ended)).or_else(|| self.closed_error(key))
     }
 
     /// Why a room that was asked for will not be opened again.

@@ -1,9 +1,10 @@
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use protocol::{Entry, ErrorCode, RoomId, ServerFrame, server};
 
 use super::{ClientState, StreamState};
 use crate::{
+    events::Event,
     observe::Observed,
     pacer::RateKind,
     record::{Line, Seen},
@@ -15,7 +16,11 @@ const RETRY: Duration = Duration::from_millis(500);
 impl ClientState {
     /// Handles a frame from the server.
     pub(crate) fn received(&mut self, frame: ServerFrame, now: Duration) {
+        if !self.hold_frame(&frame) {
+            self.events.send(|| Event::Received(Arc::new(frame.clone())));
+        }
         self.observe(Observed::Received(&frame));
+        self.follow_keys(&frame);
         match frame {
             ServerFrame::Welcome(welcome) => self.welcomed(&welcome),
             ServerFrame::Opened(opened) => self.opened(&opened),
@@ -32,7 +37,9 @@ impl ClientState {
                 if refused.code == ErrorCode::RateLimited {
                     self.pacer.slow_down(RateKind::Sends, now);
                 }
-                self.answered(refused.room, refused.writer, now, |sends| sends.refused(&refused));
+                if !self.seal_again(&refused, now) {
+                    self.answered(refused.room, refused.writer, now, |sends| sends.refused(&refused));
+                }
             }
             ServerFrame::Error(error) => self.failed(&error, now),
             ServerFrame::Heads(_)

@@ -21,15 +21,17 @@ impl ClientState {
     pub(crate) fn restore(&mut self, stored: Option<StoredMessages>) {
         self.unsettled.get_or_insert_default().is_stored = true;
         let Some(StoredMessages { queues, failed, .. }) = stored else { return };
-        for StoredQueue { room, writer, stored_upto, messages } in queues {
+        for StoredQueue { room, writer, stored_upto, messages, is_encrypted } in queues {
             let mut sends = SendQueue::restored(writer, stored_upto);
-            for StoredMessage { n, content } in messages {
+            for StoredMessage { n, content, seal } in messages {
                 let message = self.remember(room, writer, n, &content, Outcome::Open);
-                let Content { kind, target, body } = content;
-                sends.restore(message, n, kind, target, body);
+                sends.restore(message, n, content, seal);
             }
             let saved = saved(&sends);
             self.rooms.insert(room, RoomState { sends, saved, ..RoomState::new(writer) });
+            if is_encrypted {
+                self.learn_encryption(room, true);
+            }
         }
         for StoredFailure { room, code, content } in failed {
             let outcome = code.map_or(Outcome::Unknown, Outcome::Refused);
@@ -81,7 +83,7 @@ impl ClientState {
         (unsettled.is_unsaved, unsettled.is_saving) = (false, true);
         let rooms = self.rooms.iter().filter(|(_, room)| !room.sends.is_empty());
         let (queues, marks) =
-            rooms.map(|(key, room)| (stored(*key, &room.sends), (*key, saved(&room.sends)))).unzip();
+            rooms.map(|(key, room)| (stored(*key, room), (*key, saved(&room.sends)))).unzip();
         let failed = unsettled.messages.values().filter_map(|message| {
             let code = match message.outcome {
                 Outcome::Refused(code) => Some(code),
@@ -110,11 +112,17 @@ fn saved(sends: &SendQueue) -> (u64, u64) {
     (sends.numbering(), sends.pending().map(|pending| pending.n).max().unwrap_or(0))
 }
 
-fn stored(room: RoomId, sends: &SendQueue) -> StoredQueue {
+fn stored(room: RoomId, RoomState { sends, sealing, .. }: &RoomState) -> StoredQueue {
     let messages = sends.pending().map(|pending| {
         let (kind, target, body) = (pending.kind.clone(), pending.target, pending.body.clone());
-        StoredMessage { n: pending.n, content: Content { kind, target, body } }
+        StoredMessage { n: pending.n, seal: pending.seal.clone(), content: Content { kind, target, body } }
     });
     let messages = messages.collect();
-    StoredQueue { room, writer: sends.writer(), stored_upto: sends.stored_upto(), messages }
+    StoredQueue {
+        room,
+        writer: sends.writer(),
+        stored_upto: sends.stored_upto(),
+        messages,
+        is_encrypted: sealing.is_encrypted(),
+    }
 }
