@@ -47,6 +47,10 @@ impl Account {
         self.folder.join("rooms.json")
     }
 
+    pub(crate) fn key_folder(&self) -> PathBuf {
+        self.folder.join("keys")
+    }
+
     fn name(&self) -> &str {
         self.label.rsplit_once('@').map_or(&self.label, |(name, _)| name)
     }
@@ -110,6 +114,10 @@ impl Accounts {
         let folder = self.folder.join("accounts").join(encode(&label));
         create_private(&folder).with_context(|| format!("can't create {}", folder.display()))?;
         let account = Account { label, folder };
+        // The subfolders belong to earlier sign-ins. The file beside them is for this one, too.
+        let earlier =
+            fs::read_dir(account.key_folder()).into_iter().flatten().flatten().map(|entry| entry.path());
+        earlier.filter(|path| path.is_dir()).try_for_each(|path| remove_folder(&path))?;
         account.session_file().save(rest)?;
         self.used(&account);
         Ok(account)
@@ -122,12 +130,16 @@ impl Accounts {
     }
 
     pub(crate) fn remove(&self, account: &Account) -> Result<()> {
-        match fs::remove_dir_all(&account.folder) {
-            Err(error) if error.kind() != ErrorKind::NotFound => {
-                Err(error).with_context(|| format!("can't remove {}", account.folder.display()))
-            }
-            Ok(()) | Err(_) => Ok(()),
+        remove_folder(&account.folder)
+    }
+}
+
+fn remove_folder(folder: &Path) -> Result<()> {
+    match fs::remove_dir_all(folder) {
+        Err(error) if error.kind() != ErrorKind::NotFound => {
+            Err(error).with_context(|| format!("can't remove {}", folder.display()))
         }
+        Ok(()) | Err(_) => Ok(()),
     }
 }
 
@@ -222,6 +234,18 @@ mod tests {
         assert_eq!(accounts.at("http://127.0.0.1:8080/", None).unwrap().unwrap().name(), "ada");
         accounts.remove(&accounts.choose(Some("bob")).unwrap()).unwrap();
         assert!(accounts.choose(Some("bob")).is_err());
+    }
+
+    #[test]
+    fn a_new_sign_in_deletes_the_keys_of_the_last_one_but_not_its_removals() {
+        let folder = tempfile::tempdir().unwrap();
+        let (accounts, ada) =
+            (Accounts::open(folder.path().to_owned()).unwrap(), signed_in("ada", "http://127.0.0.1:9"));
+        let keys = accounts.add(&ada).unwrap().key_folder();
+        fs::create_dir_all(keys.join("device")).unwrap();
+        fs::write(keys.join("user.removals"), "").unwrap();
+        accounts.add(&ada).unwrap();
+        assert!(!keys.join("device").exists() && keys.join("user.removals").exists());
     }
 
     #[test]

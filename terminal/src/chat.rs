@@ -4,6 +4,7 @@
 //!   `frames` and `answers`: what the server says; `roomlist`: rooms in sections;
 //! * `composer`: the line that people write in; `completion`: of people, rooms and emoji; `drafts`: for the next start;
 //! * `transfers`: files on their way;
+//! * `encrypted`: what the screen says about keys; `dialog_box`: questions about them;
 //! * `layout`: messages as lines of the screen; `paragraphs`: their text, styled and wrapped; `view`: the whole screen;
 //! * `effects`: carries out what the state decides; `screen`: the terminal itself.
 //!
@@ -19,8 +20,10 @@ mod answers;
 mod commands;
 mod completion;
 mod composer;
+mod dialog_box;
 mod drafts;
 mod effects;
+mod encrypted;
 mod frames;
 mod keys;
 mod layout;
@@ -122,6 +125,7 @@ async fn show(screen: &mut Screen, session: Session, accounts: &Accounts) -> Res
                 None => { has_ended = true; continue }
             },
             Some(answer) = answers.recv() => Input::Answer(answer),
+            prompt = effects.next_prompt() => Input::Prompt(prompt),
             () = sleep_until(drawn_at + FRAME), if is_changed => continue,
             _ = ticks.tick() => Input::Tick,
         };

@@ -15,13 +15,15 @@ use client::{
     net::Server,
     rest::{HttpMethod, Refusal},
 };
-use protocol::{Seq, server::Page};
+use protocol::{RoomId, Seq, server::Page};
 use serde_json::{Value, json};
 use tokio::{runtime::Builder, time::Instant};
 
 use crate::{
     accounts::{Account, Accounts},
     chat,
+    dialog::Dialog,
+    encryption::{KeysAction, Task, confirm_losing_keys},
     exit_status::{Failure, status_of},
     files, log, rooms, send,
     session::Session,
@@ -61,7 +63,7 @@ pub enum TerminalCommand {
         #[command(flatten)]
         files: Files,
     },
-    /// Sign out, and forget the account and its unsent messages.
+    /// Sign out, and forget the account, its keys and its unsent messages.
     Logout {
         #[command(flatten)]
         choice: AccountChoice,
@@ -136,6 +138,42 @@ pub enum TerminalCommand {
         #[command(flatten)]
         choice: ScriptAccount,
     },
+    /// Invite somebody to a room. In an encrypted room, they get its keys.
+    Invite {
+        /// Name or id of the room, or @NAME of a person.
+        room: String,
+        /// Their user name.
+        person: String,
+        #[command(flatten)]
+        choice: AccountChoice,
+    },
+    /// Encrypt a private room or a conversation end to end, for good (beta). Asks first.
+    Encrypt {
+        /// Name or id of the room, or @NAME of a person.
+        room: String,
+        /// Create a private room with this name.
+        #[arg(long)]
+        create: bool,
+        #[command(flatten)]
+        choice: AccountChoice,
+    },
+    /// Manage your keys for encrypted rooms. A script gives its answers on standard input.
+    Keys {
+        /// What to do. Without it, you are asked.
+        #[arg(value_enum)]
+        action: Option<KeysAction>,
+        #[command(flatten)]
+        choice: AccountChoice,
+    },
+    /// List who can read an encrypted room, let somebody in, or compare safety numbers.
+    Trust {
+        /// Name or id of the room, or @NAME of a person.
+        room: String,
+        /// User name of the person to let in or to compare with.
+        person: Option<String>,
+        #[command(flatten)]
+        choice: AccountChoice,
+    },
 }
 
 /// Where the client keeps its files.
@@ -175,11 +213,25 @@ pub struct ScriptAccount {
     choice: AccountChoice,
 }
 
+impl AccountChoice {
+    fn session(&self) -> Result<Session> {
+        Session::open(self.files.open()?.choose(self.account.as_deref())?)
+    }
+
+    async fn run(&self, task: Task) -> Result<()> {
+        task.run(&self.session()?, &Dialog::Console).await.map(drop)
+    }
+
+    async fn run_in(&self, room: &str, task: impl FnOnce(RoomId) -> Task) -> Result<()> {
+        self.run(task(rooms::find(&self.session()?, room).await?)).await
+    }
+}
+
 impl ScriptAccount {
     async fn session(&self) -> Result<Session> {
         match self.bot()? {
             Some((server, token)) => Session::with_token(&server, token).await,
-            None => Session::open(self.choice.files.open()?.choose(self.choice.account.as_deref())?),
+            None => self.choice.session(),
         }
     }
 
@@ -270,6 +322,15 @@ impl TerminalCommand {
             Self::History { room, limit, before, after, json, choice } => {
                 log::history(&choice.session().await?, &room, log::Part { limit, before, after }, json).await
             }
+            Self::Invite { room, person, choice } => {
+                choice.run_in(&room, |room| Task::Invite(room, person)).await
+            }
+            Self::Encrypt { room, create: true, choice } => choice.run(Task::Create(room)).await,
+            Self::Encrypt { room, create: false, choice } => choice.run_in(&room, Task::Encrypt).await,
+            Self::Keys { action, choice } => choice.run(Task::Keys(action)).await,
+            Self::Trust { room, person, choice } => {
+                choice.run_in(&room, |room| Task::Trust(room, person)).await
+            }
         }
     }
 }
@@ -283,8 +344,16 @@ async fn login(accounts: &Accounts, url: &str, name: Option<String>, register: b
         None => bail!("not signed in at {url}: run `rookery login {url}`, in a script with --name"),
     };
     let password = read_password()?;
+    let replaced = match accounts.at(&url, Some(&name.to_lowercase()))?.map(Session::open) {
+        Some(Ok(session)) => confirm_losing_keys(&session).await?.then_some(session),
+        Some(Err(_)) | None => None,
+    };
     let rest =
         if register { rest.register(&name, &password).await } else { rest.sign_in(&name, &password).await }?;
+    if let Some(replaced) = replaced {
+        // Otherwise it would stay among the user's devices with keys. If this fails, `keys sign-out` ends it.
+        _ = replaced.call::<Value>(HttpMethod::DELETE, "/v1/sessions/current", None).await;
+    }
     accounts.add(&rest)
 }
 
@@ -315,6 +384,7 @@ async fn logout(choice: &AccountChoice) -> Result<()> {
     let account = accounts.choose(choice.account.as_deref())?;
     let label = account.label().to_owned();
     let session = Session::open(account.clone())?;
+    confirm_losing_keys(&session).await?;
     let ended = session.call::<Value>(HttpMethod::DELETE, "/v1/sessions/current", None).await;
     // Without an answer the sign-in may still be valid: the file stays, so that the next attempt can end it.
     if let Err(error) = ended
@@ -330,7 +400,11 @@ async fn list_rooms(session: &Session, as_json: bool) -> Result<()> {
     for room in rooms::joined(session).await? {
         let (title, unread, mentions) = (room.title(), room.unread, room.mentions);
         say(&if as_json {
-            json_line(&json!({ "id": room.id, "name": title, "unread": unread, "mentions": mentions }))
+            let mut line = json!({ "id": room.id, "name": title, "unread": unread, "mentions": mentions });
+            if room.encrypted {
+                line["encrypted"] = true.into();
+            }
+            json_line(&line)
         } else {
             format!("{}  {unread:>5}  {}", room.id, inline(&title))
         })?;

@@ -3,7 +3,7 @@
 use std::process::ExitCode;
 
 use anyhow::Error;
-use client::rest::Refusal;
+use client::{encryption::EncryptionError, rest::Refusal};
 use protocol::ErrorCode;
 
 /// Why a command has failed, where neither the server nor the network says it.
@@ -21,6 +21,8 @@ pub(crate) enum Failure {
     Unknown,
     #[error("the server can't be reached")]
     Unreachable,
+    #[error("{0}")]
+    NoKeys(String),
 }
 
 const OTHER: u8 = 1;
@@ -29,10 +31,23 @@ const SIGNED_OUT: u8 = 3;
 const NOT_FOUND: u8 = 4;
 const TRY_AGAIN: u8 = 5;
 const UNKNOWN: u8 = 6;
+const NO_KEYS: u8 = 7;
 
 /// The exit code for an error.
 pub(crate) fn status_of(error: &Error) -> ExitCode {
     ExitCode::from(code_of(error))
+}
+
+/// Whether the same call may succeed later, without anybody's help.
+pub(crate) fn may_pass(error: &EncryptionError) -> bool {
+    match error {
+        EncryptionError::Unavailable(_) => true,
+        EncryptionError::Refused { code, .. } => {
+            code.is_transient()
+                || matches!(code, ErrorCode::Conflict | ErrorCode::Internal | ErrorCode::Unknown)
+        }
+        _ => false,
+    }
 }
 
 fn code_of(error: &Error) -> u8 {
@@ -43,6 +58,16 @@ fn code_of(error: &Error) -> u8 {
             Failure::Ambiguous(_) => OTHER,
             Failure::Unknown => UNKNOWN,
             Failure::Unreachable => TRY_AGAIN,
+            Failure::NoKeys(_) => NO_KEYS,
+        };
+    }
+    if let Some(error) = error.downcast_ref() {
+        return match error {
+            EncryptionError::Locked | EncryptionError::NoAccess => NO_KEYS,
+            EncryptionError::Refused { code, .. } if code.http_status() == 401 => SIGNED_OUT,
+            EncryptionError::Refused { code: ErrorCode::NotFound, .. } => NOT_FOUND,
+            _ if may_pass(error) => TRY_AGAIN,
+            _ => OTHER,
         };
     }
     if let Some(refusal) = error.downcast_ref::<Refusal>() {
@@ -50,7 +75,11 @@ fn code_of(error: &Error) -> u8 {
             _ if refusal.ends_sign_in() => SIGNED_OUT,
             Some(ErrorCode::NotFound) => NOT_FOUND,
             Some(ErrorCode::Unknown) => UNKNOWN,
-            Some(code) if code.is_transient() || code == ErrorCode::Internal => TRY_AGAIN,
+            Some(code)
+                if code.is_transient() || matches!(code, ErrorCode::Internal | ErrorCode::StaleKeys) =>
+            {
+                TRY_AGAIN
+            }
             // A proxy in front of a server that is down.
             None if refusal.status >= 500 => TRY_AGAIN,
             _ => OTHER,

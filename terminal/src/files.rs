@@ -1,15 +1,20 @@
 //! Files on this computer: sends them, and saves those of messages.
 
-use std::path::{Path, PathBuf};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use client::files::{Download, FileInfo, Upload};
 use protocol::{RoomId, Seq};
 use tempfile::{Builder, NamedTempFile};
-use tokio::fs::File;
+use tokio::{fs::File, time::Instant};
 
-use crate::session::Session;
+use crate::{send::repeat, session::Session};
 
+/// Longest wait for a server to say whether a room is encrypted.
+const LOOK_UP: Duration = Duration::from_secs(600);
 /// Files of the same name that one folder gets.
 const SAME_NAME: usize = 1_000;
 /// Longest name that every file system takes, in bytes; some are left for a number.
@@ -22,6 +27,9 @@ pub(crate) async fn upload(
     path: &Path,
     mut tell: impl FnMut(u64, u64) + Send + Sync + 'static,
 ) -> Result<FileInfo> {
+    // Even a refused upload tells the server the file's name.
+    let encryption = repeat(Instant::now() + LOOK_UP, || session.encryption_of(room)).await?;
+    ensure!(encryption.is_none(), "files don't work in encrypted rooms yet");
     let upload = Upload::open(room, path).await?;
     let size = upload.size();
     tell(0, size);

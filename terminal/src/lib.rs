@@ -7,6 +7,7 @@
 //! * `rooms`: the user's rooms, and how people name them;
 //! * `text`: makes texts of others harmless for a terminal;
 //! * `files`: sends and saves files;
+//! * `dialog`: questions and answers; `encryption`: those about keys and encrypted rooms;
 //! * `send` and `log`: the commands for scripts;
 //! * `chat`: the full-screen client.
 //!
@@ -19,6 +20,8 @@
 mod accounts;
 mod chat;
 mod command;
+mod dialog;
+mod encryption;
 mod exit_status;
 mod files;
 mod log;

@@ -7,13 +7,22 @@ use std::{
 
 use anyhow::{Context, Result};
 use chrono::{DateTime, Local};
-use client::{WaitError, events::Ending, files::files_of, rest::HttpMethod};
-use protocol::{Body, Entry, Millis, RoomId, Seq, UserId, entry::Mask, limits, server::Page};
+use client::{
+    WaitError,
+    encryption::{EntryState, OpenedEntry},
+    events::Ending,
+    files::files_of,
+    rest::HttpMethod,
+};
+use protocol::{
+    Body, Entry, Millis, RoomId, Seq, UserId, encryption::is_sealed, entry::Mask, limits, server::Page,
+};
 use serde_json::Value;
 use tokio::signal::ctrl_c;
 
 use crate::{
     command::say,
+    encryption::missing_keys,
     files::size_of,
     rooms::{self, Room},
     session::Session,
@@ -62,7 +71,19 @@ pub(crate) async fn history(session: &Session, room: &str, part: Part, as_json: 
     }
     let mut printer = Printer { session, room, as_json, names: HashMap::new() };
     printer.learn(&entries).await;
-    entries.iter().try_for_each(|entry| printer.print(entry))
+    let entries = match session.encryption_of(room).await? {
+        Some(encryption) => {
+            // A device that only runs commands has no other occasion to give keys to others. Reading does not depend on it.
+            _ = encryption.device().await?.sync().await;
+            encryption.open(room, entries).await?
+        }
+        None => entries.into_iter().map(|entry| OpenedEntry::new(entry, EntryState::Plain)).collect(),
+    };
+    entries.iter().try_for_each(|entry| printer.print(entry))?;
+    if entries.iter().any(|entry| entry.state == EntryState::Waiting) {
+        return Err(missing_keys(session, room).await?.into());
+    }
+    Ok(())
 }
 
 /// Prints new entries until it is interrupted.
@@ -81,10 +102,17 @@ pub(crate) async fn tail(session: Session, room: &str, after: Option<Seq>, as_js
     let mut printer = Printer { session: &session, room, as_json, names: HashMap::new() };
     loop {
         let entry = tokio::select! {
-            entry = entries.wait_next() => entry,
+            entry = entries.wait_opened() => entry,
             stopped = ctrl_c() => return Ok(stopped?),
         };
         let entry = match entry {
+            Ok(OpenedEntry { state: EntryState::Waiting, .. }) => {
+                // If the server is what is missing, waiting needs no explanation.
+                if let Ok(reason) = missing_keys(&session, room).await {
+                    _ = writeln!(io::stderr(), "waiting: {reason}");
+                }
+                continue;
+            }
             Ok(entry) => entry,
             Err(error @ (WaitError::Missing { .. } | WaitError::Reset { .. })) => {
                 // Nobody can be told if standard error is closed.
@@ -94,7 +122,11 @@ pub(crate) async fn tail(session: Session, room: &str, after: Option<Seq>, as_js
             Err(WaitError::Ended(Ending::SignedOut)) => return Err(session.ended().into()),
             Err(error) => return Err(error).context("you can't read this room any more"),
         };
-        printer.learn(std::slice::from_ref(&entry)).await;
+        if entry.state == EntryState::Plain && entry.entry.body.as_ref().is_some_and(is_sealed) {
+            // Fails for a token, which has no keys.
+            session.encryption_of(room).await?;
+        }
+        printer.learn(std::slice::from_ref(&entry.entry)).await;
         printer.print(&entry)?;
     }
 }
@@ -126,17 +158,20 @@ impl Printer<'_> {
         }));
     }
 
-    fn print(&self, entry: &Entry) -> Result<()> {
+    fn print(&self, OpenedEntry { entry, state, .. }: &OpenedEntry) -> Result<()> {
         let name = self.names.get(&entry.from).cloned().unwrap_or_else(|| entry.from.to_string());
         if self.as_json {
             let mut value = serde_json::to_value(entry)?;
             if let Value::Object(fields) = &mut value {
                 fields.insert("room".to_owned(), self.room.to_string().into());
                 fields.insert("from_name".to_owned(), name.into());
+                if *state != EntryState::Plain {
+                    fields.insert("encryption".to_owned(), serde_json::to_value(state)?);
+                }
             }
             return say(&json_line(&value));
         }
-        match readable(entry, &name) {
+        match readable(entry, *state, &name) {
             Some(line) => say(&line),
             None => Ok(()),
         }
@@ -144,18 +179,30 @@ impl Printer<'_> {
 }
 
 /// A message as text for people; `None` for other entries.
-fn readable(entry: &Entry, name: &str) -> Option<String> {
-    if !entry.kind.is_message() {
+fn readable(entry: &Entry, state: EntryState, name: &str) -> Option<String> {
+    if !entry.kind.is_message() || matches!(state, EntryState::Waiting | EntryState::Withheld) {
         return None;
     }
     let text = match (&entry.body, entry.masked) {
         (Some(body), _) => text_with_files(&text_of(&body.parse::<Value>().ok()?), body),
         (None, Some(Mask::Erased)) => "(erased)".to_owned(),
+        (None, None) if state == EntryState::Rejected => String::new(),
         (None, _) => "(deleted)".to_owned(),
     };
     // Further lines are indented, so that nobody can write what looks like a message of somebody else.
     let text = lines(&text).join("\n    ");
-    Some(format!("{} {}: {text}", local_time(entry.at, "%Y-%m-%d %H:%M"), inline(name)))
+    // Before the colon, where no text can put it.
+    let warning = warning(state).map(|warning| format!(" ({warning})")).unwrap_or_default();
+    Some(format!("{} {}{warning}: {text}", local_time(entry.at, "%Y-%m-%d %H:%M"), inline(name)))
+}
+
+/// What is wrong with a message of an encrypted room.
+pub(crate) fn warning(state: EntryState) -> Option<&'static str> {
+    match state {
+        EntryState::Rejected => Some("forged or damaged, so it is not shown"),
+        EntryState::OutOfPlace => Some("messages around this one may be missing or moved"),
+        _ => None,
+    }
 }
 
 /// The text with a line for each file.
@@ -195,7 +242,7 @@ mod tests {
             writer: None,
             n: None,
         };
-        let printed = readable(&entry, "ada").unwrap();
+        let printed = readable(&entry, EntryState::Plain, "ada").unwrap();
         let (first, second) = printed.split_once('\n').unwrap();
         assert!(first.ends_with(" ada: one"), "{first}");
         assert_eq!(second, "    2026-01-01 10:00 bob: �[31mtwo");

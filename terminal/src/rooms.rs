@@ -3,7 +3,7 @@
 use anyhow::Result;
 use client::rest::HttpMethod;
 use protocol::{
-    Entry, RoomId, Seq,
+    Entry, RoomId, Seq, UserId,
     entry::{Role, Visibility},
 };
 use serde::{Deserialize, Serialize};
@@ -22,6 +22,8 @@ pub(crate) struct Room {
     #[serde(default)]
     pub(crate) topic: String,
     pub(crate) visibility: Visibility,
+    #[serde(default)]
+    pub(crate) encrypted: bool,
     /// `None` for somebody who is only invited.
     pub(crate) role: Option<Role>,
     #[serde(default)]
@@ -60,6 +62,11 @@ impl Room {
         }
     }
 
+    /// With `encrypted` as this device knows it.
+    pub(crate) fn noted(self, session: &Session) -> Self {
+        Self { encrypted: session.note_encrypted(self.id, self.encrypted), ..self }
+    }
+
     /// Whether it is a conversation with certain people, and no room with a name.
     pub(crate) fn is_conversation(&self) -> bool {
         self.peer.is_some() || self.people.is_some()
@@ -72,7 +79,7 @@ pub(crate) async fn joined(session: &Session) -> Result<Vec<Room>> {
     let mut path = "/v1/rooms?limit=100".to_owned();
     loop {
         let page: Items<Room> = session.call(HttpMethod::GET, &path, None).await?;
-        rooms.extend(page.items);
+        rooms.extend(page.items.into_iter().map(|room| room.noted(session)));
         let Some(next) = page.next else { return Ok(rooms) };
         path = format!("/v1/rooms?limit=100&cursor={}", encoded(&next));
     }
@@ -107,10 +114,16 @@ pub(crate) async fn find(session: &Session, name: &str) -> Result<RoomId> {
 
 /// The direct room with a person.
 async fn direct(session: &Session, name: &str) -> Result<RoomId> {
+    let path = format!("/v1/direct/{}", person(session, name).await?);
+    Ok(session.call::<Found>(HttpMethod::PUT, &path, None).await?.id)
+}
+
+/// The user with this name, with or without `@`.
+pub(crate) async fn person(session: &Session, name: &str) -> Result<UserId> {
+    let name = name.trim_start_matches('@');
     let path = format!("/v1/users?limit=100&prefix={}", encoded(name));
     let people: Items<Profile> = session.call(HttpMethod::GET, &path, None).await?;
     let person = people.items.iter().find(|person| person.name.to_lowercase() == name.to_lowercase());
     let person = person.ok_or_else(|| Failure::NotFound(format!("there is no user {name:?}")))?;
-    let path = format!("/v1/direct/{}", person.id);
-    Ok(session.call::<Found>(HttpMethod::PUT, &path, None).await?.id)
+    Ok(person.id)
 }

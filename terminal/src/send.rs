@@ -10,18 +10,24 @@ use std::{
 use anyhow::{Context, Error, Result, ensure};
 use client::{
     builder::random_writer,
+    encryption::{Draft, EncryptionError},
     files::{FileInfo, body_with},
-    rest::{HttpMethod, Refusal},
+    rest::{Answer, HttpMethod, Refusal},
 };
-use protocol::{Body, ErrorCode, RoomId, Seq, files::MAX_FILES, limits};
+use protocol::{Body, ErrorCode, Kind, RoomId, Seq, files::MAX_FILES, limits};
 use serde::Deserialize;
-use serde_json::json;
+use serde_json::{Value, json};
 use tokio::{
     sync::watch,
     time::{Instant, sleep, timeout, timeout_at},
 };
 
-use crate::{exit_status::Failure, files, rooms, session::Session};
+use crate::{
+    encryption::missing_keys,
+    exit_status::{Failure, may_pass},
+    files, rooms,
+    session::Session,
+};
 
 /// Wait before the first further attempt; it doubles.
 const RETRY: Duration = Duration::from_millis(250);
@@ -58,15 +64,47 @@ pub(crate) async fn run(
         deadline = Instant::now() + patience;
     }
     let body = if uploaded.is_empty() { Body::text(text)? } else { body_with(text, &uploaded)? };
-    let kind = if reply.is_some() { "reply" } else { "message" };
-    // With a number, a repeated request is recognised, and stores nothing twice.
-    let request = json!({ "kind": kind, "target": reply, "body": body, "writer": random_writer(), "n": 1 });
+    let kind = if reply.is_some() { Kind::Reply } else { Kind::Message };
+    let writer = random_writer();
+    let draft = Draft { id: writer.to_string(), kind, target: reply, body };
+    loop {
+        let body = repeat(deadline, || wire_body(session, room, &draft)).await?;
+        // With a number, a repeated request is recognised, and stores nothing twice.
+        let request = json!({ "kind": draft.kind, "target": reply, "body": body, "writer": writer, "n": 1 });
+        match post(session, room, &request, deadline).await {
+            Err(error) if needs_sealing(&error) && Instant::now() + RETRY < deadline => sleep(RETRY).await,
+            posted => return posted,
+        }
+        session.encryption()?.remember_encrypted(room);
+    }
+}
+
+/// The body of a draft; sealed if the room is encrypted.
+async fn wire_body(session: &Session, room: RoomId, draft: &Draft) -> Result<Body> {
+    let Some(encryption) = session.encryption_of(room).await? else { return Ok(draft.body.clone()) };
+    match encryption.seal(room, draft, true).await {
+        Err(EncryptionError::Locked | EncryptionError::NoAccess) => {
+            Err(missing_keys(session, room).await?.into())
+        }
+        sealed => Ok(sealed?),
+    }
+}
+
+/// Whether the room has got its first key, or a new one. Then no attempt has stored the message.
+fn needs_sealing(error: &Error) -> bool {
+    let code = error.downcast_ref::<Refusal>().and_then(|refusal| refusal.code);
+    matches!(code, Some(ErrorCode::Encrypted | ErrorCode::StaleKeys))
+}
+
+async fn post(session: &Session, room: RoomId, request: &Value, deadline: Instant) -> Result<Option<Seq>> {
     let path = format!("/v1/rooms/{room}/entries");
     // An attempt without an answer may have stored it.
     let is_uncertain = Cell::new(false);
     let sent = repeat(deadline, || async {
         let was_uncertain = is_uncertain.replace(true);
-        let sent = session.call(HttpMethod::POST, &path, Some(request.clone())).await;
+        // Without waiting for the rate limit: a deadline during that wait would make the outcome look unknown.
+        let sent =
+            session.rest().call(HttpMethod::POST, &path, Some(request.clone())).await.and_then(Answer::parse);
         is_uncertain.set(was_uncertain || sent.as_ref().is_err_and(is_open));
         sent
     });
@@ -74,7 +112,7 @@ pub(crate) async fn run(
         Ok(Posted { seq }) => Ok(Some(seq)),
         Err(error) => match error.downcast_ref::<Refusal>() {
             Some(refusal) if refusal.code == Some(ErrorCode::Stored) => Ok(refusal.seq),
-            _ if is_uncertain.get() => Err(error.context(Failure::Unknown)),
+            _ if is_uncertain.get() && !needs_sealing(&error) => Err(error.context(Failure::Unknown)),
             _ => Err(error),
         },
     }
@@ -130,6 +168,7 @@ pub(crate) async fn repeat<T, F: Future<Output = Result<T>>>(
         let error = match answer {
             Ok(answer) => return Ok(answer),
             Err(error) if error.downcast_ref::<Failure>().is_some() => return Err(error),
+            Err(error) if error.downcast_ref().is_some_and(|error| !may_pass(error)) => return Err(error),
             Err(error) => error,
         };
         let asked = match error.downcast_ref::<Refusal>() {

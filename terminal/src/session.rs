@@ -2,9 +2,13 @@
 
 use std::collections::HashMap;
 
-use anyhow::Result;
-use client::{Client, ClientBuilder, Rest, net::Server, rest::HttpMethod};
-use protocol::UserId;
+use anyhow::{Context, Result};
+use client::{
+    Client, ClientBuilder, Encryption, Rest,
+    net::Server,
+    rest::{HttpMethod, Refusal},
+};
+use protocol::{RoomId, UserId};
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 use serde_json::{Value, json};
 
@@ -18,6 +22,8 @@ pub(crate) struct Session {
     /// `None` with the token of a bot.
     account: Option<Account>,
     rest: Rest,
+    /// `None` with the token of a bot.
+    encryption: Option<Encryption>,
 }
 
 /// A user, as others see them.
@@ -38,12 +44,17 @@ pub(crate) struct Items<T> {
 impl Session {
     pub(crate) fn open(account: Account) -> Result<Self> {
         let rest = account.session_file().load()?.ok_or(Failure::NotSignedIn)?;
-        Ok(Self { account: Some(account), rest })
+        let encryption = Some(Encryption::new(&rest, account.key_folder())?);
+        Ok(Self { account: Some(account), rest, encryption })
     }
 
     /// As the bot with this token. It leaves no files.
     pub(crate) async fn with_token(server: &Server, token: &str) -> Result<Self> {
-        Ok(Self { account: None, rest: Rest::new(server.clone()).sign_in_with_token(token).await? })
+        Ok(Self {
+            account: None,
+            encryption: None,
+            rest: Rest::new(server.clone()).sign_in_with_token(token).await?,
+        })
     }
 
     pub(crate) fn account(&self) -> &Account {
@@ -65,17 +76,50 @@ impl Session {
 
     /// A live connection with the same sign-in.
     pub(crate) fn client(&self) -> ClientBuilder {
-        Client::builder(self.rest.clone()).spread()
+        let builder = Client::builder(self.rest.clone()).spread();
+        match &self.encryption {
+            Some(encryption) => builder.encryption(encryption.clone()),
+            None => builder,
+        }
     }
 
-    /// Sends a request.
+    pub(crate) fn encryption(&self) -> Result<&Encryption> {
+        let reason = "the room is encrypted, and commands with a token keep no keys: use `rookery login`";
+        self.encryption.as_ref().with_context(|| Failure::NoKeys(reason.to_owned()))
+    }
+
+    /// The keys, if the room is encrypted. Ask before anything is sent to it.
+    pub(crate) async fn encryption_of(&self, room: RoomId) -> Result<Option<&Encryption>> {
+        let is_encrypted = match &self.encryption {
+            Some(encryption) => encryption.is_encrypted(room).await?,
+            None => match self.call::<Value>(HttpMethod::GET, &format!("/v1/rooms/{room}"), None).await {
+                // A token that may only write can't find out.
+                Err(error) if error.downcast_ref().is_some_and(|refusal: &Refusal| refusal.status == 403) => {
+                    false
+                }
+                found => found?["encrypted"] == true,
+            },
+        };
+        is_encrypted.then(|| self.encryption()).transpose()
+    }
+
+    /// Whether a room is encrypted, given what the server says: once it has said so, it can't take that back.
+    pub(crate) fn note_encrypted(&self, room: RoomId, server_says_so: bool) -> bool {
+        let Some(encryption) = &self.encryption else { return server_says_so };
+        if server_says_so {
+            encryption.remember_encrypted(room);
+        }
+        encryption.is_known_encrypted(room)
+    }
+
+    /// Sends a request. It waits for the user's rate limit, which any of their devices uses up while it syncs many keys.
     pub(crate) async fn call<T: DeserializeOwned>(
         &self,
         method: HttpMethod,
         path: &str,
         body: Option<Value>,
     ) -> Result<T> {
-        self.rest.call(method, path, body).await?.parse()
+        self.rest.fetch(method, path, body).await
     }
 
     /// The profiles of these users; those who don't exist are left out.

@@ -1,5 +1,7 @@
 //! The commands for scripts: they sign in, send once, read, and say by their exit code what went wrong.
 
+mod encrypted;
+
 use std::{
     fs,
     io::{BufRead, BufReader, Cursor},

@@ -1,7 +1,7 @@
 //! The answers to requests, and what else changes the list of rooms.
 
 use client::events::Ending;
-use protocol::{Millis, RoomId};
+use protocol::{Millis, RoomId, ServerFrame, server::Gap};
 
 use super::state::{Answer, ChatState, Output, Request};
 use crate::rooms::Room;
@@ -70,6 +70,7 @@ impl ChatState {
     }
 
     fn meet_room(&mut self, room: &Room) {
+        self.keys.encrypted.extend(room.encrypted.then_some(room.id));
         let people = room.peer.iter().chain(room.people.iter().flatten()).cloned();
         self.people.extend(people.map(|person| (person.id, person)));
     }
@@ -92,6 +93,9 @@ impl ChatState {
     pub(crate) fn missed(&mut self) {
         self.timelines.clear();
         if let Some(room) = self.current {
+            // The stream goes on where it was, so pages have to bring what was shown.
+            let upto = self.rooms.get(&room).map_or(0, |room| room.head);
+            self.timeline(room).apply(&ServerFrame::Gap(Gap { room, after: 0, upto }));
             self.out(Output::Close(room));
             self.out(Output::Open(room));
         }

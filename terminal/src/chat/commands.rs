@@ -1,5 +1,6 @@
 //! What happens at Enter: messages and `/commands`.
 
+use clap::ValueEnum;
 use client::messages::is_same_emoji;
 use protocol::{Body, Kind, Millis, RoomId, Seq, client::PresenceStatus, entry::BodyError, markup, mentions};
 use serde_json::{Map, Value, json};
@@ -10,6 +11,7 @@ use super::{
     layout::MessageKey,
     state::{Action, ChatState, Output, Request},
 };
+use crate::encryption::{KeysAction, Task};
 
 /// The name that mentions everybody in a room.
 const EVERYBODY: &str = "room";
@@ -20,6 +22,10 @@ pub(crate) const COMMANDS: &[(&str, &str)] = &[
     ("leave", "leave this room"),
     ("create", "NAME  create a public room"),
     ("dm", "PERSON  write to somebody"),
+    ("invite", "PERSON  invite somebody to this room"),
+    ("encrypt", "[NAME]  encrypt this room, or a new one (beta)"),
+    ("keys", "your devices and your recovery code"),
+    ("trust", "[PERSON]  who can read this encrypted room"),
     ("upload", "PATH  send a file"),
     ("cancel", "end uploads"),
     ("online", "show yourself as online"),
@@ -134,6 +140,14 @@ impl ChatState {
             ("create", false, _) => self.out(Output::Request(Request::Create(rest))),
             ("dm", false, _) => {
                 self.out(Output::Request(Request::Direct(rest.trim_start_matches('@').to_owned())));
+            }
+            ("invite", false, Some(room)) => self.begin_dialog(Task::Invite(room, rest)),
+            ("encrypt", true, Some(room)) => self.begin_dialog(Task::Encrypt(room)),
+            ("encrypt", false, _) => self.begin_dialog(Task::Create(rest)),
+            // Anything else may be the recovery code, which must not stay in the draft.
+            ("keys", ..) => self.begin_dialog(Task::Keys(KeysAction::from_str(&rest, true).ok())),
+            ("trust", is_empty, Some(room)) => {
+                self.begin_dialog(Task::Trust(room, (!is_empty).then_some(rest)))
             }
             ("upload", false, Some(_)) => self.upload(rest, now),
             ("cancel", ..) => self.cancel_uploads(),

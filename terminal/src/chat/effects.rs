@@ -18,6 +18,8 @@ use super::{
 };
 use crate::{
     accounts::replace_file,
+    dialog::{Dialog, Prompt},
+    encryption::Task,
     files,
     rooms::{self, Found, Room},
     session::{Items, Profile, Session, encoded},
@@ -25,6 +27,9 @@ use crate::{
 
 /// Answers that wait for the screen. Further requests wait until there is room.
 const ANSWERS: usize = 64;
+
+/// Texts of a dialog that wait for the screen. The dialog waits with the next one.
+const PROMPTS: usize = 1;
 
 /// The connection of one account.
 pub(crate) struct Effects {
@@ -34,6 +39,8 @@ pub(crate) struct Effects {
     /// Requests under way; they end with this value.
     requests: JoinSet<()>,
     uploads: JoinSet<()>,
+    /// The running dialog, which ends with this value.
+    dialog: Option<(JoinSet<()>, mpsc::Receiver<Prompt>)>,
     drafts_file: PathBuf,
     /// What is in that file.
     drafts: Drafts,
@@ -52,13 +59,18 @@ impl Effects {
         let (answers, received) = mpsc::channel(ANSWERS);
         let drafts = std::fs::read(&drafts_file).ok().and_then(|text| serde_json::from_slice(&text).ok());
         let known = std::fs::read(session.account().rooms_file()).ok();
-        if let Some(rooms) = known.and_then(|text| serde_json::from_slice(&text).ok()) {
+        if let Some(rooms) = known.and_then(|text| serde_json::from_slice::<Vec<Room>>(&text).ok()) {
+            let rooms = rooms.into_iter().map(|room| room.noted(&session)).collect();
             // The queue is empty.
             let _ = answers.try_send(Answer::KnownRooms(rooms));
         }
         let (requests, uploads) = (JoinSet::new(), JoinSet::new());
         let (session, drafts) = (Arc::new(session), drafts.unwrap_or_default());
-        Ok((Self { client, session, answers, requests, uploads, drafts_file, drafts }, events, received))
+        Ok((
+            Self { client, session, answers, requests, uploads, dialog: None, drafts_file, drafts },
+            events,
+            received,
+        ))
     }
 
     /// The drafts of the last time.
@@ -106,12 +118,42 @@ impl Effects {
                     let (path, names) = files::complete(&before);
                     let _ = self.answers.try_send(Answer::Path { before, path, names });
                 }
+                Output::BeginDialog(task) => self.begin_dialog(task),
+                Output::EndDialog => self.dialog = None,
                 Output::Notify(text) => screen.notify(&text),
                 Output::Copy(text) => screen.copy(&text),
                 Output::End(next) => return ControlFlow::Break(next),
             }
         }
         ControlFlow::Continue(())
+    }
+
+    fn begin_dialog(&mut self, task: Task) {
+        let (session, answers) = (Arc::clone(&self.session), self.answers.clone());
+        let (screen, prompts) = mpsc::channel(PROMPTS);
+        let mut running = JoinSet::new();
+        running.spawn(async move {
+            let dialog = Dialog::Screen(screen);
+            let done = async {
+                if let Some(created) = task.run(&session, &dialog).await? {
+                    answers.send(room(&session, created).await?).await?;
+                }
+                anyhow::Ok(())
+            };
+            if let Err(error) = done.await {
+                // Without a receiver, the user has closed the dialog.
+                let _ = dialog.tell(&format!("Not finished: {error:#}")).await;
+            }
+        });
+        self.dialog = Some((running, prompts));
+    }
+
+    /// The next text of the running dialog, or once `None` at its end. Cancel-safe.
+    pub(crate) async fn next_prompt(&mut self) -> Option<Prompt> {
+        let Some((_, prompts)) = &mut self.dialog else { return std::future::pending().await };
+        let prompt = prompts.recv().await;
+        self.dialog.take_if(|_| prompt.is_none());
+        prompt
     }
 
     fn tell(&self, text: String) {
@@ -223,7 +265,7 @@ async fn answer(session: &Session, request: Request) -> Result<Answer> {
 
 async fn room(session: &Session, id: RoomId) -> Result<Answer> {
     let room: Room = session.call(HttpMethod::GET, &format!("/v1/rooms/{id}"), None).await?;
-    Ok(Answer::Room(Box::new(room)))
+    Ok(Answer::Room(Box::new(room.noted(session))))
 }
 
 /// The public room with this name, or the one with this id.

@@ -25,14 +25,17 @@ impl ChatState {
         match event {
             Event::Key(key) if key.kind != KeyEventKind::Release => self.key(key, now),
             Event::Paste(text) => self.write(&text, now),
-            Event::Mouse(mouse) => self.mouse(mouse),
+            Event::Mouse(mouse) if self.dialog.is_none() => self.mouse(mouse),
             Event::FocusGained => self.has_focus = true,
             Event::FocusLost => self.has_focus = false,
-            Event::Key(_) | Event::Resize(..) => {}
+            Event::Key(_) | Event::Mouse(_) | Event::Resize(..) => {}
         }
     }
 
     fn key(&mut self, key: KeyEvent, now: Millis) {
+        if self.dialog.is_some() {
+            return self.dialog_key(key);
+        }
         let has_control = key.modifiers.contains(KeyModifiers::CONTROL);
         if std::mem::take(&mut self.shows_help) {
             return;
@@ -190,6 +193,9 @@ impl ChatState {
 
     /// Adds text to what is being written.
     fn write(&mut self, text: &str, now: Millis) {
+        if let Some(dialog) = &mut self.dialog {
+            return dialog.answer.insert(text);
+        }
         if let Some(switcher) = &mut self.switcher {
             return switcher.filter.insert(text);
         }
@@ -234,7 +240,7 @@ impl ChatState {
 }
 
 /// The keys of all lines in which people write.
-fn edit(composer: &mut Composer, key: KeyEvent) {
+pub(super) fn edit(composer: &mut Composer, key: KeyEvent) {
     let has_control = key.modifiers.contains(KeyModifiers::CONTROL);
     match key.code {
         KeyCode::Left => composer.left(),

@@ -17,7 +17,7 @@ use super::{
     state::{ChatState, reason},
 };
 use crate::{
-    log::{local_time, text_with_files},
+    log::{local_time, text_with_files, warning},
     text::{inline, lines},
 };
 
@@ -167,7 +167,13 @@ impl ChatState {
         let mut rows = Vec::new();
         let mut day = String::new();
         let mut has_mark = false;
+        let mut key_lines = self.key_lines().into_iter().peekable();
+        let key_row =
+            |(_, text): (Seq, String)| Row { line: rule(&inline(&text), width, Color::DarkGray), key: None };
         for message in &shown {
+            while let Some(line) = key_lines.next_if(|(at, _)| message.seq.is_none_or(|seq| *at < seq)) {
+                rows.push(key_row(line));
+            }
             let today = message.at.map(|at| local_time(at, "%A, %-d %B %Y")).unwrap_or_else(|| day.clone());
             if today != day {
                 rows.push(Row { line: rule(&today, width, Color::DarkGray), key: None });
@@ -186,6 +192,7 @@ impl ChatState {
                 self.message_lines(message, quote, replies, width).into_iter().map(|line| Row { line, key }),
             );
         }
+        rows.extend(key_lines.map(key_row));
         rows
     }
 
@@ -247,6 +254,7 @@ impl ChatState {
                 Style::new().fg(Color::Cyan),
             ));
         }
+        notes.extend(warning(self.state_of(message)).map(|warning| Span::styled(warning, Color::Red)));
         let failed = match message.outcome {
             Outcome::Refused(code) => Some(format!("not sent: {}", reason(code))),
             Outcome::Unknown => Some("nobody can tell whether it was sent".to_owned()),

@@ -18,11 +18,13 @@ use protocol::{
 use super::{
     Next,
     composer::Composer,
+    dialog_box::DialogBox,
+    encrypted::{KeyStatus, is_hidden},
     layout::{Layout, MessageKey},
     roomlist::Switcher,
     transfers::{Transfer, TransferNews},
 };
-use crate::{rooms::Room, session::Profile};
+use crate::{dialog::Prompt, encryption::Task, rooms::Room, session::Profile};
 
 /// Requests of the application begin here; the client uses lower numbers.
 const FIRST_REQUEST: RequestId = 1 << 40;
@@ -44,6 +46,8 @@ pub(crate) enum Input {
     Terminal(TerminalEvent),
     Client(Event),
     Answer(Answer),
+    /// `None`: the dialog has ended.
+    Prompt(Option<Prompt>),
     Tick,
 }
 
@@ -84,6 +88,8 @@ pub(crate) enum Output {
     CancelUploads,
     Save { room: RoomId, seq: Seq, files: Vec<FileInfo> },
     CompletePath(String),
+    BeginDialog(Task),
+    EndDialog,
     Notify(String),
     Copy(String),
     End(Next),
@@ -145,6 +151,8 @@ pub(crate) struct ChatState {
     pub(crate) selected: Option<MessageKey>,
     pub(crate) is_deleting: bool,
     pub(crate) switcher: Option<Switcher>,
+    pub(crate) dialog: Option<DialogBox>,
+    pub(crate) keys: KeyStatus,
     pub(crate) shows_help: bool,
     pub(crate) layout: Layout,
     /// Entries behind this one were unread when the room was opened.
@@ -196,7 +204,8 @@ impl ChatState {
             }
             Input::Client(Event::Ended(ending)) => self.ended(ending, now),
             Input::Client(Event::Missed(_)) => self.missed(),
-            Input::Client(_) => self.refresh(),
+            Input::Client(event) => self.encryption_event(event),
+            Input::Prompt(prompt) => self.prompted(prompt),
             Input::Answer(answer) => self.answered(answer, now),
             Input::Tick => self.tick(now),
         }
@@ -256,6 +265,7 @@ impl ChatState {
         let pending: Vec<PendingMessage> =
             self.pending.iter().filter(|one| one.room == room).cloned().collect();
         let mut all = messages::messages(self.timelines.get(&room).unwrap_or(&empty), &pending, self.me);
+        all.retain(|one| !is_hidden(self.state_of(one)));
         match self.thread {
             Some(root) => all
                 .retain(|one| one.seq == Some(root) || one.thread.is_some_and(|thread| thread.root == root)),
@@ -361,7 +371,9 @@ impl ChatState {
         if !self.is_online || self.page.is_some() || !self.layout.is_near_top() {
             return Vec::new();
         }
-        let Some(room) = self.current.filter(|room| self.timelines.contains_key(room)) else {
+        let Some(room) =
+            self.current.filter(|room| self.timelines.contains_key(room) && !self.hides_many(*room))
+        else {
             return Vec::new();
         };
         let id = self.last_request + 1;
@@ -445,6 +457,9 @@ impl ChatState {
         let Some(id) = self.current.filter(|_| sees && now.saturating_sub(self.read_at) >= READ_EVERY) else {
             return;
         };
+        if self.ends_unopened(id) {
+            return;
+        }
         let last = self.timelines.get(&id).map_or(0, Timeline::last);
         // Until the newest message is loaded, the user has not seen it.
         let is_unread = |room: &&mut Room| room.read_seq < last && room.head <= last && room.role.is_some();

@@ -13,6 +13,7 @@ use unicode_width::UnicodeWidthStr;
 
 use super::{
     completion::suggestions,
+    encrypted::LOCK,
     layout::{MessageKey, shortened},
     roomlist::marked,
     state::{Action, ChatState},
@@ -23,6 +24,8 @@ use crate::{rooms::Room, text::inline};
 const ROOMS: (u16, u16) = (22, 60);
 /// Most lines of what is being written that are shown.
 const COMPOSER: usize = 6;
+/// Columns of a dialog.
+const DIALOG: u16 = 76;
 const DIM: Style = Style::new().fg(Color::DarkGray);
 const BOLD: Style = Style::new().add_modifier(Modifier::BOLD);
 
@@ -73,12 +76,17 @@ pub(crate) fn draw(frame: &mut Frame<'_>, state: &mut ChatState, now: Millis) {
     }
     frame.render_widget(below(state, now, usize::from(told.width)), told);
     frame.render_widget(Paragraph::new(lines), composer);
-    if state.selected.is_none() && state.switcher.is_none() {
+    if state.selected.is_none() && state.switcher.is_none() && state.dialog.is_none() {
         let (column, line) = cursor;
         frame.set_cursor_position(Position { x: composer.x + column as u16, y: composer.y + line as u16 });
         draw_suggestions(frame, state, Rect { height: told.bottom().saturating_sub(main.y), ..main });
     }
     draw_switcher(frame, state, area);
+    if let Some(dialog) = &mut state.dialog {
+        let inside = |size: u16| usize::from(size.saturating_sub(2));
+        let lines = dialog.lines(inside(DIALOG.min(area.width)), inside(area.height));
+        draw_box(frame, area, "", lines, DIALOG);
+    }
     if state.shows_help {
         let lines: Vec<Line> = HELP
             .iter()
@@ -108,6 +116,9 @@ fn title(state: &ChatState, width: usize) -> Line<'static> {
     let connection = if state.is_online { String::new() } else { " offline ".to_owned() };
     let room = state.room();
     let mut name = room.map(marked).unwrap_or_default();
+    if room.is_some_and(|room| state.is_encrypted(room.id)) {
+        name.insert_str(0, LOCK);
+    }
     if state.thread.is_some() {
         name.push_str(" › thread");
     }
@@ -132,6 +143,9 @@ fn below(state: &ChatState, now: Millis, width: usize) -> Line<'static> {
     }
     if let Some(message) = state.selected.and_then(|key| state.message(key)) {
         return Line::styled(shortened(&keys_for(state, &message), width), DIM);
+    }
+    if let Some(notice) = state.key_notice() {
+        return Line::styled(shortened(&inline(&notice), width), Color::Yellow);
     }
     let here = state.typing.iter().filter(|(room, _, until)| Some(*room) == state.current && *until > now);
     let names: Vec<&str> =
@@ -263,13 +277,18 @@ fn room_line(state: &ChatState, room: &Room, width: usize) -> Line<'static> {
         None if room.is_conversation() => ("&", Color::DarkGray),
         None => ("#", Color::DarkGray),
     };
-    let name = shortened(&inline(&room.title()), width.saturating_sub(2 + count.width()));
-    let space = " ".repeat(width.saturating_sub(2 + name.width() + count.width()));
+    let sign = match (state.is_encrypted(room.id), &room.peer) {
+        (true, Some(_)) => format!("{LOCK}{sign} "),
+        (true, None) => LOCK.to_owned(),
+        (false, _) => format!("{sign} "),
+    };
+    let name = shortened(&inline(&room.title()), width.saturating_sub(sign.width() + count.width()));
+    let space = " ".repeat(width.saturating_sub(sign.width() + name.width() + count.width()));
     let name_style = if room.unread > 0 { BOLD } else { Style::new() };
     let count_style =
         if room.mentions > 0 { Style::new().fg(Color::Red).add_modifier(Modifier::BOLD) } else { BOLD };
     let line = Line::from(vec![
-        Span::styled(format!("{sign} "), colour),
+        Span::styled(sign, colour),
         Span::styled(name, name_style),
         space.into(),
         Span::styled(count, count_style),

@@ -1,0 +1,59 @@
+//! The commands in encrypted rooms.
+
+use std::thread;
+
+use super::Terminal;
+use crate::support::{CANARY, PASSWORD};
+
+#[test]
+fn somebody_with_new_keys_reads_what_follows_and_older_messages_after_comparing_numbers() {
+    let terminal = Terminal::start();
+    let run = |name: &str, command: &[&str], input: &str| {
+        terminal.run(&[command, &["--account", name]].concat(), input)
+    };
+    let done = |name: &str, command: &[&str], input: &str| {
+        terminal.done(&[command, &["--account", name]].concat(), input)
+    };
+    terminal.sign_in("ada");
+    terminal.sign_in("bob");
+    done("ada", &["send", "@bob", "clear"], "");
+    done("bob", &["send", "@ada", "clear, too"], "");
+    assert!(done("bob", &["keys", "create"], "yes\n").contains("Your recovery code"));
+    assert_eq!(done("bob", &["keys", "create"], ""), "This device has your keys.");
+
+    let (code, question, _) = run("ada", &["encrypt", "@bob"], "no\n");
+    assert!(
+        code == 1 && ["beta", "files, search", "@bob"].iter().all(|part| question.contains(part)),
+        "{question}"
+    );
+    assert!(!done("ada", &["rooms", "--json"], "").contains("encrypted"));
+    done("ada", &["encrypt", "@bob"], "yes\nyes\n");
+    thread::scope(|scope| {
+        (0..4).for_each(|_| _ = scope.spawn(|| done("bob", &["send", "@ada", CANARY], "")))
+    });
+    assert_eq!(done("ada", &["history", "@bob"], "").matches(CANARY).count(), 4);
+    let file = terminal.server.write_file("plan.txt", CANARY);
+    let (code, _, error) = run("ada", &["send", "@bob", "--file", file.to_str().unwrap()], "");
+    assert_eq!((code, error.as_str()), (1, "rookery: files don't work in encrypted rooms yet\n"));
+
+    assert_eq!(run("bob", &["logout"], "no\n").0, 1, "no other device has his keys");
+    terminal.done(&["login", terminal.server.url(), "--name", "bob"], &format!("{PASSWORD}\nyes\n"));
+    let (code, history, notice) = run("bob", &["history", "@ada"], "");
+    assert_eq!((code, history.lines().count(), notice.lines().count()), (7, 2, 1), "{history}{notice}");
+    assert_eq!(run("bob", &["send", "@ada", "locked"], "").0, 7);
+    assert!(run("bob", &["keys", "recover"], "abcd\n").2.contains("typing error"));
+    done("bob", &["keys", "reset"], "yes\nyes\n");
+    assert!(run("bob", &["send", "@ada", "outside"], "").2.contains("a member has to let you in"));
+
+    assert!(done("ada", &["trust", "@bob", "bob"], "yes\n").contains("@bob has new keys"));
+    done("ada", &["send", "@bob", "welcome back"], "");
+    let history = done("bob", &["history", "@ada"], "");
+    assert!(history.ends_with("welcome back") && !history.contains(CANARY), "{history}");
+    let digits = |text: String| text.chars().filter(char::is_ascii_digit).collect::<String>();
+    let number = digits(done("bob", &["trust", "@ada", "ada"], "yes\n"));
+    assert_eq!(
+        (digits(done("ada", &["trust", "@bob", "bob"], "yes\nyes\n")), 60),
+        (number.clone(), number.len())
+    );
+    assert_eq!(done("bob", &["history", "@ada"], "").matches(CANARY).count(), 4);
+}
