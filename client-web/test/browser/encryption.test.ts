@@ -200,6 +200,20 @@ longTest("a thread has its replies and their edits", async () => {
   await press(ada.page, /^Close.* thread/);
 });
 
+longTest("a mention in a room that is not open is counted, and its notification has the text", async () => {
+  await ada.context.grantPermissions(["notifications"]);
+  await openRoom(ada, plainRoom);
+  await press(ada.page, /profile and settings/);
+  for (const label of ["Show notifications on this device", "Show the text of messages"]) await ada.page.getByLabel(label).check();
+  await press(ada.page, "Close");
+  await grace.say("@ada secret call");
+  await ada.page.getByRole("link", { name: /Vault.*secret call.*@1/ }).waitFor();
+  const shown = () => ada.page.evaluate(async () => (await (await navigator.serviceWorker.ready).getNotifications())[0]?.body);
+  expect(await until(shown, "the notification")).toBe("@ada secret call");
+  await openRoom(ada, room);
+  await ada.hears("secret call");
+});
+
 longTest("the last device warns before it signs out, and the recovery code brings everything back", async () => {
   await signOutLast(grace);
   expect(await storedBy(grace.page)).not.toMatch(/rookery\.keys|secret|removals/);
