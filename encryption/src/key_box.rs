@@ -1,6 +1,6 @@
 //! A person's secrets as the server keeps them: each of their devices can open them, and so can the recovery code.
 
-use protocol::{DeviceId, UserId};
+use protocol::{DeviceId, Incarnation, UserId};
 use serde::{Deserialize, Serialize};
 
 use crate::{
@@ -35,6 +35,8 @@ pub(crate) struct PersonSecrets {
     /// They seal the backups of rooms; the newest is first. One is added whenever a device is taken out.
     pub(crate) backup_keys: Vec<Secret>,
     pub(crate) contacts: Contacts,
+    /// That of the server when the newest backup key was made. After a restore, devices may have it that the key box has forgotten.
+    pub(crate) incarnation: Option<Incarnation>,
 }
 
 impl KeyBox {

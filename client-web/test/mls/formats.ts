@@ -90,7 +90,7 @@ export function newCertificate(identity: Identity, person: Secret, keys: DeviceK
 export async function newKeyBox(device: Certificate, person: Secret) {
   const [key, { identity }] = [new Secret(), device];
   const recipients = await Promise.all([identity.recovery, device.keys.encryption].map((reader) => encryptTo(reader, "key box", encode([key.bytes]))));
-  const sealed = base64(key.seal("key box", encode([person.bytes, sized([new Secret().bytes]), sized([])])));
+  const sealed = base64(key.seal("key box", encode([person.bytes, sized([new Secret().bytes]), sized([]), 0])));
   const signed = [identityFields(identity), 1, sized([certificateFields(device)]), sized(blobs(...recipients)), blobs(sealed)];
   return { identity, version: 1, devices: [device], recipients, sealed, signature: person.sign("key box", signed) };
 }

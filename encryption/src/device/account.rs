@@ -1,6 +1,6 @@
 //! The user's keys on this device: making, recovering and replacing them, and keeping the key box up to date.
 
-use protocol::{DeviceId, ErrorCode, Millis};
+use protocol::{DeviceId, ErrorCode, Incarnation, Millis};
 use serde::{Deserialize, Serialize};
 
 use super::{Device, TRIES, too_many_races};
@@ -219,7 +219,12 @@ impl<H: Host> Device<H> {
         let (code, signing) = (RecoveryCode::new(&self.random), self.random.secret());
         let identity = Identity::new(self.user, &code.secret(self.user), 1, &signing);
         account.recovery_codes.push((identity.root, code.to_string()));
-        let secrets = PersonSecrets { signing, backup_keys: Vec::new(), contacts: Contacts::default() };
+        let secrets = PersonSecrets {
+            signing,
+            backup_keys: Vec::new(),
+            contacts: Contacts::default(),
+            incarnation: None,
+        };
         KeyBoxDraft { identity, secrets, devices: vec![DeviceKeys::new(self.id, &account.device)] }
     }
 }
@@ -297,6 +302,30 @@ impl<H: Host> Device<H> {
             }
         }
         Err(too_many_races())
+    }
+
+    /// Stores this device's news in the key box, with a new backup key if the server was restored since the last one.
+    pub(super) async fn prepare_backups(
+        &self,
+        account: &mut Account,
+        incarnation: Incarnation,
+    ) -> Result<(), Error> {
+        let is_current = |draft: &KeyBoxDraft| draft.secrets.incarnation == Some(incarnation);
+        if !account.has_news() && is_current(&account.draft()?) {
+            return Ok(());
+        }
+        self.change_key_box(|account, _| {
+            let mut draft = account.draft()?;
+            if is_current(&draft) {
+                return Ok(None);
+            }
+            draft.secrets.incarnation = Some(incarnation);
+            draft.secrets.backup_keys.insert(0, self.random.secret());
+            Ok(Some(draft))
+        })
+        .await?;
+        *account = self.load_account().await?;
+        account.key_box().map(drop)
     }
 
     async fn try_publish(

@@ -140,9 +140,7 @@ impl<H: Host> Device<H> {
     }
 
     async fn settle(&self, account: &mut Account, room: &mut Room) -> Result<(), Error> {
-        if account.has_news() {
-            self.refresh(account).await?;
-        }
+        self.prepare_backups(account, room.incarnation).await?;
         self.back_up(account, room).await?;
         room.is_settled = true;
         self.store_room(room).await

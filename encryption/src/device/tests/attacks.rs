@@ -292,6 +292,16 @@ fn neither_does_a_restored_backup_that_ends_all_sign_ins() {
 }
 
 #[test]
+fn a_device_that_a_restored_key_box_has_forgotten_opens_no_new_backup() {
+    let (world, [mut ada]) = World::with([ADA]);
+    let backup = world.server().clone();
+    let mut forgotten = world.recovered(ADA, &ada.code());
+    world.server().restore(&backup);
+    ada.renew(ROOM).run();
+    assert!(!forgotten.can_get_key_of(ada.say("second")));
+}
+
+#[test]
 fn a_room_stays_encrypted_when_the_server_forgets_that_it_was() {
     let (world, [mut ada, mut bob]) = World::with([ADA, BOB]);
     let mut backup = world.server().clone();

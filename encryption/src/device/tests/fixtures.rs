@@ -27,8 +27,12 @@ fn answers() -> Value {
         secret,
         random: random.clone(),
     };
-    let secrets =
-        PersonSecrets { signing: person, backup_keys: vec![Secret([3; 32])], contacts: Contacts::default() };
+    let secrets = PersonSecrets {
+        signing: person,
+        backup_keys: vec![Secret([3; 32])],
+        contacts: Contacts::default(),
+        incarnation: None,
+    };
     let [first, second] =
         [1, 2].map(|epoch| RoomKey { epoch: Epoch { group: 1, epoch }, secret: random.secret() });
     let (target, nonce, challenge) =
