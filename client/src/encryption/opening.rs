@@ -71,12 +71,7 @@ impl Encryption {
         };
         let results = if is_encrypted && entries().any(has_content) {
             let mut device = self.lock().await?;
-            let results = Box::pin(device.open(room, &messages)).await?;
-            // Otherwise a server could show a lock, deny that there are keys, and pass off any text.
-            let is_confirmed = device.is_encrypted(room).await?;
-            let checked =
-                |(entry, result)| if !is_confirmed && has_content(entry) { Opened::Waiting } else { result };
-            entries().zip(results).map(checked).collect()
+            Box::pin(device.open(room, &messages)).await?
         } else {
             vec![Opened::Unchanged; messages.len()]
         };

@@ -86,9 +86,6 @@ impl<H: Host> Device<H> {
         }
         let failure = self.update(room, Intent::Read).await.err().filter(|error| *error != Error::Locked);
         let known = self.load_room(room).await?;
-        if !known.is_encrypted && failure.is_none() {
-            return Ok(vec![Opened::Unchanged; entries.len()]);
-        }
         let (opened, seen) = Reader::new(self, &known).open(entries).await?;
         match failure {
             Some(error) if opened.contains(&Opened::Waiting) => Err(error),

@@ -150,7 +150,7 @@ export class EncryptionHooks {
   async #decrypt(room: Id, entries: Entry[]): Promise<void> {
     const { keys, decrypter } = this.#current();
     if (entries.some(({ kind }) => kind === "commit")) keys.remember(room);
-    // Anybody may have written a body that looks sealed, so the room decides. Without an answer, the library asks again.
+    // Anybody may have written a body that looks sealed, so the room decides. Without an answer, it counts as encrypted.
     const ask = () => this.context.client.rest.room(room).then(({ encrypted }) => encrypted, () => true);
     if (!keys.rooms.has(room) && !(entries.some(looksEncrypted) && (await ask()))) return;
     const shown = await decrypter.decrypt(room, entries);

@@ -231,6 +231,14 @@ fn moved_repeated_and_relabelled_messages_are_not_shown() {
 }
 
 #[test]
+fn a_server_that_shows_a_lock_and_no_commit_can_not_pass_off_a_text() {
+    let world = World::new(0);
+    world.server().room(ROOM).members.insert(ADA);
+    world.server().room(ROOM).append(BOB, Kind::Message, None, Body::text("It's me").unwrap());
+    assert_eq!(world.person(ADA).reads(), ["(waiting)"]);
+}
+
+#[test]
 fn messages_that_the_server_has_swapped_are_marked() {
     let (world, [mut ada, mut bob, mut cy]) = World::with([ADA, BOB, CY]);
     let question = ada.say("Who broke it?");

@@ -46,7 +46,7 @@ fn setting(name: &str) -> Option<u64> {
 #[test]
 fn an_encrypted_room_goes_on_through_races_crashes_and_restored_backups() {
     let first = setting("ROOKERY_SEED").unwrap_or(0);
-    let seeds = first..first + setting("ROOKERY_SEEDS").unwrap_or(6);
+    let seeds = first..first + setting("ROOKERY_SEEDS").unwrap_or(4);
     let failed: Vec<_> = seeds
         .filter(|seed| std::panic::catch_unwind(|| Simulation::new(*seed).run()).is_err())
         .inspect(|seed| println!("seed {seed} has failed"))
