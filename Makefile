@@ -6,6 +6,7 @@
 # make test         all tests except the longest
 # make test-long    tests that take minutes: updates from all releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
 # make test-return  of these, 20,000 people with 60 rooms each return to three servers at once; fewer with PEOPLE=2000
+# make test-encryption  of these, encrypted rooms with 2,000 seeds, 1,000 missed commits and all steps in the browser
 # make test-update  of these, updates from the newest release and back
 # make chaos        lets servers and their database fail for about 14 minutes, checks what clients saw, and runs the simulation
 # make chaos-smoke  the same in 3 minutes, with the most important faults
@@ -41,7 +42,7 @@ PROGRAMS := $(or $(CARGO_TARGET_DIR),target)/$(PROFILE)
 
 .PHONY: program run cluster image dist test-fast test test-programs test-long test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
-.PHONY: image-test package-test readme-test surface bench bench-peers clean
+.PHONY: test-encryption image-test package-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
 
 program: rust web
@@ -98,7 +99,14 @@ test-long: rust web chromium cassandra s3
 	cargo test --workspace --locked --test black_box bots:: -- --ignored --nocapture
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" BOT_KILLS=1000 npm run test:integration -- bot-kills
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
-	$(MAKE) test-return firefox-test image-test package-test readme-test
+	$(MAKE) test-encryption test-return firefox-test image-test package-test readme-test
+
+test-encryption: rust web chromium
+	ROOKERY_SEEDS=2000 cargo test --release --locked --package rookery-encryption --lib simulation
+	cargo test --workspace --locked --lib --test api -- --ignored storm::encrypted rest_encryption
+	$(BUILD_CHAOS)
+	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 ROOKERY_MISSED_COMMITS=1000 \
+		&& npm run test:integration -- mls && npm run test:browser -- encryption
 
 test-update: rust web cassandra s3
 	cargo test --workspace --locked --test cluster -- --ignored --test-threads 1 upgrade::from_the_newest_release
