@@ -9,7 +9,6 @@ use client::rest::HttpMethod;
 use protocol::{Body, Encoding, Kind, ServerFrame};
 use serde_json::json;
 
-use self::encrypted::EncryptedRooms;
 use crate::{
     files::with_bucket,
     nodes::{Nodes, name},
@@ -105,7 +104,6 @@ async fn update_a_cluster_and_go_back(release: Release) {
     let mut nodes = Nodes::three_of(&released, &variables).await;
     let mut workload = Workload::start(&nodes).await;
     let mut meetings = 0..;
-    let mut encrypted = None;
     for program in [present(), &released] {
         workload.send_continuously();
         for place in 0..3 {
@@ -126,10 +124,6 @@ async fn update_a_cluster_and_go_back(release: Release) {
                 let changed = &nodes.servers[place];
                 let (old, new) = if program == present() { (next, changed) } else { (changed, next) };
                 assert_old_servers_are_not_asked(new, &workload);
-                encrypted::assert_it_cannot_be_switched_on(
-                    &new.user(&format!("early{}", meetings.next().unwrap())).await,
-                )
-                .await;
                 assert_old_servers_refuse_bots(old, new, meetings.next().unwrap()).await;
                 if release >= Release::A36f68c {
                     meeting::delete_unread_messages(old, new, meetings.next().unwrap()).await;
@@ -139,18 +133,8 @@ async fn update_a_cluster_and_go_back(release: Release) {
         workload.finish(&nodes).await;
         println!("the slowest acknowledgement took {:?}", workload.slowest_ack());
         assert!(workload.slowest_ack() < MAX_ACK_TIME);
-        if program == present() {
-            encrypted = Some(EncryptedRooms::create(&nodes.servers[0]).await);
-        }
     }
     assert_eq!(workload.errors(), []);
-    let mut encrypted = encrypted.unwrap();
-    encrypted.assert_nobody_writes().await;
-    for server in &mut nodes.servers {
-        stop(server).await;
-        start(server, present());
-    }
-    encrypted.assert_they_go_on().await;
     nodes.servers.iter().for_each(assert_no_errors);
     nodes.assert_quiet(&workload);
 }
@@ -213,6 +197,12 @@ mod from_the_newest_release {
     async fn a_single_server_is_updated_and_goes_back() {
         update_a_single_server_and_go_back(Release::A36f68c).await;
     }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "builds the release: make test-update"]
+    async fn encrypted_rooms_take_nothing_in_the_clear_after_a_rollback() {
+        encrypted::go_back_and_update_again(Release::A36f68c).await;
+    }
 }
 
 mod from_the_first_release {
@@ -228,5 +218,11 @@ mod from_the_first_release {
     #[ignore = "builds the release: make test-long"]
     async fn a_single_server_is_updated_and_goes_back() {
         update_a_single_server_and_go_back(Release::D61934f).await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "builds the release: make test-long"]
+    async fn encrypted_rooms_take_nothing_in_the_clear_after_a_rollback() {
+        encrypted::go_back_and_update_again(Release::D61934f).await;
     }
 }
