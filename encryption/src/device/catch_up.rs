@@ -181,7 +181,10 @@ impl<H: Host> Device<H> {
 impl Room {
     /// Whether the device needs more of a commit than its summary: to follow it, or for the requests of others.
     fn needs(&self, number: u64) -> bool {
-        let is_new = |commit: &CommitSummary| self.known.is_some() && commit.epoch > self.epoch();
+        // After a restore, requests may come in epochs that are lower than this device's.
+        let is_new = |commit: &CommitSummary| {
+            self.key.is_some() || (self.known.is_some() && commit.epoch > self.epoch())
+        };
         self.keyring.commit(number).is_some_and(|commit| commit.is_for_me || is_new(commit))
     }
 

@@ -97,6 +97,10 @@ impl<H: Host> Attempt<'_, H> {
             return self.start(roster).await;
         }
         match (self.room.judge(&members, &signer.identity, me, contacts), &self.room.known) {
+            // The user's new keys were let in only after the server went back.
+            (Verdict::Replace(roster), _) if is_admitted && roster.holder(me).is_none() => {
+                self.start(roster).await
+            }
             (Verdict::Replace(roster), _) => self.replace(roster).await,
             _ if !is_admitted => Ok(Outcome::Done(members.roster)),
             (Verdict::Join, _) => self.join(&info, members).await,

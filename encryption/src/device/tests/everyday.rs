@@ -236,3 +236,17 @@ fn a_device_beyond_the_limit_gets_the_keys_once_another_is_signed_out() {
     world.server().sign_out(first.host.caller);
     assert!(matches!(last.recover(&code).run(), AccountStatus::Ready { .. }));
 }
+
+#[test]
+fn a_device_that_is_ahead_of_a_restored_server_answers_requests_for_keys() {
+    let (world, [mut ada, mut bob]) = World::with([ADA, BOB]);
+    let mut backup = world.server().clone();
+    backup.room(ROOM).backups.clear();
+    ada.renew(ROOM).run();
+    world.server().restore(&backup);
+    let mut new = world.recovered(BOB, &bob.code());
+    assert_eq!(new.reads(), ["(waiting)"]);
+    new.renew(ROOM).run();
+    ada.sync().run();
+    assert_eq!(new.reads(), ["first"]);
+}

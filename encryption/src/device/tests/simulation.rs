@@ -14,7 +14,7 @@ use std::{
 use protocol::{Kind, Seq, UserId};
 
 use super::{model_server::ModelServer, world::*};
-use crate::{Access, AccountStatus, Error, RoomStatus, Standing};
+use crate::{Access, AccountStatus, Error, RoomStatus, Standing, public_group::Published};
 
 const USERS: [UserId; 4] = [ADA, BOB, CY, EVE];
 const ACTIONS: usize = 40;
@@ -260,7 +260,21 @@ impl Simulation {
             }
             _ => _ = device.recover(&self.code(device.user).unwrap()).run(),
         }
-        agree(device).run().access == Access::Ready
+        let is_ready = agree(device).run().access == Access::Ready;
+        if !is_ready && self.has_replaced_keys(device) {
+            device.reset_keys().run();
+            self.codes.push((device.user, device.code()));
+            self.founders.retain(|founder| *founder != device.user);
+        }
+        is_ready
+    }
+
+    /// A restore has brought back keys that the user had replaced. The group refuses them, as it would a thief's.
+    fn has_replaced_keys(&self, device: &TestDevice) -> bool {
+        let info = self.world.server().room(ROOM).head().unwrap().group.clone();
+        let roster = Published::new(ROOM, &info.group_info, &info.tree).unwrap().members.roster;
+        let me = device.own().certificate.identity;
+        roster.holder(&me).is_some() && roster.admitted(&me).is_none()
     }
 
     fn check_history(&self, members: &mut [TestDevice]) {
