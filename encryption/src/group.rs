@@ -150,7 +150,7 @@ impl Group {
         let MlsMessageBodyIn::Welcome(welcome) = from_tls::<MlsMessageIn>(welcome)?.extract() else {
             return Err(Error::invalid("expected a welcome"));
         };
-        let provider = Provider::new(random, packages.iter().cloned().flatten());
+        let provider = Provider::new(random, packages.iter().flat_map(Stored::clone));
         let staged =
             StagedWelcome::new_from_welcome(&provider, &config(), welcome, None).map_err(Error::invalid)?;
         let signer = staged.welcome_sender_index().u32();
