@@ -34,7 +34,7 @@ struct Simulation {
     /// Who has had the same keys and been in the room since it began.
     founders: Vec<UserId>,
     backup: ModelServer,
-    /// In a third of the seeds, nothing happens that needs a new group.
+    /// A third of the seeds have no restores, stale answers, broken commits or key resets.
     is_calm: bool,
 }
 
