@@ -1,5 +1,6 @@
 //! What devices and the server exchange as JSON. Nothing here is secret from the server.
 
+pub use protocol::encryption::MAX_PEOPLE;
 use protocol::{DeviceId, Incarnation, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 
@@ -10,8 +11,6 @@ pub use crate::{
     room_key::Epoch,
 };
 
-/// Most people who have the keys of one room.
-pub const MAX_PEOPLE: usize = 100;
 /// Most devices that have the keys of one person.
 pub const MAX_DEVICES: usize = 10;
 /// Most unused key packages of one device.

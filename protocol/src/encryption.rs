@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Body, Kind, UserId, input, mentions::Mentions};
 
+/// Most people who have joined an encrypted room or are invited to it.
+pub const MAX_PEOPLE: usize = 100;
 /// The kind of [`CommitEntry`].
 pub const COMMIT: &str = "commit";
 /// The kind of the entry, with an empty body, that says: its user has new keys, or one of their devices was signed out.

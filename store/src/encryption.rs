@@ -15,9 +15,6 @@ use crate::{
     members::{MemberRecord, MemberState, RoomRecord},
 };
 
-/// Most people who have joined an encrypted room or are invited to it.
-pub const MAX_PEOPLE: usize = 100;
-
 /// A user's public and sealed keys. Its parent is the user.
 pub const KEY_BOX: &str = "key_box";
 /// The unused key packages of a device. Their parent is the user.

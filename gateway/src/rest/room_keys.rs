@@ -36,8 +36,6 @@ use crate::{
     },
 };
 
-const _: () = assert!(MAX_PEOPLE == store::encryption::MAX_PEOPLE);
-
 /// How long a commit waits for its turn to be checked. Then its sender has to repeat it.
 const TURN_DEADLINE: Duration = Duration::from_secs(10);
 

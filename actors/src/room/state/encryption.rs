@@ -3,10 +3,10 @@
 
 use protocol::{
     ErrorCode, Kind, Millis, Seq, UserId,
-    encryption::{CommitEntry, SealedBody},
+    encryption::{CommitEntry, MAX_PEOPLE, SealedBody},
     entry::{Role, Visibility},
 };
-use store::{encryption::MAX_PEOPLE, members::RoomRecord};
+use store::members::RoomRecord;
 
 use super::RoomState;
 use crate::{
