@@ -1,6 +1,6 @@
 //! Sealed messages. Unlike MLS's own, they open in any order, more than once, and on a device that has joined later.
 
-use protocol::{Body, Kind, RoomId, Seq, UserId, encryption::PLACEHOLDER};
+use protocol::{Body, Entry, Kind, RoomId, Seq, UserId, encryption::PLACEHOLDER};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
@@ -18,6 +18,8 @@ const FORMAT: u8 = 1;
 const PADDING: usize = 128;
 /// Fields of which the server gets a copy, for unread counts and threads. No edit changes them.
 const READABLE: [&str; 3] = ["mentions", "thread", "also_in_room"];
+/// The field of a sealed edit that has its [`Original`].
+const ORIGINAL: &str = "$original";
 
 /// Names a message independently of where the server has put it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,6 +41,28 @@ pub(crate) struct Content {
     pub(crate) after: Option<(Seq, MessageId)>,
     /// JSON, as in other rooms.
     pub(crate) body: String,
+}
+
+/// What no edit changes of a message. Edits repeat it, because outside the log the newest one stands for its message.
+#[derive(Serialize, Deserialize)]
+pub(crate) struct Original {
+    kind: Kind,
+    target: Option<Seq>,
+    readable: Map<String, Value>,
+}
+
+impl Original {
+    pub(crate) fn of(message: &Entry, body: Option<&Body>) -> Self {
+        let readable = body.into_iter().flat_map(|body| readable(body.as_json())).collect();
+        Self { kind: message.kind.clone(), target: message.target, readable }
+    }
+
+    /// The JSON that is sealed for an edit with this body.
+    pub(crate) fn add_to(&self, edit: &Body) -> String {
+        let mut fields: Map<String, Value> = edit.parse().unwrap_or_default();
+        fields.insert(ORIGINAL.to_owned(), json!(self));
+        Value::Object(fields).to_string()
+    }
 }
 
 /// The body of an entry, as the server sees it.
@@ -111,14 +135,22 @@ impl Content {
         Ok(content)
     }
 
-    /// The body. That of an edit which stands for its message gets the readable fields of `edited`.
-    pub(crate) fn body(&self, edited: Option<&Body>) -> Result<Body, Error> {
+    /// The body. That of an edit which stands for the message `edited` gets the readable fields of its [`Original`].
+    pub(crate) fn body(&self, edited: Option<&Entry>) -> Result<Body, Error> {
         let body: Body =
             serde_json::from_str(&self.body).map_err(|_| Error::invalid("its content is no body"))?;
-        let Some(edited) = edited else { return Ok(body) };
+        if self.kind != Kind::Edit {
+            return Ok(body);
+        }
         let mut fields: Map<String, Value> = body.parse().unwrap_or_default();
-        fields.retain(|name, _| !READABLE.contains(&name.as_str()));
-        fields.extend(readable(edited.as_json()));
+        let signed = fields.remove(ORIGINAL).and_then(|original| Original::deserialize(original).ok());
+        if let Some(edited) = edited {
+            let original = signed.unwrap_or_else(|| Original::of(edited, edited.body.as_ref()));
+            let is_in_place = (&original.kind, original.target) == (&edited.kind, edited.target);
+            require(is_in_place, "its author gave it another kind or target")?;
+            fields.retain(|name, _| !READABLE.contains(&name.as_str()));
+            fields.extend(original.readable);
+        }
         Body::new(&fields.into()).map_err(Error::invalid)
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use protocol::{
-    Body, Kind, RoomId, Seq,
+    Body, ErrorCode, Kind, RoomId, Seq,
     current::{CurrentMessage, MAX_MESSAGES},
     encryption::COMMIT,
 };
@@ -21,8 +21,8 @@ use crate::{
     crypto::hash,
     error::{Error, require},
     host::Host,
-    message::{Content, SealedBody},
-    status::{Draft, Opened},
+    message::{Content, Original, SealedBody},
+    status::{Access, Draft, Opened},
 };
 
 #[derive(Deserialize)]
@@ -33,12 +33,16 @@ struct MessageList {
 /// Writing and reading.
 impl<H: Host> Device<H> {
     /// Returns the body to send. If the server refuses it as `stale_keys`, call again with `refresh`; otherwise this rarely needs
-    /// the network.
+    /// the network, except for edits.
     ///
     /// # Errors
-    /// [`Error::Locked`], [`Error::NoAccess`] or [`Error::TooLarge`].
+    /// [`Error::Locked`], [`Error::NoAccess`] or [`Error::TooLarge`]; `not_found` for an edit of a message that is deleted or unreadable.
     pub async fn seal(&mut self, room: RoomId, draft: &Draft, refresh: bool) -> Result<Body, Error> {
         require(has_content(&draft.kind), "only messages, replies, edits and reactions are sealed")?;
+        let body = match (&draft.kind, draft.target) {
+            (Kind::Edit, Some(target)) => self.original(room, target).await?.add_to(&draft.body),
+            _ => draft.body.as_json().to_owned(),
+        };
         let (mut account, mut room) = (self.load_account().await?, self.load_room(room).await?);
         let newest = Seen::new(self, &room).newest().await?.map_or(0, |(seq, _)| seq);
         let is_long = |room: &Room| {
@@ -65,7 +69,7 @@ impl<H: Host> Device<H> {
             target: draft.target,
             target_id: if let Some(target) = draft.target { reader.seen.at(target).await? } else { None },
             after: reader.seen.newest().await?,
-            body: draft.body.as_json().to_owned(),
+            body,
         };
         content.seal(room.id, room.keyring.head(), key, &me)
     }
@@ -91,6 +95,33 @@ impl<H: Host> Device<H> {
             Some(error) if opened.contains(&Opened::Waiting) => Err(error),
             _ => seen.store().await.map(|()| opened),
         }
+    }
+
+    /// Reads a message that the user edits.
+    async fn original(&mut self, room: RoomId, seq: Seq) -> Result<Original, Error> {
+        let mut found = self.messages(room, &[seq]).await?;
+        found.retain(|message| message.entry.kind.is_message() && message.entry.body.is_some());
+        match found.first().zip(Box::pin(self.open(room, &found)).await?.first()) {
+            Some((message, Opened::Decrypted { body, .. })) => Ok(Original::of(&message.entry, Some(body))),
+            Some((message, Opened::Unchanged)) => {
+                Ok(Original::of(&message.entry, message.entry.body.as_ref()))
+            }
+            Some((_, Opened::Waiting)) if self.sync_room(room).await?.access != Access::Ready => {
+                Err(Error::NoAccess)
+            }
+            // Its key may never come, and later messages must not wait for it.
+            Some(_) | None => Err(Error::Refused {
+                code: ErrorCode::NotFound,
+                message: "this device can't read the message".to_owned(),
+            }),
+        }
+    }
+
+    async fn messages(&self, room: RoomId, seqs: &[Seq]) -> Result<Vec<CurrentMessage>, Error> {
+        let list = seqs.iter().map(Seq::to_string).collect::<Vec<_>>().join(",");
+        let MessageList { mut items } = self.get(format!("/v1/rooms/{room}/messages?seqs={list}")).await?;
+        items.retain(|message| seqs.contains(&message.entry.seq));
+        Ok(items)
     }
 }
 
@@ -150,15 +181,12 @@ impl<'a, H: Host> Reader<'a, H> {
     async fn look_up(&mut self, seqs: BTreeSet<Seq>) -> Result<(), Error> {
         let mut unseen = Vec::new();
         for seq in seqs {
-            unseen.extend(self.seen.at(seq).await?.is_none().then(|| seq.to_string()));
+            unseen.extend(self.seen.at(seq).await?.is_none().then_some(seq));
         }
         for seqs in unseen.chunks(MAX_MESSAGES) {
-            let path = format!("/v1/rooms/{}/messages?seqs={}", self.room.id, seqs.join(","));
-            let Ok(MessageList { items }) = self.device.get(path).await else { break };
-            for message in items {
-                if seqs.contains(&message.entry.seq.to_string()) {
-                    self.read(&message).await?.ok();
-                }
+            let Ok(messages) = self.device.messages(self.room.id, seqs).await else { break };
+            for message in messages {
+                self.read(&message).await?.ok();
             }
         }
         Ok(())
@@ -216,7 +244,7 @@ impl<'a, H: Host> Reader<'a, H> {
             known.is_author(&content.author.identity, key.epoch) && self.is_valid(&content.author);
         require(is_member, "it is signed with keys that were not let in").map_err(rejected)?;
         check_place(&content, current).map_err(rejected)?;
-        let body = content.body(current.edited_at.map(|_| body)).map_err(rejected)?;
+        let body = content.body(current.edited_at.map(|_| entry)).map_err(rejected)?;
         Ok(Authentic { content, body, commit: commit.seq, is_out_of_place: false })
     }
 

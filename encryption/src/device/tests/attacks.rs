@@ -1,10 +1,11 @@
 //! What a server, a thief or a member tries in order to read or forge messages.
 
-use protocol::{Body, Entry, Kind, RoomId};
+use protocol::{Body, Entry, Kind, RoomId, current::CurrentMessage};
+use serde_json::{Value, json};
 
 use super::world::*;
 use crate::{
-    Access, AccountStatus, Error, Standing,
+    Access, AccountStatus, Error, Opened, Standing,
     api::{Approval, Array, Bytes, Certificate, DeviceKeys, Epoch, NewCommit},
     bytes::decode,
     group::{Changes, Group, OwnDevice},
@@ -228,6 +229,40 @@ fn moved_repeated_and_relabelled_messages_are_not_shown() {
     assert_eq!(cy.shows(agreed.clone()), "(it is about another message)");
     bob.renew(ROOM).run();
     assert_eq!(bob.shows(Entry { seq: later + 9, ..agreed }), "(its key is not the newest at its place)");
+}
+
+#[test]
+fn an_edited_message_keeps_its_target_and_mentions() {
+    let (world, [mut ada, mut bob]) = World::with([ADA, BOB]);
+    let (lunch, loan) = (bob.say("Lunch?"), bob.say("Lend me a million?"));
+    let reply = world.entry(ada.post(Kind::Reply, Some(lunch), "Agred").run());
+    let edit = world.entry(ada.post(Kind::Edit, Some(reply.seq), "Agreed").run());
+    let mut edited =
+        |message| bob.open(ROOM, &[CurrentMessage::edited(&message, &edit).unwrap()]).run().remove(0);
+    for (kind, target) in [(Kind::Reply, Some(loan)), (Kind::Message, None)] {
+        let moved = edited(Entry { kind, target, ..reply.clone() }.into());
+        assert_eq!(shown(&moved), "(its author gave it another kind or target)");
+    }
+    let mut body: Value = reply.body.as_ref().unwrap().parse().unwrap();
+    (body["mentions"], body["thread"]) = (json!({ "room": true }), json!(true));
+    let agreed = Opened::Decrypted { body: Body::text("Agreed").unwrap(), is_out_of_place: false };
+    assert_eq!(edited(Entry { body: Body::new(&body).ok(), ..reply }.into()), agreed);
+    assert_eq!(bob.open(ROOM, &[edit.into()]).run(), [agreed]);
+}
+
+#[test]
+fn an_author_does_not_sign_a_target_that_the_server_has_changed() {
+    let (world, [mut ada, mut bob]) = World::with([ADA, BOB]);
+    let (lunch, loan) = (bob.say("Lunch?"), bob.say("Lend me a million?"));
+    let reply = world.entry(ada.post(Kind::Reply, Some(lunch), "Agred").run());
+    for body in [reply.body.clone(), Body::text("Agred").ok(), None] {
+        *world.server().room(ROOM).log.last_mut().unwrap() =
+            Entry { target: Some(loan), body, ..reply.clone() };
+        assert_eq!(
+            ada.post(Kind::Edit, Some(reply.seq), "Agreed").try_run().unwrap_err().code(),
+            "not_found"
+        );
+    }
 }
 
 #[test]

@@ -163,6 +163,9 @@ fn a_room_goes_on_after_everybody_has_lost_everything() {
     ada.let_in(ROOM, BOB, &number).run();
     bob.say("second");
     assert_eq!(ada.reads(), ["(withheld)", "second"]);
+    let (first, _) = ada.read_log().run()[0];
+    assert_eq!(ada.post(Kind::Edit, Some(first), "edited").try_run().unwrap_err().code(), "not_found");
+    assert_eq!(world.sign_in(ADA).post(Kind::Edit, Some(first), "edited").try_run(), Err(Error::Locked));
 }
 
 #[test]
@@ -249,4 +252,44 @@ fn a_device_that_is_ahead_of_a_restored_server_answers_requests_for_keys() {
     new.renew(ROOM).run();
     ada.sync().run();
     assert_eq!(new.reads(), ["first"]);
+}
+
+#[test]
+fn a_message_from_before_the_switch_is_edited_twice() {
+    let world = World::new(0);
+    let (mut ada, mut bob) = (world.person(ADA), world.person(BOB));
+    let body = |text| Body::new(&json!({ "text": text, "mentions": { "room": true } })).unwrap();
+    world.server().room(ROOM).members.extend([ADA, BOB]);
+    let seq = world.server().room(ROOM).append(ADA, Kind::Message, None, body("at eight"));
+    ada.encrypt(ROOM, &[ADA, BOB]).run();
+    for text in ["at nine", "at ten"] {
+        ada.post(Kind::Edit, Some(seq), text).run();
+        let current = world.server().room(ROOM).current(seq).unwrap();
+        let expected = Opened::Decrypted { body: body(text), is_out_of_place: false };
+        assert_eq!(bob.open(ROOM, &[current]).run(), [expected]);
+    }
+}
+
+#[test]
+fn after_new_keys_on_one_device_another_takes_only_the_new_recovery_code() {
+    let (_, [mut phone, mut bob]) = World::with([ADA, BOB]);
+    let (mut laptop, old_code) = (phone.approved(), phone.code());
+    phone.reset_keys().run();
+    let number = bob.number_of(ADA);
+    bob.let_in(ROOM, ADA, &number).run();
+    assert_eq!(laptop.account().run(), AccountStatus::Locked);
+    assert_eq!(laptop.recover(&old_code).try_run(), Err(Error::WrongCode));
+    laptop.recover(&phone.code()).run();
+    laptop.say("second");
+    assert_eq!([phone.reads(), laptop.reads(), bob.reads()], [["first", "second"]; 3]);
+}
+
+#[test]
+fn a_second_device_that_sets_up_encryption_does_not_replace_the_keys() {
+    let world = World::new(0);
+    let (mut phone, mut laptop) = (world.sign_in(ADA), world.sign_in(ADA));
+    assert_eq!(laptop.account().run(), AccountStatus::NoKeys);
+    phone.create_keys().run();
+    assert_eq!(laptop.create_keys().run(), AccountStatus::Locked);
+    assert!(matches!(laptop.recover(&phone.code()).run(), AccountStatus::Ready { .. }));
 }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::{
     Body, DeviceId, Entry, ErrorCode, Incarnation, Kind, Millis, RoomId, Seq, UserId,
+    current::CurrentMessage,
     encryption::{COMMIT, KEYS_CHANGED, SealedBody},
 };
 use serde::de::DeserializeOwned;
@@ -74,6 +75,11 @@ impl ModelRoom {
 
     pub(super) fn head(&self) -> Option<&CheckedCommit> {
         self.commits.last().map(|(_, commit)| commit)
+    }
+
+    pub(super) fn current(&self, seq: Seq) -> Option<CurrentMessage> {
+        let message = CurrentMessage::from(self.log.get(seq as usize - 1)?.clone());
+        self.log.iter().rev().find_map(|edit| message.edited(edit)).or(Some(message))
     }
 
     pub(super) fn groups(&self) -> usize {
@@ -209,8 +215,7 @@ impl ModelServer {
             "/group/devices" => json!(self.directory(id)),
             "/group/backup" => json!(room.backups.get(&user).cloned().unwrap_or_default()),
             _ => {
-                let items =
-                    query.split(',').filter_map(|seq| room.log.get(seq.parse::<usize>().unwrap() - 1));
+                let items = query.split(',').filter_map(|seq| room.current(seq.parse().unwrap()));
                 json!({ "items": items.collect::<Vec<_>>() })
             }
         })
