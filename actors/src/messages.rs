@@ -6,7 +6,9 @@ use protocol::{
     client::{HistoryFrom, RequestId},
     encryption::CommitEntry,
     entry::{Durability, HistoryAccess, Role, Visibility},
+    mentions::Mentions,
     server::{Ack, Gap, Opened, Page, Reset},
+    threads::ThreadReply,
 };
 use serde::{Deserialize, Serialize};
 use store::members::{InviteRecord, RoomRecord};
@@ -151,9 +153,40 @@ pub struct CommittedMessages {
     /// In a direct room or group conversation: its members. Otherwise empty.
     pub people: Vec<UserId>,
     /// The messages, oldest first.
-    pub messages: Vec<Entry>,
+    pub messages: Vec<CommittedMessage>,
     /// Their place in the queue.
     pub(crate) _permit: AdmissionPermit,
+}
+
+/// What decides whom a message concerns. It has no body, so that long messages don't fill the queue.
+#[derive(Debug)]
+pub struct CommittedMessage {
+    /// Its place in the log.
+    pub seq: Seq,
+    /// When it was committed.
+    pub at: Millis,
+    /// Its author.
+    pub from: UserId,
+    /// Whom it mentions.
+    pub mentions: Mentions,
+    /// Its thread, if it is in one.
+    pub thread: Option<ThreadReply>,
+}
+
+impl CommittedMessage {
+    pub(crate) fn of(Entry { seq, at, from, kind, target, body, .. }: &Entry) -> Option<Self> {
+        kind.is_message().then(|| Self {
+            seq: *seq,
+            at: *at,
+            from: *from,
+            mentions: body.as_ref().and_then(|body| Mentions::of(kind, body)).unwrap_or_default(),
+            thread: body.as_ref().and_then(|body| ThreadReply::of(kind, *target, body)),
+        })
+    }
+
+    pub(crate) fn bytes(&self) -> usize {
+        size_of::<Self>() + size_of_val(&*self.mentions.users)
+    }
 }
 
 /// The result of a retention run.

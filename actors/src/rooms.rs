@@ -31,7 +31,8 @@ use tokio::{
 
 pub use crate::groups::{GROUP_MEMBERS, group_room, is_group};
 pub use crate::messages::{
-    CommittedMessages, NewEntry, NewRoom, OpenRequest, ReadPosition, RetentionOutcome, RoomCommand,
+    CommittedMessage, CommittedMessages, NewEntry, NewRoom, OpenRequest, ReadPosition, RetentionOutcome,
+    RoomCommand,
 };
 use crate::{
     admission::{Admission, AdmissionPermit},
@@ -362,7 +363,7 @@ impl Rooms {
         }
     }
 
-    /// The messages that rooms of this node commit from now on, in groups. When so many groups exist, or bytes of bodies in them,
+    /// The messages that rooms of this node commit from now on, in groups. When so many groups exist, or bytes in them,
     /// further ones are left out. Only the first caller gets any.
     pub fn committed_messages(&self, groups: usize, bytes: usize) -> mpsc::Receiver<CommittedMessages> {
         let (sender, receiver) = mpsc::channel(groups);

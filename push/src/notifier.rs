@@ -34,7 +34,7 @@ use crate::{
     web_push::WebPush,
 };
 
-/// Groups of committed messages that wait for the notifier, and bytes of bodies in them. Beyond it, nobody is notified of further ones.
+/// Groups of committed messages that wait for the notifier, and bytes in them. Beyond it, nobody is notified of further ones.
 const QUEUE: usize = 16_384;
 const QUEUE_BYTES: usize = 16 << 20;
 /// How long groups collect in that queue after others were taken. Otherwise each message would wake the notifier, and with it

@@ -16,7 +16,7 @@ use super::{
     state::RoomState,
 };
 use crate::{
-    messages::{AdmittedSession, CommittedMessages, Delivery, ReplyTo, RoomSnapshot},
+    messages::{AdmittedSession, CommittedMessage, CommittedMessages, Delivery, ReplyTo, RoomSnapshot},
     peers::{FIRST_READABLE, PeerId, Priority, RECEIPTS},
     remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
     room_counts::{Deletions, HeadUpdate, MAX_MENTIONED, RoomCounts},
@@ -210,12 +210,12 @@ impl RoomActor {
     /// Passes committed messages to whoever notifies users who are not connected. Never waits.
     fn pass_on_messages(&self, state: &RoomState, entries: &[Entry]) {
         let Some(committed) = self.context.committed.get() else { return };
-        let messages: Vec<Entry> = entries.iter().filter(|entry| entry.kind.is_message()).cloned().collect();
+        let messages: Vec<_> = entries.iter().filter_map(CommittedMessage::of).collect();
         if messages.is_empty() {
             return;
         }
-        let bodies = messages.iter().flat_map(|message| &message.body);
-        let Some(permit) = committed.admission.take(bodies.map(|body| body.as_json().len()).sum()) else {
+        let Some(permit) = committed.admission.take(messages.iter().map(CommittedMessage::bytes).sum())
+        else {
             return tracing::warn!("too many messages wait for notifications: nobody is notified of some");
         };
         let group = CommittedMessages { room: self.id, people: state.people(), messages, _permit: permit };

@@ -8,7 +8,7 @@ use std::{
 };
 
 use actors::rooms::CommittedMessages;
-use protocol::{Millis, RoomId, Seq, UserId, mentions::Mentions, threads::ThreadReply};
+use protocol::{Millis, RoomId, Seq, UserId};
 use store::{Store, StoreError, members::MemberState, paging::Pager};
 use tokio::time::Instant;
 
@@ -102,17 +102,14 @@ impl Notifier {
             if is_conversation { Arc::default() } else { watchers.of(&*self.store, *room).await? };
         let mut candidates: BTreeMap<UserId, Candidate> = BTreeMap::new();
         for message in messages {
-            let mentions = message.body.as_ref().and_then(|body| Mentions::of(&message.kind, body));
-            let mut mentioned = mentions.as_ref().map_or_else(Vec::new, |mentions| mentions.users.clone());
-            if mentions.is_some_and(|mentions| mentions.room) {
+            let mut mentioned = message.mentions.users.clone();
+            if message.mentions.room {
                 let everybody = if is_conversation { people.clone() } else { self.members(*room).await? };
                 mentioned.extend(everybody);
             }
-            let body = message.body.as_ref();
-            let reply = body.and_then(|body| ThreadReply::of(&message.kind, message.target, body));
-            let thread = reply.map(|reply| reply.root);
+            let thread = message.thread.map(|reply| reply.root);
             // Replies in threads concern only followers, those whom they mention, and the people in a conversation.
-            let is_in_room = reply.is_none_or(|reply| reply.also_in_room);
+            let is_in_room = message.thread.is_none_or(|reply| reply.also_in_room);
             let watchers = if is_in_room { &*watchers } else { &[] };
             let followers = match thread {
                 Some(root) => self.followers(*room, root).await?,

@@ -234,10 +234,12 @@ async fn nobody_is_forgotten_while_the_database_is_slow() {
     let scene = scene_with(1, answers.clone()).await;
     let (ann, bob) = (scene.sign_up(1, "/ann").await, scene.sign_up(2, "/bob").await);
     let room = scene.create_room(&[ann, bob]).await;
+    // Together they are larger than the queue.
+    let text = "x".repeat(2_000);
     for _ in 0..10_000 {
-        scene.send(room, ann, "Hello", &[]).await;
+        scene.send(room, ann, &text, &[]).await;
     }
-    let last = scene.send(room, ann, "Bob?", &[bob]).await;
+    let last = scene.send(room, ann, &text, &[bob]).await;
     answers.cancel();
     assert_eq!(scene.received("/bob", 1).await[0].payload()["seq"], last);
 }
