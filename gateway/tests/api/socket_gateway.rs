@@ -89,6 +89,7 @@ async fn headers_have_a_size_and_a_deadline() {
     assert!(raw(server.address(), &long).await.starts_with("HTTP/1.1 431"));
     let unfinished = raw(server.address(), "GET /whoami HTTP/1.1\r\nhost:").await;
     assert!(unfinished.is_empty() || unfinished.starts_with("HTTP/1.1 408"), "{unfinished}");
+    assert_closes(&mut TcpStream::connect(server.address()).await.unwrap()).await;
 }
 
 #[tokio::test]

@@ -21,6 +21,7 @@ pub mod fakes;
 pub mod leaks;
 pub mod other_servers;
 pub mod programs;
+mod requests;
 pub mod rest;
 pub mod socket;
 

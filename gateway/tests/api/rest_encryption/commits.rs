@@ -181,6 +181,20 @@ async fn a_backup_is_replaced_only_by_its_successor_from_a_device_with_keys() {
 }
 
 #[tokio::test]
+async fn refused_starts_of_groups_count_against_their_rate_limit() {
+    let server = server().await;
+    let (ann, mut bob, room) = ann_and_bob(&server).await;
+    outdate_key(&server, &ann, room).await;
+    let (path, mut start) = (format!("/v1/rooms/{room}/group/commits"), next_commit(&mut bob, room).await);
+    start["message"] = Value::Null;
+    for _ in 0..500 {
+        assert_ne!(bob.call("POST", &path, start.clone()).await.unwrap_err(), "rate_limited");
+    }
+    assert_eq!(bob.call("POST", &path, start).await.unwrap_err(), "rate_limited");
+    bob.say(room, "Other commits go on").await;
+}
+
+#[tokio::test]
 async fn changes_of_a_key_box_have_a_rate_limit() {
     let server = server().await;
     let ann = person(&server, "ann").await;
