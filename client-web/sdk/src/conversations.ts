@@ -2,7 +2,7 @@
 import { buildMessages, keepSame, type Message, type Person } from "./messages.js";
 import type { Requests } from "./requests.js";
 import type { Rest } from "./rest.js";
-import type { PendingMessage } from "./rookery.js";
+import type { PendingMessage } from "./pendinglist.js";
 import type { Timelines } from "./timelines.js";
 import type { Entry, Id, Seq } from "./wire.js";
 

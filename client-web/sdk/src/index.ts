@@ -13,7 +13,8 @@
  */
 export * from "./wire.js";
 export { decodeServer, decodeClient, DecodeError } from "./decode.js";
-export { Rookery, type RookeryOptions, type RookeryEvents, type PendingMessage } from "./rookery.js";
+export { Rookery, type RookeryOptions, type RookeryEvents } from "./rookery.js";
+export type { PendingMessage } from "./pendinglist.js";
 export { Auth, type AccountOptions, type Session, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
 export { Connection, type ConnectionState } from "./connection.js";
 export { People } from "./people.js";

@@ -7,7 +7,7 @@ import type { FileInfo } from "./fileinfo.js";
 import { MessageFold, type Said } from "./fold.js";
 import { mentionsOf, type Mentions } from "./mentions.js";
 import { isFailed } from "./pending.js";
-import type { PendingMessage } from "./rookery.js";
+import type { PendingMessage } from "./pendinglist.js";
 import { isEqual } from "./snapshots.js";
 import { threadOf } from "./threads.js";
 import type { Timeline } from "./timeline.js";

@@ -13,14 +13,14 @@ import { Files } from "./files.js";
 import type { Message, Person } from "./messages.js";
 import { People } from "./people.js";
 import { copyOf, isFailed, type Draft, type Pending } from "./pending.js";
+import { PendingList, type PendingMessage } from "./pendinglist.js";
 import { detectPlatform, type Platform } from "./platform.js";
 import { Requests } from "./requests.js";
 import { loaded, Refusal, Rest, type MyRoom, type OwnProfile, type Room } from "./rest.js";
 import type { ListedRoom } from "./roomlist.js";
 import { Rooms } from "./rooms.js";
 import { Sender } from "./sender.js";
-import { isEqual, snapshots } from "./snapshots.js";
-import { lastSeq, type Timeline } from "./timeline.js";
+import type { Timeline } from "./timeline.js";
 import { inThread } from "./threads.js";
 import { Timelines } from "./timelines.js";
 import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, Seq, ServerFrame, ThreadHead, Welcome } from "./wire.js";
@@ -93,9 +93,6 @@ export interface RookeryEvents {
   fault: { what: string; detail: unknown };
 }
 
-/** A message that is not in the timeline yet. `delivered`: acknowledged, and about to appear there. */
-export type PendingMessage = Omit<Pending, "state"> & { state: Pending["state"] | "delivered"; seq?: Seq };
-
 /** The error of waits when the client ends. */
 const ending = (code: ErrorCode, reason?: string): Refusal => new Refusal(code, `the client has ended: ${reason || code}`, 0);
 
@@ -126,10 +123,7 @@ export class Rookery extends Emitter<RookeryEvents> {
   /** Whether `restore` has begun the sender: then it outlasts a `start` that fails. */
   #isRestored = false;
   #rooms: Rooms;
-  #pending = snapshots<PendingMessage[]>();
-  #echoes: PendingMessage[] = [];
-  /** Unacknowledged messages whose entries are in the timeline already: the acknowledgement arrives after the entry. */
-  #shown = new Set<string>();
+  #pending = new PendingList((room) => this.#sender?.outbox.pending(room) ?? []);
   /** The rooms that the application has opened, unlike those that only `entries` reads. */
   #opened = new Set<Id>();
   #typedAt = new Map<Id, number>();
@@ -362,7 +356,7 @@ export class Rookery extends Emitter<RookeryEvents> {
 
   /** The messages of a room that are not in its timeline yet, oldest first. The same array until the event `pending`. */
   pending(room: Id): PendingMessage[] {
-    return this.#pending(room, [...this.#echoes.filter((echo) => echo.room === room), ...this.#queued(room).map(copyOf)]);
+    return this.#pending.of(room);
   }
 
   /** Waits until no message is on its way. Returns those that are `failed` or `unknown`. Rejects if the client ends first. */
@@ -495,13 +489,13 @@ export class Rookery extends Emitter<RookeryEvents> {
     });
     this.connection.on("ready", (welcome) => this.#ready(welcome));
     this.connection.on("down", () => {
-      this.#shown.clear();
+      this.#pending.disconnected();
       this.#sender?.disconnected();
     });
     this.connection.on("frame", (frame) => this.#heard(frame));
     this.connection.on("unreadable", ({ error }) => this.emit("fault", { what: "unreadable frame", detail: error }));
     this.timelines.on("timeline", (event) => {
-      this.#dropEchoes(event.room);
+      if (this.#pending.dropDelivered(event.room, this.timeline(event.room))) this.#pendingChanged(event.room);
       this.emit("timeline", event);
     });
     this.timelines.on("entries", ({ room, entries, live }) => {
@@ -558,41 +552,19 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.emit("closed", { room, code });
   }
 
-  #queued(room: Id): Pending[] {
-    return (this.#sender?.outbox.pending(room) ?? []).filter((item) => item.state !== "sent" || !this.#shown.has(item.local));
-  }
-
-  /** Own entries arrive without their number, before the acknowledgement. They are matched with sent messages by their content. */
   #recognise(room: Id, entries: readonly Entry[]): void {
-    const sent = this.#queued(room).filter((item) => item.state === "sent");
     for (const entry of entries) {
-      if (entry.from !== this.me || entry.writer !== undefined || sent.length === 0) continue;
-      const at = sent.findIndex((item) => item.kind === entry.kind && isEqual(item.body, entry.body));
-      if (at < 0) continue;
-      const { local } = sent.splice(at, 1)[0]!;
-      this.#shown.add(local);
-      this.#conversations.sentAs(room, local, entry.seq);
+      const local = entry.from === this.me && this.#pending.recognise(room, entry);
+      if (local) this.#conversations.sentAs(room, local, entry.seq);
     }
     this.#pendingChanged(room);
   }
 
   #acked(pending: Pending, seq?: Seq): void {
-    this.#shown.delete(pending.local);
-    if (seq !== undefined) this.#conversations.sentAs(pending.room, pending.local, seq);
-    const timeline = this.timeline(pending.room);
-    // The entry arrives in a moment. Until then the message stays in `pending`, so that it does not flicker.
-    if (seq !== undefined && timeline.live && seq > lastSeq(timeline)) {
-      this.#echoes.push({ ...pending, state: "delivered", seq });
-    }
-    this.emit("sent", defined({ local: pending.local, room: pending.room, seq }));
-    this.#pendingChanged(pending.room);
-  }
-
-  #dropEchoes(room: Id): void {
-    const timeline = this.timeline(room);
-    const left = this.#echoes.filter((echo) => echo.room !== room || (timeline.live && echo.seq! > lastSeq(timeline)));
-    if (left.length === this.#echoes.length) return;
-    this.#echoes = left;
+    const { room, local } = pending;
+    this.#pending.acked(pending, seq, this.timeline(room));
+    if (seq !== undefined) this.#conversations.sentAs(room, local, seq);
+    this.emit("sent", defined({ local, room, seq }));
     this.#pendingChanged(room);
   }
 
@@ -621,7 +593,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.#halt();
     for (const { id } of this.rooms) this.#forgetEntries(id);
     this.#rooms.clear();
-    this.#echoes = [];
+    this.#pending.clear();
     // Signing out deletes everything. After an expired sign-in the user may come back, and finds unsent messages.
     if (reason === "asked" && user) await this.forgetUser(user);
     if (this.#hooks(this.#platform.hasKeys?.())) await this.#encryption!.then((hooks) => hooks.signedOut(reason)).catch(() => {});
