@@ -131,6 +131,20 @@ test("the recovery code of a browser opens a terminal, which signs out a lost on
   await spare.start(["tail", room, "--after", "0"]).prints(/Hello from the terminal[^]*Without the phone from the browser/);
   await spare.run(["keys", "sign-out"], "2", gracesCode);
   expect(await gracesTerminal.start(["history", room]).exit).toBe(3);
+  gracesTerminal = spare;
   await talk(spare, grace, "Recovered");
   expect(await ada.run(["history", room])).toContain("Recovered from the terminal");
+});
+
+test("a terminal with new keys restarts encryption, and another one asks whether to go on with it", async () => {
+  await ada.run(["keys", "reset"], "yes", "yes");
+  expect(await ada.start(["send", room, "Too early"]).exit).toBe(7);
+  expect(await ada.run(["trust", room], "yes")).toMatch(/Who gets the new keys: .*@grace/);
+  expect(await gracesTerminal.run(["trust", room], "2", "yes")).toContain("@ada: has new keys");
+  await gracesTerminal.run(["send", room, "Without Ada"]);
+
+  await ada.run(["trust", room], "yes");
+  expect(await gracesTerminal.run(["trust", room], "1")).toMatch(/has let these people in: @ada[^]*@ada: has the keys/);
+  await talk(ada, grace, "Restarted");
+  expect(await ada.run(["history", room])).not.toContain("Without Ada");
 });
