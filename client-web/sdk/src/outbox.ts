@@ -345,7 +345,10 @@ export class Outbox {
     if (writer) {
       const queue = this.#queue(writer, item.room);
       queue.push(item);
-      this.#commit({ queues: [queue], sends: [item], saved: [item] });
+      // A message that could go at once is sealed while it is stored. It stays `saving` until the sealed form is stored, too.
+      const seals = this.#rates && !item.sealed && queue.live.length === 1 && this.isEncrypted(item.room);
+      this.#commit({ queues: [queue], sends: [item], saved: seals ? [] : [item] });
+      if (seals) this.#out.push({ type: "seal", pending: item });
     } else {
       this.#loosen(item);
       this.#out.push({ type: "writer_needed", room: item.room });

@@ -138,6 +138,26 @@ test("unsent messages are stored once and in order over a lost answer, a restart
   expect([wasStale, texts(ada, room)]).toEqual([true, ["secret 1", "secret 2", "secret 3"]]);
 });
 
+test("a message is sent only when its sealed form is stored", async () => {
+  const store = new MemoryStore();
+  const { ada, grace, room } = await pair({ platform: { store } });
+  await say(grace, room, "secret 1");
+  await grace.rookery.settled();
+  const commit = store.commit.bind(store);
+  const states: unknown[] = [];
+  store.commit = async (change) => {
+    if (change.sends?.length) {
+      // Calls of the library run in order, so sealing ends before the first write does.
+      await grace.keys.loadAccount();
+      states.push([!!change.sends[0]!.sealed, grace.rookery.pending(room)[0]?.state]);
+    }
+    await commit(change);
+  };
+  grace.rookery.send(room, "secret 2");
+  await reads(ada, room, "secret 2");
+  expect(states).toEqual([[false, "saving"], [true, "saving"]]);
+});
+
 test("a message that crosses the switch is sealed, and the room stays encrypted whatever the server says", async () => {
   const { ada, grace, room } = await pair({}, false);
   await say(ada, room, "before");

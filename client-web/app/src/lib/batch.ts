@@ -24,6 +24,12 @@ export class Batch {
     change();
   }
 
+  /** Makes the changes that wait, without the rest of the pause. */
+  hurry(): void {
+    clearTimeout(this.#timer);
+    this.#timer = setTimeout(() => this.#apply());
+  }
+
   #apply(): void {
     this.#timer = undefined;
     this.#applied = performance.now();

@@ -121,6 +121,7 @@ class Chat {
       const isNew = pending.some(({ local }) => !shown.some((one) => one.local === local));
       this.#batch[isNew ? "now" : "add"](`pending ${room}`, () => this.pending.set(room, pending));
     });
+    rookery.on("sent", () => this.#batch.hurry());
     rookery.on("status", ({ status }) => (this.status = status));
     rookery.on("closed", ({ room, code }) => this.#closed(room, code));
     rookery.on("skipped", ({ room }) => {

@@ -65,6 +65,7 @@ export class IndexedDbKeys implements KeyStorage {
       return begin();
     });
     const request = work(transaction.objectStore(TABLE));
+    transaction.commit();
     return new Promise((resolve, reject) => {
       transaction.oncomplete = () => resolve(request.result);
       transaction.onabort = () => reject(transaction.error);

@@ -70,7 +70,10 @@ export class IndexedDbStore implements Store {
   commit(change: Change): Promise<void> {
     return this.#write((store, table) => {
       for (const row of change[table] ?? []) store.put(row);
-      if (table === "sends") for (const local of change.forget ?? []) store.delete(local);
+      if (table !== "sends") return;
+      for (const local of change.forget ?? []) store.delete(local);
+      // The last table. Otherwise the browser would not write before the page is free to hear that these requests are done.
+      store.transaction.commit();
     }, { durability: "strict" });
   }
 
