@@ -154,7 +154,11 @@ test("a new device shows one notice, and everything after six digits", async () 
   await look(phone, "switched on encryption", "phone");
 });
 
-test("a lost device is signed out in all rooms, and keeps neither keys nor texts", async () => {
+test("a lost device is signed out in all rooms, and keeps only the drafts of other rooms", async () => {
+  await openRoom(phone, plainRoom, true);
+  await phone.page.getByRole("textbox", { name: /^Message to .*Yard/ }).fill("plain draft");
+  await openRoom(phone, room);
+  await phone.hears("secret plan");
   await phone.page.getByRole("textbox", { name: /^Message to/ }).fill("secret draft");
   await phone.hasCopied("secret plan");
   expect(await storedBy(phone.page)).toContain("rookery.keys");
@@ -166,6 +170,7 @@ test("a lost device is signed out in all rooms, and keeps neither keys nor texts
   await phone.page.getByLabel("Password", { exact: true }).waitFor();
   // The page reloads meanwhile.
   await until(() => storedBy(phone.page).then((all) => !/rookery\.keys|secret/.test(all), () => false), "the deletion");
+  expect(await until(() => storedBy(phone.page).catch(() => ""), "the storage")).toContain("plain draft");
 });
 
 longTest("two tabs write with the same keys, and what is written offline outlasts a reload", async () => {
@@ -258,14 +263,30 @@ longTest("new keys open what follows when a member lets them in, and the history
 });
 
 longTest("somebody with keys who is missing from the members is pointed out", async () => {
-  await ada.page.addInitScript(() => {
-    const { fetch } = window;
-    window.fetch = async (url, init) => (String(url).includes("/members?") && sessionStorage["hides"] ? Response.json({ items: [] }) : fetch(url, init));
+  // Only administrators can tell them from people who are invited.
+  for (const [person, text] of [[ada, "is not in its list of members"], [grace, "but has not joined it"]] as const) {
+    const { page } = person;
+    await page.addInitScript(() => {
+      const { fetch } = window;
+      window.fetch = async (url, init) => (String(url).includes("/members?") && sessionStorage["hides"] ? Response.json({ items: [] }) : fetch(url, init));
+    });
+    await page.evaluate(() => sessionStorage.setItem("hides", "yes"));
+    await page.reload();
+    await look(person, text, `unlisted-${person.name}`);
+    await page.evaluate(() => sessionStorage.removeItem("hides"));
+  }
+});
+
+longTest("a text that the server has put in place of a message is hidden", async () => {
+  await ada.page.evaluate(() => {
+    const { parse } = JSON;
+    JSON.parse = (text) => parse(text.includes?.('"type":"entries"') ? text.replace(/"body":\{[^{}]*"sealed"[^{}]*\}/, '"body":{"text":"forged"}') : text);
   });
-  await ada.page.evaluate(() => sessionStorage.setItem("hides", "yes"));
+  await grace.say("secret original");
+  await look(ada, "A message is hidden", "rejected");
+  expect(await ada.page.getByText("forged").count()).toBe(0);
   await ada.page.reload();
-  await look(ada, "is not in its list of members", "unlisted");
-  await ada.page.evaluate(() => sessionStorage.removeItem("hides"));
+  await ada.hears("secret original");
 });
 
 longTest("a direct room is encrypted later, and a group on a phone when it begins", async () => {

@@ -71,7 +71,8 @@
   {#if keys.recoveryCode && keys.dialog !== "code"}{@render notice(words.codeUnsaved, words.showCode, () => (keys.dialog = "code"))}{/if}
   {#if keys.failure && !keys.account}<p class="note danger">{words.cantStart} {reason(keys.failure)}</p>
   {:else if !keys.isLocked(room)}
-    {#if strangers.length}<p class="note danger">{words.unlisted(names(strangers))}</p>{/if}
+    {#if strangers.length && room.role === "member" && room.visibility === "private" && !room.people}{@render notice(words.notJoined(names(strangers)))}
+    {:else if strangers.length}<p class="note danger">{words.unlisted(names(strangers))}</p>{/if}
     {#each having("waiting", "new_keys").slice(0, MOST_ASKED) as person (person.user)}
       {@render notice(words[person.standing === "waiting" ? "waits" : "hasNewKeys"](nameOf(person.user)), words.letIn, () => letIn(person).catch(chat.tellError))}
     {/each}

@@ -11,6 +11,8 @@ const OWNER = "owner";
 const ALL = "account.";
 /** What a person has written or chosen, and the server does not have. It waits for them when their session has ended by itself. */
 export const UNSENT = "unsent.";
+/** The name of a draft has this, and then its place. */
+export const DRAFTS = `${UNSENT}draft.`;
 
 class Account {
   /** Null while nobody is signed in. */

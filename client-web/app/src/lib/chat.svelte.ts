@@ -5,7 +5,7 @@ import {
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
-import { account } from "./account.js";
+import { account, DRAFTS } from "./account.js";
 import { Batch } from "./batch.js";
 import { deleteDraftFiles } from "./draftfiles.js";
 import { clock } from "./clock.svelte.js";
@@ -414,7 +414,9 @@ class Chat {
     // text of encrypted rooms.
     const keepsUnsent = reason === "ended" && !this.rooms.some((room) => room.encrypted);
     const { user } = account;
-    account.leave(keepsUnsent);
+    const isPlain = (draft: string) => this.rooms.some(({ id, encrypted }) => !encrypted && draft.includes(id));
+    for (const draft of account.names(DRAFTS)) if (!keepsUnsent && !isPlain(draft)) account.set(draft, null);
+    account.leave(reason === "ended");
     await Promise.all([deleteCopy(), closeNotifications(), forgetSubscription(), !keepsUnsent && user && this.#forgetUnsent(user)]);
     if (known && reason === "ended") tab.set(FAREWELL, true);
     if (known) restart();

@@ -1,10 +1,9 @@
 /** What was written and not sent, for each writing field, and what it answers or corrects. It survives a reload, and all tabs have it. */
 import type { FileInfo, Id, Mentions, Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
-import { account, UNSENT } from "./account.js";
+import { account, DRAFTS } from "./account.js";
 import { steadyNow } from "./steady.js";
 
-const PREFIX = `${UNSENT}draft.`;
 /** For this long after a key, another tab does not replace the text. */
 const TYPING_MS = 3_000;
 
@@ -39,10 +38,10 @@ class Drafts {
   constructor() {
     account.onenter(() => {
       this.#drafts.clear();
-      for (const name of account.names(PREFIX)) this.#put(name.slice(PREFIX.length), account.get(name) as Stored | null);
+      for (const name of account.names(DRAFTS)) this.#put(name.slice(DRAFTS.length), account.get(name) as Stored | null);
     });
     account.onchange((name, value) => {
-      if (name.startsWith(PREFIX)) this.#heard(name.slice(PREFIX.length), value as Stored | null);
+      if (name.startsWith(DRAFTS)) this.#heard(name.slice(DRAFTS.length), value as Stored | null);
     });
   }
 
@@ -60,14 +59,14 @@ class Drafts {
     const draft = { ...this.get(place), ...change };
     this.#put(place, draft);
     this.#changedAt.set(place, steadyNow());
-    account.set(PREFIX + place, isEmpty(draft) ? null : draft);
+    account.set(DRAFTS + place, isEmpty(draft) ? null : draft);
   }
 
   /** The text of a field has become a message, or a correction. */
   sent(place: string): void {
     const { text, edit } = this.get(place);
     const left: Partial<Draft> = edit ? { edit: undefined } : { text: "", reply: undefined };
-    account.set(PREFIX + place, { ...this.get(place), ...left, sent: edit?.text ?? text } satisfies Stored);
+    account.set(DRAFTS + place, { ...this.get(place), ...left, sent: edit?.text ?? text } satisfies Stored);
     this.change(place, left);
   }
 
