@@ -160,7 +160,7 @@ test("a lost device is signed out in all rooms, and keeps only the drafts of oth
   await openRoom(phone, room);
   await phone.hears("secret plan");
   await phone.page.getByRole("textbox", { name: /^Message to/ }).fill("secret draft");
-  await phone.hasCopied("secret plan");
+  for (const text of ["secret plan", plainRoom]) await phone.hasCopied(text);
   expect(await storedBy(phone.page)).toContain("rookery.keys");
   await phone.page.goto("about:blank");
   await signOutLostDevice(grace, code, 1);

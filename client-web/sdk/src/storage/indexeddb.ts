@@ -72,8 +72,8 @@ export class IndexedDbStore implements Store {
       for (const row of change[table] ?? []) store.put(row);
       if (table !== "sends") return;
       for (const local of change.forget ?? []) store.delete(local);
-      // The last table. Otherwise the browser would not write before the page is free to hear that these requests are done.
-      store.transaction.commit();
+      // This is the last table. An automatic commit would wait for the main thread. Older browsers lack the method.
+      store.transaction.commit?.();
     }, { durability: "strict" });
   }
 
