@@ -190,6 +190,21 @@ longTest("two tabs write with the same keys, and what is written offline outlast
   await grace.hears("secret from a tunnel");
 });
 
+longTest("a device that is signed out keeps no draft of an encrypted room, also without its copy of the rooms", async () => {
+  const laptop = await arrive("grace");
+  await signIn(laptop);
+  await openRoom(laptop, room);
+  await unlockWithCode(laptop, code);
+  await laptop.page.getByRole("textbox", { name: /^Message to/ }).fill("secret draft");
+  await until(async () => (await laptop.page.evaluate(() => JSON.stringify(localStorage))).includes("secret draft"), "the draft");
+  await laptop.page.goto("about:blank");
+  await signOutLostDevice(grace, code, 1);
+  await laptop.page.addInitScript(() => void indexedDB.deleteDatabase("rookery.cache"));
+  await laptop.page.goto(server.page);
+  await laptop.page.getByLabel("Password", { exact: true }).waitFor();
+  await until(() => storedBy(laptop.page).then((all) => !/rookery\.keys|secret/.test(all), () => false), "the deletion");
+});
+
 longTest("a thread has its replies and their edits", async () => {
   await grace.stored("secret plan").hover();
   await press(grace.stored("secret plan"), /thread/i);

@@ -33,6 +33,8 @@ import { editOf } from "./unfurls.js";
 const SIGNED_IN = "signed_in";
 /** Set when somebody has signed in in this browser, and kept. */
 const KNOWN = "known";
+/** Set by the SDK while it stores anything about encrypted rooms. */
+const KEYS = "keys";
 /** Set for the page after the reload, when the session has ended by itself. */
 const FAREWELL = "farewell";
 /** The server does not announce invitations, so a visible page loads the list again at this interval. */
@@ -411,8 +413,9 @@ class Chat {
     this.started = false;
     clearTimeout(this.#copyTimer);
     // After a session has ended by itself, the same user may come back, and finds what was not sent. But a lost device must keep no
-    // text of encrypted rooms.
-    const keepsUnsent = reason === "ended" && !this.rooms.some((room) => room.encrypted);
+    // text of encrypted rooms, also of those that its copy of the list lacks.
+    const hadKeys = this.encryption || browser.text(KEYS) || this.rooms.some((room) => room.encrypted);
+    const keepsUnsent = reason === "ended" && !hadKeys;
     const { user } = account;
     const isPlain = (draft: string) => this.rooms.some(({ id, encrypted }) => !encrypted && draft.includes(id));
     for (const draft of account.names(DRAFTS)) if (!keepsUnsent && !isPlain(draft)) account.set(draft, null);
