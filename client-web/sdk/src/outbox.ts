@@ -37,8 +37,8 @@ export class Outbox {
   #buckets = new Buckets();
   #out: OutboxOutput[] = [];
 
-  /** `isEncrypted`: undefined while that is not known. */
-  constructor(private readonly isEncrypted: (room: Id) => boolean | undefined = () => false) {}
+  /** `isEncrypted`: undefined while that is not known. `trySeal`: what to send instead of the body, if that needs no wait. */
+  constructor(private readonly isEncrypted: (room: Id) => boolean | undefined = () => false, private readonly trySeal?: (item: Pending) => Body | undefined) {}
 
   /** The messages of a room that are not known to be stored, oldest first. */
   pending(room: Id): Pending[] {
@@ -345,10 +345,10 @@ export class Outbox {
     if (writer) {
       const queue = this.#queue(writer, item.room);
       queue.push(item);
-      // A message that could go at once is sealed while it is stored. It stays `saving` until the sealed form is stored, too.
-      const seals = this.#rates && !item.sealed && queue.live.length === 1 && this.isEncrypted(item.room);
-      this.#commit({ queues: [queue], sends: [item], saved: seals ? [] : [item] });
-      if (seals) this.#out.push({ type: "seal", pending: item });
+      // That saves a second write. A message that has to wait is sealed later, with the keys of that time.
+      const sealed = this.#rates && !item.sealed && !queue.live[1] && this.isEncrypted(item.room) && this.trySeal?.(item);
+      if (sealed) item.sealed = sealed;
+      this.#commit({ queues: [queue], sends: [item], saved: [item] });
     } else {
       this.#loosen(item);
       this.#out.push({ type: "writer_needed", room: item.room });

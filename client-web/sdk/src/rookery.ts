@@ -115,6 +115,8 @@ export class Rookery extends Emitter<RookeryEvents> {
   #options: RookeryOptions;
   /** Once this is set, all frames and REST requests pass through it. */
   #encryption: Promise<EncryptionHooks> | undefined;
+  /** The same once it is loaded. */
+  #attached: EncryptionHooks | undefined;
   #requests: Requests;
   #conversations: Conversations;
   #sender: Sender | null = null;
@@ -396,7 +398,7 @@ export class Rookery extends Emitter<RookeryEvents> {
   #hooks(isNeeded?: unknown): Promise<EncryptionHooks> | undefined {
     const options = this.#options;
     if (isNeeded && options.encryption) {
-      this.#encryption ??= loaded(options.encryption()).then(({ attach }) => attach(this, options, this.#platform, this.#conversations));
+      this.#encryption ??= loaded(options.encryption()).then(({ attach }) => (this.#attached = attach(this, options, this.#platform, this.#conversations)));
     }
     return this.#encryption;
   }
@@ -461,6 +463,7 @@ export class Rookery extends Emitter<RookeryEvents> {
         return this.auth.ask(method, path, body, options);
       },
       isEncrypted: (room) => this.#isEncrypted(room),
+      trySeal: (pending) => this.#attached?.trySeal(pending),
       seal: (pending, done) => this.#neededHooks().then((hooks) => hooks.seal(pending, done), ({ code }: Refusal) => done(code)),
       read: (room, around) => this.#requests.history(room, around === undefined ? undefined : { around }, around === undefined ? 200 : 1),
     });

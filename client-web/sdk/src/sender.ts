@@ -35,13 +35,15 @@ export interface SenderLink {
   ask: AskServer;
   /** Undefined while that is not known. */
   isEncrypted(room: Id): boolean | undefined;
+  /** What to send, if it can be sealed at once. */
+  trySeal(pending: Pending): Body | undefined;
   /** Calls `done` with what to send, or with an error code. */
   seal(pending: Pending, done: (result: Body | string) => void): void;
 }
 
 /** See the top of this file. */
 export class Sender extends Emitter<SenderEvents> {
-  readonly outbox = new Outbox((room) => this.link.isEncrypted(room));
+  readonly outbox: Outbox;
   #pool: WriterPool;
   #platform: UploadPlatform;
   #main: Id | null = null;
@@ -58,6 +60,7 @@ export class Sender extends Emitter<SenderEvents> {
 
   constructor(platform: Platform, private readonly user: Id, private readonly link: SenderLink) {
     super();
+    this.outbox = new Outbox(link.isEncrypted, link.trySeal);
     this.#platform = { ...platform, backoff, timeOfDay };
     this.#pool = new WriterPool(this.#platform, user);
   }

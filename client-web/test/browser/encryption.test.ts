@@ -117,6 +117,34 @@ test("a room is encrypted after its limits were shown, and an invited person rea
   await look(ada, "switched on encryption", "room");
 });
 
+test("sending takes one write and waits for no lock, unless another tab has changed the keys", async () => {
+  const { page } = grace;
+  await page.evaluate(() => {
+    const { put } = IDBObjectStore.prototype;
+    sessionStorage["writes"] = "";
+    IDBObjectStore.prototype.put = function (...row) {
+      if (this.name === "sends") sessionStorage["writes"] += row[0].sealed ? "sealed;" : "plain;";
+      return put.apply(this, row);
+    };
+    return new Promise<void>((held) => void navigator.locks.request(`rookery.keys ${localStorage["rookery.keys"]}`, () => {
+      held();
+      return new Promise((release) => addEventListener("release", release));
+    }));
+  });
+  const writes = () => page.evaluate(() => sessionStorage["writes"]);
+  await grace.say("secret at once");
+  await grace.hears("secret at once");
+  expect(await writes()).toBe("sealed;");
+
+  // What a tab does before it stores a record.
+  await page.evaluate(() => localStorage.setItem("rookery.keys.revision", "of another tab"));
+  await grace.say("secret after a change");
+  await page.locator('[data-pending="queued"]').waitFor();
+  await page.evaluate(() => dispatchEvent(new Event("release")));
+  await ada.hears("secret after a change");
+  expect(await writes()).toBe("sealed;plain;sealed;");
+});
+
 test("what would tell the server a text says why it does not work, or asks first", async () => {
   await press(ada.page, /^Attach/);
   await sees(ada, "Files can't be sent");

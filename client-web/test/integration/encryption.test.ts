@@ -146,11 +146,7 @@ test("a message is sent only when its sealed form is stored", async () => {
   const commit = store.commit.bind(store);
   const states: unknown[] = [];
   store.commit = async (change) => {
-    if (change.sends?.length) {
-      // Calls of the library run in order, so sealing ends before the first write does.
-      await grace.keys.loadAccount();
-      states.push([!!change.sends[0]!.sealed, grace.rookery.pending(room)[0]?.state]);
-    }
+    if (change.sends?.length) states.push([!!change.sends[0]!.sealed, grace.rookery.pending(room)[0]?.state]);
     await commit(change);
   };
   grace.rookery.send(room, "secret 2");

@@ -1,7 +1,7 @@
 /** The encryption library (OpenMLS, as WebAssembly) and a device on ts-mls in one room of a real server. */
 import { readFileSync } from "node:fs";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { loadDevice } from "../../sdk/src/encryption/device.js";
+import { createDevice } from "../../sdk/src/encryption/device.js";
 import { approvalDigits, binary, newCertificate, newIdentity, RoomKey, safetyNumber, Secret } from "../mls/formats.js";
 import { Peer, type SignIn } from "../mls/peer.js";
 import { Server, WITHOUT_LIMITS } from "../server.js";
@@ -34,11 +34,12 @@ async function signIn(name: string, isNew = true): Promise<SignIn> {
 /** A device on the library. Each call has an instance of its own, as if it came from another tab. */
 function ours({ user, device, call }: SignIn, room: string) {
   const records = new Map<string, Uint8Array>();
-  const tab = () => loadDevice(library, {
+  const tab = async () => createDevice(library, {
     request: async (method, path, body) => JSON.stringify(await call(method, path, body && JSON.parse(body))),
     load: async (name) => records.get(name),
     store: async (name, value) => void records.set(name, value),
     exclusively: (work) => work(),
+    cached: () => undefined,
   }, user, device);
   async function say(text: string) {
     const body = await (await tab()).seal(room, { id: text, kind: "message", body: { text } }, true);

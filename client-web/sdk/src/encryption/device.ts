@@ -1,6 +1,7 @@
 /** `Device` of the crate `encryption/`, which documents its methods. `encryption/wasm` is the other side of this file. */
 import type { Body, Entry, Id } from "../wire.js";
 import type { AccountStatus, Draft, Opened, RoomStatus, SignOutProgress } from "./status.js";
+import type { CachedRecords } from "./storage.js";
 import { instantiate, type Message } from "./wasi.js";
 
 /** The server, and the storage of one sign-in. */
@@ -11,6 +12,8 @@ export interface Host {
   store(name: string, value: Uint8Array): Promise<void>;
   /** Runs `work` while no other tab or process uses the storage. */
   exclusively<T>(work: () => Promise<T>): Promise<T>;
+  /** Those records that are in memory and current. */
+  cached(): CachedRecords | undefined;
 }
 
 export class EncryptionError extends Error {
@@ -25,13 +28,14 @@ export class EncryptionError extends Error {
   }
 }
 
-type Input = { call: { user: Id; device: Id; now: number; method: object } } | "found" | "absent" | { failed: { code: unknown; message: string } };
+type Method = Record<string, unknown[]>;
+type Input = { call: { user: Id; device: Id; now: number; method: Method } } | "found" | "absent" | { failed: { code: unknown; message: string } };
 type Question = { request: { method: string; path: string; body: string | null } } | { load: string } | { store: string };
 type Output = Question | { result: unknown } | { error: { code: string; message: string } };
 
 /** Calls run one after the other. */
 export class Device {
-  constructor(private readonly call: <T>(method: Record<string, unknown[]>) => Promise<T>) {}
+  constructor(private readonly call: <T>(method: Method) => Promise<T>, private readonly tryCall: <T>(method: Method) => T | undefined) {}
 
   account = (): Promise<AccountStatus> => this.call({ account: [] });
   createKeys = (): Promise<AccountStatus> => this.call({ createKeys: [] });
@@ -57,38 +61,71 @@ export class Device {
   restart = (room: Id, users: Id[]): Promise<RoomStatus> => this.call({ restart: [room, users] });
   renew = (room: Id): Promise<RoomStatus> => this.call({ renew: [room] });
   seal = (room: Id, draft: Draft, refresh: boolean): Promise<Body> => this.call({ seal: [room, draft, refresh] });
+  /** `seal`, if that needs neither the storage nor the server. It does not wait for other calls. */
+  trySeal = (room: Id, draft: Draft): Body | undefined => this.tryCall({ seal: [room, draft, false] });
   open = (room: Id, entries: readonly Entry[]): Promise<Opened[]> => this.call({ open: [room, entries] });
 }
 
-export async function loadDevice(module: WebAssembly.Module, host: Host, user: Id, device: Id): Promise<Device> {
-  let step = await instantiate<Input, Output>(module);
-  let last: Promise<unknown> = Promise.resolve();
+/** One instance of the library. It has one call at a time, and drops that when the next begins. */
+class Instance {
+  #step: ((input: Message<Input>) => Required<Message<Output>>) | undefined;
 
-  async function stepOrRestart(input: Message<Input>): Promise<Required<Message<Output>>> {
+  constructor(private readonly module: WebAssembly.Module) {}
+
+  get isStarted(): boolean {
+    return !!this.#step;
+  }
+
+  async start(): Promise<void> {
+    this.#step ??= await instantiate<Input, Output>(this.module);
+  }
+
+  step(input: Message<Input>): Required<Message<Output>> {
     try {
-      return step(input);
+      return this.#step!(input);
     } catch (error) {
       // A panic leaves its memory in any state. All that matters is in the storage.
-      step = await instantiate(module);
+      this.#step = undefined;
       throw new EncryptionError("internal", `the encryption library has failed: ${String(error)}`);
     }
   }
+}
 
-  async function run(method: object): Promise<unknown> {
-    let input: Message<Input> = [{ call: { user, device, now: Date.now(), method } }];
-    for (;;) {
-      const [output, bytes] = await stepOrRestart(input);
+export function createDevice(module: WebAssembly.Module, host: Host, user: Id, device: Id): Device {
+  // The second one works while a call waits for the server in the first.
+  const [main, beside] = [new Instance(module), new Instance(module)];
+  let last: Promise<unknown> = Promise.resolve();
+  const begin = (method: Method): Message<Input> => [{ call: { user, device, now: Date.now(), method } }];
+
+  async function run(method: Method): Promise<unknown> {
+    await Promise.all([main.start(), host.cached() && beside.start()]);
+    for (let input = begin(method); ;) {
+      const [output, bytes] = main.step(input);
       if ("result" in output) return output.result ?? undefined;
       if ("error" in output) throw new EncryptionError(output.error.code, output.error.message);
       input = await answer(host, output, bytes).catch(failure);
     }
   }
 
-  return new Device(<T>(method: object) => {
+  function call<T>(method: Method): Promise<T> {
     const result = last.then(() => host.exclusively(() => run(method)));
     last = result.catch(() => undefined);
     return result as Promise<T>;
-  });
+  }
+
+  /**
+   * Gives up at the first question that the records in memory don't answer, so it changes nothing and needs no lock. In the middle of
+   * another call it sees what a crash would leave, which the library allows at any point.
+   */
+  function tryCall<T>(method: Method): T | undefined {
+    const records = beside.isStarted && host.cached();
+    if (!records) return undefined;
+    let [output] = beside.step(begin(method));
+    while ("load" in output && records.has(output.load)) [output] = beside.step(recordInput(records.get(output.load)));
+    return "result" in output ? (output.result as T) : undefined;
+  }
+
+  return new Device(call, tryCall);
 }
 
 async function answer(host: Host, question: Question, bytes: Uint8Array): Promise<Message<Input>> {
@@ -96,9 +133,10 @@ async function answer(host: Host, question: Question, bytes: Uint8Array): Promis
     const { method, path, body } = question.request;
     return ["found", new TextEncoder().encode(await host.request(method, path, body ?? undefined))];
   }
-  const record = await ("load" in question ? host.load(question.load) : host.store(question.store, bytes));
-  return record instanceof Uint8Array ? ["found", record] : ["absent"];
+  return recordInput(await ("load" in question ? host.load(question.load) : host.store(question.store, bytes)));
 }
+
+const recordInput = (record: Uint8Array | void): Message<Input> => (record instanceof Uint8Array ? ["found", record] : ["absent"]);
 
 function failure(error: { code?: unknown; message?: unknown } | null | undefined): Message<Input> {
   return [{ failed: { code: error?.code ?? null, message: String(error?.message ?? error) } }];

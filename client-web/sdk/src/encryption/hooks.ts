@@ -12,6 +12,7 @@ import { Encryption, type SignIn } from "./encryption.js";
 import { deviceOf, Keys, type Context } from "./keys.js";
 import { Scheduler } from "./scheduler.js";
 import { Sealer } from "./sealer.js";
+import type { Draft } from "./status.js";
 
 /** The exports of `@rookery/sdk/encryption`. */
 export interface EncryptionModule {
@@ -32,6 +33,8 @@ type Answer = Partial<MyRoom & { room: Id; root: Entry; entries: Entry[]; items:
 const isEntry = (value: unknown): value is Entry => typeof (value as Entry | null)?.kind === "string";
 const entriesIn = (frame: ServerFrame): Entry[] => (frame.type === "entries" || frame.type === "page" ? frame.entries : []);
 const looksEncrypted = ({ kind, body }: Entry): boolean => kind === "commit" || !!body?.["sealed"];
+/** A message that the user sends again gets another id: the first may be stored. */
+const draftOf = ({ local, createdAt, kind, target, body }: Pending): Draft => defined({ id: `${local}-${createdAt}`, kind, target, body });
 
 /** See the top of this file. */
 export class EncryptionHooks {
@@ -88,6 +91,11 @@ export class EncryptionHooks {
       this.#sealing.delete(pending);
       done(result);
     });
+  }
+
+  /** What to send, if it can be sealed at once. */
+  trySeal(pending: Pending): Body | undefined {
+    return this.#signIn?.sealer.trySeal(pending.room, draftOf(pending));
   }
 
   /** `rest.post` for a room that is or may be encrypted. */
@@ -160,15 +168,14 @@ export class EncryptionHooks {
     });
   }
 
-  async #seal({ room, local, createdAt, kind, target, body, code }: Pending): Promise<Body | string> {
-    const { client } = this.context;
+  async #seal(pending: Pending): Promise<Body | string> {
+    const [{ client }, { room, code }] = [this.context, pending];
     if (!client.room(room)) client.learnRoom(await client.rest.room(room));
     const listed = client.room(room);
     if (!listed) return "not_a_member";
     // The outbox tries again, and knows the room then.
     if (!listed.encrypted && code !== "encrypted") return "unavailable";
-    // A message that the user sends again is another one: the first may be stored.
-    return this.#current().sealer.seal(room, defined({ id: `${local}-${createdAt}`, kind, target, body }), code !== undefined);
+    return this.#current().sealer.seal(room, draftOf(pending), code !== undefined);
   }
 
   /** To the outbox, a `conflict` would be about the message's number. */

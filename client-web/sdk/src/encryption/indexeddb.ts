@@ -1,6 +1,6 @@
 /** The keys in browsers: one IndexedDB database for each server, shared by all tabs, as their sign-in is. */
 import type { Id } from "../wire.js";
-import { REMOVALS, type KeyStorage } from "./storage.js";
+import { REMOVALS, type CachedRecords, type KeyStorage } from "./storage.js";
 
 const VERSION = 1;
 const TABLE = "records";
@@ -9,7 +9,10 @@ const LOCK_MS = 120_000;
 /** Records that are kept in memory: those of a few rooms. The oldest are read again. */
 const COPIED_RECORDS = 32;
 
-/** See the top of this file. `localStorage` has the device under the same name, which tells the next page to load this code. */
+/**
+ * See the top of this file. `localStorage` has the device under the same name, which tells the next page to load this code, and the newest
+ * revision, which can be read there without waiting.
+ */
 export class IndexedDbKeys implements KeyStorage {
   #database: Promise<IDBDatabase> | undefined;
   /** Saves several reads for each message. It is valid until another tab stores something, which changes the revision. */
@@ -33,6 +36,8 @@ export class IndexedDbKeys implements KeyStorage {
     if (before && before !== device) await this.clear(before);
     localStorage.setItem(this.name, device);
     const revision = crypto.randomUUID();
+    // First, so that no tab takes its copy for current after the write.
+    localStorage.setItem(this.#revisionKey, revision);
     await this.#within("readwrite", (table) => {
       table.put(revision, [device]);
       return table.put(value, [device, name]);
@@ -50,11 +55,20 @@ export class IndexedDbKeys implements KeyStorage {
     })) as T;
   }
 
+  cached(device: Id): CachedRecords | undefined {
+    const copy = this.#copy;
+    return copy?.device === device && copy.revision === localStorage.getItem(this.#revisionKey) ? copy.records : undefined;
+  }
+
   async clear(device = (this.hasCookie && localStorage.getItem(this.name)) || undefined): Promise<void> {
     if (!device) return;
     this.#copy = undefined;
     await this.#within("readwrite", (table) => table.delete(IDBKeyRange.bound([device], [device, []])));
-    if (localStorage.getItem(this.name) === device) localStorage.removeItem(this.name);
+    if (localStorage.getItem(this.name) === device) for (const key of [this.#revisionKey, this.name]) localStorage.removeItem(key);
+  }
+
+  get #revisionKey(): string {
+    return `${this.name}.revision`;
   }
 
   async #within<T>(mode: IDBTransactionMode, work: (table: IDBObjectStore) => IDBRequest<T>): Promise<T> {

@@ -6,7 +6,7 @@ import type { Platform } from "../platform.js";
 import { Refusal } from "../rest.js";
 import type { Rookery } from "../rookery.js";
 import type { Id } from "../wire.js";
-import { loadDevice, type Device } from "./device.js";
+import { createDevice, type Device } from "./device.js";
 import { REMOVALS, type KeyStorage } from "./storage.js";
 
 /** The record with the ids of the encrypted rooms. Reading it does not need the library. */
@@ -32,6 +32,7 @@ export class Keys {
   /** Resolves when `rooms` has those of earlier pages and processes. */
   readonly restored: Promise<unknown>;
   #library: Promise<Device> | undefined;
+  #loaded: Device | undefined;
   /** The end of the last call: they run in order. */
   #turn: Promise<unknown> = Promise.resolve();
   #isDeleted = false;
@@ -50,6 +51,16 @@ export class Keys {
       const { code, message } = error as Refusal;
       // Errors of the system have codes, too: numbers, or capitals.
       throw new Refusal(/^[a-z_]+$/.test(code ?? "") ? code : "unavailable", message, 0);
+    }
+  }
+
+  /** Calls the library if it is loaded. Has no result if that fails: {@link call} says why. */
+  tryCall<T>(work: (device: Device) => T): T | undefined {
+    try {
+      this.#checkSignedIn();
+      return this.#loaded && work(this.#loaded);
+    } catch {
+      return undefined;
     }
   }
 
@@ -76,12 +87,14 @@ export class Keys {
 
   async #load(): Promise<Device> {
     try {
-      return await loadDevice(await this.context.library(), {
+      this.#loaded = createDevice(await this.context.library(), {
         request: (method, path, body) => this.#request(method, path, body),
         load: (name) => this.context.storage.load(name === REMOVALS ? this.user : this.device, name),
         store: (name, value) => this.#store(name, value),
         exclusively: (work) => this.#exclusively(work),
+        cached: () => this.context.storage.cached?.(this.device),
       }, this.user, this.device);
+      return this.#loaded;
     } catch (error) {
       this.#library = undefined;
       throw error;

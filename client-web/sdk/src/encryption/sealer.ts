@@ -11,6 +11,8 @@ const ATTEMPTS = 5;
 /** Requests that can be repeated with the same bytes. An older one is sealed anew, which the server refuses as a `conflict` if it has it. */
 const REPEATABLE = 200;
 
+const hasFiles = ({ body }: Draft): boolean => !!(body["files"] as unknown[] | undefined)?.length;
+
 /** See the top of this file. */
 export class Sealer {
   #sent = new Map<string, { draft: Draft; sealed: Body }>();
@@ -24,9 +26,16 @@ export class Sealer {
     this.keys.remember(room);
     if (draft.kind === "deletion") return {};
     if (!hasContent(draft)) throw new Refusal("unsupported", `entries of the kind ${draft.kind} can't be encrypted`, 0);
-    if ((draft.body["files"] as unknown[] | undefined)?.length) throw new Refusal("encrypted", "files can't be sent in encrypted rooms", 0);
+    if (hasFiles(draft)) throw new Refusal("encrypted", "files can't be sent in encrypted rooms", 0);
     const sealed = await this.keys.call((device) => device.seal(room, draft, refresh));
     this.#newest = { room, draft: structuredClone(draft), sealed };
+    return sealed;
+  }
+
+  /** `seal`, if that succeeds without waiting. */
+  trySeal(room: Id, draft: Draft): Body | undefined {
+    const sealed = hasFiles(draft) ? undefined : this.keys.tryCall((device) => device.trySeal(room, draft));
+    if (sealed) this.#newest = { room, draft: structuredClone(draft), sealed };
     return sealed;
   }
 

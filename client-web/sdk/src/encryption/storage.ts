@@ -7,6 +7,9 @@ import type { Id } from "../wire.js";
  */
 export const REMOVALS = "removals";
 
+/** Records by name. `undefined` stands for one that is known to be absent. */
+export type CachedRecords = ReadonlyMap<string, Uint8Array | undefined>;
+
 /**
  * Storage for secret keys, which an application can replace. A device is one sign-in, or one token of a bot. The record `removals` is
  * stored under the id of the user instead.
@@ -18,6 +21,8 @@ export interface KeyStorage {
   store(device: Id, name: string, value: Uint8Array): Promise<void>;
   /** Runs `work` while no other tab or process does so for this device. */
   exclusively<T>(device: Id, work: () => Promise<T>): Promise<T>;
+  /** Records that are in memory, unless another tab or process has changed any since. With them, sending needs no lock and no read. */
+  cached?(device: Id): CachedRecords | undefined;
   /** Deletes the records of a device. Without one, the client has found that nobody is signed in. */
   clear(device?: Id): Promise<void>;
 }
