@@ -49,11 +49,10 @@ impl Rooms {
             let last = readable.last_message().await.map_err(|error| store_is_away(&error))?;
             return Ok((self.read_position(user, mine).await?, last));
         }
-        let page = self.recent_page(user, room, None, PAGE_ENTRIES).await?;
+        let (position, entries) = self.position_and_newest(user, room, PAGE_ENTRIES).await?;
         let is_shown =
             |entry: &&Entry| ThreadReply::is_room_message(&entry.kind, entry.target, entry.body.as_ref());
-        let last = page.entries.iter().rfind(is_shown).map(|message| current(message, &page.entries));
-        Ok((self.position_in_page(user, room, &page).await?, last))
+        Ok((position, entries.iter().rfind(is_shown).map(|message| current(message, &entries))))
     }
 
     async fn readable(&self, user: UserId, room: RoomId) -> Result<Readable<'_>, Refusal> {

@@ -3,12 +3,13 @@
 //! A room that stores no messages counts them anew in each incarnation. Only its owner knows its newest one, and a read
 //! mark is valid within one incarnation.
 
-use protocol::{ErrorCode, Incarnation, RoomId, Seq, UserId, entry::Durability, server::Page};
+use protocol::{Entry, ErrorCode, Incarnation, RoomId, Seq, UserId, entry::Durability, server::Page};
 use store::{StoreError, log::MessageCounts, marks, members::UserRoom};
 
 use super::Rooms;
 use crate::{
     messages::ReadPosition,
+    remote::Location,
     session::{Refusal, store_is_away},
     users::Users,
 };
@@ -35,23 +36,26 @@ impl Rooms {
         user: UserId,
         room: RoomId,
     ) -> Result<ReadPosition, Refusal> {
-        let page = self.recent_page(user, room, None, 1).await?;
-        self.position_in_page(user, room, &page).await
+        Ok(self.position_and_newest(user, room, 1).await?.0)
     }
 
-    /// The same for a caller who has just read the newest page.
+    /// The same, with up to `limit` of the newest entries.
     ///
-    /// # Errors
-    /// When the store fails.
-    pub(super) async fn position_in_page(
+    /// Without an actor the room has no entries. To start one would cost a claim in the store, and memory for minutes, for each
+    /// such room of each member who connects.
+    pub(super) async fn position_and_newest(
         &self,
         user: UserId,
         room: RoomId,
-        page: &Page,
-    ) -> Result<ReadPosition, Refusal> {
+        limit: usize,
+    ) -> Result<(ReadPosition, Vec<Entry>), Refusal> {
+        if self.locate(room) == Location::Local && !self.is_active(room) {
+            return Ok(Default::default());
+        }
+        let Page { incarnation, head, entries, .. } = self.recent_page(user, room, None, limit).await?;
         let mark = self.stored_mark(user, marks_of(room)).await;
-        let read = from_stored(page.incarnation, mark.map_err(|error| store_is_away(&error))?).min(page.head);
-        Ok(ReadPosition { head: page.head, read, unread: page.head - read, mentions: 0 })
+        let read = from_stored(incarnation, mark.map_err(|error| store_is_away(&error))?).min(head);
+        Ok((ReadPosition { head, read, unread: head - read, mentions: 0 }, entries))
     }
 
     async fn durable_position(&self, user: UserId, mine: &UserRoom) -> Result<ReadPosition, StoreError> {

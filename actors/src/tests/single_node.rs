@@ -9,7 +9,7 @@ use std::{pin::Pin, sync::Arc, time::Duration};
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesOrdered};
 use protocol::{CloseCode, ErrorCode, Kind, ServerFrame, UserId, client::PresenceStatus, entry::Durability};
-use store::{Marks, memory::MemoryStore};
+use store::{Marks, Members, RoomLog, memory::MemoryStore};
 use telemetry::Tracer;
 
 use crate::{
@@ -141,6 +141,27 @@ async fn an_ephemeral_room_lives_as_long_as_it_has_listeners() {
     let page = node.actors.rooms.page(ANN, ROOM, None, 10).await.unwrap();
     assert!(page.entries.is_empty(), "what was said is gone with the room's life");
     assert_eq!(node.post(1, "a new life").await.map(|_| ()), Ok(()), "writers begin again");
+}
+
+#[tokio::test]
+async fn counting_and_listing_an_ended_ephemeral_room_do_not_start_it() {
+    let settings = ActorSettings { room_idle_ms: 50, ..ActorSettings::default() };
+    let node = TestNode::room(settings, Durability::Ephemeral).await;
+    let (rooms, users) = (&node.actors.rooms, &node.actors.users);
+    until(|| rooms.active() == 0).await;
+    let header = node.store.bucket_header(ROOM, 0).await.unwrap();
+
+    let (session, ann) = session(ANN, 1);
+    users.connect(session).await.unwrap();
+    until(|| ann.has(|frame| matches!(frame, ServerFrame::Heads(_)))).await;
+    let mine = node.store.rooms_of(ANN, None, 1).await.unwrap().items.remove(0);
+    let (position, last) = rooms.preview(ANN, &mine).await.unwrap();
+    assert_eq!((position.head, position.unread, last), (0, 0, None));
+    assert_eq!(node.store.bucket_header(ROOM, 0).await.unwrap(), header, "a claim raises the epoch");
+
+    assert_eq!(node.post(1, "awake").await, Ok(1));
+    until(|| ann.has(|frame| matches!(frame, ServerFrame::Heads(heads) if heads.rooms.iter().any(|room| room.head == 1))))
+        .await;
 }
 
 #[tokio::test]
