@@ -134,13 +134,14 @@ pub(crate) async fn reconnect(builds: &[Build], options: &ReconnectOptions) -> R
     targets.iter_mut().try_for_each(Target::stop)?;
     print_head(
         &format!("{connections} connections reconnect at once, {rounds} times; medians (lowest to highest)"),
-        "| server | µs CPU per connection | ms until all are back |",
+        "| server | µs CPU per connection | ms until all are back | KiB per connection |",
     );
     for target in &targets {
         let all = measure_reconnects(target, connections, rounds).await?;
         let (cpu_us, ms) = (median(&all, |one| one.cpu_us), median(&all, |one| one.ms));
         let (low, high) = range(&all, |one| one.cpu_us);
-        print(&format!("| {} | {cpu_us:.0} ({low:.0} to {high:.0}) | {ms:.0} |", target.name));
+        let (name, kib) = (&target.name, median(&all, |one| one.kib));
+        print(&format!("| {name} | {cpu_us:.0} ({low:.0} to {high:.0}) | {ms:.0} | {kib:.1} |"));
     }
     Ok(())
 }
