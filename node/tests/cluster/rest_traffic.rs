@@ -12,12 +12,15 @@ use std::{
 use client::{Rest, rest::HttpMethod};
 use protocol::RoomId;
 use serde_json::{Value, json};
+use store::strangers::MAX_REQUESTS_OF_SENDER;
 use tokio::{task::JoinHandle, time::Instant};
 
 use crate::{support::CANARY, workload::Workload};
 
 /// Between two requests of one person.
 const PACE: Duration = Duration::from_millis(20);
+/// In this round the invitation is accepted, and its room stays. The two then know each other, and can go on for any time.
+const ACCEPTED_ROUND: usize = MAX_REQUESTS_OF_SENDER / 2;
 
 /// What one person has seen.
 #[derive(Default)]
@@ -40,7 +43,7 @@ impl RestTraffic {
     pub(crate) fn start(workload: &Workload) -> Self {
         let stop = Arc::new(AtomicBool::new(false));
         let people = workload.users[..workload.rooms.len()].iter().enumerate().map(|(number, rest)| {
-            let other = workload.users[(number + 1) % workload.users.len()].session().user.id;
+            let other = workload.users[(number + 1) % workload.users.len()].clone();
             let (rest, rooms, stop) = (rest.clone(), workload.rooms.clone(), Arc::clone(&stop));
             tokio::spawn(async move {
                 let mut person = Person::default();
@@ -50,7 +53,7 @@ impl RestTraffic {
                     }
                     let text = format!("{CANARY} by REST {number} {round}");
                     person.write(&rest, rooms[round % rooms.len()], text).await;
-                    person.change_members(&rest, &other.to_string(), round).await;
+                    person.change_members(&rest, &other, round).await;
                 }
                 person
             })
@@ -96,13 +99,18 @@ impl Person {
     }
 
     /// Creates a room and changes it.
-    async fn change_members(&mut self, rest: &Rest, other: &str, round: usize) {
+    async fn change_members(&mut self, rest: &Rest, other: &Rest, round: usize) {
         let new = json!({ "name": format!("room {round}"), "visibility": "private" });
         let Some(room) = self.ask(rest, HttpMethod::POST, "/v1/rooms", Some(new)).await else { return };
         let room = format!("/v1/rooms/{}", room["id"].as_str().unwrap());
-        self.ask(rest, HttpMethod::POST, &format!("{room}/members/{other}/invite"), Some(json!({}))).await;
+        let invitation = format!("{room}/members/{}/invite", other.session().user.id);
+        self.ask(rest, HttpMethod::POST, &invitation, Some(json!({}))).await;
         self.ask(rest, HttpMethod::PATCH, &room, Some(json!({ "topic": "moving" }))).await;
-        self.ask(rest, HttpMethod::DELETE, &room, None).await;
+        if round == ACCEPTED_ROUND {
+            self.ask(other, HttpMethod::POST, &format!("{room}/join"), Some(json!({}))).await;
+        } else {
+            self.ask(rest, HttpMethod::DELETE, &room, None).await;
+        }
     }
 
     /// The answer, if it is a success.
