@@ -117,3 +117,19 @@ test("an origin that the server does not allow is named in the error and in the 
     await strict.stop();
   }
 });
+
+test("the storage of keys reads large records, which browsers keep in files of their own", async () => {
+  const sizes = [100, 100_000, 3_000_000];
+  const ada = await Person.arrive("ada", origin);
+  await ada.page.goto(`${origin}/empty.html`);
+  const read = await ada.page.evaluate(`(async () => {
+    const { IndexedDbKeys } = await import("/client-web/sdk/dist/encryption/indexeddb.js");
+    const [writer, reader] = [new IndexedDbKeys("keys", false), new IndexedDbKeys("keys", false)];
+    const failed = new Promise((_, reject) => addEventListener("error", ({ error }) => reject(error)));
+    return Promise.race([failed, Promise.all(${JSON.stringify(sizes)}.map(async (size) => {
+      await writer.store("device", String(size), new Uint8Array(size).map(() => Math.random() * 256));
+      return (await reader.load("device", String(size))).length;
+    }))]);
+  })()`).finally(() => ada.leave());
+  expect(read).toEqual(sizes);
+});

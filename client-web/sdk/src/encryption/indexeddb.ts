@@ -79,9 +79,11 @@ export class IndexedDbKeys implements KeyStorage {
       return begin();
     });
     const request = work(transaction.objectStore(TABLE));
-    transaction.commit();
+    // An automatic commit would wait for the main thread. Not for reads: Chromium then ends them before a large value has arrived.
+    if (mode === "readwrite") transaction.commit?.();
     return new Promise((resolve, reject) => {
-      transaction.oncomplete = () => resolve(request.result);
+      if (mode === "readonly") request.onsuccess = () => resolve(request.result);
+      else transaction.oncomplete = () => resolve(request.result);
       transaction.onabort = () => reject(transaction.error);
     });
   }
