@@ -19,7 +19,7 @@ use crate::{support::CANARY, workload::Workload};
 
 /// Between two requests of one person.
 const PACE: Duration = Duration::from_millis(20);
-/// In this round the invitation is accepted, and its room stays. The two then know each other, and can go on for any time.
+/// In this round the invitation is accepted, and its room stays. The two then know each other, so the limit for strangers ends.
 const ACCEPTED_ROUND: usize = MAX_REQUESTS_OF_SENDER / 2;
 
 /// What one person has seen.

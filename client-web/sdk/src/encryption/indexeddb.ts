@@ -79,7 +79,7 @@ export class IndexedDbKeys implements KeyStorage {
       return begin();
     });
     const request = work(transaction.objectStore(TABLE));
-    // An automatic commit would wait for the main thread. Not for reads: Chromium then ends them before a large value has arrived.
+    // An automatic commit would wait for the main thread. Only for writes: Chromium completes a committed read before a large value arrives.
     if (mode === "readwrite") transaction.commit?.();
     return new Promise((resolve, reject) => {
       if (mode === "readonly") request.onsuccess = () => resolve(request.result);
