@@ -151,6 +151,31 @@ async fn deleted_and_ephemeral_rooms_are_known_as_such_by_any_owner() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn an_ephemeral_room_that_has_moved_is_counted_anew_on_every_node() {
+    let cluster = Cluster::of(3, ActorSettings::default()).await;
+    cluster.place(&[peer(1)]);
+    cluster.create(room(0), Durability::Ephemeral).await;
+    let stays = cluster.device(3, BOB).await;
+    for text in ["one", "two"] {
+        cluster.say(room(0), json!({ "text": text })).await;
+    }
+    until(|| stays.counts()[&room(0)].0 >= 2).await;
+
+    cluster.place(&[peer(2)]);
+    assert_eq!(cluster.first_counts(2).await[&room(0)], (0, 0));
+    assert_eq!(cluster.at(2).rooms.active(), 0, "its own node starts no actor");
+    assert_eq!(cluster.first_counts(1).await[&room(0)], (0, 0));
+    assert_eq!(cluster.at(2).rooms.active(), 1);
+
+    cluster.say(room(0), json!({ "text": "three" })).await;
+    sleep(SETTLE).await;
+    assert_eq!(stays.counts()[&room(0)], (1, 0));
+    for node in 1..=3 {
+        assert_eq!(cluster.first_counts(node).await[&room(0)], (1, 0), "node {node}");
+    }
+}
+
+#[tokio::test(start_paused = true)]
 async fn what_retention_has_removed_is_not_unread() {
     let cluster = Cluster::with_rooms(1).await;
     cluster.place(&[peer(1)]);
