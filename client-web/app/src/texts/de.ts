@@ -348,7 +348,7 @@ export const de: Texts = {
   privateLong: "Privat: Nur eingeladene Personen können beitreten.",
   publicLong: "Öffentlich: Alle können ihn finden und beitreten.",
   encrypt: "Ende-zu-Ende verschlüsseln (Beta)",
-  onlyTwo: "Nur ihr beide könnt diese Nachrichten lesen.",
+  onlyTwo: "Niemand sonst kann dieser Unterhaltung beitreten.",
   askDeleteRoom: "Diesen Raum mit allen Nachrichten löschen?",
   askLeaveDirect: "Diese Unterhaltung verlassen? Eine neue Nachricht bringt sie zurück.",
   askLeave: "Diesen Raum verlassen? Um zurückzukommen, brauchst du vielleicht eine Einladung.",

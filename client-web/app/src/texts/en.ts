@@ -362,7 +362,7 @@ export const en = {
   privateLong: "Private: only invited people can join.",
   publicLong: "Public: everybody can find and join it.",
   encrypt: "Encrypt end to end (beta)",
-  onlyTwo: "Only the two of you can read these messages.",
+  onlyTwo: "Nobody else can join this conversation.",
   askDeleteRoom: "Delete this room and all its messages?",
   askLeaveDirect: "Leave this conversation? A new message brings it back.",
   askLeave: "Leave this room? You may need an invitation to join it again.",
