@@ -4,7 +4,7 @@ use anyhow::Result;
 use client::rest::HttpMethod;
 use protocol::{
     Entry, RoomId, Seq, UserId,
-    entry::{Role, Visibility},
+    entry::{Durability, Role, Visibility},
 };
 use serde::{Deserialize, Serialize};
 
@@ -22,6 +22,8 @@ pub(crate) struct Room {
     #[serde(default)]
     pub(crate) topic: String,
     pub(crate) visibility: Visibility,
+    #[serde(skip_serializing)]
+    pub(crate) durability: Option<Durability>,
     #[serde(default)]
     pub(crate) encrypted: bool,
     /// `None` for somebody who is only invited.
@@ -50,6 +52,19 @@ pub(crate) struct Found {
 }
 
 impl Room {
+    /// Whether its log begins anew at 1 whenever it restarts, without read marks.
+    pub(crate) fn is_ephemeral(&self) -> bool {
+        self.durability == Some(Durability::Ephemeral)
+    }
+
+    /// Forgets what it knows beyond this head of a new log.
+    pub(crate) fn rewind(&mut self, head: Seq) {
+        (self.head, self.read_seq) = (self.head.min(head), self.read_seq.min(head));
+        self.unread = self.unread.min(head - self.read_seq);
+        self.mentions = self.mentions.min(self.unread);
+        self.last.take_if(|last| last.seq > head);
+    }
+
     /// What people call it.
     pub(crate) fn title(&self) -> String {
         let names = |people: &[Profile]| {

@@ -30,6 +30,9 @@ export function isLineBefore({ last }: ListedRoom, { entries, first }: PageOfLog
   return !entries.some(isSaid) && (entries[0]?.seq ?? 0) > Math.max(first, (last?.seq ?? 0) + 1);
 }
 
+/** Whether a room may have another last message after `heads`. A head or read mark that goes back hints at a new log. */
+export const isLineOutdated = (before: ListedRoom, after: ListedRoom): boolean => after.head !== before.head || after.read_seq < before.read_seq;
+
 /** Merges a room from REST into the list. Positions never move back. */
 export function listRoom(rooms: RoomMap, room: MyRoom): RoomMap {
   const known = rooms.get(room.id);
@@ -70,7 +73,15 @@ export function dropRoom(rooms: RoomMap, room: Id): RoomMap {
 
 /** Applies `heads`. Ignores rooms that are not in the list. */
 export function applyHeads(rooms: RoomMap, heads: Head[]): RoomMap {
-  return heads.reduce((all, { room, head, unread, mentions = 0 }) => change(all, room, () => ({ head, unread, mentions })), rooms);
+  return heads.reduce((all, { room, head, unread, mentions = 0 }) => change(all, room, ({ durability, read_seq }) => (
+    // An ephemeral room loses its read marks when it restarts. All its entries count, so the count says where the mark is.
+    { head, unread, mentions, read_seq: durability === "ephemeral" ? head - unread : read_seq }
+  )), rooms);
+}
+
+/** The log of a room has begun anew, and has reached `head`. */
+export function applyReset(rooms: RoomMap, id: Id, head: Seq): RoomMap {
+  return applyRead(change(rooms, id, (room) => ({ head, last: null, read_seq: Math.min(room.read_seq, head) })), id, 0);
 }
 
 /** How many messages are unread, and how many of them mention the user. */

@@ -6,8 +6,8 @@ import type { Requests } from "./requests.js";
 import { withStatus, type MyRoom, type Profile, type Room } from "./rest.js";
 import type { Rookery, RookeryEvents } from "./rookery.js";
 import {
-  applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, deletesUnread, dropRoom, inOrder, isLineBefore, listRoom,
-  unreadIn, withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
+  applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, deletesUnread, dropRoom, inOrder, isLineBefore,
+  isLineOutdated, listRoom, unreadIn, withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
 } from "./roomlist.js";
 import { isEqual } from "./snapshots.js";
 import type { TimelinesEvents } from "./timelines.js";
@@ -136,11 +136,20 @@ export class Rooms {
 
   #heard(frame: ServerFrame): void {
     switch (frame.type) {
-      case "opened": return this.#set(applyOpened(this.#rooms, frame.room, frame.role));
+      case "opened":
+        if (frame.durability === "ephemeral" && frame.head < (this.#rooms.get(frame.room)?.head ?? 0)) this.#reset(frame.room, frame.head);
+        return this.#set(applyOpened(this.#rooms, frame.room, frame.role));
       case "heads": return this.#heads(frame.rooms);
-      case "reset": return this.#news.reset(frame.room, frame.head);
+      case "reset": return this.#reset(frame.room, frame.head);
       case "read_mark": return this.#set(applyReadMark(this.#rooms, frame, this.#unread(frame.room, frame.seq)));
     }
+  }
+
+  /** The log of a room has begun anew. Messages behind `told` are news. */
+  #reset(room: Id, head: Seq, told = head): void {
+    this.#reads.delete(room);
+    this.#news.reset(room, told);
+    this.#set(applyReset(this.#rooms, room, head));
   }
 
   #entries({ room, entries, live }: TimelinesEvents["entries"]): void {
@@ -160,13 +169,13 @@ export class Rooms {
   #heads(heads: Head[]): void {
     const before = this.#rooms;
     this.#set(applyHeads(this.#rooms, heads));
-    for (const { room, head } of heads) {
+    for (const { room } of heads) {
+      const known = before.get(room);
       // A direct room counts as a common one when both have opened it or written in it.
-      const peer = before.get(room)?.peer;
-      if (peer) this.client.people.watchAgain(peer.id);
+      if (known?.peer) this.client.people.watchAgain(known.peer.id);
       // Who is invited may have become a member.
-      if (!before.get(room)?.role) void this.#learnOf(room);
-      else if (head > before.get(room)!.head && !this.client.timelines.isOpen(room)) this.#wantLastLine(room);
+      if (!known?.role) void this.#learnOf(room);
+      else if (isLineOutdated(known, this.#rooms.get(room) ?? known) && !this.client.timelines.isOpen(room)) this.#wantLastLine(room);
     }
   }
 
@@ -213,8 +222,12 @@ export class Rooms {
     if (room === undefined) return;
     this.#stale.delete(room);
     if (this.#stale.size) this.clock.setTimeout(() => void this.#readLastLine(), LAST_LINE_EVERY_MS);
+    const shown = this.#rooms.get(room)?.last?.seq ?? 0;
     const page = await this.requests.history(room, undefined, LAST_LINE_ENTRIES).catch(() => null);
     if (!page) return;
+    const now = this.#rooms.get(room);
+    // Unlike a head in `heads`, which may be late, this one proves that the log has begun anew.
+    if (now && page.head < shown) this.#reset(room, now.head, Math.min(now.read_seq, page.head));
     this.#set(applyEntries(this.#rooms, room, page.entries, this.client.me, false));
     this.#tellNews(room, page.entries);
     const listed = this.#rooms.get(room);

@@ -95,6 +95,7 @@ class FakeSocket implements Socket {
 
 export class FakeRoom {
   incarnation = 1;
+  durability: "durable" | "ephemeral" = "durable";
   log: (Entry & { writer: string; n: number })[] = [];
   next = new Map<string, number>();
 
@@ -232,7 +233,7 @@ export class FakeServer {
     }
     if (path.startsWith("/v1/rooms?")) {
       const rooms = [...this.rooms.values()].map((room) => ({
-        id: room.id, name: "room", visibility: "public", durability: "durable", history: "all", slow_mode_s: 0,
+        id: room.id, name: "room", visibility: "public", durability: room.durability, history: "all", slow_mode_s: 0,
         created_at: 0, created_by: id("bob"), role: "member", head: room.head, unread: 0, read_seq: room.head, last: null,
       }));
       return json({ items: rooms, next: null });
@@ -273,7 +274,7 @@ export class FakeServer {
     if (void_) socket.tell({ type: "reset", room: name, head: room.head, incarnation: room.incarnation });
     const from = void_ ? room.head : (after ?? Math.max(0, room.head - this.resumeEntries));
     socket.tell({
-      type: "opened", ...(request && { id: request }), room: name, incarnation: room.incarnation, durability: "durable",
+      type: "opened", ...(request && { id: request }), room: name, incarnation: room.incarnation, durability: room.durability,
       head: room.head, after: from, role: "member",
     });
     const start = Math.max(from, room.head - this.resumeEntries);

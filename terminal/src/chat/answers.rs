@@ -54,7 +54,7 @@ impl ChatState {
 
     fn list(&mut self, rooms: Vec<Room>) {
         for mut room in rooms {
-            if let Some(known) = self.rooms.get(&room.id) {
+            if let Some(known) = self.rooms.get(&room.id).filter(|known| !known.is_ephemeral()) {
                 room.read_seq = room.read_seq.max(known.read_seq);
             }
             self.meet_room(&room);

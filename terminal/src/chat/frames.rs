@@ -32,9 +32,19 @@ impl ChatState {
                 self.meet_again();
             }
             ServerFrame::Entries(entries) => self.entries(entries, now),
-            ServerFrame::Opened(opened) => _ = self.timeline(opened.room).apply(frame),
+            ServerFrame::Opened(opened) => {
+                if let Some(room) = self.rooms.get_mut(&opened.room).filter(|room| room.is_ephemeral()) {
+                    room.rewind(opened.head);
+                }
+                self.timeline(opened.room).apply(frame);
+            }
             ServerFrame::Gap(gap) => _ = self.timeline(gap.room).apply(frame),
-            ServerFrame::Reset(reset) => _ = self.timeline(reset.room).apply(frame),
+            ServerFrame::Reset(reset) => {
+                if let Some(room) = self.rooms.get_mut(&reset.room) {
+                    room.rewind(reset.head);
+                }
+                self.timeline(reset.room).apply(frame);
+            }
             ServerFrame::Page(page) => {
                 self.page_ended(page.id);
                 if let Some(timeline) = self.timelines.get_mut(&page.room) {
@@ -163,6 +173,11 @@ impl ChatState {
         };
         let is_known = room.head > 0;
         let concerns = head.mentions > room.mentions || room.is_conversation() && head.unread > room.unread;
+        if room.is_ephemeral() {
+            // It may have restarted. All its entries count, so the count says where the read mark is.
+            room.rewind(head.head);
+            room.read_seq = head.head.saturating_sub(head.unread);
+        }
         (room.head, room.unread, room.mentions) = (head.head.max(room.head), head.unread, head.mentions);
         if concerns && is_known {
             let title = room.title();

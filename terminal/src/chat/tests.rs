@@ -334,6 +334,26 @@ fn unread_rooms_show_their_counts_and_ctrl_g_opens_them() {
 }
 
 #[test]
+fn an_ephemeral_room_can_be_read_again_after_it_has_restarted() {
+    let opened = json!({
+        "type": "opened", "room": ENGINES, "incarnation": 1, "durability": "ephemeral", "head": 0, "after": 0, "role": "member",
+    });
+    let reset = json!({ "type": "reset", "room": ENGINES, "incarnation": 1, "head": 0 });
+    let heads = json!({ "type": "heads", "rooms": [{ "room": ENGINES, "head": 1, "unread": 1 }] });
+    for frame in [opened, reset, heads] {
+        let mut screen = Screen::new();
+        screen.put(Input::Answer(Answer::Rooms(vec![room(json!({
+            "id": ENGINES, "visibility": "public", "durability": "ephemeral", "role": "member", "head": 5, "read_seq": 5,
+        }))])));
+        screen.receive(serde_json::from_str(&frame.to_string()).unwrap());
+        screen.entries(vec![message(1, BOB, "Anew")]);
+        let is_read =
+            |output: &Output| matches!(output, Output::Frame(ClientFrame::Read(read)) if read.seq == 1);
+        assert!(screen.outputs.iter().any(is_read), "{frame}");
+    }
+}
+
+#[test]
 fn a_refused_message_stays_visible_and_can_be_sent_again() {
     let mut screen = Screen::new();
     let (kind, target, body) = (Kind::Message, None, Body::text("let me in").unwrap());
