@@ -227,7 +227,8 @@ longTest("a device that is signed out keeps no draft of an encrypted room, also 
   await until(async () => (await laptop.page.evaluate(() => JSON.stringify(localStorage))).includes("secret draft"), "the draft");
   await laptop.page.goto("about:blank");
   await signOutLostDevice(grace, code, 1);
-  await laptop.page.addInitScript(() => void indexedDB.deleteDatabase("rookery.cache"));
+  // Firefox runs it in the blank page, too, which has no storage.
+  await laptop.page.addInitScript(() => void (location.host && indexedDB.deleteDatabase("rookery.cache")));
   await laptop.page.goto(server.page);
   await laptop.page.getByLabel("Password", { exact: true }).waitFor();
   await until(() => storedBy(laptop.page).then((all) => !/rookery\.keys|secret/.test(all), () => false), "the deletion");
