@@ -52,12 +52,12 @@ pub(crate) struct Found {
 }
 
 impl Room {
-    /// Whether its log begins anew at 1 whenever it restarts, without read marks.
+    /// Whether the room loses its messages and read marks when it restarts.
     pub(crate) fn is_ephemeral(&self) -> bool {
         self.durability == Some(Durability::Ephemeral)
     }
 
-    /// Forgets what it knows beyond this head of a new log.
+    /// Lowers positions and counts to the head of a restarted log.
     pub(crate) fn rewind(&mut self, head: Seq) {
         (self.head, self.read_seq) = (self.head.min(head), self.read_seq.min(head));
         self.unread = self.unread.min(head - self.read_seq);

@@ -145,10 +145,10 @@ export class Rooms {
     }
   }
 
-  /** The log of a room has begun anew. Messages behind `told` are news. */
-  #reset(room: Id, head: Seq, told = head): void {
+  /** The log of a room has restarted. Messages after `seen` are reported as new. */
+  #reset(room: Id, head: Seq, seen = head): void {
     this.#reads.delete(room);
-    this.#news.reset(room, told);
+    this.#news.reset(room, seen);
     this.#set(applyReset(this.#rooms, room, head));
   }
 
