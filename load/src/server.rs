@@ -1,7 +1,7 @@
 //! Starts server processes on a free port. Dropping a process stops it.
 
 use std::{
-    fs::File,
+    fs::{self, File},
     io::{BufRead, BufReader},
     net::{SocketAddr, TcpListener, TcpStream},
     path::{Path, PathBuf},
@@ -67,6 +67,8 @@ pub(crate) struct ServerProcess {
     pub(crate) database: Option<Rc<Self>>,
     /// Whether it is stopped by a signal, because it has to end its own child processes, or killed.
     stops_gracefully: bool,
+    /// Keeps its data until it has ended.
+    folder: Option<Rc<TempDir>>,
 }
 
 /// The builds to measure: of the given binaries, or a release build of this workspace.
@@ -112,6 +114,23 @@ pub(crate) fn raise_descriptor_limit() {
     let _ = setrlimit(Resource::Nofile, Rlimit { current: limit.maximum, maximum: limit.maximum });
 }
 
+/// Syncs the copies, so that a measured server does not wait for them when it syncs its own writes.
+fn copy_contents(from: &Path, to: &Path) -> Result<()> {
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
+        let (metadata, copy) = (entry.metadata()?, to.join(entry.file_name()));
+        if metadata.is_dir() {
+            fs::create_dir(&copy)?;
+            fs::set_permissions(&copy, metadata.permissions())?;
+            copy_contents(&entry.path(), &copy)?;
+        } else if metadata.is_file() {
+            fs::copy(entry.path(), &copy)?;
+            File::open(copy)?.sync_all()?;
+        }
+    }
+    Ok(())
+}
+
 impl Build {
     /// The same with more settings.
     pub(crate) fn with(&self, settings: &[&str]) -> Self {
@@ -132,10 +151,19 @@ impl Build {
         Ok(Self { folder: Rc::new(TempDir::new()?), ..self.clone() })
     }
 
+    /// The same with a copy of its folder. The server must not be running.
+    pub(crate) fn copied(&self) -> Result<Self> {
+        let copy = self.apart()?;
+        copy_contents(self.folder.path(), copy.folder.path()).context("copying the server's data failed")?;
+        Ok(copy)
+    }
+
     /// Starts the server, with the data of its earlier runs.
     pub(crate) fn start(&self) -> Result<ServerProcess> {
-        ServerProcess::start(self.command("serve")?)
-            .with_context(|| format!("{} does not start", self.binary.display()))
+        let mut server = ServerProcess::start(self.command("serve")?)
+            .with_context(|| format!("{} does not start", self.binary.display()))?;
+        server.folder = Some(Rc::clone(&self.folder));
+        Ok(server)
     }
 
     /// The SQLite database, if the server has run and has one.
@@ -152,7 +180,7 @@ impl Build {
 
     fn command(&self, name: &str) -> Result<Command> {
         let configuration = self.folder.path().join("rookery.toml");
-        std::fs::write(&configuration, CONFIGURATION)?;
+        fs::write(&configuration, CONFIGURATION)?;
         let mut command = Command::new(&self.binary);
         command.arg(name).arg("--config").arg(&configuration);
         command.env("ROOKERY__STORE__FOLDER", self.folder.path().join("data"));
@@ -174,7 +202,9 @@ impl ServerProcess {
         BufReader::new(output).read_line(&mut line)?;
         let address = line.trim().rsplit_once("http://").map(|(_, rest)| rest.trim_end_matches('/'));
         match address.and_then(|address| address.parse().ok()) {
-            Some(address) => Ok(Self { child, address, database: None, stops_gracefully: false }),
+            Some(address) => {
+                Ok(Self { child, address, database: None, stops_gracefully: false, folder: None })
+            }
             None => {
                 let _ = child.kill(); // it may have ended already
                 let _ = child.wait();
@@ -187,11 +217,11 @@ impl ServerProcess {
     pub(crate) fn start_at(mut command: Command, address: SocketAddr, log: &Path) -> Result<Self> {
         let said = File::create(log)?;
         let child = command.stdin(Stdio::null()).stdout(said.try_clone()?).stderr(said).spawn()?;
-        let mut server = Self { child, address, database: None, stops_gracefully: true };
+        let mut server = Self { child, address, database: None, stops_gracefully: true, folder: None };
         let deadline = Instant::now() + START;
         while TcpStream::connect(address).is_err() {
             if server.child.try_wait()?.is_some() || Instant::now() > deadline {
-                let said = std::fs::read_to_string(log)?;
+                let said = fs::read_to_string(log)?;
                 bail!("it did not start: {}", said.lines().last().unwrap_or_default());
             }
             std::thread::sleep(Duration::from_millis(20));
@@ -236,5 +266,23 @@ impl Drop for ServerProcess {
         // It may have ended already.
         let _ = self.child.kill();
         let _ = self.child.wait();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_copy_begins_with_the_original_data() {
+        let original = builds(&["rookery".into()], &[]).unwrap().remove(0);
+        fs::create_dir(original.folder.path().join("data")).unwrap();
+        fs::write(original.folder.path().join("data/rookery.db"), "accounts").unwrap();
+
+        let first = original.copied().unwrap();
+        fs::write(first.database().unwrap(), "accounts and messages").unwrap();
+
+        let next = original.copied().unwrap();
+        assert_eq!(fs::read_to_string(next.database().unwrap()).unwrap(), "accounts");
     }
 }

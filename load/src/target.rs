@@ -73,7 +73,7 @@ impl Target {
             let refresh = |copy| Account::refreshed(&endpoint, copy);
             people.extend(all("sign-ins", copies.into_iter().map(refresh)).await?);
         }
-        let target = Self::new(&build.name, None, RoomLayouts::default(), move || own.start());
+        let target = Self::new(&build.name, None, RoomLayouts::default(), move || own.copied()?.start());
         Ok(Self { people: people.into(), running: Some(Rc::new(server)), ..target })
     }
 
@@ -100,7 +100,8 @@ impl Target {
         all("members", joining).await
     }
 
-    /// The running server. A stopped one is started with the data of its earlier runs, and ends with the returned value.
+    /// The running server. A stopped one is started, and ends with the returned value. Rookery gets a copy of the data that it was
+    /// stopped with: otherwise one round would pay for adding the messages of another to the search index.
     pub(crate) fn server(&self) -> Result<Rc<ServerProcess>> {
         self.running.clone().map_or_else(|| (self.start)().map(Rc::new), Ok)
     }
