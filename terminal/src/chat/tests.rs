@@ -354,6 +354,19 @@ fn an_ephemeral_room_can_be_read_again_after_it_has_restarted() {
 }
 
 #[test]
+fn a_list_of_rooms_lowers_only_the_read_marks_of_ephemeral_rooms() {
+    for (durability, expected) in [("ephemeral", 1), ("durable", 5)] {
+        let mut screen = Screen::new();
+        for seq in [5, 1] {
+            screen.put(Input::Answer(Answer::Rooms(vec![room(json!({
+                "id": ENGINES, "visibility": "public", "durability": durability, "role": "member", "head": seq, "read_seq": seq,
+            }))])));
+        }
+        assert_eq!(screen.state.rooms[&ENGINES].read_seq, expected, "{durability}");
+    }
+}
+
+#[test]
 fn a_refused_message_stays_visible_and_can_be_sent_again() {
     let mut screen = Screen::new();
     let (kind, target, body) = (Kind::Message, None, Body::text("let me in").unwrap());
