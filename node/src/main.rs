@@ -49,9 +49,18 @@ use telemetry::output;
 
 fn main() -> ExitCode {
     let code = cli::Cli::parse().run().unwrap_or_else(|error| {
-        output::stderr().print(&format!("rookery: {error:#}"));
+        output::stderr().print(&format!("rookery: {}", with_causes(&error)));
         ExitCode::FAILURE
     });
     output::flush();
     code
+}
+
+/// An error and its causes, each once: the texts of some errors end with their cause.
+fn with_causes(error: &anyhow::Error) -> String {
+    let causes = error.chain().skip(1).map(ToString::to_string);
+    causes.fold(
+        error.to_string(),
+        |text, cause| if text.ends_with(&cause) { text } else { format!("{text}: {cause}") },
+    )
 }

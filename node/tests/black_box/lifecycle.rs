@@ -177,6 +177,7 @@ fn an_address_in_use_is_refused() {
     let (_, address) = server.url().split_once("//").unwrap();
     let error = Server::prepare(&[("LISTEN__ADDRESS", address)]).error(&["serve"], "");
     assert!(error.contains(address), "{error}");
+    assert_eq!(error.matches("os error").count(), 1, "{error}");
 }
 
 #[test]
