@@ -92,6 +92,7 @@ test-long: rust web chromium cassandra s3
 	cargo test --workspace --locked --test scylla_cluster --test scylla_data_centres --test cluster -- --ignored --test-threads 1 \
 		--skip mass_return
 	cargo test --workspace --locked --test api many_stories -- --ignored
+	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --lib --test decoding
 	cargo test --workspace --locked --test black_box rust_sdk -- --ignored
 	cargo test --workspace --locked --test black_box webhooks -- --ignored --test-threads 1
 	cargo test --workspace --locked --lib a_mebibyte_of_repetitions -- --ignored
