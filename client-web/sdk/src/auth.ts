@@ -143,7 +143,7 @@ export class Auth extends Emitter<AuthEvents> {
 
   /** `name`: the account's name, or its confirmed e-mail address. */
   signIn(name: string, password: string): Promise<LiveSession> {
-    return this.#enter("/v1/sessions", { name, password, ...(this.#deviceProof && { device_proof: this.#deviceProof }) });
+    return this.#enter("/v1/sessions", { name, password, device_proof: this.#deviceProof || undefined });
   }
 
   /** Asks the server who may create an account. */
@@ -216,12 +216,10 @@ export class Auth extends Emitter<AuthEvents> {
 
   /** Signs out, here and on the server. */
   async signOut(): Promise<void> {
-    const token = this.#session?.access_token;
-    const refresh = this.#refreshToken;
     // The server closes the connection before it answers, which must not look as if somebody else had signed this device out.
     this.#leaving = true;
     try {
-      await this.#call("DELETE", "/v1/sessions/current", refresh ? { refresh_token: refresh } : {}, token);
+      await this.#call("DELETE", "/v1/sessions/current", { refresh_token: this.#refreshToken || undefined }, this.#session?.access_token);
     } catch (error) {
       if (!hasStatus(error, 401)) {
         this.#leaving = false;
@@ -276,7 +274,7 @@ export class Auth extends Emitter<AuthEvents> {
       let turn: Promise<void> | null = null;
       const begin = () => (turn ??= work().then(resolve, reject));
       const timer = clock.setTimeout(begin, TURN_MS);
-      this.#hurryAfter(STALLED_MS, begin);
+      this.#onStalled(begin);
       const inTurn = async () => {
         clock.clearTimeout(timer);
         if (turn) return;
@@ -288,10 +286,10 @@ export class Auth extends Emitter<AuthEvents> {
     });
   }
 
-  /** Lets `wake` call `run` from `ms` from now on. */
-  #hurryAfter(ms: number, run: () => void): void {
+  /** Lets `wake` call `run` once `STALLED_MS` have passed. */
+  #onStalled(run: () => void): void {
     const { clock } = this.platform;
-    const from = clock.now() + ms;
+    const from = clock.now() + STALLED_MS;
     this.#hurry = () => { if (clock.now() >= from) run(); };
   }
 
@@ -303,9 +301,8 @@ export class Auth extends Emitter<AuthEvents> {
       return { user, device: "", access_token, expires_at: NEVER, renewAt: NEVER, endsAt: NEVER };
     }
     const interrupt = new AbortController();
-    this.#hurryAfter(STALLED_MS, () => interrupt.abort());
-    const token = this.#refreshToken;
-    const body = { client: this.#client, ...(token && { refresh_token: token }) };
+    this.#onStalled(() => interrupt.abort());
+    const body = { client: this.#client, refresh_token: this.#refreshToken || undefined };
     try {
       return this.#timed(await this.#call("POST", "/v1/sessions/refresh", body, undefined, { ms: REFRESH_MS, interrupt: interrupt.signal }));
     } catch (error) {

@@ -164,7 +164,7 @@ export class People extends Emitter<PeopleEvents> {
     const seen = [...this.#presence.keys()].map((user): UserPresence => ({ user, status: "offline" }));
     this.#presence.clear();
     if (seen.length) this.emit("presence", seen);
-    for (const { room, user } of [...this.#typing.values()]) this.#stopped(room, user);
+    for (const { room, user } of this.#typing.values()) this.#stopped(room, user);
   }
 
   #typed(room: Id, user: Id): void {

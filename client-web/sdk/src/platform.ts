@@ -78,7 +78,7 @@ export class LocalLocks implements Locks {
   }
 
   async within<T>(name: string, work: () => Promise<T>): Promise<T> {
-    for (let holder = this.#held.get(name); holder; holder = this.#held.get(name)) await holder;
+    while (this.#held.has(name)) await this.#held.get(name);
     const release = this.#take(name);
     try {
       return await work();
@@ -172,7 +172,7 @@ export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): 
   const space = namespace(server);
   const browser = typeof document !== "undefined";
   const keeps = browser && mayKeepData();
-  const locks = keeps && globalThis.navigator.locks ? new BrowserLocks(globalThis.navigator.locks, space) : new LocalLocks();
+  const locks = keeps && navigator.locks ? new BrowserLocks(navigator.locks, space) : new LocalLocks();
   // Without locks, two tabs could use the same writer: each gets its own storage.
   const shared = locks instanceof BrowserLocks && typeof indexedDB !== "undefined";
   return {

@@ -54,7 +54,7 @@ export class Requests {
 
   /** Handles a frame if it is an answer. */
   heard(frame: ServerFrame): void {
-    const id = "id" in frame ? frame.id : undefined;
+    const { id } = frame as { id?: number };
     if (id === undefined) return;
     if (frame.type === "error") return this.#reject(id, new Refusal(frame.code, frame.message, 0, frame.retry_after_ms));
     this.#take(id)?.resolve(frame);
@@ -72,6 +72,6 @@ export class Requests {
   }
 
   #abandon(): void {
-    for (const id of [...this.#waiting.keys()]) this.#reject(id, new Refusal("unreachable", "the connection ended", 0));
+    for (const id of this.#waiting.keys()) this.#reject(id, new Refusal("unreachable", "the connection ended", 0));
   }
 }

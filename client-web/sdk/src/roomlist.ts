@@ -114,7 +114,7 @@ export function applyReadMark(rooms: RoomMap, mark: Pick<ReadMark, "room" | "seq
 
 /** Applies the role from `opened`. */
 export function applyOpened(rooms: RoomMap, id: Id, role: Role): RoomMap {
-  return change(rooms, id, (room) => (room.role === role ? room : { role }));
+  return change(rooms, id, () => ({ role }));
 }
 
 /** The user has read up to `seq` on this device; the server has not answered yet. `counted`: as above. */

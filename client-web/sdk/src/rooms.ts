@@ -106,8 +106,8 @@ export class Rooms {
       cursor = page.next;
     } while (cursor);
     // Rooms that were joined while the list was being loaded are not in it.
-    const entered = [...learned].flatMap((id) => this.#rooms.get(id) ?? []).filter((room) => !rooms.has(room.id));
-    this.#set(new Map([...rooms, ...entered.map((room) => [room.id, room] as const)]));
+    const entered = [...this.#rooms].filter(([id]) => learned.has(id) && !rooms.has(id));
+    this.#set(new Map([...rooms, ...entered]));
   }
 
   markRead(room: Id, seq: Seq): void {
