@@ -23,6 +23,8 @@ const STOOD_MS = 5_000;
 const RENEW_AGAIN_MS = 2_000;
 /** After so many refused connections in a row, each with a new token, the user has to sign in again. */
 const REFUSALS = 3;
+/** The `readyState` of a socket from which on it takes no frames. */
+const CLOSING = 2;
 
 /**
  * `offline`: not started, or signed out · `connecting` · `ready`: identified · `waiting`: for the next attempt ·
@@ -51,6 +53,12 @@ export interface ConnectionOptions {
   resume(): Record<Id, Resume>;
   /** Gets each frame before the listeners do, and passes it on when it is decrypted. */
   receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
+}
+
+/** A socket may be closing for seconds before its event `close`. Frames are then dropped, like those that were still under way. */
+function write(socket: Socket | null, frame: ClientFrame): void {
+  if (!socket || socket.readyState >= CLOSING) return;
+  socket.send(JSON.stringify(frame));
 }
 
 /** See the top of this file. */
@@ -176,7 +184,7 @@ export class Connection extends Emitter<ConnectionEvents> {
       this.#identified = token;
       const resume = this.options.resume();
       const frame: ClientFrame = { type: "identify", id: this.nextId(), token, client: this.options.client, resume, changes: true };
-      socket.send(JSON.stringify(frame));
+      write(socket, frame);
     };
     socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };
     socket.onclose = (event) => { if (socket === this.#socket) this.#closed(event.code, event.reason); };
@@ -201,7 +209,7 @@ export class Connection extends Emitter<ConnectionEvents> {
 
   #stands(welcome: Welcome): void {
     this.#welcome = welcome;
-    this.#pacer = new Pacer(this.platform.clock, ratesOf(welcome), (frame) => this.#socket?.send(JSON.stringify(frame)));
+    this.#pacer = new Pacer(this.platform.clock, ratesOf(welcome), (frame) => write(this.#socket, frame));
     this.#readyAt = this.platform.clock.now();
     this.#refused = 0;
     this.#advised = false;

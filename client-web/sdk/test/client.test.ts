@@ -525,6 +525,19 @@ describe("receiving", () => {
 });
 
 describe("staying connected", () => {
+  test.each([2, 3])("a socket in state %i is not written to, and the next one gets the message", async (readyState) => {
+    const alice = await opened();
+    const [socket] = world.server.sockets;
+    socket!.readyState = readyState;
+    alice.typing(room.id);
+    alice.send(room.id, "late");
+    await world.clock.advance(1_000);
+    expect(room.head).toBe(0);
+    // The event `close` never comes.
+    await until(() => seqs(alice).length === 1, "the message");
+    expect(world.server.of("send")).toHaveLength(1);
+  });
+
   test("a silent server is pinged, and the connection dropped if it does not answer", async () => {
     const alice = await opened();
     await world.clock.advance(30_000);
