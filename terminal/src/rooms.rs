@@ -36,6 +36,9 @@ pub(crate) struct Room {
     pub(crate) mentions: u64,
     #[serde(default)]
     pub(crate) read_seq: Seq,
+    /// The read mark was sent and has no answer yet. The next connection sends it again.
+    #[serde(skip)]
+    pub(crate) is_mark_unconfirmed: bool,
     pub(crate) last: Option<Entry>,
     /// The other user of a direct room.
     pub(crate) peer: Option<Profile>,
@@ -62,6 +65,7 @@ impl Room {
         (self.head, self.read_seq) = (self.head.min(head), self.read_seq.min(head));
         self.unread = self.unread.min(head - self.read_seq);
         self.mentions = self.mentions.min(self.unread);
+        self.is_mark_unconfirmed = false;
         self.last.take_if(|last| last.seq > head);
     }
 

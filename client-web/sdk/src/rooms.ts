@@ -42,13 +42,18 @@ export class Rooms {
   #miscounted = new Set<Id>();
   /** Rooms that are being requested again, and whether something has changed since the request. */
   #relearning = new Map<Id, boolean>();
+  /** Read marks that wait to be sent. */
   #reads = new Map<Id, Seq>();
+  /** Read marks that were sent and have no `read_mark` yet. The next connection sends them again. */
+  #unconfirmed = new Map<Id, Seq>();
   /** Rooms that were added since the list was last requested. */
   #learned = new Set<Id>();
 
   constructor(private readonly clock: Clock, private readonly client: Client, private readonly requests: Requests, private readonly emit: Emit) {
     const { connection, timelines, people } = client;
     connection.on("ready", () => {
+      for (const [room, seq] of this.#unconfirmed) if (this.#rooms.has(room) && !this.#reads.has(room)) this.#reads.set(room, seq);
+      this.#unconfirmed.clear();
       this.#tellReads();
       for (const room of withoutLine(this.#rooms).slice(0, LAST_LINES_AT_START)) this.#wantLastLine(room);
     });
@@ -88,6 +93,8 @@ export class Rooms {
     this.#rooms = new Map();
     this.#all = [];
     this.#news.clear();
+    this.#reads.clear();
+    this.#unconfirmed.clear();
   }
 
   async load(): Promise<void> {
@@ -141,13 +148,16 @@ export class Rooms {
         return this.#set(applyOpened(this.#rooms, frame.room, frame.role));
       case "heads": return this.#heads(frame.rooms);
       case "reset": return this.#reset(frame.room, frame.head);
-      case "read_mark": return this.#set(applyReadMark(this.#rooms, frame, this.#unread(frame.room, frame.seq)));
+      case "read_mark":
+        if (frame.seq >= (this.#unconfirmed.get(frame.room) ?? 0)) this.#unconfirmed.delete(frame.room);
+        return this.#set(applyReadMark(this.#rooms, frame, this.#unread(frame.room, frame.seq)));
     }
   }
 
   /** The log of a room has restarted. Messages after `seen` are reported as new. */
   #reset(room: Id, head: Seq, seen = head): void {
     this.#reads.delete(room);
+    this.#unconfirmed.delete(room);
     this.#news.reset(room, seen);
     this.#set(applyReset(this.#rooms, room, head));
   }
@@ -163,7 +173,13 @@ export class Rooms {
   }
 
   #tellReads(): void {
-    for (const [room, seq] of this.#reads) if (this.client.connection.send({ type: "read", room, seq })) this.#reads.delete(room);
+    for (const [room, seq] of this.#reads) {
+      if (!this.client.connection.send({ type: "read", room, seq })) return;
+      this.#reads.delete(room);
+      const listed = this.#rooms.get(room);
+      // Sent again, a mark must cover no later messages: those behind the head, or those of an ephemeral room that has restarted.
+      if (listed?.durability === "durable") this.#unconfirmed.set(room, Math.min(seq, listed.head));
+    }
   }
 
   #heads(heads: Head[]): void {

@@ -196,6 +196,24 @@ describe("messages", () => {
     await until(async () => (await bob.rest.room(room)).unread === 0, "the mark");
   });
 
+  test("a read mark that is lost with its connection is stored after the reconnect", async () => {
+    const [alice, bob] = [await user(), await user()];
+    const room = await roomOf(alice, bob);
+    bob.closeRoom(room);
+    alice.send(room, "news");
+    await until(() => listed(bob, room).last?.body?.["text"] === "news", "the last line");
+    const send = bob.connection.send.bind(bob.connection);
+    let isLost = false;
+    bob.connection.send = (frame) => (frame.type === "read" && !isLost ? (isLost = true) : send(frame));
+    bob.markRead(room, listed(bob, room).head);
+    await until(() => isLost, "the loss");
+    expect((await bob.rest.room(room)).unread).toBe(1);
+    bob.connection.stop();
+    bob.connection.start();
+    await bob.connection.once("frame", (frame) => frame.type === "read_mark");
+    expect([(await bob.rest.room(room)).unread, listed(bob, room).unread]).toEqual([0, 0]);
+  });
+
   test("a read mark reaches the user's other device", async () => {
     const alice = await user("reader");
     const bob = await user();

@@ -56,6 +56,7 @@ impl ChatState {
         for mut room in rooms {
             if let Some(known) = self.rooms.get(&room.id).filter(|known| !known.is_ephemeral()) {
                 room.read_seq = room.read_seq.max(known.read_seq);
+                room.is_mark_unconfirmed = known.is_mark_unconfirmed;
             }
             self.meet_room(&room);
             self.rooms.insert(room.id, room);

@@ -1,7 +1,8 @@
 //! What the server says.
 
 use protocol::{
-    Body, Entry, Kind, Millis, RoomId, ServerFrame,
+    Body, ClientFrame, Entry, ErrorCode, Kind, Millis, RoomId, ServerFrame,
+    client::Read,
     entry::RoomChange,
     markup,
     mentions::Mentions,
@@ -30,6 +31,7 @@ impl ChatState {
                 }
                 self.watch_people();
                 self.meet_again();
+                self.repeat_read_marks();
             }
             ServerFrame::Entries(entries) => self.entries(entries, now),
             ServerFrame::Opened(opened) => {
@@ -66,6 +68,7 @@ impl ChatState {
                     && mark.seq >= room.read_seq
                 {
                     (room.read_seq, room.unread, room.mentions) = (mark.seq, mark.unread, mark.mentions);
+                    room.is_mark_unconfirmed = false;
                 }
             }
             ServerFrame::Typing(typing) => {
@@ -80,6 +83,11 @@ impl ChatState {
             }
             ServerFrame::Status(status) => self.status = status.status,
             ServerFrame::Error(error) => {
+                if error.code == ErrorCode::NotAMember
+                    && let Some(room) = error.room.and_then(|room| self.rooms.get_mut(&room))
+                {
+                    room.is_mark_unconfirmed = false;
+                }
                 self.page_ended(error.id);
                 self.notice(error.message.clone(), now);
             }
@@ -90,6 +98,14 @@ impl ChatState {
             | ServerFrame::Goodbye(_) => {}
         }
         self.refresh();
+    }
+
+    fn repeat_read_marks(&mut self) {
+        let rooms = self.rooms.values().filter(|room| room.is_mark_unconfirmed);
+        let marks: Vec<_> = rooms.map(|room| Read { room: room.id, seq: room.read_seq }).collect();
+        for mark in marks {
+            self.out(Output::Frame(ClientFrame::Read(mark)));
+        }
     }
 
     fn entries(&mut self, new: &Entries, now: Millis) {

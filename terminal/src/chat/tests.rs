@@ -1,6 +1,7 @@
 //! The client on a screen of 80×24, with a server that is written by hand.
 
 mod encrypted;
+mod read_marks;
 
 use client::{Event, pending::PendingMessage, record::Outcome};
 use crossterm::event::{Event as TerminalEvent, KeyCode, KeyEvent, KeyModifiers};
