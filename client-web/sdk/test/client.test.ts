@@ -677,6 +677,17 @@ describe("tabs", () => {
     expect(await two.auth.token()).toBeTruthy();
   });
 
+  test("the next user does not get the status of the one who has signed out", async () => {
+    const rookery = await world.tab();
+    rookery.setStatus("dnd");
+    await rookery.signOut();
+    await rookery.signIn("bob", "password");
+    await rookery.start();
+    await until(() => rookery.connection.state === "ready", "the connection");
+    await settle();
+    expect(world.server.of("status")).toHaveLength(1);
+  });
+
   test("a new session survives the closing of the old one's sockets", async () => {
     const alice = await opened();
     const reasons: string[] = [];
