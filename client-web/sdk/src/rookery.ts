@@ -480,6 +480,7 @@ export class Rookery extends Emitter<RookeryEvents> {
 
   #wire(): void {
     this.auth.on("session", (session) => {
+      if (this.#user && this.#user !== this.me) this.#status = "online";
       this.#conversations.peopleChanged();
       this.emit("session", session);
     });
@@ -597,7 +598,6 @@ export class Rookery extends Emitter<RookeryEvents> {
     for (const { id } of this.rooms) this.#forgetEntries(id);
     this.#rooms.clear();
     this.#pending.clear();
-    if (user) this.#status = "online";
     // Signing out deletes everything. After an expired sign-in the user may come back, and finds unsent messages.
     if (reason === "asked" && user) await this.forgetUser(user);
     if (this.#hooks(this.#platform.hasKeys?.())) await this.#encryption!.then((hooks) => hooks.signedOut(reason)).catch(() => {});

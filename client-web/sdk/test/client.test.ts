@@ -677,15 +677,16 @@ describe("tabs", () => {
     expect(await two.auth.token()).toBeTruthy();
   });
 
-  test("the next user does not get the status of the one who has signed out", async () => {
+  test.each([["alice", 2], ["bob", 1]])("a status outlasts a sign-out only for the same user (%s)", async (name, frames) => {
     const rookery = await world.tab();
     rookery.setStatus("dnd");
     await rookery.signOut();
-    await rookery.signIn("bob", "password");
+    world.server.user = id(name);
+    await rookery.signIn(name, "password");
     await rookery.start();
     await until(() => rookery.connection.state === "ready", "the connection");
     await settle();
-    expect(world.server.of("status")).toHaveLength(1);
+    expect(world.server.of("status")).toHaveLength(frames);
   });
 
   test("a new session survives the closing of the old one's sockets", async () => {

@@ -132,6 +132,7 @@ export class FakeServer {
   refreshes = 0;
   /** Of the sign-ins from now on. */
   device = id("device");
+  user = id("alice");
   /** Access tokens that the socket takes; refreshing makes new ones. */
   good = new Set<string>();
   up = true;
@@ -248,13 +249,13 @@ export class FakeServer {
     const token = `token-${++this.#tokens}`;
     this.good.add(token);
     this.#devices.set(token, this.device);
-    const user = { id: id("alice"), name: "alice", display_name: "Alice", colour: "#336699", created_at: 0 };
+    const user = { id: this.user, name: "alice", display_name: "Alice", colour: "#336699", created_at: 0 };
     return { user, device: this.device, access_token: token, expires_at: this.clock.now() + 600_000, refresh_token: `r${token}` };
   }
 
   #identify(socket: FakeSocket, frame: ClientFrame & { type: "identify" }): void {
     if (!this.good.has(frame.token ?? "")) return socket.closed(4101);
-    socket.user = id("alice");
+    socket.user = this.user;
     socket.tell({
       type: "welcome", id: frame.id!, version: 1, user: socket.user, device: this.#devices.get(frame.token!)!, session: id("session"),
       server_time: this.clock.now(), expires_at: this.clock.now() + 600_000, heartbeat_ms: this.heartbeat, limits: DEFAULT_LIMITS,
