@@ -381,9 +381,7 @@ export class Auth extends Emitter<AuthEvents> {
     // Cookies of another origin are sent only on request.
     const credentials = this.#client === WEB ? "include" : "same-origin";
     const { ms = REQUEST_MS, interrupt, read = readAnswer<T> } = options;
-    const init: RequestInit = {
-      method, headers: { ...headers, ...options.headers }, credentials, ...(body !== undefined && { body: isRaw ? body : JSON.stringify(body) }),
-    };
+    const init: RequestInit = { method, headers: { ...headers, ...options.headers }, credentials, body: isRaw ? body : JSON.stringify(body) };
     const { clock, fetch } = this.platform;
     const ask = async (signal: AbortSignal) => read(await fetch(this.options.server + path, { ...init, signal }), readAnswer);
     try {

@@ -23,7 +23,7 @@ const STOOD_MS = 5_000;
 const RENEW_AGAIN_MS = 2_000;
 /** After so many refused connections in a row, each with a new token, the user has to sign in again. */
 const REFUSALS = 3;
-/** The `readyState` of a socket from which on it takes no frames. */
+/** `WebSocket.CLOSING`; only `CLOSED` is higher. */
 const CLOSING = 2;
 
 /**
@@ -55,7 +55,7 @@ export interface ConnectionOptions {
   receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
 }
 
-/** A socket may be closing for seconds before its event `close`. Frames are then dropped, like those that were still under way. */
+/** A socket may be closing for seconds before its `close` event. Frames are then dropped, like those still in flight. */
 function write(socket: Socket | null, frame: ClientFrame): void {
   if (!socket || socket.readyState >= CLOSING) return;
   socket.send(JSON.stringify(frame));
@@ -264,7 +264,7 @@ export class Connection extends Emitter<ConnectionEvents> {
     if (stood && code !== OVERLOADED && this.platform.clock.now() - this.#readyAt >= STOOD_MS) this.#attempt = 0;
     const wait = (this.#goodbye?.after_ms ?? 0) + this.#backoff();
     if (stood) this.emit("down", undefined);
-    const way = this.#goodbye && !this.#goodbye.reconnect && comeBack(code) === "resume" ? "no" : comeBack(code);
+    const way = this.#goodbye?.reconnect === false && comeBack(code) === "resume" ? "no" : comeBack(code);
     if (way === "no") return this.#halt("stopped", reason || this.#goodbye?.reason);
     if (code === SIGNED_OUT || code === DISABLED) this.auth.ended(device);
     if (this.#state === "offline") return;

@@ -99,11 +99,11 @@ export class LocalLocks implements Locks {
 
 /** Web Locks: the browser releases them when the tab closes or crashes. */
 class BrowserLocks implements Locks {
-  constructor(private readonly manager: LockManager, private readonly space: string) {}
+  constructor(private readonly space: string) {}
 
   tryHold(name: string): Promise<Release | null> {
     return new Promise((resolve, reject) => {
-      this.manager
+      navigator.locks
         .request(this.space + name, { ifAvailable: true }, (lock) => {
           if (!lock) return resolve(null);
           return new Promise<void>((release) => resolve(release));
@@ -113,7 +113,7 @@ class BrowserLocks implements Locks {
   }
 
   async within<T>(name: string, work: () => Promise<T>): Promise<T> {
-    return (await this.manager.request(this.space + name, work)) as T;
+    return (await navigator.locks.request(this.space + name, work)) as T;
   }
 }
 
@@ -172,7 +172,7 @@ export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): 
   const space = namespace(server);
   const browser = typeof document !== "undefined";
   const keeps = browser && mayKeepData();
-  const locks = keeps && navigator.locks ? new BrowserLocks(navigator.locks, space) : new LocalLocks();
+  const locks = keeps && navigator.locks ? new BrowserLocks(space) : new LocalLocks();
   // Without locks, two tabs could use the same writer: each gets its own storage.
   const shared = locks instanceof BrowserLocks && typeof indexedDB !== "undefined";
   return {

@@ -44,17 +44,16 @@ export class Rooms {
   #relearning = new Map<Id, boolean>();
   /** Read marks that wait to be sent. */
   #reads = new Map<Id, Seq>();
-  /** Read marks that were sent and have no `read_mark` yet. The next connection sends them again. */
+  /** Read marks that were sent and have no `read_mark` yet. They are retried after a reconnect or a temporary refusal. */
   #unconfirmed = new Map<Id, Seq>();
+  #retryTimer: unknown;
   /** Rooms that were added since the list was last requested. */
   #learned = new Set<Id>();
 
   constructor(private readonly clock: Clock, private readonly client: Client, private readonly requests: Requests, private readonly emit: Emit) {
     const { connection, timelines, people } = client;
     connection.on("ready", () => {
-      for (const [room, seq] of this.#unconfirmed) if (this.#rooms.has(room) && !this.#reads.has(room)) this.#reads.set(room, seq);
-      this.#unconfirmed.clear();
-      this.#tellReads();
+      this.#retryReads();
       for (const room of withoutLine(this.#rooms).slice(0, LAST_LINES_AT_START)) this.#wantLastLine(room);
     });
     connection.on("down", () => this.#stale.clear());
@@ -151,6 +150,12 @@ export class Rooms {
       case "read_mark":
         if (frame.seq >= (this.#unconfirmed.get(frame.room) ?? 0)) this.#unconfirmed.delete(frame.room);
         return this.#set(applyReadMark(this.#rooms, frame, this.#unread(frame.room, frame.seq)));
+      case "error":
+        // It may refuse a `read`, which has no `id`.
+        if (frame.retry_after_ms && !frame.id) {
+          this.clock.clearTimeout(this.#retryTimer);
+          this.#retryTimer = this.clock.setTimeout(() => this.#retryReads(), frame.retry_after_ms);
+        }
     }
   }
 
@@ -172,12 +177,18 @@ export class Rooms {
     if (live && isChanged && this.#rooms.get(room)?.people) void this.#learnAgain(room);
   }
 
+  #retryReads(): void {
+    for (const [room, seq] of this.#unconfirmed) if (this.#rooms.has(room) && !this.#reads.has(room)) this.#reads.set(room, seq);
+    this.#unconfirmed.clear();
+    this.#tellReads();
+  }
+
   #tellReads(): void {
     for (const [room, seq] of this.#reads) {
       if (!this.client.connection.send({ type: "read", room, seq })) return;
       this.#reads.delete(room);
       const listed = this.#rooms.get(room);
-      // Sent again, a mark must cover no later messages: those behind the head, or those of an ephemeral room that has restarted.
+      // A retry must not mark newer messages as read: it stops at this head, and skips ephemeral rooms, which reuse positions.
       if (listed?.durability === "durable") this.#unconfirmed.set(room, Math.min(seq, listed.head));
     }
   }

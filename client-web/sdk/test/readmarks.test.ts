@@ -1,7 +1,7 @@
 /** Read marks and connections that end. The fake server confirms no mark by itself. */
 import { beforeEach, expect, test } from "vitest";
 import type { Rookery } from "@rookery/sdk";
-import { World, type FakeRoom } from "./fake.js";
+import { id, World, type FakeRoom } from "./fake.js";
 
 let world: World;
 let room: FakeRoom;
@@ -44,6 +44,16 @@ test("a mark is sent on each connection until the server confirms it", async () 
   expect(await reconnect()).toEqual([]);
 });
 
+test.each([false, true])("after refusals a mark is retried once, when the server allows it (confirmed meanwhile: %s)", async (isConfirmed) => {
+  await read(2);
+  for (let i = 0; i < 3; i++) world.server.tellAll({ type: "error", code: "rate_limited", message: "", retry_after_ms: 3_000 });
+  if (isConfirmed) confirm(2);
+  await pass();
+  expect(world.server.of("read")).toHaveLength(1);
+  await world.clock.advance(10_000);
+  expect(world.server.of("read")).toHaveLength(isConfirmed ? 1 : 2);
+});
+
 test("a newer mark replaces one that is not confirmed", async () => {
   await read(2);
   expect(await reconnect(() => alice.markRead(room.id, 3))).toEqual([3]);
@@ -77,6 +87,7 @@ test("no mark is sent for the next user who signs in", async () => {
   const marks = await reconnect(async () => {
     alice.markRead(room.id, 3);
     await alice.signOut();
+    world.server.user = id("bob");
     await alice.signIn("bob", "password");
     await alice.start();
   });

@@ -31,7 +31,7 @@ impl ChatState {
                 }
                 self.watch_people();
                 self.meet_again();
-                self.repeat_read_marks();
+                self.resend_read_marks();
             }
             ServerFrame::Entries(entries) => self.entries(entries, now),
             ServerFrame::Opened(opened) => {
@@ -100,7 +100,7 @@ impl ChatState {
         self.refresh();
     }
 
-    fn repeat_read_marks(&mut self) {
+    fn resend_read_marks(&mut self) {
         let rooms = self.rooms.values().filter(|room| room.is_mark_unconfirmed);
         let marks: Vec<_> = rooms.map(|room| Read { room: room.id, seq: room.read_seq }).collect();
         for mark in marks {
