@@ -60,13 +60,18 @@ async fn own_entries_read_while_catching_up_are_acknowledgements() {
     eventually("all was said", || counters.frames_in.get() >= 800 + 3 + 3).await;
     speak(&mut alice, 801..=1_000).await;
     bob.send_message(1, 4, "at the end").await;
-    let mut answered = Vec::new();
+    let (mut answered, mut has_caught_up, head) = (Vec::new(), false, 1_007);
     while answered.len() < 3 {
         let frame = bob.next().await;
-        let own = frame["entries"].as_array().into_iter().flatten().filter_map(|entry| entry["n"].as_u64());
-        answered.extend(own.chain(frame["n"].as_u64()));
+        let entries = || frame["entries"].as_array().into_iter().flatten();
+        answered.extend(entries().filter_map(|entry| entry["n"].as_u64()).chain(frame["n"].as_u64()));
+        has_caught_up |= entries().any(|entry| entry["seq"] == head);
     }
     assert_eq!(answered, [2, 3, 4], "each once, as an entry of the log or as an ack");
+    // Acks overtake entries. Only after the catch-up is a message certain to get an ack.
+    if !has_caught_up {
+        bob.entries_upto(head).await;
+    }
     bob.send_message(1, 5, "after").await;
     assert_eq!(bob.receive("ack").await["n"], 5);
 }
