@@ -48,6 +48,8 @@ pub mod session;
 pub mod settings;
 #[cfg(test)]
 mod simulation;
+#[cfg(test)]
+mod stored_documents;
 mod stream;
 pub mod tls;
 mod uptime;

@@ -453,12 +453,14 @@ mod tests {
     use crate::test_support::fixtures;
 
     #[test]
-    fn presence_messages_begin_as_in_the_first_release() {
+    fn presence_messages_begin_as_in_the_releases() {
         for fixture in fixtures("presence_messages") {
             let kind = match fixture.means["kind"].as_str() {
                 Some("request") => REQUEST,
                 Some("page") => RESPONSE,
                 Some("state") => STATE,
+                Some("database check") => DATABASE_CHECK,
+                Some("database responds") => DATABASE_RESPONDS,
                 other => panic!("{other:?}"),
             };
             let content = fixture.means["content"].as_str().unwrap();

@@ -84,3 +84,13 @@ async fn refresh_tokens_of_release_a36f68c_keep_their_successors() {
     ];
     assert_successors("a36f68c", expected).await;
 }
+
+#[tokio::test]
+async fn refresh_tokens_of_release_8844b0a6_keep_their_successors() {
+    let expected = [
+        ("ada", "4ae05780411c37898576af9d1972d46d.98bmTtC-z2yLXRDpnCy9ixJ3_aMq5JkyT_2c6UTmaKc"),
+        ("bob", "f3482340786ac50ede83ccd621c3b786.oJj2Cm48LBhxAxfoW9ldXmx7EyILO1YV_FoSeh-UzGA"),
+        ("cyd", "14075422cf5d25a3bbaf1c33c80a49c5.w96Nm4qhR68i39-fD_lI5nD1bHN5DviVOgcYVeDL0fA"),
+    ];
+    assert_successors("8844b0a6", expected).await;
+}

@@ -1,5 +1,7 @@
 //! Data folders written by released servers: all users sign in, find their data, and continue to use it.
 
+mod integrations;
+
 use std::{collections::BTreeMap, fs, path::Path, time::UNIX_EPOCH};
 
 use client::{Rest, rest::HttpMethod};
@@ -44,9 +46,12 @@ fn corrected(release: &str, status: &Value, expected: Value) -> (Value, Value) {
     (status.clone(), expected)
 }
 
-/// What is answered today of the rooms in a response. Releases counted deleted messages as unread, and showed an entry of any
-/// kind as the last one.
+/// What is answered today of the rooms in a response. The first two releases counted deleted messages as unread, and showed an
+/// entry of any kind as the last one.
 async fn with_corrected_rooms(release: &str, who: &Rest, mut expected: Value) -> Value {
+    if !["d61934f", "a36f68c"].contains(&release) {
+        return expected;
+    }
     let rooms = match expected.get_mut("items").and_then(Value::as_array_mut) {
         Some(items) => &mut items[..],
         None => std::slice::from_mut(&mut expected),
@@ -113,13 +118,26 @@ async fn assert_found(who: &Rest, room: &Value) {
     assert!(found["items"].as_array().unwrap().iter().any(|item| contains(item, &expected)), "{found}");
 }
 
+/// A server with a copy of the release's data folder, not yet started, and what the release has said about that data.
+fn prepare(release: &str, variables: &[(&str, &str)]) -> (Server, Value) {
+    let (fixtures, server) = (Path::new(FIXTURES).join(release), Server::prepare(variables));
+    copy_folder(&fixtures.join("data"), &server.data());
+    (server, serde_json::from_slice(&fs::read(fixtures.join("shows.json")).unwrap()).unwrap())
+}
+
+/// Makes a request of `shows.json`: its purpose, who makes it, method, path, body, and the expected status and response.
+async fn assert_act(act: &Value, caller: impl Fn(&str) -> Rest) {
+    let [_, who, method, path, body, status, expected] = &act.as_array().unwrap()[..] else {
+        panic!("{act} is no request")
+    };
+    let who = caller(who.as_str().unwrap());
+    assert_answer(&who, method.as_str().unwrap(), path.as_str().unwrap(), body, status, expected).await;
+}
+
 async fn assert_served_and_continued(release: &str) {
     let fixtures = Path::new(FIXTURES).join(release);
-    let mut server = Server::prepare(&[]);
-    copy_folder(&fixtures.join("data"), &server.data());
+    let (mut server, told) = prepare(release, &[]);
     server.run();
-
-    let told: Value = serde_json::from_slice(&fs::read(fixtures.join("shows.json")).unwrap()).unwrap();
     let mut people = BTreeMap::new();
     for (name, user) in told["users"].as_object().unwrap() {
         let person = server.rest().sign_in(name, user["password"].as_str().unwrap()).await.unwrap();
@@ -143,11 +161,7 @@ async fn assert_served_and_continued(release: &str) {
         |act: &&Value| act[3].as_str().unwrap().ends_with("/read") || !act[6]["read_seq"].is_null();
     let (marks, others): (Vec<_>, Vec<_>) = told["acts"].as_array().unwrap().iter().partition(is_about_marks);
     for act in marks.into_iter().chain(others) {
-        let [_, who, method, path, body, status, expected] = &act.as_array().unwrap()[..] else {
-            panic!("{act} is no request")
-        };
-        let who = &people[who.as_str().unwrap()];
-        assert_answer(who, method.as_str().unwrap(), path.as_str().unwrap(), body, status, expected).await;
+        assert_act(act, |name| people[name].clone()).await;
     }
     let people: Vec<Rest> = people.into_values().collect();
     server.assert_quiet(&people);
@@ -161,4 +175,9 @@ async fn data_of_release_d61934f_is_served_unchanged_and_can_be_continued() {
 #[tokio::test]
 async fn data_of_release_a36f68c_is_served_unchanged_and_can_be_continued() {
     assert_served_and_continued("a36f68c").await;
+}
+
+#[tokio::test]
+async fn data_of_release_8844b0a6_is_served_unchanged_and_can_be_continued() {
+    assert_served_and_continued("8844b0a6").await;
 }

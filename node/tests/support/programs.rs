@@ -20,6 +20,9 @@ use super::{CANARY, POLL, TestRandom, free_port, until, within};
 /// Lets a server call receivers on loopback.
 pub(crate) const ALLOW_LOOPBACK: (&str, &str) = ("WEBHOOKS__ALLOWED_NETWORKS", "127.0.0.1/32");
 
+/// What a receiver answers.
+pub(crate) const NO_CONTENT: &[u8] = b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n";
+
 /// Posts a request that has to create something, and returns that.
 pub(crate) async fn create(person: &Rest, path: &str, body: Value) -> Value {
     let answer = person.call(HttpMethod::POST, path, Some(body)).await.unwrap();
@@ -91,7 +94,7 @@ impl Receiver {
                 events.lock().unwrap().push(event);
                 let Some(left) = answers.checked_sub(1) else { return };
                 answers = left;
-                let _ = stream.write_all(b"HTTP/1.1 204 No Content\r\nconnection: close\r\n\r\n").await;
+                let _ = stream.write_all(NO_CONTENT).await;
             }
         });
     }
@@ -120,14 +123,31 @@ impl Receiver {
 }
 
 async fn read_event(stream: &mut BufReader<TcpStream>) -> Option<(String, Seq)> {
-    let mut head = String::new();
-    while !head.ends_with("\r\n\r\n") {
-        stream.read_line(&mut head).await.ok().filter(|bytes| *bytes > 0)?;
+    let request = ReceivedRequest::read(stream).await?;
+    let event: Value = serde_json::from_str(&request.body).unwrap();
+    Some((request.header("webhook-id").to_owned(), event["data"]["entry"]["seq"].as_u64().unwrap()))
+}
+
+/// An HTTP request of a server to a receiver.
+pub(crate) struct ReceivedRequest {
+    head: String,
+    pub(crate) body: String,
+}
+
+impl ReceivedRequest {
+    /// `None` if the connection breaks.
+    pub(crate) async fn read(stream: &mut BufReader<TcpStream>) -> Option<Self> {
+        let mut request = Self { head: String::new(), body: String::new() };
+        while !request.head.ends_with("\r\n\r\n") {
+            stream.read_line(&mut request.head).await.ok().filter(|bytes| *bytes > 0)?;
+        }
+        let mut body = vec![0; request.header("content-length").parse().unwrap()];
+        stream.read_exact(&mut body).await.ok()?;
+        request.body = String::from_utf8(body).unwrap();
+        Some(request)
     }
-    let header =
-        |name: &str| head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap();
-    let mut body = vec![0; header("content-length").parse().unwrap()];
-    stream.read_exact(&mut body).await.ok()?;
-    let event: Value = serde_json::from_slice(&body).unwrap();
-    Some((header("webhook-id").to_owned(), event["data"]["entry"]["seq"].as_u64().unwrap()))
+
+    pub(crate) fn header(&self, name: &str) -> &str {
+        self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap()
+    }
 }

@@ -23,6 +23,8 @@ use crate::{
 /// Larger timestamps come from the database's clock. Smaller ones are sequence numbers, counts and times given by the
 /// store.
 const CLOCK: i64 = 1_790_000_000_000_000;
+/// The timestamp of the locks on members of encrypted rooms, which is later than any clock.
+const MEMBER_LOCK: i64 = 1 << 53;
 /// Contains the lease of a cluster and the lock for migrations, which expire by themselves.
 const LOCK: &str = "schema_lock";
 
@@ -122,7 +124,8 @@ async fn rows(session: &Session, keyspace: &str, columns: &Columns) -> BTreeSet<
             let mut writes: BTreeMap<(bool, i64), Vec<(&str, String)>> = BTreeMap::new();
             for ((cell, time), (name, (_, kind))) in cells.iter().zip(times).zip(&values) {
                 if let (Some(cell), Some(CqlValue::BigInt(time))) = (cell, time) {
-                    let write = writes.entry((kind == "static", CLOCK.min(*time))).or_default();
+                    let time = if *time == MEMBER_LOCK { *time } else { CLOCK.min(*time) };
+                    let write = writes.entry((kind == "static", time)).or_default();
                     write.push((name, literal(cell)));
                 }
             }
@@ -208,12 +211,20 @@ async fn rows_without_additions_are_read_and_written_as_in_their_release() {
     release.read_and_go_on(&store).await;
 }
 
-#[tokio::test]
-async fn rows_with_9_additions_are_read_and_written_as_in_their_release() {
-    let release = Release::A36f68c;
+async fn assert_read_and_written_alike(release: Release) {
     let options = keyspace(release, "released");
     let session = session(&options).await;
     load(release, &session, &options.keyspace).await;
     assert_written_alike(release, &session, &options).await;
     release.read_and_go_on(&migrated(&options).await).await;
+}
+
+#[tokio::test]
+async fn rows_with_9_additions_are_read_and_written_as_in_their_release() {
+    assert_read_and_written_alike(Release::A36f68c).await;
+}
+
+#[tokio::test]
+async fn rows_with_12_additions_are_read_and_written_as_in_their_release() {
+    assert_read_and_written_alike(Release::R8844b0a6).await;
 }

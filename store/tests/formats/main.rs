@@ -1,6 +1,6 @@
 //! Released versions' data stays readable, and today's code writes the same data as they did.
 //!
-//! * [`contents`], [`additions`]: some of everything that each [`Release`] stores;
+//! * [`contents`], [`additions`], [`later_additions`]: some of everything that each [`Release`] stores;
 //! * [`sqlite`], [`cql`]: compare it, row by row, with the fixtures in `store/fixtures`;
 //! * [`released`]: whole data folders.
 
@@ -9,6 +9,7 @@
 mod additions;
 mod contents;
 mod cql;
+mod later_additions;
 mod released;
 mod sqlite;
 #[path = "../support/mod.rs"]
@@ -26,11 +27,12 @@ use rookery_store::Store;
 enum Release {
     D61934f,
     A36f68c,
+    R8844b0a6,
 }
 
 impl Release {
     fn name(self) -> String {
-        format!("{self:?}").to_lowercase()
+        format!("{self:?}").trim_start_matches('R').to_lowercase()
     }
 
     /// A file that it has written.
@@ -44,6 +46,9 @@ impl Release {
         if self >= Self::A36f68c {
             additions::write(store).await;
         }
+        if self >= Self::R8844b0a6 {
+            later_additions::write(store).await;
+        }
     }
 
     /// Checks all of that, and continues with it.
@@ -53,6 +58,10 @@ impl Release {
         if self >= Self::A36f68c {
             additions::assert_read(store).await;
             additions::go_on(store).await;
+        }
+        if self >= Self::R8844b0a6 {
+            later_additions::assert_read(store).await;
+            later_additions::go_on(store).await;
         }
     }
 }

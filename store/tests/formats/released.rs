@@ -21,14 +21,14 @@ fn schema(file: &Path) -> (u32, Vec<String>) {
 }
 
 /// `heads` are the last entries of the rooms, by their ids.
-async fn assert_migrated_and_used(release: Release, version: u32, heads: &[Seq]) {
+async fn assert_migrated_and_used(release: Release, version: u32, users: usize, heads: &[Seq]) {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("rookery.db");
     fs::copy(release.fixture("data/rookery.db"), &file).unwrap();
     assert_eq!(schema(&file).0, version);
 
     let store = SqliteStore::open(folder.path(), SqliteOptions::default()).unwrap();
-    assert_eq!(store.all_users(None, 10).await.unwrap().items.len(), 3);
+    assert_eq!(store.all_users(None, 10).await.unwrap().items.len(), users);
     let rooms = store.all_rooms(None, 10).await.unwrap().items;
     let rooms: Vec<_> = rooms.iter().map(|record| record.room).collect();
     assert_eq!(store.heads(&rooms).await.unwrap(), heads);
@@ -46,10 +46,15 @@ async fn assert_migrated_and_used(release: Release, version: u32, heads: &[Seq])
 
 #[tokio::test]
 async fn a_data_folder_with_schema_2_is_migrated_and_used() {
-    assert_migrated_and_used(Release::D61934f, 2, &[123, 122, 109]).await;
+    assert_migrated_and_used(Release::D61934f, 2, 3, &[123, 122, 109]).await;
 }
 
 #[tokio::test]
 async fn a_data_folder_with_schema_4_is_migrated_and_used() {
-    assert_migrated_and_used(Release::A36f68c, 4, &[110, 14, 124, 123]).await;
+    assert_migrated_and_used(Release::A36f68c, 4, 3, &[110, 14, 124, 123]).await;
+}
+
+#[tokio::test]
+async fn a_data_folder_with_schema_7_is_used() {
+    assert_migrated_and_used(Release::R8844b0a6, 7, 6, &[17, 14, 125, 22, 110, 123]).await;
 }

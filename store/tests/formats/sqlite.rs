@@ -94,3 +94,8 @@ async fn rows_of_schema_2_are_read_and_written_as_in_their_release() {
 async fn rows_of_schema_4_are_read_and_written_as_in_their_release() {
     assert_read_and_written_alike(Release::A36f68c).await;
 }
+
+#[tokio::test]
+async fn rows_of_schema_7_are_read_and_written_as_in_their_release() {
+    assert_read_and_written_alike(Release::R8844b0a6).await;
+}

@@ -50,26 +50,8 @@ fn fixtures(file: &'static str) -> BTreeMap<&'static str, &'static str> {
     lines.map(|line| line.split_once(": ").expect("a line is `name: bytes`")).collect()
 }
 
-/// Messages that no release writes yet. The next one moves these lines to the fixtures.
-const UNRELEASED: &str = "\
-request receipt: 211001010000000000000000000000000002cd08
-receipt: 221001010000000000000000000000000002ce08
-deletions: 231001010000000000000000000000000002a306a406a506011002020000000000000000000000000003a60601cf080100
-profile changed: 241002020000000000000000000000000003
-preferences changed: 251002020000000000000000000000000003
-request socket report: 26b1091002020000000000000000000000000003
-socket report: 27b109027b7d
-admit from: 281001010000000000000000000000000002f503100505000000000000000000000000000600f70301f803f903010000fd03fe03
-request counts: 29950a1002020000000000000000000000000003011001010000000000000000000000000002960a
-counts: 2a950a050001020304970a980a990a9a0a9b0a9c0a019d0a01
-announcements, none yet: 2b00
-announcements, incomplete: 2b01
-announcements, ended: 2b02";
-
 fn messages() -> BTreeMap<&'static str, &'static str> {
-    let mut messages = fixtures(include_str!("../../../fixtures/peer-messages.txt"));
-    messages.extend(fixtures(UNRELEASED));
-    messages
+    fixtures(include_str!("../../../fixtures/peer-messages.txt"))
 }
 
 fn calls() -> BTreeMap<&'static str, &'static str> {
