@@ -72,10 +72,11 @@ image-test: rust web
 	cargo build --release --locked
 	$(AS_ROOT) unshare --net --mount --pid --fork --kill-child --mount-proc scripts/image-test $(RELEASE)
 
+# From a release with other tables, so that the rollback needs the copy of the database.
 package-test: dist
 	@scripts/need mmdebstrap mmdebstrap
 	@scripts/need systemd-nspawn systemd-container
-	released=$$(scripts/released) && $(AS_ROOT) scripts/package-test target/dist "$$released"
+	released=$$(scripts/released a36f68c) && $(AS_ROOT) scripts/package-test target/dist "$$released"
 
 test-fast: lint
 	cargo test --workspace --locked --lib --bins
@@ -110,7 +111,7 @@ test-encryption: rust web chromium
 		&& npm run test:integration -- mls && npm run test:browser -- encryption
 
 test-update: rust web cassandra s3
-	cargo test --workspace --locked --test cluster -- --ignored --test-threads 1 upgrade::from_the_newest_release
+	cargo test --workspace --locked --test cluster -- --ignored --test-threads 1 upgrade::from_the_previous_release
 
 PEOPLE ?= 20000
 

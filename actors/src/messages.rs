@@ -132,16 +132,16 @@ pub enum RoomCommand {
     Unblock,
     /// Delete the room.
     Delete,
-    /// Set or remove the room's picture. Only for nodes that know [`crate::peers::FILES`].
+    /// Set or remove the room's picture.
     SetAvatar(Option<FileId>),
-    /// Give the room a new key. Only for nodes that know [`crate::peers::ENCRYPTION`].
+    /// Give the room a new key.
     Commit {
         /// The entry for a commit that is checked and stored.
         entry: CommitEntry,
         /// It was checked against the log up to here. If somebody was removed or their keys have changed since, it is a `conflict`.
         checked_upto: Seq,
     },
-    /// The user has new keys, or has lost a device. Only for nodes that know [`crate::peers::ENCRYPTION`].
+    /// The user has new keys, or has lost a device.
     KeysChanged,
 }
 

@@ -50,31 +50,11 @@ pub enum Priority {
 #[error("the link to the peer is down or full")]
 pub struct LinkUnavailable;
 
-/// The newest messages between nodes that this program knows, as it announces them to the others. Rises with each group of
-/// new messages; 0 is version 0.1.0.
-pub const KNOWN_MESSAGES: u32 = ENCRYPTION;
-/// From this number on, a node knows the heads of rooms with message counts.
-pub(crate) const COUNTED_HEADS: u32 = 1;
-/// From this number on, a node knows threads.
-pub(crate) const THREADS: u32 = 2;
-/// From this number on, a node notes which entries show files, and knows pictures of rooms.
-pub(crate) const FILES: u32 = 3;
-/// From this number on, a node hands rooms over on request, and learns over links that others are ready or draining.
-pub const HANDOVER_REQUESTS: u32 = 4;
-/// From this number on, a node sends and takes receipts for entries.
-pub(crate) const RECEIPTS: u32 = 5;
-/// From this number on, a node tells others on request that its database responds.
-pub const DATABASE_CHECKS: u32 = 6;
-/// From this number on, a node tells others of deleted messages, and of changed profiles and preferences.
-pub(crate) const CHANGES: u32 = 7;
-/// From this number on, a node reports on the sockets of a user on request.
-pub(crate) const SOCKET_REPORTS: u32 = 8;
-/// From this number on, a node learns with an admission from which entry on its session may read.
-pub(crate) const FIRST_READABLE: u32 = 9;
-/// From this number on, a node counts unread messages for others, and tells them whether they have all its announcements.
-pub(crate) const SUMMARIES: u32 = 10;
-/// From this number on, a node knows encrypted rooms.
-pub(crate) const ENCRYPTION: u32 = 11;
+/// Stands for the messages between nodes that this program knows, and is announced to the other nodes. Raise it with each group of
+/// new messages, and send those only to nodes whose [`Peers::known_messages`] is at least the new number.
+pub const KNOWN_MESSAGES: u32 = 11;
+/// The [`KNOWN_MESSAGES`] of the previous release, `8844b0a6`. Nodes that announce less don't become members of the cluster.
+pub const MIN_KNOWN_MESSAGES: u32 = 11;
 
 /// The cluster as this node sees it. Never blocks.
 pub trait Peers: Send + Sync + 'static {

@@ -47,7 +47,7 @@ use self::{
 };
 use crate::{
     local_sessions::LocalSessions,
-    peers::{HANDOVER_REQUESTS, LinkUnavailable, PeerId, Peers, Priority},
+    peers::{LinkUnavailable, PeerId, Peers, Priority},
 };
 
 /// Where a room or user lives.
@@ -99,11 +99,6 @@ impl RemoteNodes {
         self.peers.as_ref()
     }
 
-    /// Whether a peer knows this group of messages.
-    pub(crate) fn knows(&self, peer: PeerId, messages: u32) -> bool {
-        self.peers.as_ref().is_some_and(|peers| peers.known_messages(peer) >= messages)
-    }
-
     /// Where a room is placed. A room that this node still owns stays until it was handed over.
     pub(crate) fn room_location(&self, room: RoomId) -> Location {
         self.locate(room.as_u128())
@@ -122,7 +117,7 @@ impl RemoteNodes {
         let Some(peers) = &self.peers else { return false };
         peers
             .last_home(room.as_u128())
-            .filter(|last| *last != peers.me() && peers.known_messages(*last) >= HANDOVER_REQUESTS)
+            .filter(|last| *last != peers.me())
             .is_some_and(|last| self.send(last, &PeerMessage::RequestHandOver { room: RawId(room) }).is_ok())
     }
 
@@ -163,25 +158,14 @@ impl RemoteNodes {
 
     /// Sends a message to all other nodes.
     pub(crate) fn broadcast(&self, worth: Priority, message: &PeerMessage<'_>) {
-        self.broadcast_to(|_| true, worth, message);
-    }
-
-    /// Sends a message to all other nodes whose known messages are right.
-    pub(crate) fn broadcast_to(
-        &self,
-        knows: impl Fn(u32) -> bool,
-        worth: Priority,
-        message: &PeerMessage<'_>,
-    ) {
         let Some(peers) = &self.peers else { return };
         self.note_announcement();
         let others = peers.others();
-        let mut others = others.iter().filter(|peer| knows(peers.known_messages(**peer))).peekable();
-        if others.peek().is_none() {
+        if others.is_empty() {
             return;
         }
         let bytes = Bytes::from(message.encode());
-        for peer in others {
+        for peer in others.iter() {
             // A node that is not reached reads the store when it is back.
             let _ = peers.send(*peer, worth, bytes.clone(), TraceContext::NONE);
         }

@@ -13,8 +13,7 @@ const MAX_DELETED: usize = 1_000;
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(crate) struct RoomCounts {
     pub(crate) seq: Seq,
-    /// The messages up to `seq`, deleted ones included. `None` until the store or the room's owner has given them; owners of
-    /// version 0.1.0 never do.
+    /// The messages up to `seq`, deleted ones included. `None` until the store or the room's owner has given them.
     pub(crate) totals: Option<MessageCounts>,
 }
 

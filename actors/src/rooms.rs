@@ -42,7 +42,6 @@ use crate::{
     counters::{MailboxDepth, RoomCounters},
     flush_scheduler::FlushScheduler,
     messages::{OpenAttempt, OpenGuard, ReplyTo},
-    peers::{ENCRYPTION, FILES},
     remote::{
         Location,
         rpc::{RoomRequest, RoomResponse, unknown_outcome},
@@ -370,21 +369,6 @@ impl Rooms {
         let queue = CommittedQueue { admission: Admission::new(groups, bytes), sender };
         let _ = self.context.committed.set(queue); // a later caller's receiver is closed
         receiver
-    }
-
-    /// Whether all servers of the cluster note which entries show files. A file that an older one does not note would be removed.
-    pub fn knows_files(&self) -> bool {
-        self.all_know(FILES)
-    }
-
-    /// Whether all servers of the cluster know encrypted rooms.
-    pub fn knows_encryption(&self) -> bool {
-        self.all_know(ENCRYPTION)
-    }
-
-    fn all_know(&self, messages: u32) -> bool {
-        let Some(peers) = self.context.remote.peers() else { return true };
-        peers.others().iter().all(|peer| peers.known_messages(*peer) >= messages)
     }
 
     /// Whether work for this key is placed on this node, so that one node does it. While placement changes, it may be none or two.

@@ -162,8 +162,7 @@ impl Users {
     /// The user has blocked somebody: ends what the two still see of each other, on all nodes.
     pub fn blocked(&self, user: UserId) {
         self.presence.cast(PresenceMessage::Left(user));
-        // Every node looks whom a user may still watch when they leave a room, and so do those of earlier versions. No
-        // room has this id.
+        // Every node looks whom a user may still watch when they leave a room. No room has this id.
         let (room, state) = (RawId(RoomId::from_u128(0)), MemberState::Left.into());
         self.remote
             .broadcast(Priority::Required, &PeerMessage::Member { room, user: RawId(user), state, head: 0 });

@@ -56,7 +56,7 @@ export class Server {
       PATH: process.env["PATH"] ?? "",
       ROOKERY__LISTEN__ADDRESS: address,
       ROOKERY__STORE__FOLDER: join(this.folder, "data"),
-      // No link in a test may make the server fetch a page. Released servers don't know this key, and refuse to start.
+      // No link in a test may make the server fetch a page.
       ROOKERY__PREVIEWS__ENABLED: "false",
       ...this.#store,
       ...this.more,

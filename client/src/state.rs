@@ -458,7 +458,7 @@ impl RoomState {
     }
 }
 
-/// The code with which every server refuses such a message. Version 0.1.0 does not say which message it refuses when it can't
+/// The code with which every server refuses such a message. Release `d61934f` does not say which message it refuses when it can't
 /// decode the body.
 fn refusal_of(kind: &Kind, target: Option<Seq>, body: &Body) -> Option<ErrorCode> {
     let is_kind_valid = (1..=limits::KIND_BYTES).contains(&kind.as_str().len());

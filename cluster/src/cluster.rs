@@ -16,7 +16,7 @@ use std::{
 
 use actors::{Clock, ClusterHandler, SecureRandom};
 use tokio::{
-    sync::{Notify, mpsc},
+    sync::{Notify, mpsc, watch},
     time::Instant,
 };
 use tokio_util::task::AbortOnDropHandle;
@@ -95,6 +95,7 @@ pub struct Cluster {
     peers: Arc<ClusterPeers>,
     counters: Arc<NodeCounters>,
     database_responses: Arc<Notify>,
+    outdated: watch::Sender<Option<NodeName>>,
     task: Arc<AbortOnDropHandle<()>>,
 }
 
@@ -129,6 +130,7 @@ impl Cluster {
         peers.set_links(Some(links));
         let counters = Arc::new(NodeCounters::default());
         let database_responses = Arc::new(Notify::new());
+        let outdated = watch::Sender::new(None);
         let event_loop = EventLoop {
             gossip: gossip.clone(),
             peers: Arc::clone(&peers),
@@ -146,11 +148,12 @@ impl Cluster {
             readiness: ReadinessPolicy::new(Duration::ZERO),
             database: DatabaseWatch::default(),
             database_responses: Arc::clone(&database_responses),
+            outdated: outdated.clone(),
             started_at: Instant::now(),
         };
         let task = tokio::spawn(event_loop.run(gossip_events, link_events, interval));
         let task = Arc::new(AbortOnDropHandle::new(task));
-        Ok(Self { gossip, peers, counters, database_responses, task })
+        Ok(Self { gossip, peers, counters, database_responses, outdated, task })
     }
 
     /// The bound address of gossip.
@@ -182,6 +185,17 @@ impl Cluster {
     /// isolated from the majority or cut off from the database, and its event loop runs.
     pub fn is_ready(&self) -> bool {
         self.counters.is_ready.load(Ordering::Relaxed) && !self.view().isolated && !self.task.is_finished()
+    }
+
+    /// Waits until gossip has found a node that is older than the previous release, and returns its name.
+    pub async fn outdated_node(&self) -> NodeName {
+        let mut outdated = self.outdated.subscribe();
+        loop {
+            if let Some(name) = outdated.borrow_and_update().clone() {
+                return name;
+            }
+            outdated.changed().await.expect("this handle is a sender");
+        }
     }
 
     /// The database has responded to this node. From the first call on, it has to be repeated about twice a second while

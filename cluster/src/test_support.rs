@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::gossip::{NodeMetadata, NodeRole, PROTOCOL};
 
-/// A value that nodes exchange, as the first released version encodes it. Nodes of two versions run side by side, so
+/// A value that nodes exchange, as a release encodes it. Nodes of two versions run side by side, so
 /// entries of `cluster/fixtures/` are added but never changed.
 pub(crate) struct Fixture {
     pub(crate) name: String,
@@ -42,7 +42,7 @@ pub(crate) fn metadata() -> NodeMetadata {
         public: None,
         socket: None,
         zone: None,
-        messages: 1,
+        messages: actors::peers::KNOWN_MESSAGES,
     }
 }
 

@@ -6,8 +6,7 @@ use crate::{CredentialError, text};
 
 /// A secret from a file. Files with the same text hold the same secret, however an editor has encoded them.
 ///
-/// Released servers take the bytes of the file literally. So whatever they have to read is protected with
-/// [`Self::literal`], and the other forms are accepted, too.
+/// Stored keys, and the gossip of earlier releases, are protected with [`Self::literal`]. The other forms are accepted, too.
 pub struct SharedSecret {
     literal: Vec<u8>,
     text: Option<String>,

@@ -3,7 +3,7 @@
 use std::{path::Path, sync::Arc, time::Duration};
 
 use actors::{Actors, Peers};
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, anyhow, bail};
 use cluster::{
     Cluster, ClusterPeers, ClusterSettings, NodeName,
     gossip::{ClusterSecret, ClusterSecrets, NodeRole},
@@ -153,6 +153,17 @@ async fn claim_first(
             answer => return answer,
         }
     }
+}
+
+/// Waits until the cluster turns out to have a server that this version can't run beside, and returns why this one can't start.
+pub(crate) async fn refusal(cluster: Option<&Cluster>) -> anyhow::Error {
+    let Some(cluster) = cluster else { return std::future::pending().await };
+    anyhow!(
+        "the server {} of this cluster runs release a36f68c or d61934f, and version {} can't run beside those. Update all \
+         servers to release 8844b0a6 first, or stop all servers before you start this version",
+        cluster.outdated_node().await.id(),
+        env!("CARGO_PKG_VERSION")
+    )
 }
 
 /// Hands all rooms over to other servers, as far as the time allows.

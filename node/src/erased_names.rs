@@ -1,6 +1,6 @@
-//! Removes the names of erased users from group conversations, where released servers have left them.
+//! Removes the names of erased users from group conversations, where releases before `8844b0a6` have left them.
 //!
-//! Runs after every start, because a released server may have had the database since the last one.
+//! Runs after every start, because the database may come from such a release, also through a restore.
 
 use std::{collections::BTreeSet, sync::Arc, time::Duration};
 
@@ -23,7 +23,7 @@ const LONGEST_RETRY: Duration = Duration::from_secs(60 * 60);
 /// No entry is from this user. Erasing them only makes a room's owner look at its names.
 const NOBODY: UserId = UserId::from_u128(0);
 
-/// Ends when all groups are done. That takes until no released server owns one of them.
+/// Ends when all groups are done.
 pub(crate) async fn run(store: Arc<dyn Store>, rooms: Rooms) {
     let (mut left, mut pause) = (None, FIRST_RETRY);
     while let Err(error) = attempt(&*store, &rooms, &mut left).await {

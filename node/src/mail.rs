@@ -162,7 +162,7 @@ enum Failure {
     Final,
 }
 
-/// The recipient's address. Released servers have stored some that can't get mail.
+/// The recipient's address. Earlier releases have stored some that can't get mail.
 fn address(email: &str) -> Option<Address> {
     let MailAddress { local, domain } = MailAddress::parse(email).ok()?;
     // The check that users' addresses have passed is the only one.

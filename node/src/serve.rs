@@ -86,13 +86,14 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     let metrics = server.start_metrics(&gateway, repeats)?;
     server.open_admin(metrics, clock_check).await?;
     server.start_maintenance(repeats).await;
-    let stop_delay = server.run(&gateway, &manager, &mut signals).await;
+    let served = server.run(&gateway, &manager, &mut signals).await;
+    let stop_delay = *served.as_ref().unwrap_or(&Duration::ZERO);
     server.announce_stop(&manager);
     tokio::select! {
         () = server.stop(gateway, stop_delay) => tracing::info!("stopped"),
         _ = signals.next() => tracing::warn!("another signal: ending at once"),
     }
-    Ok(())
+    served.map(drop)
 }
 
 /// Keeps other clusters out of the database, and watches its settings.
@@ -292,14 +293,24 @@ impl Server {
     }
 
     /// Gets ready, and serves until a signal or `rookery admin drain`. Returns how long load balancers need to notice the stop.
-    async fn run(&self, gateway: &Gateway, manager: &ServiceManager, signals: &mut StopSignals) -> Duration {
+    ///
+    /// # Errors
+    /// When it finds an outdated server in its cluster before it is ready.
+    async fn run(
+        &self,
+        gateway: &Gateway,
+        manager: &ServiceManager,
+        signals: &mut StopSignals,
+    ) -> Result<Duration> {
         let NodeContext { config, leaving, .. } = &self.node;
         log_registration(config.auth.registration);
         self.health.set_started(true);
         tokio::select! {
+            biased;
+            refusal = cluster_join::refusal(self.cluster.as_ref()) => return Err(refusal),
             () = self.keep_ready(gateway.send_away()) => {}
             // A server that can't join its cluster never gets ready, and still stops on a signal.
-            _ = signals.next() => return Duration::ZERO,
+            _ = signals.next() => return Ok(Duration::ZERO),
         }
         tracing::info!(address = %gateway.local_addr(), folder = ?config.store.folder, "ready");
         output::stdout().print(&format!("Rookery is at {}/", settings::public_url(&config.listen)));
@@ -309,7 +320,11 @@ impl Server {
             () = leaving.cancelled() => false,
         };
         // SIGINT comes from Ctrl-C in a terminal: no load balancer needs the delay there.
-        if is_interrupted { Duration::ZERO } else { Duration::from_secs(config.listen.stop_delay_s.into()) }
+        Ok(if is_interrupted {
+            Duration::ZERO
+        } else {
+            Duration::from_secs(config.listen.stop_delay_s.into())
+        })
     }
 
     /// Reports this server as ready until it stops; in a cluster, only while the cluster considers it ready. Returns when the

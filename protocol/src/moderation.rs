@@ -1,4 +1,4 @@
-//! Entries that the server adds for administrators of a room. Their kinds came after version 0.1.0: its clients ignore
+//! Entries that the server adds for administrators of a room. Their kinds came after release `d61934f`: its clients ignore
 //! them, as every kind that they don't know, and its servers refuse them.
 
 use serde::{Deserialize, Serialize};

@@ -127,7 +127,7 @@ impl RoomEncryption {
 #[derive(Serialize, Deserialize)]
 struct Column {
     newest: RoomEncryption,
-    /// The room's when this was written. Released servers raise the room's, and leave this one.
+    /// The room's when this was written. Releases before `8844b0a6` raised the room's, and left this one.
     applied_seq: Seq,
 }
 
@@ -179,7 +179,7 @@ impl RoomRecord {
         Some(serde_json::to_string(&column).expect("it has a JSON form"))
     }
 
-    /// If a released server has changed the room, it may have removed somebody, or passed over a commit. Then the key is
+    /// If a release before `8844b0a6` has changed the room, it may have removed somebody, or passed over a commit. Then the key is
     /// outdated, and readers replay the log from before that change.
     pub(crate) fn with_encryption_column(mut self, json: Option<String>) -> Result<Self, StoreError> {
         let Some(json) = json else { return Ok(self) };

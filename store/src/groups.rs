@@ -28,7 +28,7 @@ pub fn is_group(room: RoomId) -> bool {
     id[PEOPLE_BYTES..] == mark(&id)
 }
 
-/// How far back the members of a room read, if `chosen` is its setting. Released servers let members open the history of a group
+/// How far back the members of a room read, if `chosen` is its setting. Earlier releases let members open the history of a group
 /// conversation; that has no effect.
 pub(crate) fn history_of(room: RoomId, chosen: HistoryAccess) -> HistoryAccess {
     if chosen == HistoryAccess::All && is_group(room) { HistoryAccess::SinceJoined } else { chosen }

@@ -1,4 +1,4 @@
-//! What rooms keep for other programs: webhooks, commands and previews of links. Released servers ignore all of it.
+//! What rooms keep for other programs: webhooks, commands and previews of links.
 
 use protocol::{Body, Kind, Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};

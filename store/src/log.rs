@@ -60,7 +60,7 @@ pub struct Row {
     pub target: Option<Seq>,
     /// The content; `None` once erased.
     pub body: Option<Body>,
-    /// The messages in the log up to this entry. `None` before they are appended, and in rows of version 0.1.0.
+    /// The messages in the log up to this entry. `None` before they are appended, and in rows of release `d61934f`.
     pub counts: Option<MessageCounts>,
 }
 
@@ -74,7 +74,7 @@ pub struct MessageCounts {
 }
 
 impl MessageCounts {
-    /// The counts up to an entry of version 0.1.0, which did not count: as if every entry were a message.
+    /// The counts up to an entry of release `d61934f`, which did not count: as if every entry were a message.
     pub const fn of_uncounted(seq: Seq) -> Self {
         Self { messages: seq, room_mentions: 0 }
     }
@@ -215,7 +215,7 @@ impl Row {
         (self.n > 0).then_some(WriterMark { writer: self.writer, n: self.n, seq: self.seq })
     }
 
-    /// The read mark of its author, if it is a message in the room. Version 0.1.0 moved no marks, and its rows stay as unread as
+    /// The read mark of its author, if it is a message in the room. Release `d61934f` moved no marks, and its rows stay as unread as
     /// they were. A reply without its body may have been in a thread.
     pub fn author_mark(&self) -> Option<AuthorMark> {
         let is_known = self.counts.is_some() && (self.body.is_some() || self.kind == Kind::Message);

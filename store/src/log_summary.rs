@@ -82,7 +82,7 @@ impl LogSummary {
         let mut authors = Vec::new();
         let marks = rows.iter().filter(|row| row.seq > derived_upto).filter_map(Row::author_mark);
         add_authors(&mut authors, marks, usize::MAX);
-        // Rows of version 0.1.0 have no totals, so only the store counts them.
+        // Rows of release `d61934f` have no totals, so only the store counts them.
         let counted = rows.iter().rposition(|row| row.counts.is_none()).map_or(0, |last| last + 1);
         let rows = &rows[counted.min(rows.len().saturating_sub(1))..];
         let first = rows.first().map_or_else(Point::default, |row| (row.seq, row.counts()));

@@ -1,7 +1,7 @@
 //! How far back a room can be read. Whoever could not read older entries still can't when the room is opened to more
 //! readers: they begin at the entry that opened it.
 //!
-//! These entries are derived from the log. They are stored beside the deletions, where released servers don't look.
+//! These entries are derived from the log. They are stored beside the deletions.
 
 use protocol::{
     Seq,

@@ -132,7 +132,7 @@ pub(crate) struct DeletionSearch {
     room: RoomId,
     pub(crate) after: Seq,
     head: Seq,
-    /// Whether it begins with rows of version 0.1.0, of which all count as messages, even deletions.
+    /// Whether it begins with rows of release `d61934f`, of which all count as messages, even deletions.
     begins_uncounted: bool,
 }
 

@@ -5,11 +5,7 @@ use telemetry::TraceContext;
 
 use super::Inbound;
 use crate::{
-    peers::{self, PeerId},
-    remote::wire::PeerMessage,
-    room::RoomMessage,
-    session::Refusal,
-    users::SignOutScope,
+    peers::PeerId, remote::wire::PeerMessage, room::RoomMessage, session::Refusal, users::SignOutScope,
 };
 
 impl Inbound {
@@ -94,10 +90,8 @@ impl Inbound {
                 users.registered(user.0, session.0, refusal.map(Refusal::from));
             }
             PeerMessage::UserUpdate { user, nodes, status } => users.home_updated(user.0, nodes, status),
-            PeerMessage::Heads { rooms } => users.unread.heads_received(rooms),
-            PeerMessage::CountedHeads { heads } => {
-                users.unread.counted_heads_received(heads, remote.knows(peer, peers::CHANGES));
-            }
+            PeerMessage::Heads { .. } => {}
+            PeerMessage::CountedHeads { heads } => users.unread.heads_received(heads),
             PeerMessage::Deletions { head, messages, is_incomplete } => {
                 users.unread.deletions_received(head, messages, is_incomplete);
             }

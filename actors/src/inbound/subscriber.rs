@@ -7,7 +7,7 @@ use tokio::time::Instant;
 use super::Inbound;
 use crate::{
     messages::{AdmittedSession, Delivery, OpenRequest, ReplyTo, RoomSnapshot},
-    peers::{PeerId, RECEIPTS},
+    peers::PeerId,
     remote::wire::{self, PeerMessage, RawId, WireAck, WireAdmission, WireGroup, WireSnapshot},
     session::Notice,
 };
@@ -57,7 +57,6 @@ impl Inbound {
         let (remote, audiences) = (self.remote(), &self.rooms.context.audiences);
         if let Some((_, known, _)) = audiences.head(room.0)
             && known < head
-            && remote.knows(peer, RECEIPTS)
         {
             remote.send_best_effort(peer, &PeerMessage::Receipt { room, seq: known + 1 });
         }

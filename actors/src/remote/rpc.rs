@@ -46,11 +46,6 @@ impl RoomRequest {
         self
     }
 
-    /// Whether it is only for nodes that know [`crate::peers::ENCRYPTION`].
-    pub(crate) fn changes_keys(&self) -> bool {
-        matches!(self, Self::Command { command: RoomCommand::Commit { .. } | RoomCommand::KeysChanged, .. })
-    }
-
     /// Whether it may take hours, depending on the length of the log.
     pub(crate) fn has_long_deadline(&self) -> bool {
         matches!(self, Self::Retain | Self::Erase { .. })

@@ -71,7 +71,7 @@ pub(crate) enum PeerMessage<'a> {
     Snapshot(WireSnapshot<'a>),
     /// From the owner: the newest entry of the room. Everything up to it was sent, and has arrived or is lost.
     Head { room: Room, epoch: u64, head: Seq },
-    /// From the owner: a session may receive the room.
+    /// As `AdmitFrom`, without `first`. Only release `8844b0a6` sends it, to a node whose gossip it lacks.
     Admit(WireAdmission),
     /// From the owner: a session may not receive the room.
     RoomClosed { room: Room, session: Socket, id: Option<u64>, code: ErrorCode },
@@ -106,41 +106,39 @@ pub(crate) enum PeerMessage<'a> {
     Registered { user: User, session: Socket, refusal: Option<WireRefusal> },
     /// From a user's home: how many nodes share the user's rate limit, and the user's own status if it has changed.
     UserUpdate { user: User, nodes: u16, status: Option<PresenceStatus> },
-    /// To all nodes that don't know [`crate::peers::COUNTED_HEADS`]: the heads of rooms.
+    /// No longer sent. It keeps the following variants in their positions.
     Heads { rooms: Vec<(Room, Seq)> },
     /// To all nodes: a user's membership in a room has changed.
     Member { room: Room, user: User, state: WireMemberState, head: Seq },
     /// To all nodes: these sessions end.
     SignOut { user: User, device: Option<RawId<DeviceId>>, all_but: bool, code: u16 },
-    /// To all nodes that know [`crate::peers::COUNTED_HEADS`]: the heads of rooms with their totals.
+    /// To all nodes: the heads of rooms with their totals.
     CountedHeads { heads: Vec<WireHead> },
-    /// To all nodes that know [`crate::peers::THREADS`]: what is new in a thread, for these users.
+    /// To all nodes: what is new in a thread, for these users.
     Thread { room: Room, root: Seq, head: Option<Seq>, read: Option<Seq>, users: Vec<User> },
-    /// From a room's next owner to the last one, if that knows [`crate::peers::HANDOVER_REQUESTS`]: hand the room over
-    /// now, or answer `Moved` if it is not there.
+    /// From a room's next owner to the last one: hand the room over now, or answer `Moved` if it is not there.
     RequestHandOver { room: Room },
-    /// From the owner to a node that knows [`crate::peers::RECEIPTS`], behind the group that begins with this entry: answer
-    /// with `Receipt`.
+    /// From the owner, after the group that begins with this entry: answer with `Receipt`.
     RequestReceipt { room: Room, seq: Seq },
-    /// To an owner that knows [`crate::peers::RECEIPTS`]: this entry has reached the sending node now.
+    /// To the owner: this entry has reached the sending node now.
     Receipt { room: Room, seq: Seq },
-    /// To all nodes that know [`crate::peers::CHANGES`]: the deleted messages of a room, with its head.
+    /// To all nodes: the deleted messages of a room, with its head.
     Deletions { head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool },
-    /// To all nodes that know [`crate::peers::CHANGES`]: a user's profile has changed.
+    /// To all nodes: a user's profile has changed.
     ProfileChanged { user: User },
-    /// To all nodes that know [`crate::peers::CHANGES`]: a user's preferences have changed.
+    /// To all nodes: a user's preferences have changed.
     PreferencesChanged { user: User },
-    /// To a node that knows [`crate::peers::SOCKET_REPORTS`]: answer with `SocketReport`.
+    /// To any node: answer with `SocketReport`.
     RequestSocketReport { call: u64, user: User },
     /// The answer to `RequestSocketReport`, in JSON.
     SocketReport { call: u64, report: &'a [u8] },
-    /// As `Admit`, for a node that knows [`crate::peers::FIRST_READABLE`]: the session may read the log from `first` on.
+    /// From the owner: a session may receive the room, and read its log from `first` on.
     AdmitFrom { admission: WireAdmission, first: Seq },
-    /// To a node that knows [`crate::peers::SUMMARIES`], on which these rooms are placed: count behind these marks of a user.
+    /// To the node on which these rooms are placed: count behind these marks of a user.
     RequestCounts { call: u64, user: User, marks: Vec<(Room, Seq)> },
     /// The answer to `RequestCounts`, in its order.
     Counts { call: u64, rooms: Vec<WireCounts> },
-    /// To a node that knows [`crate::peers::SUMMARIES`]: whether it has all that the sender had to tell it once.
+    /// Whether the receiver has all that the sender had to tell it once.
     Announcements(Announcements),
 }
 

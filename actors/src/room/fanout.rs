@@ -17,7 +17,7 @@ use super::{
 };
 use crate::{
     messages::{AdmittedSession, CommittedMessage, CommittedMessages, Delivery, ReplyTo, RoomSnapshot},
-    peers::{FIRST_READABLE, PeerId, Priority, RECEIPTS},
+    peers::{PeerId, Priority},
     remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
     room_counts::{Deletions, HeadUpdate, MAX_MENTIONED, RoomCounts},
 };
@@ -114,8 +114,7 @@ impl RoomActor {
             return;
         }
         let request = PeerMessage::RequestReceipt { room: RawId(self.id), seq };
-        let peers =
-            actor.remote_subscribers.subscribers().iter().filter(|peer| remote.knows(**peer, RECEIPTS));
+        let peers = actor.remote_subscribers.subscribers().iter();
         let asked = peers.filter(|peer| remote.send(**peer, &request).is_ok()).count();
         actor.commit_times.requested(seq, asked);
     }
@@ -302,11 +301,7 @@ impl RoomActor {
             gap: gap.map(|gap| (gap.after, gap.upto)),
             start,
         };
-        let message = match self.context.remote.knows(peer, FIRST_READABLE) {
-            true => PeerMessage::AdmitFrom { admission, first },
-            false => PeerMessage::Admit(admission),
-        };
-        if self.context.remote.send(peer, &message).is_ok() {
+        if self.context.remote.send(peer, &PeerMessage::AdmitFrom { admission, first }).is_ok() {
             guard.disarm();
         }
     }

@@ -123,7 +123,7 @@ impl Rooms {
     }
 }
 
-/// The id under which the marks of an ephemeral room are stored. Under its own id, servers of version 0.1.0 store marks
+/// The id under which the marks of an ephemeral room are stored. Under its own id, release `d61934f` has stored marks
 /// that count the entries of its log.
 fn marks_of(room: RoomId) -> RoomId {
     let mut hasher = blake3::Hasher::new_derive_key("rookery 2026-12 read marks of an ephemeral room");

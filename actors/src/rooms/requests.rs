@@ -10,7 +10,7 @@ use tokio::{
 use super::{ANSWER_DEADLINE, LONG_DEADLINE, OPEN_BYTES, RETRY_PAUSE, Rooms, room_restarts};
 use crate::{
     messages::{CommandRequest, NewEntry, RecentRequest, ReplyTo, Responder, RoomCommand, SendRequest},
-    peers::{ENCRYPTION, PeerId, Priority},
+    peers::{PeerId, Priority},
     remote::{
         Location,
         rpc::{CallOutcome, RoomRequest, RoomResponse, unknown_outcome},
@@ -110,10 +110,6 @@ impl Rooms {
         deadline: Instant,
     ) -> Attempt {
         let remote = &self.context.remote;
-        if request.changes_keys() && !remote.knows(peer, ENCRYPTION) {
-            let refusal = Refusal::new(ErrorCode::Unavailable, "the room's server is too old for encryption");
-            return Attempt::Answered(Err(refusal.retry_after(10_000)));
-        }
         let mut call = remote.calls.begin(peer);
         let json = serde_json::to_vec(request).expect("a request has a JSON form");
         let message = PeerMessage::Call { call: call.id, room: RawId(room), request: &json };

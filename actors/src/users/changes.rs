@@ -4,7 +4,7 @@ use protocol::{UserId, server::Changed};
 
 use super::{Users, presence::PresenceMessage};
 use crate::{
-    peers::{self, Priority},
+    peers::Priority,
     remote::wire::{PeerMessage, RawId},
 };
 
@@ -12,13 +12,13 @@ impl Users {
     /// Tells the user's own sessions, and those that watch the user and may see them.
     pub fn profile_changed(&self, user: UserId) {
         self.show_changed_profile(user);
-        self.announce_change(&PeerMessage::ProfileChanged { user: RawId(user) });
+        self.remote.broadcast(Priority::BestEffort, &PeerMessage::ProfileChanged { user: RawId(user) });
     }
 
     /// Tells the user's own sessions.
     pub fn preferences_changed(&self, user: UserId) {
         self.show_changed_preferences(user);
-        self.announce_change(&PeerMessage::PreferencesChanged { user: RawId(user) });
+        self.remote.broadcast(Priority::BestEffort, &PeerMessage::PreferencesChanged { user: RawId(user) });
     }
 
     pub(crate) fn show_changed_profile(&self, user: UserId) {
@@ -34,9 +34,5 @@ impl Users {
         for socket in self.remote.sessions.of(user) {
             socket.session.outbox.push_changed(changed);
         }
-    }
-
-    fn announce_change(&self, message: &PeerMessage<'_>) {
-        self.remote.broadcast_to(|known| known >= peers::CHANGES, Priority::BestEffort, message);
     }
 }

@@ -12,7 +12,7 @@ use tokio::sync::Semaphore;
 
 use super::Users;
 use crate::{
-    peers::{PeerId, SOCKET_REPORTS},
+    peers::PeerId,
     remote::{
         rpc::PendingCalls,
         wire::{PeerMessage, RawId},
@@ -31,9 +31,6 @@ pub type SocketReporter = Box<dyn Fn(Users, UserId) -> BoxFuture<'static, Option
 /// Why there is no report from another node.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum NoSocketReport {
-    /// It was not asked, because it could not decode the request.
-    #[error("its version is too old for this command")]
-    OldVersion,
     /// The request was not sent, or the link broke before the answer.
     #[error("the link to it is down or full")]
     LinkDown,
@@ -77,9 +74,6 @@ impl Users {
     /// # Errors
     /// When that node can't be asked, or does not answer.
     pub async fn socket_report_of(&self, peer: PeerId, user: UserId) -> Result<Vec<u8>, NoSocketReport> {
-        if !self.remote.knows(peer, SOCKET_REPORTS) {
-            return Err(NoSocketReport::OldVersion);
-        }
         let mut call = self.socket_reports.calls.begin(peer);
         let request = PeerMessage::RequestSocketReport { call: call.id, user: RawId(user) };
         self.remote.send(peer, &request).map_err(|_| NoSocketReport::LinkDown)?;

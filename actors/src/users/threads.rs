@@ -10,7 +10,7 @@ use tokio::time::interval;
 
 use super::Users;
 use crate::{
-    peers::{self, Priority},
+    peers::Priority,
     remote::wire::{PeerMessage, RawId},
 };
 
@@ -143,7 +143,7 @@ impl Users {
             read,
             users: users.iter().copied().map(RawId).collect(),
         };
-        self.remote.broadcast_to(|known| known >= peers::THREADS, Priority::BestEffort, &message);
+        self.remote.broadcast(Priority::BestEffort, &message);
         self.unread.thread(users, thread);
     }
 }

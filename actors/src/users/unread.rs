@@ -44,7 +44,7 @@ use crate::{
     session::{Session, StartGuard},
 };
 
-/// Stands for all members of a room that was deleted. No user has this id: servers of version 0.1.0 ignore it.
+/// Stands for all members of a room that was deleted. No user has this id.
 pub(crate) const EVERYBODY: UserId = UserId::from_u128(0);
 /// How often heads are sent.
 const NOTIFY_EVERY: Duration = Duration::from_secs(1);
@@ -74,8 +74,8 @@ enum UnreadMessage {
     Left(UserId),
     /// A session has opened a room, whose stream it gets from now on, or closed it.
     Open { user: UserId, session: SessionId, room: RoomId, open: bool },
-    /// Rooms on another node have new entries. `tells_deletions`: whether that node tells of deleted messages.
-    RemoteHeads { updates: Vec<(RoomId, HeadUpdate)>, tells_deletions: bool },
+    /// Rooms on another node have new entries.
+    RemoteHeads(Vec<(RoomId, HeadUpdate)>),
     /// A user has read up to this entry.
     ReadMark { user: UserId, room: RoomId, seq: Seq },
     /// Something is new in a thread, for these users.
@@ -232,9 +232,9 @@ impl Actor for UnreadActor {
             UnreadMessage::Disconnect { user, session } => state.disconnect(user, session),
             UnreadMessage::Left(user) => state.left(user),
             UnreadMessage::Open { user, session, room, open } => state.open(user, session, room, open),
-            UnreadMessage::RemoteHeads { updates, tells_deletions } => {
+            UnreadMessage::RemoteHeads(updates) => {
                 for (room, update) in updates {
-                    state.remote_head_changed(room, update, tells_deletions);
+                    state.remote_head_changed(room, update);
                 }
             }
             UnreadMessage::ReadMark { user, room, seq } => state.mark_read(user, room, seq, out),

@@ -156,7 +156,7 @@ export class Auth extends Emitter<AuthEvents> {
     try {
       return { mail: false, ...(await this.#call<{ registration: RegistrationPolicy; mail?: boolean }>("GET", "/v1/registration")) };
     } catch (error) {
-      // Servers of version 0.1.0 accept everybody and don't know the question.
+      // Servers of release d61934f accept everybody and don't know the question.
       if (hasStatus(error, 404)) return { registration: "open", mail: false };
       throw error;
     }

@@ -300,7 +300,7 @@ export class Outbox {
   }
 
   /**
-   * Version 0.1.0 gave numbers to messages that no server can decode, and waited for the answer. The room still expects
+   * Release d61934f gave numbers to messages that no server can decode, and waited for the answer. The room still expects
    * the first such number, so nothing behind it was or will be stored under this writer: another one takes the rest.
    */
   #dropUndecodable(queue: SendQueue): void {

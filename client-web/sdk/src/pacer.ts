@@ -8,7 +8,7 @@ export const QUEUE_FRAMES = 4_096;
 const RATE_PART = 0.95;
 const BURST_PART = 2 / 3;
 
-/** The rates of a server. Version 0.1.0 names none, and has these by default. */
+/** The rates of a server. Release d61934f names none, and has these by default. */
 export const ratesOf = (welcome?: Welcome): Rates => ({
   frames: { per_second: 50, burst: 100 }, sends: { per_second: 30, burst: 60 }, opens: { per_second: 10, burst: 60 },
   history: { per_second: 10, burst: 30 }, pings: { per_second: 10, burst: 20 }, ...welcome?.rates,

@@ -173,7 +173,7 @@ export interface Welcome {
   expires_at: Millis;
   heartbeat_ms: number;
   limits: Limits;
-  /** Servers of version 0.1.0 don't send them. */
+  /** Servers of release d61934f don't send them. */
   rates?: Rates;
 }
 export interface Opened {

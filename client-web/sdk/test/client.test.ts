@@ -264,7 +264,7 @@ describe("after a reload", () => {
     expect(new Set(world.server.of("send").map((frame) => `${frame.writer} ${frame.n}`)).size).toBe(1);
   });
 
-  /** Leaves messages in storage as version 0.1.0 does: numbered, and waiting for an answer. */
+  /** Leaves messages in storage as release d61934f does: numbered, and waiting for an answer. */
   async function leftBehind(bodies: Record<string, unknown>[]): Promise<string> {
     const [user, writer] = [id("alice"), id("writer")];
     await world.store.commit({

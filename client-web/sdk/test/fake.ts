@@ -73,7 +73,7 @@ class FakeSocket implements Socket {
   send(text: string): void {
     // Chromium logs an error, and some libraries throw one.
     if (this.readyState !== 1) throw new Error("the socket is not open");
-    // `JSON.stringify` escapes halves of characters. Version 0.1.0 answers them without saying which message it was.
+    // `JSON.stringify` escapes halves of characters. Release d61934f answers them without saying which message it was.
     if (/\\ud[89a-f]/.test(text)) return this.tell({ type: "error", code: "invalid", message: "lone surrogate" });
     setImmediate(() => this.server.heard(this, decodeClient(text)));
   }

@@ -7,14 +7,11 @@ use std::{
     time::Duration,
 };
 
-use actors::{
-    Clock, ClusterHandler, PeerId, Peers,
-    peers::{DATABASE_CHECKS, HANDOVER_REQUESTS, Priority},
-};
+use actors::{Clock, ClusterHandler, PeerId, Peers, peers::Priority};
 use bytes::Bytes;
 use telemetry::TraceContext;
 use tokio::{
-    sync::{Notify, mpsc},
+    sync::{Notify, mpsc, watch},
     time::{Instant, MissedTickBehavior, interval},
 };
 
@@ -44,10 +41,9 @@ const PRESENCE_PREFIX: u8 = 0xff;
 /// Second byte of a presence message: its kind.
 const REQUEST: u8 = 0;
 const RESPONSE: u8 = 1;
-/// The name of the sending node's state. For nodes that know [`HANDOVER_REQUESTS`].
+/// The name of the sending node's state.
 const STATE: u8 = 2;
-/// Asks whether the database responds, with the sender's time in milliseconds: 8 bytes, big-endian. For nodes that know
-/// [`DATABASE_CHECKS`].
+/// Asks whether the database responds, with the sender's time in milliseconds: 8 bytes, big-endian.
 const DATABASE_CHECK: u8 = 3;
 /// The answer if it does, with the same bytes. Otherwise there is none.
 const DATABASE_RESPONDS: u8 = 4;
@@ -129,6 +125,8 @@ pub(super) struct EventLoop {
     pub(super) readiness: ReadinessPolicy,
     pub(super) database: DatabaseWatch,
     pub(super) database_responses: Arc<Notify>,
+    /// The last node that was found to be too old for this cluster.
+    pub(super) outdated: watch::Sender<Option<NodeName>>,
     pub(super) started_at: Instant,
 }
 
@@ -183,10 +181,8 @@ impl EventLoop {
     /// Has the other nodes change their placement before gossip tells them.
     fn tell_state(&self) {
         for peer in self.peers.others().iter().copied() {
-            if self.peers.known_messages(peer) >= HANDOVER_REQUESTS {
-                // If it is lost, gossip makes up for it.
-                self.send(peer, STATE, self.told_state.as_str().as_bytes());
-            }
+            // If it is lost, gossip makes up for it.
+            self.send(peer, STATE, self.told_state.as_str().as_bytes());
         }
     }
 
@@ -252,6 +248,7 @@ impl EventLoop {
             MembershipChange::Left(name) => self.remove_node(&name, Directory::left),
             MembershipChange::Lost(name) => self.remove_node(&name, Directory::lost),
             MembershipChange::Superseded { old, .. } => self.remove_node(&old, Directory::left),
+            MembershipChange::Outdated(name) => _ = self.outdated.send_replace(Some(name)),
             MembershipChange::Isolated(_) => self.directory.isolate(true, now),
             MembershipChange::Rejoined => {
                 self.directory.isolate(false, now);
@@ -314,7 +311,7 @@ impl EventLoop {
             return;
         }
         for member in view.placeable(NodeRole::Rooms) {
-            if member.name != view.me && member.meta.messages >= DATABASE_CHECKS {
+            if member.name != view.me {
                 // If it is lost, the next tick asks again.
                 self.send(member.name.peer(), DATABASE_CHECK, &(now.as_millis() as u64).to_be_bytes());
             }

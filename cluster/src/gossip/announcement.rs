@@ -166,7 +166,7 @@ mod tests {
         let more =
             r#"{"protocol":1,"build":"2","roles":["rooms","oracle"],"link":"[::1]:1","colour":"blue"}"#;
         assert_eq!(read(more, "ready").unwrap().meta.roles, [NodeRole::Rooms, NodeRole::Other]);
-        assert_eq!(read(more, "ready").unwrap().meta.messages, 0, "version 0.1.0 says nothing of it");
+        assert_eq!(read(more, "ready").unwrap().meta.messages, 0, "the first release lacks this field");
         assert_eq!(read(&more.replace(":1,", ":2,"), "ready"), None);
         assert_eq!(read(more, "asleep"), None);
         assert_eq!(read("", "ready"), None);

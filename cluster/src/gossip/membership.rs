@@ -21,6 +21,8 @@
 //! both halves of an even split: losing half is not losing more than half, and fencing in the store makes two owners of
 //! a room harmless. If one of three nodes loses both others at once, it stays isolated until one of them is back, in
 //! the same or a later generation, or until it is itself restarted.
+//!
+//! A node that is older than the previous release never becomes a member. It is reported as *outdated*.
 
 #[cfg(test)]
 mod simulation;
@@ -32,6 +34,8 @@ use std::{
     sync::Arc,
     time::Duration,
 };
+
+use actors::peers::MIN_KNOWN_MESSAGES;
 
 use super::announcement::{NodeAnnouncement, NodeLoad, NodeMetadata, NodeRole, NodeState};
 use crate::NodeName;
@@ -114,6 +118,8 @@ pub enum MembershipChange {
         /// The current generation.
         new: NodeName,
     },
+    /// A node runs a version from before the previous release, and is ignored. Reported once for each generation.
+    Outdated(NodeName),
     /// This node can't tell any more which others are alive.
     Isolated(IsolationReason),
     /// This node is no longer isolated.
@@ -160,6 +166,14 @@ struct Isolation {
 struct KnownGeneration {
     generation: u64,
     last_seen: Duration,
+    /// Whether this generation was reported as outdated.
+    is_outdated: bool,
+}
+
+impl KnownGeneration {
+    fn new(generation: u64, last_seen: Duration) -> Self {
+        Self { generation, last_seen, is_outdated: false }
+    }
 }
 
 /// The state that membership views are made from.
@@ -195,8 +209,7 @@ impl Membership {
     /// their state.
     pub(crate) fn set_generation(&mut self, me: NodeName) {
         let id: Id = me.id().into();
-        self.latest
-            .insert(id.clone(), KnownGeneration { generation: me.generation(), last_seen: Duration::ZERO });
+        self.latest.insert(id.clone(), KnownGeneration::new(me.generation(), Duration::ZERO));
         self.members.remove(&id);
         self.stable.insert(id, None);
         self.me = me;
@@ -244,14 +257,14 @@ impl Membership {
         let generation = node.name.generation();
         let latest = self.latest.get_mut(node.name.id());
         let Some(latest) = latest else {
-            self.latest.insert(node.name.id().into(), KnownGeneration { generation, last_seen: at });
+            self.latest.insert(node.name.id().into(), KnownGeneration::new(generation, at));
             return;
         };
         latest.last_seen = at;
         if generation <= latest.generation {
             return;
         }
-        latest.generation = generation;
+        *latest = KnownGeneration::new(generation, at);
         let member = self.members.remove(node.name.id()).map(|member| member.name);
         let old = if node.name.id() == self.me.id() { Some(self.me.clone()) } else { member };
         changes.extend(old.map(|old| MembershipChange::Superseded { old, new: node.name.clone() }));
@@ -331,6 +344,14 @@ impl Membership {
     /// Applies the announcement of a node.
     fn apply_announcement(&mut self, node: &ObservedNode, changes: &mut Vec<MembershipChange>) {
         let Some(NodeAnnouncement { state, meta, load }) = node.announcement.clone() else { return };
+        if meta.messages < MIN_KNOWN_MESSAGES {
+            let latest = self.latest.get_mut(node.name.id());
+            if let Some(latest) = latest.filter(|latest| !latest.is_outdated && state != NodeState::Leaving) {
+                latest.is_outdated = true;
+                changes.push(MembershipChange::Outdated(node.name.clone()));
+            }
+            return;
+        }
         let member = ClusterMember { name: node.name.clone(), state, meta, load };
         let before = self.members.get(node.name.id());
         if before == Some(&member) {

@@ -1,6 +1,7 @@
 //! Chooses the key for each node if the cluster secret has two forms: see [`ClusterSecret::with_decoded`].
 //!
-//! A released node with the same file knows only the literal form. A node with a plain file knows only the decoded one.
+//! A node with the same file prefers the literal form, and an outdated one knows no other. A node with a plain file knows only
+//! the decoded form.
 //! So a node gets the form that it used last, and both while it does not answer: it may have restarted with the other.
 //!
 //! [`ClusterSecret::with_decoded`]: super::ClusterSecret::with_decoded

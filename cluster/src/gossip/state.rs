@@ -197,6 +197,9 @@ fn log(change: &MembershipChange) {
         MembershipChange::Left(node) => tracing::info!(%node, "a node left"),
         MembershipChange::Lost(node) => tracing::warn!(%node, "a node sends no more heartbeats"),
         MembershipChange::Superseded { old, new } => tracing::warn!(%old, %new, "a node was restarted"),
+        MembershipChange::Outdated(node) => {
+            tracing::error!(%node, "a node is ignored, because its version is older than release 8844b0a6")
+        }
         MembershipChange::Isolated(reason) => tracing::warn!(?reason, "this node is isolated"),
         MembershipChange::Rejoined => tracing::info!("this node is no longer isolated"),
     }

@@ -1,4 +1,4 @@
-//! Tokens of bots. They are no JSON web tokens, so released servers refuse them.
+//! Tokens of bots. They are random secrets, not JSON Web Tokens.
 //!
 //! Each has a sign-in without a refresh token. So whatever ends sign-ins ends it, on all nodes.
 
@@ -70,7 +70,7 @@ impl Auth {
         if expires_at <= self.clock.now() {
             return Err(ErrorCode::Unauthenticated);
         }
-        // A released server may have disabled the owner, and left the tokens.
+        // An earlier release may have disabled the owner, and left the tokens.
         match self.store.user(token.owner).await.map_err(|error| store_failed(error).code)? {
             Some(owner) if !owner.disabled => {
                 Ok(Identity { user: token.bot, device: token.id, expires_at, rights: Rights::of(&token) })

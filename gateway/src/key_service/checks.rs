@@ -1,7 +1,7 @@
 //! When a device with keys is signed out, all its user's encrypted rooms need a commit.
 //!
 //! The request that signs it out tells them. Before that it stores a [`KeyCheck`], so that a task finishes the work after a crash.
-//! Each hour the task also checks everybody: sign-ins expire, and released servers end them without a check.
+//! Each hour the task also checks everybody: sign-ins expire without a check.
 
 use std::{
     collections::{BTreeSet, HashSet},

@@ -141,7 +141,6 @@ async fn set_of_room(
 ) -> Result<Answer<Avatar>, Problem> {
     rest.access(room, caller.user).await?.may_administer()?;
     let files = rest.file_service()?.clone();
-    rest.require_new_servers()?;
     let bytes = picture(body).await?;
     let changing = rest.clone();
     let change = async move {
@@ -168,7 +167,6 @@ async fn remove_of_room(
     if access.room.avatar.is_none() {
         return Ok(StatusCode::NO_CONTENT);
     }
-    rest.require_new_servers()?;
     rest.rooms.command(room, caller.user, RoomCommand::SetAvatar(None)).await?;
     rest.audit(caller.action("room.changed", room)).await;
     rest.drop_picture(access.room.avatar).await?;

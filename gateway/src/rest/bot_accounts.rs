@@ -59,7 +59,7 @@ impl RestContext {
         display_name: String,
     ) -> Result<UserRecord, Problem> {
         let id = bot_id(self.random.bits());
-        // Released servers know no accounts without a password.
+        // Every account has a password hash. Nobody knows this password.
         let password_hash =
             self.auth.hash_password(&RandomSecret::<32>::random(&*self.random).text()).await?;
         let account = UserRecord {

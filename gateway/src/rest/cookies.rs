@@ -2,8 +2,8 @@
 //! read them.
 //!
 //! Over HTTPS a name begins with `__Host-`: then browsers accept the cookie only from this very host, and neither other
-//! hosts of the domain nor unencrypted pages can replace it. Version 0.1.0 knows only the name without this prefix. So the
-//! refresh token is in a cookie of either name, and servers of that version can run beside this one or replace it.
+//! hosts of the domain nor unencrypted pages can replace it. The name without this prefix is public since release
+//! `d61934f`, so the refresh token is in a cookie of either name.
 //!
 //! Browsers send cookies with this prefix to all paths of the host. A server under a path shares the host with others, and uses
 //! only the names without it: its cookies are sent to its own path, and it ignores those of a server at the root.
@@ -23,8 +23,8 @@ const DEVICE_OF_HOST: &str = "__Host-rookery_device";
 /// The browser sends cookies without the prefix only to this path of the server. Those with it need the path `/`.
 const PATH: &str = "/v1/sessions";
 
-/// The refresh tokens in the cookies, the one to prefer first. There are two different ones if a server of version 0.1.0 has
-/// replaced the other.
+/// The refresh tokens in the cookies, the one to prefer first. There are two different ones if only one cookie was
+/// replaced.
 pub(crate) fn refresh_tokens<'a>(headers: &'a HeaderMap, settings: &RestSettings) -> Vec<&'a str> {
     let names = if owns_host(settings) { &[REFRESH_OF_HOST, REFRESH][..] } else { &[REFRESH] };
     let mut tokens: Vec<_> = names.iter().filter_map(|name| value(headers, name)).collect();

@@ -32,7 +32,7 @@ const FEWEST_OTHERS: usize = 2;
 const CHANGED: u8 = 16;
 /// Unanswered invitations to a group. More than it has places, because nobody can withdraw them.
 const MOST_INVITED: usize = 2 * GROUP_MEMBERS;
-/// Members, and invited users, who are read of a group: released servers have not limited invitations.
+/// Members, and invited users, who are read of a group: earlier releases have not limited invitations.
 const MOST_LISTED: usize = 1_000;
 /// People who are added at the same time.
 const CONCURRENT: usize = 8;

@@ -302,7 +302,7 @@ impl RestContext {
                 unused.remove(&mine.room.room);
             }
         }
-        // Released servers have stored the default, too.
+        // Earlier releases have stored the default, too.
         let default = chosen.iter().find(|(_, chosen)| *chosen == RoomNotifications::default());
         let Some(unused) = default.map(|(of, _)| *of).or(unused.into_iter().min()) else {
             let reason = format!("you can choose notifications for at most {MAX_ROOM_CHOICES} rooms");

@@ -198,10 +198,6 @@ async fn commit(
 fn admit(rest: &Rest, caller: SignedIn, new: &NewCommit, bytes: usize) -> Result<(), Problem> {
     if new.number == 1 {
         caller.rights.require(Scope::Write)?;
-        if !rest.rooms.knows_encryption() {
-            let reason = "encryption can be switched on once all servers are updated";
-            return Err(Problem::new(ErrorCode::Unsupported, reason));
-        }
     }
     if new.message.is_none() {
         rest.rates.group_starts.take(&caller.user)?;

@@ -1,6 +1,6 @@
 //! Rooms: creating, finding, reading and changing them.
 
-use actors::rooms::{NewRoom, ReadPosition, RoomCommand, direct_room, is_group};
+use actors::rooms::{NewRoom, ReadPosition, RoomCommand, direct_room};
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
@@ -239,11 +239,6 @@ async fn update(
     not_direct(&mut rules, request.visibility);
     rules.slow_mode(request.slow_mode_s.unwrap_or(0));
     rules.finish()?;
-    if is_group(room) && request.history == Some(HistoryAccess::All) {
-        // The room refuses that, too, unless a released server has it.
-        rest.access(room, caller.user).await?.may_administer()?;
-        return Err(Problem::new(ErrorCode::Forbidden, "this is not possible in a group conversation"));
-    }
     let (visibility, history, slow_mode_s) = (request.visibility, request.history, request.slow_mode_s);
     let command = RoomCommand::Update { name, topic, visibility, history, slow_mode_s };
     let mut changed = rest.rooms.command(room, caller.user, command).await?;

@@ -132,17 +132,7 @@ impl RestContext {
         if access.room.durability == Durability::Ephemeral {
             return Err(no_files("the messages of this room are not stored, and neither are files"));
         }
-        self.require_new_servers()?;
         Ok(files)
-    }
-
-    /// Fails while older servers are in the cluster, which would not notice that a message shows a file.
-    pub(crate) fn require_new_servers(&self) -> Result<(), Problem> {
-        if self.rooms.knows_files() {
-            return Ok(());
-        }
-        let message = "files can be uploaded when all servers of this cluster have their new version";
-        Err(Problem::new(ErrorCode::Unavailable, message).retry_after(60_000))
     }
 }
 

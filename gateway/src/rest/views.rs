@@ -96,7 +96,7 @@ pub(crate) struct Profile {
 impl From<UserRecord> for Profile {
     fn from(user: UserRecord) -> Self {
         let UserRecord { user: id, name, display_name, colour, avatar, disabled, .. } = user;
-        // Released servers took names of invisible characters.
+        // Earlier releases accepted names of invisible characters.
         let display_name =
             if protocol::markup::is_blank(&display_name) { name.clone() } else { display_name };
         // The bots of webhooks and commands work although their accounts are disabled.

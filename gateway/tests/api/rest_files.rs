@@ -1,31 +1,18 @@
 //! Files: uploads that go on where they ended, addresses that open them, and what ends both.
 
-use std::{
-    sync::{
-        Arc,
-        atomic::{AtomicU32, Ordering},
-    },
-    time::Duration,
-};
+use std::time::Duration;
 
-use actors::{
-    PeerId, Peers,
-    peers::{KNOWN_MESSAGES, LinkUnavailable, Priority},
-};
-use bytes::Bytes;
 use http::{Method, header};
-use protocol::{FileId, Millis, RoomId, UserId, client::PresenceStatus};
+use protocol::{FileId, RoomId};
 use rookery_gateway::rest::RestSettings;
 use serde_json::{Value, json};
-use telemetry::TraceContext;
 use tokio::{
     io::{AsyncReadExt, AsyncWriteExt},
     net::TcpListener,
 };
 
 use crate::support::rest::{
-    ORIGIN, PICTURE, RestServer, SignedInUser, lenient, server, server_among, server_with,
-    server_with_scanner,
+    ORIGIN, PICTURE, RestServer, SignedInUser, lenient, server, server_with, server_with_scanner,
 };
 
 const DAY: u64 = 24 * 60 * 60_000;
@@ -317,59 +304,6 @@ async fn users_and_rooms_have_pictures() {
     assert!(room.get("avatar").is_none(), "{room}");
     server.files.remove_due().await.unwrap();
     server.get(&format!("/v1/avatars/{own}")).send().await.expect(404);
-}
-
-/// A cluster with one other server, on which nothing is placed.
-struct OtherServer {
-    /// The messages that it has announced to know.
-    known: AtomicU32,
-}
-
-impl Peers for OtherServer {
-    fn me(&self) -> PeerId {
-        PeerId::of("new", 1)
-    }
-
-    fn home(&self, _: u128) -> Option<PeerId> {
-        Some(self.me())
-    }
-
-    fn others(&self) -> Arc<[PeerId]> {
-        Arc::new([PeerId::of("other", 1)])
-    }
-
-    fn known_messages(&self, _: PeerId) -> u32 {
-        self.known.load(Ordering::Relaxed)
-    }
-
-    fn send(&self, _: PeerId, _: Priority, _: Bytes, _: TraceContext) -> Result<(), LinkUnavailable> {
-        Ok(())
-    }
-
-    fn show(&self, _: UserId, _: PresenceStatus, _: Millis) {}
-}
-
-#[tokio::test]
-async fn nobody_uploads_while_a_server_of_an_older_version_is_in_the_cluster() {
-    // What a server of version 0.1.0 announces.
-    let other = Arc::new(OtherServer { known: AtomicU32::new(0) });
-    let server = server_among(Arc::clone(&other) as _).await;
-    let ann = server.sign_up("ann").await;
-    let room = server.create_room(&ann, json!({ "name": "Den", "visibility": "public" })).await;
-    let rules = async || server.get(&format!("/v1/rooms/{room}/uploads")).by(&ann).send().await;
-    let set_picture =
-        async || server.put(&format!("/v1/rooms/{room}/avatar")).by(&ann).raw(PICTURE).send().await;
-    for refused in [rules().await, server.begin_upload(&ann, room, "a.txt", 5).await, set_picture().await] {
-        let refused = refused.expect(503).refused("unavailable");
-        assert_eq!(refused.headers[header::RETRY_AFTER], "60");
-        assert!(refused.text.contains("all servers"), "{}", refused.text);
-    }
-    server.send_message(&ann, room, "without files").await;
-
-    other.known.store(KNOWN_MESSAGES, Ordering::Relaxed);
-    rules().await.expect(200);
-    server.upload(&ann, room, "a.txt", b"hello").await;
-    set_picture().await.expect(200);
 }
 
 #[tokio::test]

@@ -147,7 +147,7 @@ async fn the_cookie_of_either_name_continues_the_session() {
     };
     let first = value(&ann, "__Host-rookery_refresh");
     assert_eq!(value(&ann, "rookery_refresh"), first);
-    // A server of version 0.1.0 replaces only the cookie that it knows.
+    // A client may keep only the cookie that release `d61934f` has set.
     let second = value(&refresh(format!("rookery_refresh={first}")).await.expect(200), "rookery_refresh");
     let third = value(&refresh(format!("rookery_refresh={second}")).await.expect(200), "rookery_refresh");
     let both = refresh(format!("__Host-rookery_refresh={first}; rookery_refresh={third}")).await.expect(200);

@@ -146,12 +146,7 @@ pub async fn server_on(store: Arc<dyn Store>, auth: AuthSettings, settings: Rest
     start(store, auth, settings, Surroundings::default()).await
 }
 
-/// A server in a cluster, whose other members are as `peers` says.
-pub async fn server_among(peers: Arc<dyn Peers>) -> RestServer {
-    server_sharing(Arc::new(MemoryStore::new()), peers).await
-}
-
-/// The same with the store of the others.
+/// A server in a cluster, whose other members are as `peers` says and use this store.
 pub async fn server_sharing(store: Arc<dyn Store>, peers: Arc<dyn Peers>) -> RestServer {
     let (auth, rest) = lenient();
     let surroundings = Surroundings { peers: Some(peers), ..Surroundings::default() };

@@ -16,19 +16,11 @@ use super::{
     request::Drawing,
 };
 
-/// The function that takes the samples in released servers. What it calls, itself, and the next one, through which the kernel
-/// calls it, are on top of each of their stacks and are left out.
-const SAMPLER: &str = "perf_signal_handler";
-
 /// Draws the samples in the output of a profile, and puts the name of the picture's file in their place.
 pub(super) fn save(item: &mut Value, drawing: &Drawing) -> Result<()> {
     let Some(fields) = item.as_object_mut().filter(|_| !drawing.raw) else { return Ok(()) };
-    let picture = match (fields.remove(SAMPLES), fields.remove(FLAME_GRAPH)) {
-        (Some(samples), _) => draw(&serde_json::from_value(samples)?, drawing.symbols.as_deref())?,
-        // From a server of version 0.1.0.
-        (None, Some(Value::String(picture))) => picture,
-        (None, _) => bail!("there are no samples"),
-    };
+    let samples = fields.remove(SAMPLES).context("there are no samples")?;
+    let picture = draw(&serde_json::from_value(samples)?, drawing.symbols.as_deref())?;
     let file = &drawing.output;
     std::fs::write(file, picture).with_context(|| format!("can't write {}", file.display()))?;
     fields.insert(FLAME_GRAPH.to_owned(), file.display().to_string().into());
@@ -99,15 +91,8 @@ impl<'a> Names<'a> {
     /// A stack as flame graphs are drawn from: the thread and its calls from the outermost on, then how often it was seen.
     fn line(&mut self, stack: &Stack) -> String {
         let mut functions: Vec<String> = Vec::new();
-        let mut calls = stack.calls.iter();
-        while let Some(call) = calls.next() {
-            let names = self.of(call);
-            if names.iter().any(|name| name == SAMPLER) {
-                functions.clear();
-                calls.next();
-            } else {
-                functions.extend(names.into_iter().filter(|name| !name.is_empty()));
-            }
+        for call in &stack.calls {
+            functions.extend(self.of(call).into_iter().filter(|name| !name.is_empty()));
         }
         functions.push(stack.thread.clone());
         functions.reverse();

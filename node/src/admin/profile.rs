@@ -66,7 +66,7 @@ pub(super) enum Call {
 }
 
 impl AdminService {
-    /// Samples for so many seconds, and sends the samples and the memory use. Commands of version 0.1.0 expect a flame graph
+    /// Samples for so many seconds, and sends the samples and the memory use. Commands of release `d61934f` expect a flame graph
     /// instead.
     pub(super) async fn profile(&self, seconds: u64, draws: bool, output: &OutputSender) -> Result<()> {
         self.cluster()?;

@@ -178,7 +178,7 @@ pub(crate) enum AdminRequest {
         /// Duration in seconds, 1 to 60.
         #[arg(long, default_value_t = 10, value_parser = value_parser!(u64).range(1..=60))]
         seconds: u64,
-        /// Absent in requests of version 0.1.0, which expect a flame graph and not samples.
+        /// Absent in requests of release `d61934f`, which expect a flame graph and not samples.
         #[arg(skip = false)]
         #[serde(default = "yes")]
         draws: bool,

@@ -174,7 +174,7 @@ impl AdminService {
             self.disable(user.user).await?;
         } else {
             if user.disabled {
-                // A released server may have disabled the account, and left them.
+                // An earlier release may have disabled the account, and left them.
                 self.end_invites_of(user.user).await?;
             }
             self.store.set_disabled(user.user, false).await?;

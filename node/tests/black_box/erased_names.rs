@@ -1,4 +1,4 @@
-//! The name of an erased user leaves the names of group conversations, also if a released server has erased the user.
+//! The name of an erased user leaves the names of group conversations, also if an earlier release has erased the user.
 
 use client::rest::{HttpMethod, Rest};
 use protocol::{Kind, RoomId, UserId};
@@ -67,7 +67,7 @@ async fn a_server_that_starts_removes_names_of_users_who_were_erased_earlier() {
     let (ann, zoe, room) = group(&server).await;
     server.signal("INT");
     server.ended().await;
-    // What a released server does with the account.
+    // What release `a36f68c` did with the account.
     let store = SqliteStore::open(&server.data(), SqliteOptions::default()).unwrap();
     assert!(store.erase_profile(zoe.session().user.id).await.unwrap());
     store.close();

@@ -79,7 +79,12 @@ impl Nodes {
         Self::three_with(&[]).await
     }
 
-    /// The same with these variables on each node.
+    /// The database and the secrets of a cluster without any node.
+    pub(crate) async fn none() -> Self {
+        Self::at(Vec::new(), &[]).await
+    }
+
+    /// Three nodes with these variables.
     pub(crate) async fn three_with(own: &[(&str, &str)]) -> Self {
         Self::at(std::iter::repeat_with(free_addresses).take(3).collect(), own).await
     }
@@ -132,7 +137,8 @@ impl Nodes {
             nodes.servers.push(server);
         }
         tokio::task::block_in_place(|| {
-            let migrated = nodes.servers[0].output(&["migrate"], "");
+            let spare = nodes.another("migration", &[("CLUSTER__SEEDS", "127.0.0.1:1")]);
+            let migrated = nodes.servers.first().unwrap_or(&spare).output(&["migrate"], "");
             assert!(migrated.status.success(), "{migrated:?}");
             std::thread::scope(|scope| {
                 for server in &mut nodes.servers {

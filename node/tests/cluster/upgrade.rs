@@ -2,20 +2,20 @@
 
 mod encrypted;
 mod meeting;
+mod outdated;
 
 use std::{fs, path::Path};
 
 use client::rest::HttpMethod;
-use protocol::{Body, Encoding, Kind, ServerFrame};
+use protocol::{Body, Encoding, Kind};
 use serde_json::json;
 
 use crate::{
     files::with_bucket,
     nodes::{Nodes, name},
-    programs::identify,
     restarts::MAX_ACK_TIME,
     support::{
-        CANARY, PASSWORD, Release, Server, TestRandom, check, connect, on,
+        CANARY, PASSWORD, Release, Server, TestRandom, check, connect,
         programs::{create_bot, create_hook},
         windows_text, within,
     },
@@ -57,47 +57,35 @@ fn assert_no_errors(server: &Server) {
     assert!(errors.is_empty(), "{errors:#?}");
 }
 
-/// A released server would log an error for the request.
-fn assert_old_servers_are_not_asked(new: &Server, workload: &Workload) {
+/// Each version asks the other one for its sockets.
+fn assert_all_servers_are_asked(server: &Server, workload: &Workload) {
     let user = workload.users[0].session().user.id.to_string();
-    let summary = tokio::task::block_in_place(|| new.admin(&["sockets", &user], "")).pop().unwrap();
-    assert!(summary["not_asked"].to_string().contains("its version is too old"), "{summary}");
+    let summary = tokio::task::block_in_place(|| server.admin(&["sockets", &user], "")).pop().unwrap();
+    assert_eq!(summary["not_asked"], json!([]), "{summary}");
 }
 
-/// A released server must not take a bot's token for a full one, and has to serve the rooms that bots are in.
-async fn assert_old_servers_refuse_bots(old: &Server, new: &Server, number: u32) {
-    let (owner, name) = (new.user(&format!("owner{number}")).await, format!("bot{number}"));
-    let (token, _) = create_bot(&owner, &name).await;
-    let post = async |server: &Server, path: &str, body| {
-        server.rest().call(HttpMethod::POST, path, Some(body)).await.unwrap().status
-    };
-    for (server, status) in [(new, 200), (old, 401)] {
-        assert_eq!(
-            server.rest().with_token(&token).call(HttpMethod::GET, "/v1/me", None).await.unwrap().status,
-            status
-        );
-    }
-    assert!(matches!(identify(old, &token).await.1, ServerFrame::Error(_)));
-    assert_eq!(post(old, "/v1/sessions/refresh", json!({ "refresh_token": token })).await, 401);
-    assert_eq!(post(old, "/v1/sessions", json!({ "name": name, "password": PASSWORD })).await, 401);
+/// A bot's token and a webhook's URL from one server work on the other, with the same rights.
+async fn assert_bots_work_on_both(here: &Server, there: &Server, number: u32) {
+    let owner = here.user(&format!("owner{number}")).await;
+    let bot = there.rest().with_token(&create_bot(&owner, &format!("bot{number}")).await.0);
+    assert_eq!(bot.call(HttpMethod::GET, "/v1/me", None).await.unwrap().status, 200);
+    let refused = bot.call(HttpMethod::POST, "/v1/bots", Some(json!({ "name": "another" }))).await.unwrap();
+    assert_eq!(refused.status, 403);
     let room = owner.create_room("alerts").await.unwrap();
     let hook = create_hook(&owner, room).await;
-    assert_eq!(post(new, hook.strip_prefix(new.url()).unwrap(), json!({ "text": "Hot" })).await, 200);
-    assert_eq!(on(old, &owner).log(room).await.unwrap().pop().unwrap().body, Body::text("Hot").ok());
+    let (path, message) = (hook.strip_prefix(here.url()).unwrap(), json!({ "text": "Hot" }));
+    assert_eq!(there.rest().call(HttpMethod::POST, path, Some(message)).await.unwrap().status, 200);
+    assert_eq!(owner.log(room).await.unwrap().pop().unwrap().body, Body::text("Hot").ok());
 }
 
 #[expect(clippy::print_stdout, reason = "shown when the test fails")]
-async fn update_a_cluster_and_go_back(release: Release) {
-    let released = release.program();
-    let mut variables = match release {
-        Release::D61934f => vec![OFFLINE_AFTER],
-        Release::A36f68c => with_bucket(&[OFFLINE_AFTER, NO_STOP_DELAY]),
-    };
-    // Releases take the bytes of such files literally.
+async fn update_a_cluster_and_go_back() {
+    let released = Release::PREVIOUS.program();
+    let mut variables = with_bucket(&[OFFLINE_AFTER, NO_STOP_DELAY]);
+    // Such a secret has two forms, and both versions have to agree on one.
     let folder = tempfile::tempdir().unwrap();
     let secret = folder.path().join("secret");
-    let encode = if release == Release::D61934f { windows_text::utf8 } else { windows_text::utf16 };
-    fs::write(&secret, encode("0123456789abcdef0123456789abcdef\n")).unwrap();
+    fs::write(&secret, windows_text::utf16("0123456789abcdef0123456789abcdef\n")).unwrap();
     variables.extend(
         ["CLUSTER__SECRET_FILE", "AUTH__SEAL_SECRET_FILE"].map(|key| (key, secret.to_str().unwrap())),
     );
@@ -117,16 +105,10 @@ async fn update_a_cluster_and_go_back(release: Release) {
                 for (here, there) in [(&nodes.servers[place], next), (next, &nodes.servers[place])] {
                     let number = meetings.next().unwrap();
                     meeting::meet(here, there, number).await;
-                    if release >= Release::A36f68c {
-                        meeting::meet_with_mentions_threads_and_files(here, there, number).await;
-                    }
-                }
-                let changed = &nodes.servers[place];
-                let (old, new) = if program == present() { (next, changed) } else { (changed, next) };
-                assert_old_servers_are_not_asked(new, &workload);
-                assert_old_servers_refuse_bots(old, new, meetings.next().unwrap()).await;
-                if release >= Release::A36f68c {
-                    meeting::delete_unread_messages(old, new, meetings.next().unwrap()).await;
+                    meeting::meet_with_mentions_threads_and_files(here, there, number).await;
+                    meeting::delete_unread_messages(here, there, number).await;
+                    assert_bots_work_on_both(here, there, number).await;
+                    assert_all_servers_are_asked(here, &workload);
                 }
             }
         }
@@ -171,58 +153,59 @@ async fn update_a_single_server_and_go_back(release: Release) {
     assert!(report.violations.is_empty(), "{report}");
 
     stop(&mut server).await;
-    // A release can't open newer tables, so an operator can only go back to the copy from before the update.
-    server.set_program(&released);
-    let refusal = server.error(&["serve"], "");
-    assert!(refusal.contains("use a newer program"), "{refusal}");
-    fs::rename(server.data().join(release.copy_before_update()), server.data().join("rookery.db")).unwrap();
+    if let Some(copy) = release.copy_before_update {
+        // A release can't open newer tables, so an operator can only go back to the copy from before the update.
+        server.set_program(&released);
+        let refusal = server.error(&["serve"], "");
+        assert!(refusal.contains("use a newer program"), "{refusal}");
+        fs::rename(server.data().join(copy), server.data().join("rookery.db")).unwrap();
+    }
     start(&mut server, &released);
     let back = alice.log(room).await.unwrap();
-    assert!(back.len() >= written.len() && log.starts_with(&back), "{} of {} entries", back.len(), log.len());
+    let kept = if release.copy_before_update.is_some() { written.len() } else { log.len() };
+    assert!(back.len() >= kept && log.starts_with(&back), "{} of {} entries", back.len(), log.len());
     assert_no_errors(&server);
     server.assert_quiet(&[alice]);
 }
 
-mod from_the_newest_release {
+mod from_the_previous_release {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "builds the release: make test-update"]
     async fn a_cluster_is_updated_and_goes_back_one_server_at_a_time() {
-        update_a_cluster_and_go_back(Release::A36f68c).await;
+        update_a_cluster_and_go_back().await;
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "builds the release: make test-update"]
     async fn a_single_server_is_updated_and_goes_back() {
-        update_a_single_server_and_go_back(Release::A36f68c).await;
+        update_a_single_server_and_go_back(Release::PREVIOUS).await;
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "builds the release: make test-update"]
-    async fn encrypted_rooms_take_nothing_in_the_clear_after_a_rollback() {
-        encrypted::go_back_and_update_again(Release::A36f68c).await;
+    async fn encrypted_rooms_work_on_both_versions() {
+        encrypted::go_back_and_update_again().await;
     }
 }
 
-mod from_the_first_release {
+mod from_older_releases {
     use super::*;
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "builds the release: make test-long"]
-    async fn a_cluster_is_updated_and_goes_back_one_server_at_a_time() {
-        update_a_cluster_and_go_back(Release::D61934f).await;
+    async fn a_cluster_is_updated_only_after_all_its_servers_have_stopped() {
+        for release in Release::OLDER {
+            outdated::update_after_a_full_stop(release).await;
+        }
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "builds the release: make test-long"]
     async fn a_single_server_is_updated_and_goes_back() {
-        update_a_single_server_and_go_back(Release::D61934f).await;
-    }
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    #[ignore = "builds the release: make test-long"]
-    async fn encrypted_rooms_take_nothing_in_the_clear_after_a_rollback() {
-        encrypted::go_back_and_update_again(Release::D61934f).await;
+        for release in Release::OLDER {
+            update_a_single_server_and_go_back(release).await;
+        }
     }
 }

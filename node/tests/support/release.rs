@@ -2,28 +2,28 @@
 
 use std::{path::PathBuf, process::Command};
 
-/// A released version, by its commit.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub(crate) enum Release {
-    D61934f,
-    A36f68c,
+/// A release.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Release {
+    commit: &'static str,
+    /// The copy that an update makes of its SQLite database; `None` if the tables are still the same.
+    pub(crate) copy_before_update: Option<&'static str>,
 }
 
 impl Release {
+    /// The one that this build runs beside.
+    pub(crate) const PREVIOUS: Self = Self { commit: "8844b0a6", copy_before_update: None };
+    /// Those of which this build only opens the data.
+    pub(crate) const OLDER: [Self; 2] = [
+        Self { commit: "a36f68c", copy_before_update: Some("rookery.schema-4.db") },
+        Self { commit: "d61934f", copy_before_update: Some("rookery.schema-2.db") },
+    ];
+
     /// Builds its server unless that was done before, which takes minutes; gives its path.
     pub(crate) fn program(self) -> PathBuf {
         let mut script = Command::new(concat!(env!("CARGO_MANIFEST_DIR"), "/../scripts/released"));
-        let commit = format!("{self:?}").to_lowercase();
-        let built = tokio::task::block_in_place(|| script.arg(commit).output().unwrap());
+        let built = tokio::task::block_in_place(|| script.arg(self.commit).output().unwrap());
         assert!(built.status.success(), "{}", String::from_utf8_lossy(&built.stderr));
         PathBuf::from(String::from_utf8(built.stdout).unwrap().trim_end())
-    }
-
-    /// The copy that an update makes of its SQLite database.
-    pub(crate) fn copy_before_update(self) -> &'static str {
-        match self {
-            Self::D61934f => "rookery.schema-2.db",
-            Self::A36f68c => "rookery.schema-4.db",
-        }
     }
 }

@@ -128,7 +128,7 @@ impl Notifier {
             seq: message.seq,
             at: message.at,
             from: message.from,
-            // Released servers took names of invisible characters.
+            // Earlier releases accepted names of invisible characters.
             from_name: if protocol::markup::is_blank(&author.display_name) {
                 &author.name
             } else {

@@ -205,7 +205,7 @@ async fn put_missing(
     Ok(derived)
 }
 
-/// The messages in a log that ends with these rows. An owner of version 0.1.0 may have written the last ones.
+/// The messages in a log that ends with these rows. Release `d61934f` may have written the last ones.
 fn counts_of(rows: &[Row], last_seq: Seq) -> MessageCounts {
     let Some(counted) = rows.iter().rposition(|row| row.counts.is_some()) else {
         return MessageCounts::of_uncounted(last_seq);

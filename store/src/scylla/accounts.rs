@@ -85,7 +85,7 @@ impl Key {
         Self { what: "email", key: listing::email_key(email) }
     }
 
-    /// As servers of version 0.1.0 write it: an internationalised domain has two forms.
+    /// As release `d61934f` has written it: an internationalised domain has two forms.
     fn of_email_as_written(email: &str) -> Self {
         Self { what: "email", key: listing::name_key(email) }
     }
@@ -139,14 +139,7 @@ impl Core {
         Ok(self.first(query, (key.what, &key.key)).await?.map(|(user,)| user))
     }
 
-    /// Writes the key of the address, unless another account has done so. Only servers of version 0.1.0 read it: they let
-    /// only one account have an address.
-    pub(super) async fn note_email(&self, user: UserId, email: Option<&str>) -> Result<(), StoreError> {
-        let Some(email) = email.map(Key::of_email) else { return Ok(()) };
-        self.cas(&self.statements.take_key, (email.what, &email.key, user.to_bytes())).await.map(|_| ())
-    }
-
-    /// Releases all keys of an address.
+    /// Releases all keys of an address, also the two that only earlier releases have written.
     pub(super) async fn leave_email(&self, email: &str, user: UserId) -> Result<(), StoreError> {
         for key in [Key::of_confirmed_email(email), Key::of_email(email), Key::of_email_as_written(email)] {
             self.cas(&self.statements.leave_key, (key.what, &key.key, user.to_bytes())).await?;
@@ -221,14 +214,9 @@ impl Accounts for ScyllaStore {
             self.core.give_up(user).await?;
             return Ok(NewUser::NameTaken);
         }
-        let publish = async {
-            self.core.upsert(&self.core.statements.put_name, (name_slot(&name.key), &name.key, id)).await?;
-            self.core.put_display_name(user).await?;
-            self.core.cas(&self.core.statements.make_ready, (id,)).await
-        };
-        // At the same time: how long it takes must not tell whether another account has this address.
-        let (is_ready, ()) =
-            futures_util::try_join!(publish, self.core.note_email(user.user, user.email.as_deref()))?;
+        self.core.upsert(&self.core.statements.put_name, (name_slot(&name.key), &name.key, id)).await?;
+        self.core.put_display_name(user).await?;
+        let is_ready = self.core.cas(&self.core.statements.make_ready, (id,)).await?;
         if is_ready || self.core.user_now(user.user).await?.is_some() {
             return Ok(NewUser::Created);
         }
@@ -388,7 +376,7 @@ impl Accounts for ScyllaStore {
             int(sign_in.tokens.rotated_at),
         );
         self.core.cas(&self.core.statements.create_sign_in, values).await?;
-        // A server of version 0.1.0 may have created the account.
+        // Release `d61934f` may have created the account, without listing its display name.
         match self.core.user(sign_in.user).await? {
             Some(user) => self.core.put_display_name(&user).await,
             None => Ok(()),

@@ -7,7 +7,7 @@
 //! ```text
 //!   home recorded ──────────────────────────────▶ the home
 //!   not recorded, one data centre has replicas ─▶ that one
-//!   not recorded, several ──────────────────────▶ as servers of 0.1.0 do: `local_data_centre`. Not safe
+//!   not recorded, several ──────────────────────▶ `local_data_centre`. Not safe
 //!   replicas on any nodes ──────────────────────▶ any node, or `local_data_centre`
 //! ```
 //!

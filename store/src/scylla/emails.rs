@@ -72,7 +72,6 @@ impl Emails for ScyllaStore {
         if !self.core.cas(&self.core.statements.set_email, (email, user.to_bytes())).await? {
             return Ok(EmailConfirmation::NoAccount);
         }
-        self.core.note_email(user, Some(email)).await?;
         Ok(EmailConfirmation::Confirmed)
     }
 

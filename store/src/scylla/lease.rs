@@ -4,8 +4,8 @@
 //! All servers of a cluster know a common mark. They keep it in a row with a time to live, beside the lock for
 //! migrations. If a cluster stops, its lease expires after [`LEASE_DURATION`].
 //!
-//! A server whose mark has an alias keeps the lease under the mark that it finds there, so that released servers can still
-//! start. It writes the alias into a second row, for servers that know only that.
+//! A server whose mark has an alias keeps the lease under the mark that it finds there, so that servers that know
+//! only that mark can still start. It writes the alias into a second row, for servers that know only that.
 
 use std::time::Duration;
 

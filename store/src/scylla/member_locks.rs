@@ -1,4 +1,4 @@
-//! Keeps released servers from writing in encrypted rooms, where they would take messages in the clear.
+//! Keeps releases before `8844b0a6` from writing in encrypted rooms, where they would take messages in the clear.
 //!
 //! To them, every member has a restriction that nobody can lift in that kind of room: a mute in direct rooms, and a block in all
 //! others. The column `locked_by` tells this version which of the two to ignore.

@@ -19,8 +19,7 @@ pub(super) fn name_slot(key: &str) -> i32 {
     key.bytes().next().map_or(0, i32::from)
 }
 
-/// Behind the names, `account_name` has display names from each word on. Servers of version 0.1.0 don't read these
-/// partitions.
+/// Behind the names, `account_name` has display names from each word on.
 pub(super) fn display_name_slot(key: &str) -> i32 {
     NAME_SLOTS + name_slot(key)
 }

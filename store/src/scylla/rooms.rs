@@ -25,8 +25,7 @@ const INDEX_SLOTS: i32 = 256;
 /// Partitions of the directory: one per value of the id's first four bits.
 const DIRECTORY_SLOTS: i32 = 16;
 
-/// Behind the names, the directory has topics, in partitions that servers of version 0.1.0 don't read. They use the same
-/// columns.
+/// Behind the names, the directory has topics, in partitions of their own. They use the same columns.
 const TOPIC_SLOTS: i32 = DIRECTORY_SLOTS;
 /// Topics that a search adds to one partition, so that it takes no longer than a moment. The next one adds others.
 const MAX_MISSING_TOPICS: usize = 500;
@@ -105,7 +104,7 @@ impl Core {
                 found.extend(search.matches(&topic).then_some((name, room)));
             }
         }
-        // The others were changed last by a server of version 0.1.0, which writes no topics here.
+        // The others were changed last by release `d61934f`, which wrote no topics here.
         let missing: Vec<RoomId> = others.keys().copied().take(MAX_MISSING_TOPICS).collect();
         for record in self.rooms(&missing).await? {
             self.put_topic(&record).await?;

@@ -1,7 +1,7 @@
 //! The tables, and the migrations between their versions. Only `rookery migrate` changes them; servers check the
 //! version.
 //!
-//! Released servers accept only version 1. So tables and columns are added without changing it, and counted in a row of
+//! The previous release accepts only version 1. So tables and columns are added without changing it, and counted in a row of
 //! their own.
 
 use std::time::Duration;
@@ -26,7 +26,7 @@ const STEPS: &[&str] = &[include_str!("schema/1.cql")];
 /// The schema version that this program needs.
 pub const VERSION: u32 = STEPS.len() as u32;
 
-/// Number of additions: tables, columns and rows that released servers ignore. 1: the home data centre; 2: the display names
+/// Number of additions: tables, columns and rows that earlier releases ignore. 1: the home data centre; 2: the display names
 /// of accounts, by which people are found; 3 to 12: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
 const ADDITIONS: u32 = 12;
 const ADDED_TABLES: &str = include_str!("schema/additions.cql");
@@ -236,7 +236,7 @@ impl Schema<'_> {
         Ok(read_first::<Row>(self.session, query, values).await?.is_some())
     }
 
-    /// Lets people be found whose accounts a server of version 0.1.0 has created.
+    /// Lets people be found whose accounts release `d61934f` has created.
     async fn add_display_names(
         &self,
         nonce: u128,

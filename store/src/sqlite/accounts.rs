@@ -334,7 +334,7 @@ fn create_user(db: &Connection, user: &UserRecord) -> Result<NewUser, SqliteErro
     if holder.is_some_and(|holder| holder != user.user) {
         return Ok(NewUser::NameTaken);
     }
-    // Servers of version 0.1.0 let only one account have an address, and find it by its key: the first account has it.
+    // The column is unique, but several accounts may have an address: only the first one gets the key.
     let email = if db.exists("SELECT 1 FROM account WHERE email_key = ?1", [&email])? { None } else { email };
     let sql =
         "INSERT INTO account (user, name, display_name, full_name, email, colour, password_hash, disabled, created_at,

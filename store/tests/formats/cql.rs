@@ -47,6 +47,11 @@ fn is_addition(release: Release, row: &str) -> bool {
     row.starts_with(ADDITIONS) || release == Release::D61934f && is_for_search
 }
 
+/// Whether a row is no longer written: the key of an unconfirmed e-mail address, which only `d61934f` reads.
+fn is_obsolete(row: &str) -> bool {
+    row.starts_with("INSERT INTO account_key ") && row.contains(", 'email', ")
+}
+
 /// Tables, with the type and kind of each column.
 type Columns = BTreeMap<String, BTreeMap<String, (String, String)>>;
 
@@ -174,6 +179,7 @@ async fn assert_written_alike(release: Release, session: &Session, released: &Sc
     for rows in [&mut written, &mut expected] {
         rows.retain(|row| !is_addition(release, row));
     }
+    expected.retain(|row| !is_obsolete(row));
     assert_same_rows(&written, &expected, &format!("{}.cql", release.name()));
     let loaded = rows(session, &released.keyspace, &before).await;
     assert_same_rows(&loaded, &fixture, &format!("{}-loaded.cql", release.name()));

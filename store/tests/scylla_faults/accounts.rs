@@ -32,8 +32,8 @@ async fn create(store: &ScyllaStore, user: &UserRecord) -> NewUser {
 async fn an_account_is_made_once_whatever_is_lost() {
     let database = Database::take().await;
     let (store, _) = database.store("accounts").await;
-    // Parts of the statements to interrupt: the account, the key of its name, and that of its address.
-    let hits: [&[u8]; 3] = [b"$argon2id$", b"\0\0\0\x04name", b"\0\0\0\x05email"];
+    // Parts of the statements to interrupt: the account, and the key of its name.
+    let hits: [&[u8]; 2] = [b"$argon2id$", b"\0\0\0\x04name"];
     let faults = [Fault::LoseAnswer, Fault::LoseRequest];
     for (id, (hit, fault)) in (1..).zip(hits.iter().flat_map(|hit| faults.map(|fault| (*hit, fault)))) {
         let before = database.proxy.counts();

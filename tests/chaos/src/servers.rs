@@ -30,8 +30,6 @@ use crate::{
     network::{Network, Plug},
 };
 
-/// Keys that the first release does not know.
-const NEW_KEYS: &[&str] = &["LISTEN__STOP_DELAY_S"];
 /// Longest time until a server is ready.
 const START: Duration = Duration::from_secs(90);
 /// Longest time that a server takes to stop.
@@ -157,10 +155,7 @@ impl Server {
     fn command(&self, program: &Path, argument: &str) -> std::process::Command {
         let mut command = self.plug.command(program);
         command.arg(argument).stdin(Stdio::null()).current_dir(self.folder());
-        let is_released = program != self.common.program;
-        let variables =
-            self.variables.iter().filter(|(key, _)| !is_released || !NEW_KEYS.contains(&key.as_str()));
-        for (key, value) in variables {
+        for (key, value) in &self.variables {
             // Variables of the system, such as LD_PRELOAD, have no sections.
             let prefix = if key.contains("__") { "ROOKERY__" } else { "" };
             command.env(format!("{prefix}{key}"), value);

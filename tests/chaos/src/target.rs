@@ -51,7 +51,7 @@ pub struct Pods {
     pub selector: String,
 }
 
-/// Promises that can't be checked without access to the servers' processes and database, or that version 0.1.0 did not make.
+/// Promises that can't be checked without access to the servers' processes and database, or that release `d61934f` did not make.
 const UNCHECKED: [Invariant; 4] =
     [Invariant::OneWriter, Invariant::Bounded, Invariant::SameLog, Invariant::Unread];
 

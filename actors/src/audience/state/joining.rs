@@ -58,7 +58,7 @@ impl AudienceState {
         }
     }
 
-    /// Notes from where a session may read. Owners of earlier versions don't tell that.
+    /// Notes from where a session may read.
     pub(crate) fn readable_from(&mut self, session: SessionId, first: Seq) {
         if let Some(&index) = self.index.get(&session) {
             let member = &mut self.members[index];

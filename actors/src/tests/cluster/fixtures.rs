@@ -24,7 +24,7 @@ use telemetry::TraceContext;
 
 use crate::{
     messages::{NewEntry, NewRoom, RetentionOutcome, RoomCommand},
-    peers::{self, PeerId},
+    peers::PeerId,
     remote::{
         rpc::{CallOutcome, RoomRequest, RoomResponse},
         wire::{
@@ -367,13 +367,6 @@ fn every_message_between_nodes_has_a_fixture() {
     shown.dedup();
     assert!(known.len() >= 30, "{known:?}");
     assert_eq!(shown, known);
-}
-
-/// Released nodes compare these numbers with their own, to decide what they may send.
-#[test]
-fn the_numbers_by_which_nodes_announce_their_messages_are_those_of_the_release() {
-    let numbers = [peers::COUNTED_HEADS, peers::THREADS, peers::FILES, peers::HANDOVER_REQUESTS];
-    assert_eq!(numbers, [1, 2, 3, 4]);
 }
 
 fn room_record() -> RoomRecord {

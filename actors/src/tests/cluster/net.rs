@@ -61,8 +61,6 @@ pub(super) struct Net {
     latency: Mutex<(SeededRandom, Range<u64>)>,
     /// How many requests and answers were delayed.
     delays: AtomicUsize,
-    /// Nodes that announce fewer messages than this program knows.
-    pub(super) known_messages: Mutex<HashMap<PeerId, u32>>,
 }
 
 /// The cluster as one node sees it.
@@ -87,7 +85,6 @@ impl Net {
             without_database: watch::Sender::default(),
             latency: Mutex::new((SeededRandom(0), 0..1)),
             delays: AtomicUsize::new(0),
-            known_messages: Mutex::default(),
         })
     }
 
@@ -290,8 +287,8 @@ impl Peers for NodeView {
         inbounds.keys().copied().filter(|peer| *peer != self.me).collect()
     }
 
-    fn known_messages(&self, peer: PeerId) -> u32 {
-        self.net.known_messages.lock().unwrap().get(&peer).copied().unwrap_or(KNOWN_MESSAGES)
+    fn known_messages(&self, _: PeerId) -> u32 {
+        KNOWN_MESSAGES
     }
 
     fn send(

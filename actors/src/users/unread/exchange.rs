@@ -1,17 +1,12 @@
-//! Heads on their way between nodes. Only this file knows the three messages that carry a [`HeadUpdate`]:
-//!
-//! | message | has | for nodes that know |
-//! |---|---|---|
-//! | `Heads` | the head's sequence number | neither of the others |
-//! | `CountedHeads` | its totals and the mentions, too | [`peers::COUNTED_HEADS`] |
-//! | `Deletions` | the deletions, too; `CountedHeads` follows it | [`peers::CHANGES`] |
+//! Heads on their way between nodes. Only this file knows the two messages that carry a [`HeadUpdate`]: `CountedHeads` has the
+//! totals and mentions, and `Deletions`, which precedes it, has the deleted messages too.
 
 use protocol::{RoomId, Seq};
 use store::log::MessageCounts;
 
 use super::{UnreadHandle, UnreadMessage};
 use crate::{
-    peers::{self, Priority},
+    peers::Priority,
     remote::{
         RemoteNodes,
         wire::{PeerMessage, RawId, WireHead},
@@ -32,37 +27,28 @@ pub(super) fn broadcast_heads(remote: &RemoteNodes, updates: impl Iterator<Item 
             // Required: no later head repeats them.
             let Deletions { messages, is_incomplete } = update.deletions;
             let message = PeerMessage::Deletions { head: head.clone(), messages, is_incomplete };
-            remote.broadcast_to(|known| known >= peers::CHANGES, Priority::Required, &message);
+            remote.broadcast(Priority::Required, &message);
         }
         all.push(head);
     }
     for heads in all.chunks(MAX_HEADS) {
-        let counted = PeerMessage::CountedHeads { heads: heads.to_vec() };
-        remote.broadcast_to(|known| known >= peers::COUNTED_HEADS, Priority::BestEffort, &counted);
-        let plain = PeerMessage::Heads { rooms: heads.iter().map(|head| (head.room, head.seq)).collect() };
-        remote.broadcast_to(|known| known < peers::COUNTED_HEADS, Priority::BestEffort, &plain);
+        remote.broadcast(Priority::BestEffort, &PeerMessage::CountedHeads { heads: heads.to_vec() });
     }
 }
 
 impl UnreadHandle {
-    pub(crate) fn heads_received(&self, rooms: Vec<(RawId<RoomId>, Seq)>) {
-        let update = |(RawId(room), seq)| (room, HeadUpdate::new(RoomCounts::without_totals(seq)));
-        self.updates_received(rooms.into_iter().map(update).collect(), false);
-    }
-
-    /// `tells_deletions`: whether the sender knows [`peers::CHANGES`].
-    pub(crate) fn counted_heads_received(&self, heads: Vec<WireHead>, tells_deletions: bool) {
+    pub(crate) fn heads_received(&self, heads: Vec<WireHead>) {
         let updates = heads.into_iter().map(|head| head.into_update(Deletions::default()));
-        self.updates_received(updates.collect(), tells_deletions);
+        self.updates_received(updates.collect());
     }
 
     pub(crate) fn deletions_received(&self, head: WireHead, messages: Vec<(Seq, bool)>, is_incomplete: bool) {
-        self.updates_received(vec![head.into_update(Deletions { messages, is_incomplete })], true);
+        self.updates_received(vec![head.into_update(Deletions { messages, is_incomplete })]);
     }
 
-    fn updates_received(&self, updates: Vec<(RoomId, HeadUpdate)>, tells_deletions: bool) {
+    fn updates_received(&self, updates: Vec<(RoomId, HeadUpdate)>) {
         self.summaries().grown_elsewhere(updates.iter().map(|(room, update)| (*room, update.head.seq)));
-        self.tell(UnreadMessage::RemoteHeads { updates, tells_deletions });
+        self.tell(UnreadMessage::RemoteHeads(updates));
     }
 }
 

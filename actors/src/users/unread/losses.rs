@@ -7,8 +7,6 @@
 //! |---|---|
 //! | a link comes up | has announced nothing since it started |
 //! | a node is gone, or placement changes while its link is down | has said that it has announced everything, and stops |
-//!
-//! Nodes that don't know [`peers::SUMMARIES`] say neither, and don't say when they give up rooms whose appends have no outcome.
 
 use std::{
     collections::{HashMap, HashSet, VecDeque},
@@ -19,7 +17,7 @@ use std::{
 use tokio::time::Instant;
 
 use crate::{
-    peers::{self, PeerId, Priority},
+    peers::{PeerId, Priority},
     remote::{
         RemoteNodes,
         wire::{Announcements, PeerMessage},
@@ -71,10 +69,6 @@ impl Losses {
         self.remote.peers().map(|peers| peers.others()).unwrap_or_default()
     }
 
-    fn is_older(&self, peer: PeerId) -> bool {
-        !self.remote.knows(peer, peers::SUMMARIES)
-    }
-
     pub(super) fn link_up(&self, peer: PeerId) {
         let mut links = self.links();
         links.down.remove(&peer);
@@ -99,7 +93,7 @@ impl Losses {
     pub(super) fn placement_changed(&self) -> bool {
         let mut links = self.links();
         self.greet(&mut links);
-        links.failures().next().is_some() || self.others().iter().any(|peer| self.is_older(*peer))
+        links.failures().next().is_some()
     }
 
     /// Takes what another node says of its announcements.
@@ -117,12 +111,9 @@ impl Losses {
 
     /// To be called each second.
     pub(super) fn tick(&self, now: Instant) -> bool {
-        let (mut links, others) = (self.links(), self.others());
+        let mut links = self.links();
         self.greet(&mut links);
-        let is_silent = |peer: &PeerId, since: &mut Instant| {
-            now >= *since + GREETING_TIMEOUT || others.contains(peer) && self.is_older(*peer)
-        };
-        links.awaited.extract_if(is_silent).count() > 0
+        links.awaited.extract_if(|_, since| now >= *since + GREETING_TIMEOUT).count() > 0
     }
 
     /// Whether a node that this one does not hear may be taking its rooms.
@@ -132,8 +123,7 @@ impl Losses {
 
     /// Tells all other nodes.
     pub(super) fn tell(&self, announcements: Announcements) {
-        let message = PeerMessage::Announcements(announcements);
-        self.remote.broadcast_to(|known| known >= peers::SUMMARIES, Priority::Required, &message);
+        self.remote.broadcast(Priority::Required, &PeerMessage::Announcements(announcements));
     }
 
     /// Tells each node that announcements reach again whether it has missed some.
@@ -141,7 +131,7 @@ impl Losses {
         let others: HashSet<PeerId> = self.others().iter().copied().collect();
         links.greeted.retain(|peer| others.contains(peer));
         for peer in others {
-            if links.greeted.contains(&peer) || links.down.contains_key(&peer) || self.is_older(peer) {
+            if links.greeted.contains(&peer) || links.down.contains_key(&peer) {
                 continue;
             }
             let so_far =

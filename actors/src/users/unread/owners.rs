@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout};
 
 use super::{cache::Counted, summaries::Summaries};
 use crate::{
-    peers::{self, PeerId},
+    peers::PeerId,
     remote::{
         Location, RemoteNodes,
         rpc::PendingCalls,
@@ -75,11 +75,8 @@ impl Owners {
         Ok(counted)
     }
 
-    /// `None` if the node does not know the request, or does not answer.
+    /// `None` if the node does not answer.
     async fn ask(&self, peer: PeerId, user: UserId, marks: &[(RoomId, Seq)]) -> Option<Vec<Counted>> {
-        if !self.remote.knows(peer, peers::SUMMARIES) {
-            return None;
-        }
         let mut call = self.calls.begin(peer);
         let asked = marks.iter().map(|(room, mark)| (RawId(*room), *mark)).collect();
         self.remote

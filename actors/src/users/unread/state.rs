@@ -181,14 +181,9 @@ impl UnreadState {
         self.for_others.drain()
     }
 
-    /// A room of another node has new entries. `tells_deletions`: whether that node tells of deleted messages.
-    pub(super) fn remote_head_changed(
-        &mut self,
-        room: RoomId,
-        mut update: HeadUpdate,
-        tells_deletions: bool,
-    ) {
-        let may_lack_some = !tells_deletions || self.outdated.concerns_everybody();
+    /// A room of another node has new entries.
+    pub(super) fn remote_head_changed(&mut self, room: RoomId, mut update: HeadUpdate) {
+        let may_lack_some = self.outdated.concerns_everybody();
         update.deletions.is_incomplete |= may_lack_some && self.may_have_deletions(room, update.head);
         self.head_changed(room, update);
     }
@@ -266,7 +261,7 @@ impl UnreadState {
     /// Tells these users what is new in a thread.
     pub(super) fn thread(&self, users: &[UserId], thread: ThreadHead, out: &mut Vec<Output>) {
         for &user in users {
-            // Clients of version 0.1.0 expect a room in each frame.
+            // Clients of release `d61934f` expect a room in each frame.
             let Some(head) = self.unread(user, thread.room) else { continue };
             let frame = ServerFrame::Heads(Heads { rooms: vec![head], threads: vec![thread] });
             out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Ephemeral)));

@@ -92,7 +92,7 @@ impl TestCluster {
                 public: Some("https://chat.example".into()),
                 socket: Some("wss://a.chat.example/v1/socket".into()),
                 zone: None,
-                messages: 1,
+                messages: actors::peers::KNOWN_MESSAGES,
             },
             clock: self.clock.clone(),
             random: self.random.clone(),

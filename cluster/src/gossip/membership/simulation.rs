@@ -121,7 +121,7 @@ impl Node {
                 assert!(old.id() == new.id() && old.generation() < new.generation());
                 self.reported.remove(old.id());
             }
-            MembershipChange::Isolated(_) | MembershipChange::Rejoined => {}
+            MembershipChange::Outdated(_) | MembershipChange::Isolated(_) | MembershipChange::Rejoined => {}
         }
     }
 
@@ -161,6 +161,7 @@ fn kind(change: &MembershipChange) -> &'static str {
         MembershipChange::Isolated(IsolationReason::MajoritySilent) => "majority silent",
         MembershipChange::Isolated(IsolationReason::Superseded) => "superseded itself",
         MembershipChange::Rejoined => "rejoined",
+        MembershipChange::Outdated(_) => "outdated",
     }
 }
 

@@ -75,6 +75,36 @@ fn a_lost_node_is_listed_until_it_is_back_or_forgotten() {
 }
 
 #[test]
+fn a_node_from_before_the_previous_release_is_reported_once_and_is_no_member() {
+    let old = |text, messages, state| {
+        let meta = Arc::new(NodeMetadata { messages, ..metadata() });
+        ObservedNode {
+            announcement: Some(NodeAnnouncement { meta, ..announcement(state) }),
+            ..observed(text, 9, state)
+        }
+    };
+    // What the releases `d61934f` and `a36f68c` announce.
+    for messages in [0, 4] {
+        let mut node = Node::new();
+        node.heartbeats("a.1 b.1 c.1");
+        let mut observe = |other| {
+            let ready = |text| observed(text, 9, NodeState::Ready);
+            node.observe(Duration::ZERO, vec![ready("a.1"), ready("b.1"), other])
+        };
+        let superseded = MembershipChange::Superseded { old: name("c.1"), new: name("c.2") };
+        assert_eq!(
+            observe(old("c.2", messages, NodeState::Joining)),
+            [superseded, MembershipChange::Outdated(name("c.2"))]
+        );
+        assert_eq!(observe(old("c.2", messages, NodeState::Ready)), []);
+        assert_eq!(observe(old("c.3", messages, NodeState::Leaving)), [], "it is about to stop");
+        assert_eq!(node.view(), "a.1 b.1");
+        node.heartbeats("a.1 b.1 c.4");
+        assert_eq!(node.view(), "a.1 b.1 c.4");
+    }
+}
+
+#[test]
 fn a_node_that_never_saw_another_works_alone() {
     let mut node = Node::new();
     assert!(matches!(&node.heartbeats("a.1")[..], [MembershipChange::Joined(me)] if me.name == name("a.1")));

@@ -8,7 +8,7 @@
 //! The key's id is authenticated, too, so that no key can take the place of another. Keys without this prefix are
 //! unencrypted PKCS #8, which begins with the byte `0` of DER: the two can't be confused.
 //!
-//! Keys are encrypted with the literal bytes of the secret's file, so that released servers can decrypt them. They are
+//! Keys are encrypted with the literal bytes of the secret's file, and are
 //! decrypted with every encoding of its text: see [`SharedSecret`].
 
 use std::fmt;
@@ -94,7 +94,7 @@ impl Seal {
         [PREFIX, &nonce, &sealed].concat()
     }
 
-    /// Whether a stored key is encrypted with the current secret. Another encoding of it counts, because released
+    /// Whether a stored key is encrypted with the current secret. Another encoding of it counts, because other
     /// servers may have that one, unless it is given as the previous secret.
     pub(super) fn is_current(&self, key_id: &str, kept: &[u8]) -> bool {
         let Some(rest) = kept.strip_prefix(PREFIX) else { return false };

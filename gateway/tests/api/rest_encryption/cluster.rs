@@ -2,7 +2,7 @@
 
 use std::sync::{
     Arc, Mutex, OnceLock,
-    atomic::{AtomicU32, Ordering::Relaxed},
+    atomic::{AtomicBool, Ordering::Relaxed},
 };
 
 use actors::{
@@ -15,7 +15,7 @@ use serde_json::json;
 use store::memory::MemoryStore;
 use telemetry::TraceContext;
 
-use super::{ann_and_bob, person, sign_outs::keys};
+use super::{ann_and_bob, sign_outs::keys};
 use crate::support::{
     leaks::Secrets,
     rest::{RestServer, server_sharing},
@@ -24,7 +24,7 @@ use crate::support::{
 #[derive(Default)]
 struct Link {
     ends: [OnceLock<Inbound>; 2],
-    known_messages: AtomicU32,
+    is_down: AtomicBool,
     /// The one room that is on the first server.
     near_room: OnceLock<u128>,
     carried: Mutex<Vec<u8>>,
@@ -50,7 +50,7 @@ impl Peers for LinkEnd {
     }
 
     fn known_messages(&self, _: PeerId) -> u32 {
-        self.0.known_messages.load(Relaxed)
+        KNOWN_MESSAGES
     }
 
     fn send(
@@ -60,6 +60,9 @@ impl Peers for LinkEnd {
         message: Bytes,
         trace: TraceContext,
     ) -> Result<(), LinkUnavailable> {
+        if self.0.is_down.load(Relaxed) {
+            return Err(LinkUnavailable);
+        }
         let (other, me) = (self.0.ends[1 - self.1].get().ok_or(LinkUnavailable)?.clone(), self.me());
         self.0.carried.lock().unwrap().extend(&message);
         tokio::spawn(async move { other.received(me, &message, trace) });
@@ -70,7 +73,7 @@ impl Peers for LinkEnd {
 }
 
 async fn two_servers() -> (Arc<Link>, Vec<RestServer>) {
-    let link = Arc::new(Link { known_messages: KNOWN_MESSAGES.into(), ..Link::default() });
+    let link = Arc::new(Link::default());
     let (store, mut servers) = (Arc::new(MemoryStore::new()), Vec::new());
     for (place, end) in link.ends.iter().enumerate() {
         let server = server_sharing(store.clone(), Arc::new(LinkEnd(Arc::clone(&link), place))).await;
@@ -93,30 +96,16 @@ async fn neither_a_text_nor_a_key_passes_between_servers() {
 }
 
 #[tokio::test]
-async fn encryption_is_switched_on_only_while_all_servers_know_it() {
-    let (link, servers) = two_servers().await;
-    let mut ann = person(&servers[0], "ann").await;
-    let room = ann.create_room(&[]).await;
-    // What the newest release announces.
-    link.known_messages.store(4, Relaxed);
-    assert_eq!(ann.keys.encrypt(room, &[]).await.unwrap_err().code(), "unsupported");
-    link.known_messages.store(KNOWN_MESSAGES, Relaxed);
-    ann.keys.encrypt(room, &[]).await.unwrap();
-    let changed = ann.call("PATCH", &format!("/v1/rooms/{room}"), json!({ "topic": "Plans" })).await;
-    assert_eq!(changed.unwrap()["encrypted"], true);
-}
-
-#[tokio::test]
 async fn a_room_that_misses_a_sign_out_is_told_later_and_the_others_only_once() {
     let (link, servers) = two_servers().await;
     let (mut ann, bob, far) = ann_and_bob(&servers[0]).await;
     let near = ann.create_encrypted_room(&[&bob]).await;
     link.near_room.set(near.as_u128()).unwrap();
-    link.known_messages.store(4, Relaxed);
+    link.is_down.store(true, Relaxed);
     bob.call("DELETE", "/v1/sessions/current", json!({})).await.unwrap();
     assert_eq!((ann.needs_commit(near).await, ann.needs_commit(far).await), (true, false));
     ann.say(near, "Without his device").await;
-    link.known_messages.store(KNOWN_MESSAGES, Relaxed);
+    link.is_down.store(false, Relaxed);
     keys(&servers[0]).announce_changes(bob.user).await;
     assert_eq!((ann.needs_commit(near).await, ann.needs_commit(far).await), (false, true));
 }

@@ -112,7 +112,7 @@ async fn rooms_learn_of_a_sign_out_after_a_crash_and_of_one_that_no_request_has_
     sleep(CHECKED).await;
     assert!(ann.needs_commit(room).await);
     ann.say(room, "Without the phone").await;
-    // As a released server does.
+    // Without a check, as when it expires.
     server.store.end_sign_in(bob.device).await.unwrap();
     sleep(CHECKED).await;
     assert!(!ann.needs_commit(room).await);

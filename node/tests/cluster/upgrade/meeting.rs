@@ -246,10 +246,10 @@ pub(super) async fn meet_with_mentions_threads_and_files(here: &Server, there: &
     assert!(open(there, link["url"].as_str().unwrap()).await.body == bytes);
 }
 
-/// On the server of this build, a deleted mention stops counting, whichever version owns the room.
-pub(super) async fn delete_unread_messages(released: &Server, present: &Server, meeting: u32) {
-    let erin = released.user(&format!("erin-{meeting}")).await;
-    let frank = present.user(&format!("frank-{meeting}")).await;
+/// A deleted mention stops counting on the other server, whichever version owns the room.
+pub(super) async fn delete_unread_messages(here: &Server, there: &Server, meeting: u32) {
+    let erin = here.user(&format!("erin-{meeting}")).await;
+    let frank = there.user(&format!("frank-{meeting}")).await;
     let (mut franks, _) = socket(&frank, Encoding::Json, BTreeMap::new()).await;
     // Each is placed on any server.
     for _ in 0..3 {

@@ -32,7 +32,7 @@ impl UnreadMessages {
     }
 
     /// The right counts behind `mark`, up to `head`. A server may know of later deletions, too. It has to know of earlier
-    /// ones only if `is_calm`: during faults it may have missed them, or be a release that does not subtract them.
+    /// ones only if `is_calm`: during faults it may have missed them.
     fn allowed(&self, mark: Seq, head: Seq, is_calm: bool) -> RangeInclusive<u64> {
         let upto = |seq: Seq| self.messages.partition_point(|message| *message <= seq);
         let messages = upto(head).saturating_sub(upto(mark));

@@ -3,7 +3,7 @@
 use store::{Members, RoomLog, log::BUCKET_ROWS, retention::RetentionPolicy};
 
 use super::*;
-use crate::{peers::CHANGES, test_support::SeededRandom, tests::cluster::net::Cut};
+use crate::{test_support::SeededRandom, tests::cluster::net::Cut};
 
 #[tokio::test(start_paused = true)]
 async fn first_counts_are_those_of_the_store_after_any_entries_marks_and_moves() {
@@ -117,21 +117,11 @@ async fn a_node_does_not_count_from_memory_after_another_one_has_taken_its_room(
 }
 
 #[tokio::test(start_paused = true)]
-async fn rooms_of_a_silent_or_older_node_are_counted_in_the_store() {
+async fn rooms_of_a_silent_node_are_counted_in_the_store() {
     let cluster = Cluster::with_rooms(ROOMS).await;
     let right = cluster.stored_counts().await;
     cluster.net.pause(peer(3));
     assert_eq!(cluster.first_counts(1).await, right);
-    cluster.net.resume(peer(3));
-    sleep(SETTLE).await;
-
-    cluster.net.known_messages.lock().unwrap().insert(peer(3), CHANGES);
-    let on_older = (0..ROOMS).filter(|number| cluster.is_on(3, room(*number).as_u128())).count();
-    let (bob, reads) = cluster.reads(cluster.device(1, BOB)).await;
-    assert_eq!(bob.counts(), right);
-    assert!(on_older > 0 && reads > 2 * on_older, "it is not asked: {reads} reads");
-    let ((), reads) = cluster.reads(async { cluster.place(&cluster.peers()) }).await;
-    assert!(reads > ROOMS, "it would not say if it had lost something: {reads} reads");
 }
 
 #[tokio::test(start_paused = true)]

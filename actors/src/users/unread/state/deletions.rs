@@ -1,8 +1,8 @@
 //! Deleted messages don't count as unread. A node keeps one set of them for each room, and each member subtracts those behind their
 //! own mark. So a deletion costs nothing for each member, and hearing of it twice does no harm.
 //!
-//! A room's owner tells which messages are deleted if it has them in memory. Otherwise, for owners of earlier versions, and after
-//! a link was down, the node looks them up once for all its members.
+//! A room's owner tells which messages are deleted if it has them in memory. Otherwise, and after a link was down, the node looks
+//! them up once for all its members.
 
 use protocol::{RoomId, Seq};
 use store::{

@@ -1,0 +1,113 @@
+//! This build does not start beside servers that are older than the previous release.
+
+use std::{
+    net::{Ipv4Addr, SocketAddr},
+    sync::Arc,
+    time::{Duration, UNIX_EPOCH},
+};
+
+use actors::{Clock, SecureRandom};
+use cluster::{
+    NodeName,
+    gossip::{
+        ClusterSecret, ClusterSecrets, EVENTS, Gossip, GossipSettings, INTERVAL, NodeMetadata, NodeRole,
+        NodeState, PROTOCOL,
+    },
+};
+use protocol::Millis;
+
+use super::{present, start, stop};
+use crate::{
+    nodes::{Nodes, secret},
+    support::{Release, Server, TestRandom, free_port, on, programs::say, within},
+};
+
+async fn assert_refuses_to_start(server: &mut Server, beside: &str) {
+    let printed = tokio::task::block_in_place(|| server.spawn());
+    let (status, _) = server.ended().await;
+    let log = server.log();
+    assert_eq!(status.code(), Some(1), "{log}");
+    assert!(log.contains(&format!("the server {beside}")), "{log}");
+    assert!(log.contains("to release 8844b0a6 first, or stop all servers"), "{log}");
+    assert_eq!(printed.iter().next(), None, "it was never ready");
+}
+
+pub(super) async fn update_after_a_full_stop(release: Release) {
+    let mut nodes = Nodes::three_of(&release.program(), &[]).await;
+    let alice = nodes.servers[0].user("alice").await;
+    let (room, mut random) = (alice.create_room("kept").await.unwrap(), TestRandom(1));
+    stop(&mut nodes.servers[2]).await;
+    nodes.servers[2].set_program(present());
+    assert!(tokio::task::block_in_place(|| nodes.servers[2].output(&["migrate"], "")).status.success());
+    assert_refuses_to_start(&mut nodes.servers[2], "node-").await;
+    say(&alice, room, &mut random).await;
+    let written = alice.log(room).await.unwrap();
+
+    for server in &mut nodes.servers[..2] {
+        stop(server).await;
+    }
+    nodes.servers.iter_mut().for_each(|server| start(server, present()));
+    assert_eq!(on(&nodes.servers[2], &alice).log(room).await.unwrap(), written);
+    assert_eq!(say(&alice, room, &mut random).await, written.last().unwrap().seq + 1);
+}
+
+/// The clock and the random numbers of [`gossip_like_a36f68c`].
+struct System;
+
+impl Clock for System {
+    fn now(&self) -> Millis {
+        self.uptime().as_millis() as Millis
+    }
+
+    fn uptime(&self) -> Duration {
+        UNIX_EPOCH.elapsed().unwrap()
+    }
+}
+
+impl SecureRandom for System {
+    fn bits(&self) -> u128 {
+        self.uptime().as_nanos()
+    }
+}
+
+/// Announces what a server of that release announces, without the minutes that it takes to build one.
+fn gossip_like_a36f68c(secret: &[u8]) -> Gossip {
+    let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
+    let meta = NodeMetadata {
+        protocol: PROTOCOL,
+        build: "0.1.0".to_owned(),
+        roles: vec![NodeRole::Rooms],
+        link: (Ipv4Addr::LOCALHOST, free_port()).into(),
+        public: None,
+        socket: None,
+        zone: None,
+        messages: 4,
+    };
+    let settings = GossipSettings {
+        name: NodeName::new("old", 1).unwrap(),
+        listen: address,
+        advertise: address,
+        seeds: Vec::new(),
+        cluster_id: "rookery".to_owned(),
+        secrets: ClusterSecrets::only(
+            ClusterSecret::new(blake3::hash(secret).as_bytes()[0], secret).unwrap(),
+        ),
+        interval: INTERVAL,
+        meta,
+        clock: Arc::new(System),
+        random: Arc::new(System),
+    };
+    let gossip = Gossip::start(settings, tokio::sync::mpsc::channel(EVENTS).0).unwrap();
+    gossip.set_state(NodeState::Ready);
+    gossip
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_server_refuses_to_start_until_an_outdated_one_has_stopped() {
+    let nodes = Nodes::none().await;
+    let old = gossip_like_a36f68c(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
+    let mut server = nodes.another("new", &[("CLUSTER__SEEDS", &old.address().to_string())]);
+    assert_refuses_to_start(&mut server, "old").await;
+    within("the end of its gossip", old.stop()).await;
+    tokio::task::block_in_place(|| server.run());
+}
