@@ -15,6 +15,7 @@
 # make dist         builds what a release offers: archive, Debian package, symbols, list of dependencies, checksums
 # make image-test   builds the image from a release build, and chats through it
 # make package-test installs, updates and removes the packages in a container that boots Debian
+# make install-test installs the server and the SDK from the git URL of this repository, and sends an encrypted message
 # make deploy-check checks the files in deploy/ against their schemas and against the program
 # make deploy-test  installs an image on the cluster of kubectl and uses it there: IMAGE=NAME:TAG
 # make proxy-test   chats through nginx, HAProxy and Caddy with the configurations in deploy/proxy
@@ -42,7 +43,7 @@ PROGRAMS := $(or $(CARGO_TARGET_DIR),target)/$(PROFILE)
 
 .PHONY: program run cluster image dist test-fast test test-programs test-long test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
-.PHONY: test-encryption image-test package-test readme-test surface bench bench-peers clean
+.PHONY: test-encryption image-test package-test install-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
 
 program: rust web
@@ -78,6 +79,12 @@ package-test: dist
 	@scripts/need systemd-nspawn systemd-container
 	released=$$(scripts/released a36f68c) && $(AS_ROOT) scripts/package-test target/dist "$$released"
 
+# Options of `cargo install`, such as INSTALL=--debug.
+INSTALL ?=
+
+install-test: rust web chromium
+	scripts/install-test $(INSTALL)
+
 test-fast: lint
 	cargo test --workspace --locked --lib --bins
 	cd client-web && npm test
@@ -101,7 +108,7 @@ test-long: rust web chromium cassandra s3
 	cargo test --workspace --locked --test black_box bots:: -- --ignored --nocapture
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" BOT_KILLS=1000 npm run test:integration -- bot-kills
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
-	$(MAKE) test-encryption test-return firefox-test image-test package-test readme-test
+	$(MAKE) test-encryption test-return firefox-test image-test package-test install-test readme-test
 
 test-encryption: rust web chromium
 	ROOKERY_SEEDS=2000 cargo test --release --locked --package rookery-encryption --lib simulation

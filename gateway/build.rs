@@ -1,6 +1,7 @@
 //! Lists the files of the built web client for `src/web.rs`, or one page in their place.
 //!
-//! `make web` builds it before. `cargo install --git` can't do that, so there it is built here, if npm is installed.
+//! `make web` builds it before. `cargo install --git` can't do that, so there it is built here, with its encryption library.
+//! Whatever the server will lack is named in a warning.
 
 use std::{
     env, fs, io,
@@ -11,6 +12,8 @@ use std::{
 const PLACEHOLDER: &str = "web/placeholder.html";
 /// The folder in which Cargo keeps the repositories that it installs from.
 const CHECKOUTS: &str = "checkouts";
+/// The last lines of a failed command that a warning shows.
+const SHOWN_LINES: usize = 8;
 
 fn main() {
     #[expect(clippy::disallowed_methods, reason = "how Cargo talks to build scripts")]
@@ -25,16 +28,24 @@ fn main() {
     println!("cargo:rerun-if-changed={}", dist.display());
     println!("cargo:rerun-if-changed={PLACEHOLDER}");
 
-    if here.components().any(|part| part.as_os_str() == CHECKOUTS) {
-        match build_web_client(&here.join("../client-web"), &out.join("client-web")) {
+    let is_installed = here.components().any(|part| part.as_os_str() == CHECKOUTS);
+    if is_installed {
+        match build_web_client(&here.join(".."), &out) {
             Ok(built) => dist = built,
-            Err(error) => println!("cargo:warning=the server will have no web client: {error}"),
+            Err(error) => println!("cargo:warning={error}"),
         }
     }
     let mut files = Vec::new();
     if dist.join("index.html").is_file() {
         walk(&dist, &dist, &mut files);
+        if !files.iter().any(|(path, _)| path.ends_with(".wasm")) {
+            let remedy =
+                if is_installed { "Run `rustup target add wasm32-wasip1`" } else { "Run `make web`" };
+            println!("cargo:warning=the web client will have no encrypted rooms. {remedy}, and build again");
+        }
     } else {
+        let remedy = if is_installed { "Install Node.js and npm" } else { "Run `make web`" };
+        println!("cargo:warning=the server will have no web client. {remedy}, and build again");
         files.push(("/index.html".to_owned(), here.join(PLACEHOLDER)));
     }
     files.sort();
@@ -44,18 +55,34 @@ fn main() {
 }
 
 /// Builds it in another folder, because Cargo's checkout must not change. Gives the folder with the result.
-fn build_web_client(sources: &Path, folder: &Path) -> io::Result<PathBuf> {
-    copy(sources, folder)?;
-    for arguments in [&["ci", "--no-audit", "--no-fund"][..], &["run", "build"]] {
-        let done = Command::new("npm").args(arguments).current_dir(folder).output();
-        let done =
-            done.map_err(|error| io::Error::new(error.kind(), format!("npm can't be started: {error}")))?;
-        if !done.status.success() {
-            let said = String::from_utf8_lossy(&done.stderr).replace('\n', " ");
-            return Err(io::Error::other(format!("npm {} failed: {said}", arguments[0])));
-        }
+fn build_web_client(repository: &Path, out: &Path) -> io::Result<PathBuf> {
+    let folder = out.join("client-web");
+    copy(&repository.join("client-web"), &folder)?;
+    run(Command::new("npm").args(["ci", "--no-audit", "--no-fund"]).current_dir(&folder))?;
+    let mut wasm = Command::new(repository.join("scripts/wasm"));
+    // The outer build has locked its own target folder, and its flags are meant for another processor.
+    wasm.env("CARGO_TARGET_DIR", out.join("wasm")).env("CARGO_ENCODED_RUSTFLAGS", "");
+    if let Err(error) = run(wasm.arg(folder.join("sdk/encryption.wasm"))) {
+        println!("cargo:warning={error}");
     }
+    run(Command::new("npm").args(["run", "build"]).current_dir(&folder))?;
     Ok(folder.join("dist"))
+}
+
+/// The error has a single line, as Cargo's warnings do.
+fn run(command: &mut Command) -> io::Result<()> {
+    let name = command.get_program().display().to_string();
+    let done =
+        command.output().map_err(|error| io::Error::other(format!("{name} can't be started: {error}")))?;
+    if done.status.success() {
+        return Ok(());
+    }
+    let said = String::from_utf8_lossy(&done.stderr);
+    let lines: Vec<&str> = said.lines().collect();
+    Err(io::Error::other(format!(
+        "{name} failed: {}",
+        lines[lines.len().saturating_sub(SHOWN_LINES)..].join(" ")
+    )))
 }
 
 fn copy(from: &Path, to: &Path) -> io::Result<()> {

@@ -31,7 +31,10 @@ export const attach: EncryptionModule["attach"] = (client, { server = "", keys, 
 };
 
 async function loadLibrary(): Promise<WebAssembly.Module> {
-  const response = await fetch(new URL("../../encryption.wasm", import.meta.url), { signal: AbortSignal.timeout(LOAD_MS) });
+  const url = new URL("../../encryption.wasm", import.meta.url);
+  const response = await fetch(url, { signal: AbortSignal.timeout(LOAD_MS) });
+  // Bundlers rename the file if it exists. A renamed one is only missing because the server has a newer build.
+  if (response.status === 404 && url.pathname.endsWith("/encryption.wasm")) throw new Refusal("no_library", "this page was built without encryption.wasm", 0);
   if (!response.ok) throw new Error(`encryption.wasm can't be loaded: HTTP ${response.status}`);
   return response.headers.get("content-type") === "application/wasm" ? WebAssembly.compileStreaming(response) : WebAssembly.compile(await response.arrayBuffer());
 }
