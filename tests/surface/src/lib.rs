@@ -4,6 +4,9 @@
 //! `rookery_sends_total{} counter`. `make surface` adds new lines. Remove a line only by hand, in a commit that says
 //! why no user depends on it.
 //!
+//! Empty lines divide a file into sections, which are compared separately; new lines go into the last one. `openapi.txt` has two,
+//! because release `8844b0a6` has given the name of an earlier schema to another one.
+//!
 //! In reading order:
 //!
 //! * [`assert_kept`]: the comparison;
@@ -53,8 +56,12 @@ pub fn assert_kept(name: &str, surface: &Lines) {
 pub fn assert_kept_as(name: &str, surface: &Lines, promises: fn(&Lines) -> Lines) {
     let file = root().join("tests/surface/released").join(name).with_extension("txt");
     let text = fs::read_to_string(&file).unwrap_or_default();
-    let released: Lines = text.lines().map(str::to_owned).collect();
-    let broken = broken(&promises(&released), &promises(surface));
+    let sections: Vec<Lines> =
+        text.split("\n\n").map(|section| section.lines().map(str::to_owned).collect()).collect();
+    let today = promises(surface);
+    let broken: Vec<String> =
+        sections.iter().flat_map(|released| broken(&promises(released), &today)).collect();
+    let released = sections.last().expect("a split has at least one part");
     assert!(
         broken.is_empty(),
         "this breaks users of {name} (see {}):\n{}",
@@ -64,8 +71,9 @@ pub fn assert_kept_as(name: &str, surface: &Lines, promises: fn(&Lines) -> Lines
     #[expect(clippy::disallowed_methods, reason = "a test has no configuration that could say so")]
     let adds = std::env::var_os("ROOKERY_SURFACE").is_some_and(|word| word == "add");
     if adds {
+        let earlier = &text[..text.rfind("\n\n").map_or(0, |end| end + 2)];
         let lines: Vec<&str> = released.union(surface).map(String::as_str).collect();
-        fs::write(&file, lines.join("\n") + "\n").expect("the repository can be written");
+        fs::write(&file, format!("{earlier}{}\n", lines.join("\n"))).expect("the repository can be written");
     }
     assert!(adds || !released.is_empty(), "{} is empty: `make surface` fills it", file.display());
 }
