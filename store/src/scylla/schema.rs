@@ -13,7 +13,7 @@ use super::{
     Findings, ScyllaOptions,
     data_centres::{self, Placement},
     dialect::Dialect,
-    errors,
+    errors::{self, Effect},
     names::display_name_slot,
     options::Replication,
     session::{Profiles, has_table, read_first, uses_tablets},
@@ -50,7 +50,7 @@ const LOCK_SECONDS: u32 = 120;
 /// The lock is renewed after so many accounts, which take some seconds.
 const RENEW_AFTER: u64 = 1_000;
 
-/// Retries of a conditional write without a response. Together they take at least some seconds.
+/// Retries of a request without a response. Together they take at least some seconds.
 const TRIES: u32 = 10;
 
 /// Time limit for one schema change on all nodes.
@@ -189,7 +189,7 @@ impl Schema<'_> {
 
     async fn steps(&self, nonce: u128, progress: &mut (dyn FnMut(&str) + Send)) -> Result<(), StoreError> {
         // Read again with the lock: another migration may have finished meanwhile.
-        let from = self.version(VERSION_SLOT).await?;
+        let from = repeat(|| self.version(VERSION_SLOT)).await?;
         for (step, version) in STEPS.iter().zip(1u32..).skip_while(|(_, version)| *version <= from) {
             let statements: Vec<String> = statements(&self.dialect.fill(step)).collect();
             for (done, statement) in statements.iter().enumerate() {
@@ -199,7 +199,7 @@ impl Schema<'_> {
             }
             self.set_version(VERSION_SLOT, version - 1, version).await?;
         }
-        let from = self.version(ADDITIONS_SLOT).await?;
+        let from = repeat(|| self.version(ADDITIONS_SLOT)).await?;
         if from >= ADDITIONS {
             return Ok(());
         }
@@ -223,11 +223,17 @@ impl Schema<'_> {
         }
         for (table, column, of_type) in ADDED_COLUMNS {
             self.renew(nonce).await?;
-            if !self.has_column(table, column).await? {
-                self.change(&format!("ALTER TABLE {keyspace}.{table} ADD {column} {of_type}")).await?;
-            }
+            repeat(|| self.try_add_column(table, column, of_type)).await?;
         }
         Ok(())
+    }
+
+    async fn try_add_column(&self, table: &str, column: &str, of_type: &str) -> Result<(), StoreError> {
+        if self.has_column(table, column).await? {
+            return Ok(());
+        }
+        self.try_change(&format!("ALTER TABLE {}.{table} ADD {column} {of_type}", self.options.keyspace))
+            .await
     }
 
     async fn has_column(&self, table: &str, column: &str) -> Result<bool, StoreError> {
@@ -355,24 +361,24 @@ impl Schema<'_> {
             .map(|_| ())
     }
 
+    /// Runs a change of the schema that can be repeated.
     async fn change(&self, statement: &str) -> Result<(), StoreError> {
+        repeat(|| self.try_change(statement)).await
+    }
+
+    async fn try_change(&self, statement: &str) -> Result<(), StoreError> {
         let mut statement = Statement::new(statement);
         statement.set_request_timeout(Some(CHANGE_TIMEOUT));
         let done = self.session.query_unpaged(statement, ()).await;
-        done.map(|_| ()).map_err(|error| StoreError::Unavailable(error.to_string()))
+        done.map(drop).map_err(|error| match errors::effect(&error) {
+            Effect::Never => StoreError::Invalid(error.to_string()),
+            Effect::None | Effect::Unknown => StoreError::Unavailable(error.to_string()),
+        })
     }
 
     /// Runs a conditional write that can be repeated. Returns whether the condition was met in the last attempt.
     async fn cas(&self, statement: &str) -> Result<bool, StoreError> {
-        let mut backoff = Backoff::new(0);
-        loop {
-            match self.try_cas(statement).await {
-                Err(StoreError::Unknown(_) | StoreError::Unavailable(_)) if backoff.tries() < TRIES => {
-                    backoff.wait().await;
-                }
-                outcome => return outcome,
-            }
-        }
+        repeat(|| self.try_cas(statement)).await
     }
 
     async fn try_cas(&self, statement: &str) -> Result<bool, StoreError> {
@@ -381,6 +387,20 @@ impl Schema<'_> {
         let done =
             self.session.query_unpaged(statement, ()).await.map_err(|error| errors::of_write(&error))?;
         super::response::is_applied(done)
+    }
+}
+
+/// Repeats a request while it gets no response: a database that is busy with new tables may miss a keepalive and lose its connection.
+async fn repeat<T, F: Future<Output = Result<T, StoreError>>>(
+    request: impl Fn() -> F,
+) -> Result<T, StoreError> {
+    let mut backoff = Backoff::new(0);
+    loop {
+        match request().await {
+            Err(StoreError::Unknown(_) | StoreError::Unavailable(_)) if backoff.tries() < TRIES => {}
+            outcome => return outcome,
+        }
+        backoff.wait().await;
     }
 }
 
