@@ -1,6 +1,9 @@
 //! Uploads and downloads over plain HTTP connections, which may break.
 
-use std::collections::BTreeMap;
+use std::{
+    collections::BTreeMap,
+    sync::atomic::{AtomicU64, Ordering},
+};
 
 use client::{Rest, rest::HttpMethod};
 use data_encoding::BASE64;
@@ -11,7 +14,10 @@ use tokio::{
     net::TcpStream,
 };
 
-use super::{POLL, Server, within};
+use super::{POLL, Server, TestRandom, within};
+
+/// The status with which a server asks to try again, for example while its database is slow or a room moves.
+const UNAVAILABLE: u16 = 503;
 
 /// An answer.
 #[derive(Debug)]
@@ -44,7 +50,8 @@ async fn begin(
     }
     head += &format!("content-length: {}\r\n\r\n", body.len());
     socket.write_all(head.as_bytes()).await.unwrap();
-    socket.write_all(&body[..sent]).await.unwrap();
+    // A server that refuses the request may close the connection before it has read the body.
+    let _ = socket.write_all(&body[..sent]).await;
     socket
 }
 
@@ -56,15 +63,34 @@ pub(crate) async fn ask(
     body: &[u8],
 ) -> HttpAnswer {
     let mut socket = begin(server, request, headers, body, body.len()).await;
+    within("an answer", read_answer(&mut socket)).await.expect("an answer")
+}
+
+/// Repeats a request without a body while it gets 503.
+async fn ask_until_available(server: &Server, request: (&str, &str), headers: &[(&str, &str)]) -> HttpAnswer {
+    within("an available server", async {
+        loop {
+            let answer = ask(server, request, headers, b"").await;
+            if answer.status != UNAVAILABLE {
+                return answer;
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    })
+    .await
+}
+
+/// `None` if the connection breaks first.
+async fn read_answer(socket: &mut TcpStream) -> Option<HttpAnswer> {
     let mut answer = Vec::new();
-    within("an answer", socket.read_to_end(&mut answer)).await.unwrap();
-    let end = answer.windows(4).position(|four| four == b"\r\n\r\n").unwrap();
+    socket.read_to_end(&mut answer).await.ok()?;
+    let end = answer.windows(4).position(|four| four == b"\r\n\r\n")?;
     let head = String::from_utf8(answer[..end].to_vec()).unwrap();
     let mut lines = head.lines();
     let status = lines.next().unwrap().split(' ').nth(1).unwrap().parse().unwrap();
     let headers = lines.filter_map(|line| line.split_once(": "));
     let headers = headers.map(|(name, value)| (name.to_lowercase(), value.to_owned())).collect();
-    HttpAnswer { status, headers, body: answer[end + 4..].to_vec() }
+    Some(HttpAnswer { status, headers, body: answer[end + 4..].to_vec() })
 }
 
 /// An upload that can go on at any server.
@@ -106,16 +132,23 @@ impl Upload {
     /// Where to go on.
     pub(crate) async fn offset(&self, server: &Server) -> usize {
         let headers = [("authorization", self.token.as_str()), ("tus-resumable", "1.0.0")];
-        let head = ask(server, ("HEAD", &self.path), &headers, b"").await;
+        let head = ask_until_available(server, ("HEAD", &self.path), &headers).await;
         assert_eq!(head.status, 200, "{head:?}");
         head.headers["upload-offset"].parse().unwrap()
     }
 
-    /// Sends all bytes from `offset` on.
-    pub(crate) async fn append(&self, server: &Server, bytes: &[u8], offset: usize) -> HttpAnswer {
-        let headers = self.headers(&offset.to_string());
-        let headers: Vec<_> = headers.iter().map(|(name, value)| (*name, value.as_str())).collect();
-        ask(server, ("PATCH", &self.path), &headers, &bytes[offset..]).await
+    /// Sends all bytes from `offset` on. After a 503 it asks where to go on, as clients have to.
+    pub(crate) async fn append(&self, server: &Server, bytes: &[u8], mut offset: usize) -> HttpAnswer {
+        within("the end of the upload", async {
+            loop {
+                let mut connection = self.begin_append(server, bytes, offset, bytes.len()).await;
+                match read_answer(&mut connection).await.filter(|answer| answer.status != UNAVAILABLE) {
+                    Some(answer) => return answer,
+                    None => offset = self.offset(server).await,
+                }
+            }
+        })
+        .await
     }
 
     /// Sends `sent` bytes from `offset` on, and waits until the server has stored them. The connection breaks when it is dropped.
@@ -126,16 +159,29 @@ impl Upload {
         offset: usize,
         sent: usize,
     ) -> TcpStream {
-        let headers = self.headers(&offset.to_string());
-        let headers: Vec<_> = headers.iter().map(|(name, value)| (*name, value.as_str())).collect();
-        let connection = begin(server, ("PATCH", &self.path), &headers, &bytes[offset..], sent).await;
+        let end = offset + sent;
+        let mut connection = self.begin_append(server, bytes, offset, end).await;
         within("stored bytes", async {
-            while self.offset(server).await < offset + sent {
-                tokio::time::sleep(POLL).await;
+            while self.offset(server).await < end {
+                if tokio::time::timeout(POLL, connection.peek(&mut [0])).await.is_ok() {
+                    let refusal = read_answer(&mut connection).await;
+                    assert!(
+                        refusal.as_ref().is_none_or(|answer| answer.status == UNAVAILABLE),
+                        "{refusal:?}"
+                    );
+                    connection = self.begin_append(server, bytes, self.offset(server).await, end).await;
+                }
             }
         })
         .await;
         connection
+    }
+
+    /// Announces all bytes from `offset` on, and sends those before `end`.
+    async fn begin_append(&self, server: &Server, bytes: &[u8], offset: usize, end: usize) -> TcpStream {
+        let headers = self.headers(&offset.to_string());
+        let headers: Vec<_> = headers.iter().map(|(name, value)| (*name, value.as_str())).collect();
+        begin(server, ("PATCH", &self.path), &headers, &bytes[offset..], end - offset).await
     }
 
     fn headers(&self, offset: &str) -> [(&'static str, String); 4] {
@@ -152,7 +198,7 @@ impl Upload {
         within("the file", async {
             loop {
                 let headers = [("authorization", self.token.as_str())];
-                let upload = ask(server, ("GET", &self.path), &headers, b"").await.json();
+                let upload = ask_until_available(server, ("GET", &self.path), &headers).await.json();
                 match upload["state"].as_str() {
                     Some("ready") => return upload["file"].clone(),
                     Some("processing") => {}
@@ -174,20 +220,33 @@ pub(crate) async fn upload(server: &Server, person: &Rest, room: RoomId, name: &
 
 /// Sends a message that shows a file.
 pub(crate) async fn send_file(person: &Rest, room: RoomId, file: &Value) -> Seq {
-    let body = json!({ "kind": "message", "body": { "text": "", "files": [file] } });
-    let sent = person.call(HttpMethod::POST, &format!("/v1/rooms/{room}/entries"), Some(body)).await.unwrap();
-    sent.body["seq"].as_u64().unwrap()
+    static NEXT_WRITER: AtomicU64 = AtomicU64::new(0xf11e);
+    let writer = TestRandom(NEXT_WRITER.fetch_add(1, Ordering::Relaxed)).writer();
+    let entry =
+        json!({ "kind": "message", "body": { "text": "", "files": [file] }, "writer": writer, "n": 1 });
+    post_until_available(person, &format!("/v1/rooms/{room}/entries"), entry).await["seq"].as_u64().unwrap()
+}
+
+async fn post_until_available(person: &Rest, path: &str, body: Value) -> Value {
+    within("an available server", async {
+        loop {
+            let answer = person.call(HttpMethod::POST, path, Some(body.clone())).await.unwrap();
+            if answer.status != UNAVAILABLE {
+                return answer.body;
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    })
+    .await
 }
 
 /// The address of a file in a message, if this user may open it.
 pub(crate) async fn link(person: &Rest, room: RoomId, seq: Seq, file: &Value) -> Option<Value> {
     let wanted = json!({ "files": [{ "seq": seq, "file": file["id"] }] });
-    let links =
-        person.call(HttpMethod::POST, &format!("/v1/rooms/{room}/links"), Some(wanted)).await.unwrap();
-    links.body["links"].get(0).cloned()
+    post_until_available(person, &format!("/v1/rooms/{room}/links"), wanted).await["links"].get(0).cloned()
 }
 
 /// Opens a file by its address.
 pub(crate) async fn open(server: &Server, url: &str) -> HttpAnswer {
-    ask(server, ("GET", url), &[], b"").await
+    ask_until_available(server, ("GET", url), &[]).await
 }
