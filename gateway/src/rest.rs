@@ -23,7 +23,7 @@
 //!                                                                       store · rooms · users ◀─┘
 //! ```
 
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock};
 
 use axum::{
     Router,
@@ -125,7 +125,43 @@ const WAITING_COMMITS: usize = 128;
 
 /// The REST API and the web client, for the listener.
 pub fn router(parts: RestParts) -> Router {
-    let (routes, mut api) = OpenApiRouter::with_openapi(Api::openapi())
+    let prefix = parts.settings.path_prefix().to_owned();
+    let openapi = LazyLock::new(Box::new(move || openapi_document(&prefix)) as _);
+    let cors = cors(&parts);
+    let rest: Rest = Arc::new(RestContext {
+        rates: RateLimiters::new(&parts.settings, &parts.clock),
+        stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
+        keys: KeyService::new(Arc::clone(&parts.store), parts.rooms.clone(), Arc::clone(&parts.clock)),
+        commit_checks: Arc::new(tokio::sync::Semaphore::new(COMMIT_CHECKS)),
+        waiting_commits: tokio::sync::Semaphore::new(WAITING_COMMITS),
+        parts,
+        server_invites: tokio::sync::Mutex::default(),
+        pins: tokio::sync::RwLock::default(),
+        reporting: tokio::sync::Mutex::default(),
+        conversions: Arc::default(),
+        openapi,
+    });
+    let routes = Router::from(all_routes())
+        .route_layer(from_fn_with_state(Arc::clone(&rest), guard::authenticate))
+        .route_layer(from_fn_with_state(Arc::clone(&rest), guard::observe))
+        .method_not_allowed_fallback(method_not_allowed)
+        .layer(DefaultBodyLimit::max(limits::FRAME_BYTES))
+        .layer(from_fn_with_state(Arc::clone(&rest), guard::limit_time))
+        .layer(from_fn_with_state(Arc::clone(&rest), guard::throttle))
+        .fallback(web_client);
+    let routes = match cors {
+        Some(cors) => routes.layer(cors),
+        None => routes,
+    };
+    routes
+        .layer(from_fn_with_state(Arc::clone(&rest), uploads::describe))
+        .layer(axum::middleware::map_response(add_security_headers))
+        .layer(from_fn_with_state(Arc::clone(&rest), guard::release_connection))
+        .with_state(rest)
+}
+
+fn all_routes() -> OpenApiRouter<Rest> {
+    OpenApiRouter::with_openapi(Api::openapi())
         .merge(status::routes())
         .merge(documents::routes())
         .merge(accounts::routes())
@@ -165,42 +201,14 @@ pub fn router(parts: RestParts) -> Router {
         .merge(previews::routes())
         .merge(keys::routes())
         .merge(room_keys::routes())
-        .split_for_parts();
-    if !parts.settings.path_prefix().is_empty() {
-        api.servers = Some(vec![utoipa::openapi::Server::new(parts.settings.path_prefix())]);
+}
+
+fn openapi_document(path_prefix: &str) -> bytes::Bytes {
+    let mut api = all_routes().into_openapi();
+    if !path_prefix.is_empty() {
+        api.servers = Some(vec![utoipa::openapi::Server::new(path_prefix)]);
     }
-    let openapi = openapi::finish(&api).to_string().into();
-    let cors = cors(&parts);
-    let rest: Rest = Arc::new(RestContext {
-        rates: RateLimiters::new(&parts.settings, &parts.clock),
-        stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
-        keys: KeyService::new(Arc::clone(&parts.store), parts.rooms.clone(), Arc::clone(&parts.clock)),
-        commit_checks: Arc::new(tokio::sync::Semaphore::new(COMMIT_CHECKS)),
-        waiting_commits: tokio::sync::Semaphore::new(WAITING_COMMITS),
-        parts,
-        server_invites: tokio::sync::Mutex::default(),
-        pins: tokio::sync::RwLock::default(),
-        reporting: tokio::sync::Mutex::default(),
-        conversions: Arc::default(),
-        openapi,
-    });
-    let routes = routes
-        .route_layer(from_fn_with_state(Arc::clone(&rest), guard::authenticate))
-        .route_layer(from_fn_with_state(Arc::clone(&rest), guard::observe))
-        .method_not_allowed_fallback(method_not_allowed)
-        .layer(DefaultBodyLimit::max(limits::FRAME_BYTES))
-        .layer(from_fn_with_state(Arc::clone(&rest), guard::limit_time))
-        .layer(from_fn_with_state(Arc::clone(&rest), guard::throttle))
-        .fallback(web_client);
-    let routes = match cors {
-        Some(cors) => routes.layer(cors),
-        None => routes,
-    };
-    routes
-        .layer(from_fn_with_state(Arc::clone(&rest), uploads::describe))
-        .layer(axum::middleware::map_response(add_security_headers))
-        .layer(from_fn_with_state(Arc::clone(&rest), guard::release_connection))
-        .with_state(rest)
+    openapi::finish(&api).to_string().into()
 }
 
 /// Lets pages of other origins read responses, if the operator has named any.

@@ -1,6 +1,9 @@
 //! What all handlers of the REST API share.
 
-use std::{ops::Deref, sync::Arc};
+use std::{
+    ops::Deref,
+    sync::{Arc, LazyLock},
+};
 
 use actors::{Clock, Rooms, SecureRandom, Users, users::SignOutScope};
 use axum::body::Bytes;
@@ -88,7 +91,8 @@ pub(crate) struct RestContext {
     /// Held while a large payload of a sender is converted.
     pub(crate) conversions: Arc<tokio::sync::Mutex<()>>,
     /// The OpenAPI document, encoded once.
-    pub(crate) openapi: Bytes,
+    /// Made at the first request, because few servers ever get one.
+    pub(crate) openapi: LazyLock<Bytes, Box<dyn FnOnce() -> Bytes + Send>>,
 }
 
 /// The state of all handlers.

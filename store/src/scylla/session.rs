@@ -98,6 +98,8 @@ pub(super) async fn connect(options: &ScyllaOptions) -> Result<Session, StoreErr
         .connection_timeout(options.connect_timeout)
         .keepalive_interval(KEEPALIVE)
         .keepalive_timeout(KEEPALIVE)
+        // Other keyspaces of the database may have thousands of tables.
+        .keyspaces_to_fetch([&options.keyspace])
         // A migration would read all tables again after each change.
         .refresh_metadata_on_auto_schema_agreement(false)
         .tcp_keepalive_interval(Duration::from_secs(10));
