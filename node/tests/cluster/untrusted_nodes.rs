@@ -41,7 +41,9 @@ async fn a_node_with_the_secret_and_a_foreign_certificate_gets_no_rooms() {
     workload.send_continuously();
     let begun = Instant::now();
     tokio::task::block_in_place(|| untrusted.spawn());
+    let mut rounds = tokio::time::interval(Duration::from_secs(2));
     while begun.elapsed() < WATCHED {
+        rounds.tick().await;
         workload.send_everywhere().await;
     }
     workload.finish(&nodes).await;

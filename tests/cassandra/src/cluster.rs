@@ -21,8 +21,12 @@ range_request_timeout: 30s
 write_request_timeout: 30s
 cas_contention_timeout: 30s";
 
-/// Creates tables without waiting for the disk.
-const TABLES_IN_MEMORY: &str = "-Dcassandra.test.flush_local_schema_changes=false";
+/// For a node that never restarts: it neither flushes its own tables after each change, nor waits for the disk.
+const WITHOUT_DISK: [&str; 3] = [
+    "-Dcassandra.test.flush_local_schema_changes=false",
+    "-Dcassandra.unsafesystem=true",
+    "-Dcassandra.skip_sync=true",
+];
 
 /// What cluster to start.
 #[derive(Clone, Debug)]
@@ -96,7 +100,7 @@ impl Cluster {
     pub fn start(options: ClusterOptions) -> Result<Self, HarnessError> {
         let ClusterOptions { nodes, yaml, mut java, behind_proxies, data_centres, can_restart } = options;
         if !can_restart {
-            java.insert(0, TABLES_IN_MEMORY.to_owned());
+            java.splice(..0, WITHOUT_DISK.map(str::to_owned));
         }
         assert!((1..=MOST_NODES).contains(&nodes), "a cluster has 1 to {MOST_NODES} nodes, not {nodes}");
         let installation = Installation::find()?;
