@@ -7,9 +7,9 @@ const alias = {
   "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"), "@rookery/sdk": here("sdk/src/node.ts"),
 };
 
-/** Three kinds of tests: `unit` needs nothing, `integration` a server, `browser` a server and Chromium or Firefox. */
+/** Four kinds of tests: `unit` needs nothing, `integration` a server, `services` also code generators, `browser` a server and Chromium or Firefox. */
 export default defineConfig(({ mode }) => {
-  if (["integration", "browser"].includes(mode)) {
+  if (["integration", "services", "browser"].includes(mode)) {
     // Firefox takes about four times as long as Chromium to start.
     const patience = process.env["BROWSER"] === "firefox" ? 300_000 : 120_000;
     return {

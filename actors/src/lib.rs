@@ -26,7 +26,7 @@
 //! ```
 //!
 //! Actors cast messages and never wait for an answer. Each message carries the trace context of what caused it.
-//! Modules import each other in one direction only, which `node/tests/boundaries/modules.rs` checks.
+//! Modules import each other in one direction only, which `node/tests/repository/modules.rs` checks.
 
 mod admission;
 mod audience;

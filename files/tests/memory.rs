@@ -53,6 +53,7 @@ async fn measure(storage: &FileStorage) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs an S3 store: make test-services"]
 async fn fifty_uploads_at_once_take_little_memory() {
     let (storage, _folder) = folder().await;
     let in_folder = measure(&storage).await;

@@ -1,22 +1,18 @@
 //! What others get of a picture: upright thumbnails, and nothing that is not in the picture itself.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
-mod support;
-
 use std::io::Cursor;
 
+use crate::support::{
+    folder, folder_with, new_upload, noise,
+    pictures::{self, PNG_HEAD, SECRET, png_chunk, quarters},
+    read, upload,
+};
 use image::{
     AnimationDecoder, DynamicImage, GenericImageView, ImageDecoder, ImageReader, metadata::Orientation,
 };
 use rookery_files::{
     ContentKey, Dimensions, FileError, FileStorage, FinishedFile, ProcessingOptions, Variant,
     is_shown_in_place,
-};
-use support::{
-    folder, folder_with, new_upload, noise,
-    pictures::{self, PNG_HEAD, SECRET, png_chunk, quarters},
-    read, upload,
 };
 
 const RED: [u8; 3] = [255, 0, 0];

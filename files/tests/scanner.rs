@@ -1,21 +1,17 @@
 //! Each file passes the virus scanner before anybody gets it. With the real `clamd`, whose only signature is that of the EICAR test file.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
-mod support;
-
 use std::{
     fs,
     process::{Child, Command, Stdio},
     time::Duration,
 };
 
-use rookery_files::{ContentKey, FileError, FileStorage, ProcessingOptions, ScannerAddress};
-use support::{
+use crate::support::{
     connection, folder_with, new_upload, noise,
     pictures::{self, png_chunk, quarters},
     upload,
 };
+use rookery_files::{ContentKey, FileError, FileStorage, ProcessingOptions, ScannerAddress};
 use tempfile::TempDir;
 use tokio::{
     io::copy_bidirectional,
@@ -101,6 +97,7 @@ async fn storage(scanner: ScannerAddress) -> (FileStorage, TempDir) {
 }
 
 #[tokio::test]
+#[ignore = "needs ClamAV: make test-services"]
 async fn an_infected_file_is_refused_with_its_name() {
     let scanner = Scanner::start().await;
     let (storage, _folder) = storage(scanner.address()).await;
@@ -123,6 +120,7 @@ async fn an_infected_file_is_refused_with_its_name() {
 }
 
 #[tokio::test]
+#[ignore = "needs ClamAV: make test-services"]
 async fn a_file_that_the_scanner_can_not_read_is_refused() {
     let scanner = Scanner::start().await;
     let (storage, _folder) = storage(scanner.address()).await;
@@ -155,6 +153,7 @@ fn archive(length: usize, end: &[u8]) -> Vec<u8> {
 }
 
 #[tokio::test]
+#[ignore = "needs ClamAV: make test-services"]
 async fn with_the_documented_settings_nothing_passes_unscanned() {
     let scanner = Scanner::with(&documented_limits()).await;
     let (storage, _folder) = storage(scanner.address()).await;
@@ -171,6 +170,7 @@ async fn with_the_documented_settings_nothing_passes_unscanned() {
 }
 
 #[tokio::test]
+#[ignore = "needs ClamAV: make test-services"]
 async fn a_file_that_the_scanner_has_skipped_or_given_up_is_refused() {
     for limit in ["MaxFileSize 1M", "MaxScanSize 1M", "MaxScanTime 1"] {
         let scanner = Scanner::with(&format!("AlertExceedsMax yes\n{limit}\n")).await;
@@ -192,6 +192,7 @@ async fn a_file_that_no_scanner_can_read_is_refused_without_asking() {
 }
 
 #[tokio::test]
+#[ignore = "needs ClamAV: make test-services"]
 async fn without_the_scanner_no_file_gets_through() {
     let mut scanner = Scanner::start().await;
     let (storage, _folder) = storage(scanner.address()).await;
@@ -207,6 +208,7 @@ async fn without_the_scanner_no_file_gets_through() {
 }
 
 #[tokio::test]
+#[ignore = "needs ClamAV: make test-services"]
 async fn the_scanner_is_reached_over_tcp_too() {
     let scanner = Scanner::start().await;
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -16,7 +16,7 @@
 //! * [`settings`], [`limits`], [`counters`], [`uptime`], [`heartbeat`] (timers), [`send_tracer`] (tracing): what all
 //!   sockets share.
 //!
-//! Modules import each other in one direction only, which `node/tests/boundaries/modules.rs` checks.
+//! Modules import each other in one direction only, which `node/tests/repository/modules.rs` checks.
 //!
 //! ```text
 //!   accept ─ TLS ─ HTTP ─┬─ router (REST, web client)

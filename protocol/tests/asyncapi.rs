@@ -1,9 +1,8 @@
 //! `docs/asyncapi.yaml` says what the code does: its schemas take every fixture and nothing that the codec refuses.
 
-mod support;
-
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::support::{Direction, Fixture, all_fixtures, document, optional_fixtures, root, values};
 use jsonschema::Validator;
 use rookery_protocol::{
     CloseCode, Encoding, ErrorCode,
@@ -11,7 +10,6 @@ use rookery_protocol::{
     limits,
 };
 use serde_json::{Value, json};
-use support::{Direction, Fixture, all_fixtures, document, optional_fixtures, root, values};
 
 fn asyncapi() -> Value {
     serde_saphyr::from_str(&document("asyncapi.yaml")).expect("the document is YAML")

@@ -1,11 +1,10 @@
 //! Whatever a stranger sends, reading it ends in a frame or an error; and what is a frame survives both encodings.
 
-#[path = "support/frames.rs"]
 mod frames;
-mod support;
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
+use crate::support::{Direction, all_fixtures, optional_fixtures, values};
 use frames::{client_frame, json, server_frame};
 use proptest::{
     collection,
@@ -25,7 +24,6 @@ use rookery_protocol::{
 };
 use serde::Serialize;
 use serde_json::{Value, json};
-use support::{Direction, all_fixtures, optional_fixtures, values};
 
 /// Many enough to find what is common, few enough for every run: about two seconds in all.
 const CASES: u32 = 2_048;

@@ -1,9 +1,8 @@
 //! Every frame of the wire is pinned by a file in `protocol/fixtures/`; the TypeScript SDK reads the same files.
 
-mod support;
-
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::support::{Direction, Fixture, all_fixtures, fixtures, names_in, optional_fixtures, root};
 use rookery_protocol::{
     ClientFrame, CloseCode, DecodeError, Encoding, ErrorCode, Kind, ServerFrame,
     client::Features,
@@ -12,7 +11,6 @@ use rookery_protocol::{
     entry::{Mask, Membership, MembershipChange, RoomChange},
 };
 use serde_json::{Value, json};
-use support::{Direction, Fixture, all_fixtures, fixtures, names_in, optional_fixtures, root};
 
 /// The kind that a frame has on the wire. A new frame does not compile until it is named here, and does not pass
 /// until a file of that name exists.

@@ -1,10 +1,8 @@
 //! `docs/protocol.md` says what the code does: its tables hold the constants, its conversation consists of frames.
 
-mod support;
-
+use crate::support::document;
 use rookery_protocol::{CloseCode, Encoding, ErrorCode, close::ComeBack, limits};
 use serde_json::json;
-use support::document;
 
 /// The rows below the header that begins with `first_column`, as cells without code marks.
 fn table(first_column: &str) -> Vec<Vec<String>> {

@@ -8,15 +8,13 @@
 //!
 //! The protocol must pass, and each variant with a bug must be caught. Otherwise the check proves nothing.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
-#[path = "model/explore.rs"]
 mod explore;
-#[path = "model/protocol.rs"]
 mod protocol;
 
-use explore::{breadth_first, walks};
-use protocol::{Invariant, Variant};
+use self::{
+    explore::{breadth_first, walks},
+    protocol::{Invariant, Variant},
+};
 
 #[test]
 fn the_protocol_keeps_every_invariant() {

@@ -1,10 +1,6 @@
 //! Responses that Cassandra never gives: the columns that ScyllaDB returns for a condition, an overloaded coordinator,
 //! an unknown error. A proxy between driver and database creates them.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
-mod support;
-
 use std::{net::SocketAddr, sync::Arc};
 
 use bytes::{BufMut, Bytes, BytesMut};
@@ -14,14 +10,14 @@ use rookery_store::{
     owner::{AppendBatch, AppendResult, Ownership},
     scylla::{ScyllaOptions, ScyllaStore, migrate},
 };
-use rookery_test_cassandra::{Cluster, ClusterOptions};
 use scylla::errors::DbError;
 use scylla_proxy::{
     Condition, Node, Proxy, Reaction, RequestOpcode, RequestReaction, RequestRule, ResponseFrame,
     ResponseOpcode, ResponseReaction, ResponseRule, RunningProxy, ShardAwareness,
 };
+use tokio::sync::MutexGuard;
 
-use support::{ALICE, ROOM, message, owner_of};
+use crate::support::{ALICE, ROOM, database::take_node, message, owner_of};
 
 const APPLIED: &str = "[applied]";
 const BOOLEAN: u16 = 0x04;
@@ -29,16 +25,14 @@ const BIGINT: u16 = 0x02;
 const BLOB: u16 = 0x03;
 
 struct Database {
-    _cluster: Cluster,
     proxy: RunningProxy,
     store: ScyllaStore,
+    _alone: MutexGuard<'static, ()>,
 }
 
 impl Database {
-    async fn start() -> Self {
-        let options =
-            ClusterOptions { behind_proxies: true, can_restart: false, ..ClusterOptions::default() };
-        let cluster = tokio::task::spawn_blocking(|| Cluster::start(options)).await.unwrap().unwrap();
+    async fn start(keyspace: &str) -> Self {
+        let (cluster, alone) = take_node(false).await;
         let real = cluster.contact_points()[0];
         let SocketAddr::V4(v4) = real else { panic!("{real} is of another family") };
         // The address that the node announces to the driver.
@@ -49,13 +43,14 @@ impl Database {
         let proxy = Proxy::builder().with_node(node.build()).build().run().await.unwrap();
         let options = ScyllaOptions {
             contact_points: vec![told.to_string()],
+            keyspace: keyspace.to_owned(),
             conditional_timeout: std::time::Duration::from_secs(20),
             request_timeout: std::time::Duration::from_secs(20),
             ..ScyllaOptions::default()
         };
         migrate(&options, 1, &mut |_| {}).await.unwrap();
         let store = ScyllaStore::open(&options).await.unwrap();
-        Self { _cluster: cluster, proxy, store }
+        Self { proxy, store, _alone: alone }
     }
 
     async fn claim(&self) -> Box<Ownership> {
@@ -92,7 +87,7 @@ impl Database {
     }
 
     async fn finish(self) {
-        let Self { proxy, store, .. } = self;
+        let Self { proxy, store, _alone } = self;
         drop(store);
         // Errors of closing connections don't matter.
         let _ = proxy.finish().await;
@@ -177,7 +172,7 @@ fn answer_as_scylla(is_last: bool) -> ResponseRule {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn responses_of_both_databases_are_understood() {
-    let mut database = Database::start().await;
+    let mut database = Database::start("understood").await;
     let mut owner = database.claim().await;
     for is_last in [false, true] {
         database.proxy.running_nodes[0].change_response_rules(Some(vec![answer_as_scylla(is_last)]));
@@ -195,7 +190,7 @@ async fn responses_of_both_databases_are_understood() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn errors_with_an_unknown_outcome_lead_to_a_retry() {
-    let mut database = Database::start().await;
+    let mut database = Database::start("unknown").await;
     let mut owner = database.claim().await;
     let unheard = || {
         RequestReaction::forge_response(Arc::new(|request| {

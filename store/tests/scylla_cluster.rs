@@ -1,17 +1,11 @@
 //! A cluster of three nodes with three replicas: one node may fail without effect, and without two nothing is
 //! acknowledged.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
-mod support;
-#[path = "scylla_faults/talk.rs"]
-mod talk;
-
 use std::{sync::Mutex, time::Duration};
 
+use crate::support::talk::{Talker, Told, assert_log, for_a_while};
 use rookery_store::scylla::{Replication, ScyllaOptions, ScyllaStore, migrate};
 use rookery_test_cassandra::{Cluster, ClusterOptions};
-use talk::{Talker, Told, assert_log, for_a_while};
 
 /// Longer than all timeouts involved, so that the owner notices the outage.
 const OUTAGE: Duration = Duration::from_secs(8);

@@ -1,24 +1,18 @@
 //! A database in two data centres, and servers in both.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
-mod support;
-#[path = "scylla_faults/talk.rs"]
-mod talk;
-
 use std::{
     sync::Mutex,
     time::{Duration, Instant},
 };
 
+use crate::support::keyspaces::session;
+use crate::support::talk::{Talker, Told, assert_log, for_a_while};
 use rookery_store::{
     StoreError,
     scylla::{Replication, Risk, ScyllaOptions, ScyllaStore, migrate},
 };
 use rookery_test_cassandra::{Cluster, ClusterOptions};
 use scylla::client::session::Session;
-use support::keyspaces::session;
-use talk::{Talker, Told, assert_log, for_a_while};
 
 const MARK: u128 = 7;
 

@@ -5,13 +5,12 @@ use std::fs::File;
 use rookery_files::{FileError, FileStorage, ProcessingOptions, StorageOptions};
 
 use crate::{
-    in_s3,
-    outages::own_server,
-    s3_options,
+    storages::{in_s3, outages::own_server, s3_options},
     support::{folder, upload},
 };
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an S3 store: make test-services"]
 async fn a_bucket_that_keeps_deleted_files_is_recognised_when_it_is_opened() {
     let (server, storage) = own_server().await;
     assert!(!storage.keeps_deleted_files());
@@ -24,6 +23,7 @@ async fn a_bucket_that_keeps_deleted_files_is_recognised_when_it_is_opened() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an S3 store: make test-services"]
 async fn a_file_of_more_than_10_000_parts_is_refused_before_it_is_copied() {
     let (bucket, (storage, folder)) = (in_s3().await, folder().await);
     let content = upload(&storage, b"a").await.unwrap().content;

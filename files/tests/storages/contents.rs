@@ -5,7 +5,7 @@ use futures_util::TryStreamExt;
 use rookery_files::{FileError, Variant};
 
 use crate::{
-    Home, in_a_folder, in_s3,
+    storages::{Home, in_a_folder, in_s3},
     support::{noise, pictures, read, upload},
 };
 

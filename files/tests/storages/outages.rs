@@ -9,7 +9,7 @@ use rookery_test_s3::{RequestFault, S3Server};
 use tokio::{task::spawn_blocking, time::sleep};
 
 use crate::{
-    s3_options,
+    storages::s3_options,
     support::{connection, new_upload, noise, read, upload},
 };
 
@@ -25,6 +25,7 @@ fn is_temporary<T>(result: Result<T, FileError>) -> bool {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an S3 store: make test-services"]
 async fn without_the_server_callers_are_told_to_try_again() {
     let (server, storage) = own_server().await;
     let (id, bytes) = (new_upload(), noise(100_000));
@@ -48,6 +49,7 @@ async fn without_the_server_callers_are_told_to_try_again() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an S3 store: make test-services"]
 async fn an_upload_survives_a_server_that_hangs_and_restarts() {
     let (server, storage) = own_server().await;
     let (id, bytes, length) = (new_upload(), noise(40_000_000), 40_000_000);
@@ -72,6 +74,7 @@ async fn an_upload_survives_a_server_that_hangs_and_restarts() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an S3 store: make test-services"]
 async fn a_download_continues_after_the_connection_breaks() {
     let (server, storage) = own_server().await;
     let bytes = noise(30_000_000);
@@ -89,6 +92,7 @@ async fn a_download_continues_after_the_connection_breaks() {
 const MULTIPART_BYTES: usize = 6_000_000;
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an S3 store: make test-services"]
 async fn a_file_is_finished_although_the_last_answer_is_lost() {
     let (server, storage) = own_server().await;
     // Other services than this one have forgotten a multipart upload when its completion is repeated.
@@ -101,6 +105,7 @@ async fn a_file_is_finished_although_the_last_answer_is_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+#[ignore = "needs an S3 store: make test-services"]
 async fn no_404_ends_an_upload() {
     let (server, storage) = own_server().await;
     let (id, bytes, length) = (new_upload(), noise(MULTIPART_BYTES), MULTIPART_BYTES as u64);

@@ -8,7 +8,7 @@ use rookery_files::{FileError, FileStorage, UploadId, Variant};
 use tokio::time::{sleep, timeout};
 
 use crate::{
-    Home,
+    storages::Home,
     support::{connection, new_upload, noise, read, upload},
 };
 

@@ -58,6 +58,7 @@ async fn post(person: &Rest, room: RoomId) -> u16 {
 }
 
 #[tokio::test]
+#[ignore = "needs libfaketime: make test-services"]
 async fn a_clock_that_is_set_back_an_hour_makes_nobody_wait_for_it() {
     let mut server = start();
     let (alice, bob) = (server.user("alice").await, server.user("bob").await);
@@ -86,6 +87,7 @@ async fn a_clock_that_is_set_back_an_hour_makes_nobody_wait_for_it() {
 }
 
 #[tokio::test]
+#[ignore = "needs libfaketime: make test-services"]
 async fn a_start_far_ahead_deletes_nothing_until_that_clock_has_moved_on_by_a_week() {
     let mut server = start();
     server.confirm_time(0);
@@ -123,6 +125,7 @@ async fn a_start_far_ahead_deletes_nothing_until_that_clock_has_moved_on_by_a_we
 }
 
 #[tokio::test]
+#[ignore = "needs libfaketime: make test-services"]
 async fn a_first_start_and_a_jump_wait_until_an_operator_confirms_the_time() {
     let mut server = start();
     server.user("alice").await;

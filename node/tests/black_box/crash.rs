@@ -154,10 +154,14 @@ async fn nothing_acknowledged_is_lost_doubled_or_reordered_when_the_server_is_ki
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "takes most of a minute: make test-long"]
 async fn nor_when_it_stores_in_cassandra() {
-    let mut server = with_cassandra().await;
-    kill_after_each_kind_of_entry(&mut server).await;
-    kill_again_and_again(server).await;
+    kill_again_and_again(with_cassandra().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_follows_from_an_entry_survives_a_kill_in_cassandra_too() {
+    kill_after_each_kind_of_entry(&mut with_cassandra().await).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

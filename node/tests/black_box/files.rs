@@ -115,6 +115,7 @@ async fn a_backup_has_the_files_and_a_restored_server_shows_them() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs an S3 store: make test-services"]
 async fn what_a_bucket_can_not_do_is_said_at_the_start() {
     let bucket = tokio::task::block_in_place(|| S3Server::start().unwrap());
     bucket.set_versioning(true).unwrap();

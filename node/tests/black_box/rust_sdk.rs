@@ -223,6 +223,7 @@ async fn a_refused_connection_says_why() {
 }
 
 #[tokio::test]
+#[ignore = "needs libfaketime: make test-services"]
 async fn every_call_refreshes_an_expired_token() {
     let mut server = Server::prepare(&[]);
     server.set_clock("+0");

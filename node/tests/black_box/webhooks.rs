@@ -71,6 +71,7 @@ impl Drop for Alertmanager {
 }
 
 #[tokio::test]
+#[ignore = "needs Alertmanager: make test-services"]
 async fn an_alertmanager_that_is_limited_loses_no_alert() {
     let server =
         Server::start(&[METRICS, ("WEBHOOKS__INCOMING_PER_SECOND", "3"), ("WEBHOOKS__INCOMING_BURST", "2")]);

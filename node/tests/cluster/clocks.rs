@@ -17,6 +17,7 @@ async fn trusted(server: &Server) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs libfaketime: make test-services"]
 async fn a_node_ahead_of_the_others_waits_and_joins_once_its_clock_is_corrected() {
     let nodes = Nodes::three().await;
     nodes.servers[0].confirm_time(0);

@@ -27,6 +27,7 @@ pub(crate) fn with_bucket<'a>(own: &[(&'a str, &'a str)]) -> Vec<(&'a str, &'a s
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs an S3 store: make test-services"]
 async fn an_upload_of_200_mb_survives_broken_connections_and_a_lost_server() {
     let mut nodes = Nodes::three_with(&with_bucket(&[("FILES__MAX_FILE_MIB", "200")])).await;
     let alice = nodes.servers[1].user("alice").await;

@@ -89,6 +89,7 @@ fn queries() -> Vec<(String, String, Vec<String>)> {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs Prometheus: make test-services"]
 async fn exported_metrics_are_documented_and_used_by_dashboards_and_rules() {
     let nodes = Nodes::three().await;
     let alone = tokio::task::block_in_place(|| Server::start(&[("ADMIN__LISTEN", "127.0.0.1:0")]));
@@ -144,6 +145,7 @@ async fn exported_metrics_are_documented_and_used_by_dashboards_and_rules() {
 }
 
 #[test]
+#[ignore = "needs Prometheus: make test-services"]
 fn alerts_fire_for_failing_servers_only_and_in_time() {
     let tests = ["rules", "timing"].map(|name| root().join(format!("deploy/prometheus/{name}.test.yml")));
     let tested = prometheus::command("promtool").args(["test", "rules"]).args(tests).output().unwrap();

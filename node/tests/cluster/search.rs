@@ -39,6 +39,7 @@ async fn say(who: &Rest, room: RoomId, text: &str) -> u64 {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs OpenSearch: make test-services"]
 async fn messages_of_all_nodes_are_found_also_after_outages() {
     let opensearch = tokio::task::block_in_place(|| OpenSearch::start().unwrap());
     let endpoint = tokio::task::block_in_place(|| rookery_test_s3::shared().unwrap().endpoint());

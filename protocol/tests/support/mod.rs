@@ -1,7 +1,5 @@
 //! What the tests of the wire share: the fixture files.
 
-#![allow(dead_code, reason = "each test uses its part")]
-
 use std::{
     fs,
     path::{Path, PathBuf},

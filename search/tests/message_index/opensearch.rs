@@ -32,6 +32,7 @@ async fn messages(index: &dyn MessageIndex, room: RoomId) -> Result<usize, Index
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs OpenSearch: make test-services"]
 async fn opensearch_keeps_the_contract_and_is_used_again_after_each_outage() {
     let server = tokio::task::block_in_place(|| OpenSearch::start().unwrap());
     let index = index(server.url());

@@ -22,9 +22,11 @@ use rookery_store::{
 };
 
 use crate::{
-    check::all_rows,
-    files::{content, file},
-    stores::memory,
+    contract::{
+        check::all_rows,
+        files::{content, file},
+        stores::memory,
+    },
     support::{
         ALICE, BOB, ROOM, SeededRandom, TAB, account, batch, claimed, committed, fill, message, record,
     },

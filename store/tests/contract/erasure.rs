@@ -13,8 +13,10 @@ use rookery_store::{
 };
 
 use crate::{
-    check::{all_rows, checked_rows},
-    faults::Faulty,
+    contract::{
+        check::{all_rows, checked_rows},
+        faults::Faulty,
+    },
     support::{ALICE, BOB, ROOM, SeededRandom, batch, claimed, committed, fill, message, record},
 };
 

@@ -17,7 +17,7 @@ use rookery_store::{
 use serde_json::json;
 
 use crate::{
-    lagging::Lagging,
+    contract::lagging::Lagging,
     support::{ALICE, BOB, ROOM, SeededRandom, account, batch, committed, fill, message, owner_of, record},
 };
 

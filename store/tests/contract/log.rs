@@ -10,8 +10,7 @@ use rookery_store::{
 };
 
 use crate::{
-    check::all_rows,
-    faults::Faulty,
+    contract::{check::all_rows, faults::Faulty},
     support::{ROOM, TAB, message},
 };
 

@@ -11,7 +11,7 @@ use rookery_store::{
 };
 
 use crate::{
-    check::checked_rows,
+    contract::check::checked_rows,
     support::{ALICE, ROOM, SeededRandom, TAB, batch, claimed, committed, fill, message, messages},
 };
 

@@ -20,7 +20,7 @@ use rookery_store::{
 };
 
 use crate::{
-    lagging::Lagging,
+    contract::lagging::Lagging,
     support::{ALICE, BOB, ROOM, SeededRandom, TAB, claimed, committed, message, record},
 };
 

@@ -21,7 +21,7 @@ use rookery_store::{
 };
 
 use crate::{
-    check::all_rows,
+    contract::check::all_rows,
     support::{ALICE, ROOM, SeededRandom, batch, claimed, committed, fill, message, messages, record},
 };
 

@@ -15,8 +15,11 @@ use rookery_store::{
 };
 
 use crate::{
-    check::checked_rows,
-    faults::Faulty,
+    contract::{
+        check::checked_rows,
+        faults::Faulty,
+        stores::{self, Home},
+    },
     support::{ROOM, SeededRandom, batch, claimed, message},
 };
 
@@ -234,13 +237,25 @@ fn assert_exercised(log: &Faulty, seen: &Seen, rows: u64) {
     }
 }
 
-pub(crate) async fn two_owners_over_a_faulty_log_never_lie(store: Arc<dyn Store>) {
-    duel(store, 0x5eed, 1_200).await;
+async fn duel_in(home: Home) {
+    duel(home.store(), 0x5eed, 1_200).await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn two_owners_over_a_faulty_log_never_lie() {
+    duel_in(stores::memory().await).await;
+    duel_in(stores::sqlite().await).await;
+}
+
+#[tokio::test]
+#[ignore = "takes more than half a minute: make test-long"]
+async fn two_owners_over_a_faulty_cql_log_never_lie() {
+    duel_in(stores::scylla().await).await;
 }
 
 #[tokio::test(start_paused = true)]
 async fn two_owners_never_lie_whatever_the_schedule() {
     for seed in 1..=6 {
-        duel(crate::stores::memory().await.store(), seed, 2_500).await;
+        duel(stores::memory().await.store(), seed, 2_500).await;
     }
 }

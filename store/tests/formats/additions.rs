@@ -1,4 +1,4 @@
-//! Some of everything that release `a36f68c` stores beyond [`contents`](crate::contents), with users and a room of its own.
+//! Some of everything that release `a36f68c` stores beyond [`contents`](crate::formats::contents), with users and a room of its own.
 
 use protocol::{
     DeviceId, FileId, Millis, RoomId, Seq, UserId, WriterId,
@@ -26,7 +26,7 @@ use rookery_store::{
 };
 
 use crate::{
-    contents::{NOW, append, header, row},
+    formats::contents::{NOW, append, header, row},
     support::owner_of,
 };
 

@@ -16,7 +16,7 @@ use scylla::{
 };
 
 use crate::{
-    Release, assert_same_rows,
+    formats::{Release, assert_same_rows},
     support::keyspaces::{options, session},
 };
 

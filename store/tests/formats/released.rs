@@ -9,7 +9,7 @@ use rookery_store::{
 };
 use rusqlite::Connection;
 
-use crate::{Release, support::owner_of};
+use crate::{formats::Release, support::owner_of};
 
 /// The schema version, and the statements that created the tables.
 fn schema(file: &Path) -> (u32, Vec<String>) {

@@ -5,7 +5,7 @@ use std::{collections::BTreeSet, fs, path::Path};
 use rookery_store::sqlite::{SqliteOptions, SqliteStore};
 use rusqlite::Connection;
 
-use crate::{Release, assert_same_rows, contents};
+use crate::formats::{Release, assert_same_rows, contents};
 
 fn open(folder: &Path) -> SqliteStore {
     SqliteStore::open(folder, SqliteOptions::default()).unwrap()

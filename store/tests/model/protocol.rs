@@ -1,8 +1,6 @@
 //! The states of the model and the steps between them.
 
-#[path = "owner.rs"]
 mod owner;
-#[path = "store.rs"]
 mod store;
 
 /// Rows per bucket.

@@ -8,10 +8,7 @@ use rookery_store::{
 };
 use rookery_test_cassandra::{Fault, Request, Rule};
 
-use crate::{
-    database::Database,
-    support::{self, keyspaces::session},
-};
+use crate::support::{self, database::Database, keyspaces::session};
 
 fn account(id: u128, name: &str, created_at: u64) -> UserRecord {
     UserRecord { created_at, ..support::account(UserId::from_u128(id), name) }

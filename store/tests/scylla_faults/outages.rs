@@ -8,9 +8,9 @@ use rookery_store::{
 };
 use rookery_test_cassandra::{Fault, Request, Rule};
 
-use crate::{
+use crate::support::{
+    ROOM,
     database::Database,
-    support::ROOM,
     talk::{Talker, Told, assert_log, for_a_while},
 };
 

@@ -4,7 +4,7 @@ use std::{sync::Mutex, time::Duration};
 
 use rookery_store::scylla::ScyllaStore;
 
-use crate::{
+use crate::support::{
     database::Database,
     talk::{Talker, Told, assert_log, for_a_while},
 };

@@ -8,19 +8,14 @@ use rookery_store::{
 };
 use rookery_test_cassandra::{Fault, Request, Rule};
 
-use crate::{
+use crate::support::{
     database::Database,
-    support::keyspaces::{Keyspace, session},
+    keyspaces::{options, session},
 };
-
-async fn fresh(keyspace: &str) -> ScyllaOptions {
-    let known = Keyspace::take().await;
-    ScyllaOptions { keyspace: keyspace.to_owned(), ..known.options().clone() }
-}
 
 #[tokio::test]
 async fn tables_are_created_once_with_progress() {
-    let options = fresh("made_once").await;
+    let options = options("made_once".to_owned());
     let error = ScyllaStore::open(&options).await.unwrap_err();
     assert!(matches!(error, StoreError::OlderSchema { found: 0, .. }), "{error}");
     assert!(error.to_string().contains("rookery migrate"), "{error}");
@@ -38,7 +33,7 @@ async fn tables_are_created_once_with_progress() {
 
 #[tokio::test]
 async fn newer_tables_are_refused_and_unchanged() {
-    let options = fresh("later").await;
+    let options = options("later".to_owned());
     migrate(&options, 1, &mut |_| {}).await.unwrap();
     let newer = "UPDATE later.schema_version SET version = 99 WHERE slot = 0 IF EXISTS";
     session(&options).await.query_unpaged(newer, ()).await.unwrap();
@@ -49,7 +44,7 @@ async fn newer_tables_are_refused_and_unchanged() {
 
 #[tokio::test]
 async fn a_running_migration_locks_out_others() {
-    let options = fresh("locked").await;
+    let options = options("locked".to_owned());
     let session = session(&options).await;
     for statement in [
         "CREATE KEYSPACE locked WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
@@ -80,8 +75,23 @@ async fn a_migration_survives_lost_responses_to_its_lock() {
 }
 
 #[tokio::test]
+async fn a_migration_survives_connections_that_break_while_it_changes_tables() {
+    let database = Database::take().await;
+    for (fault, statement) in [
+        (Fault::LoseRequest, "CREATE TABLE IF NOT EXISTS broken.room_log"),
+        (Fault::LoseAnswer, "CREATE TABLE IF NOT EXISTS broken.document"),
+        (Fault::LoseAnswer, "ALTER TABLE broken.room ADD avatar"),
+    ] {
+        database.proxy.inject(Rule::new(fault).of(&[Request::Query]).containing(statement));
+    }
+    database.store("broken").await;
+    let counts = database.proxy.counts();
+    assert_eq!((counts.requests_lost, counts.answers_lost), (1, 2));
+}
+
+#[tokio::test]
 async fn two_migrations_at_once_make_one() {
-    let options = fresh("at_once").await;
+    let options = options("at_once".to_owned());
     let (mut quiet, mut silent) = (|_: &str| {}, |_: &str| {});
     let (one, other) = tokio::join!(migrate(&options, 1, &mut quiet), migrate(&options, 2, &mut silent));
     for outcome in [&one, &other] {

@@ -15,7 +15,7 @@ use rusqlite::Connection;
 use tokio::task::JoinSet;
 
 use crate::{
-    migration,
+    sqlite::migration,
     support::{ALICE, ROOM, message, owner_of},
 };
 

@@ -65,7 +65,12 @@ pub(crate) fn options(keyspace: String) -> ScyllaOptions {
 
 /// A session for reading and changing rows directly.
 pub(crate) async fn session(options: &ScyllaOptions) -> Session {
-    SessionBuilder::new().known_nodes(&options.contact_points).build().await.expect("a session")
+    SessionBuilder::new()
+        .known_nodes(&options.contact_points)
+        .fetch_schema_metadata(false)
+        .build()
+        .await
+        .expect("a session")
 }
 
 /// Tables with timestamps of their own. A deletion that an earlier test has left there would hide new rows.

@@ -1,9 +1,9 @@
 //! Shared by the tests of this crate: seeded random numbers, owners, rows and accounts, and [`keyspaces`] of a real
-//! database.
+//! database. [`database`] is a node that fails, and [`talk`] has owners that append to it as fast as possible.
 
-#![allow(dead_code, reason = "each test uses a part of it")]
-
+pub(crate) mod database;
 pub(crate) mod keyspaces;
+pub(crate) mod talk;
 
 use protocol::{
     Body, Kind, RoomId, Seq, UserId, WriterId,

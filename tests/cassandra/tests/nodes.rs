@@ -95,7 +95,7 @@ fn home_of_a_shared_cluster() {
 #[test]
 fn a_killed_test_process_leaves_no_node() {
     let mut home = Command::new(std::env::current_exe().unwrap());
-    home.args(["--exact", "home_of_a_shared_cluster", "--ignored", "--nocapture"]);
+    home.args(["--exact", "nodes::home_of_a_shared_cluster", "--ignored", "--nocapture"]);
     let mut home = home.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
     let mut lines = BufReader::new(home.stdout.take().unwrap()).lines().map_while(Result::ok);
     let address = lines.find_map(|line| line.strip_prefix("at ")?.parse().ok()).unwrap();

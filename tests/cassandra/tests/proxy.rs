@@ -1,7 +1,5 @@
 //! What a proxy loses, delays and holds, before a node that is a few lines of this file.
 
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
-
 use std::{
     io::{self, Read, Write},
     net::{SocketAddr, TcpListener, TcpStream},

@@ -9,6 +9,15 @@ use rookery_store::scylla::{ScyllaOptions, ScyllaStore, migrate};
 use rookery_test_cassandra::{Cluster, ClusterOptions, Node, Proxy};
 use tokio::sync::{Mutex, MutexGuard};
 
+/// A node that announces the address of a proxy, which the caller starts. No other test uses it while the guard exists.
+pub(crate) async fn take_node(can_restart: bool) -> (&'static Cluster, MutexGuard<'static, ()>) {
+    static CLUSTERS: [OnceLock<Cluster>; 2] = [const { OnceLock::new() }; 2];
+    static ALONE: LazyLock<Mutex<()>> = LazyLock::new(Mutex::default);
+    let alone = ALONE.lock().await;
+    let options = ClusterOptions { behind_proxies: true, can_restart, ..ClusterOptions::default() };
+    (CLUSTERS[usize::from(can_restart)].get_or_init(|| Cluster::start(options).expect("a database")), alone)
+}
+
 /// The node and its proxy.
 pub(crate) struct Database {
     cluster: &'static Cluster,
@@ -19,20 +28,14 @@ pub(crate) struct Database {
 impl Database {
     /// For a test that does not kill the node.
     pub(crate) async fn take() -> Self {
-        static CLUSTER: OnceLock<Cluster> = OnceLock::new();
-        Self::take_of(&CLUSTER, false).await
+        Self::behind_proxy(take_node(false).await)
     }
 
     pub(crate) async fn take_to_kill() -> Self {
-        static CLUSTER: OnceLock<Cluster> = OnceLock::new();
-        Self::take_of(&CLUSTER, true).await
+        Self::behind_proxy(take_node(true).await)
     }
 
-    async fn take_of(cluster: &'static OnceLock<Cluster>, can_restart: bool) -> Self {
-        static ALONE: LazyLock<Mutex<()>> = LazyLock::new(Mutex::default);
-        let alone = ALONE.lock().await;
-        let options = ClusterOptions { behind_proxies: true, can_restart, ..ClusterOptions::default() };
-        let cluster = cluster.get_or_init(|| Cluster::start(options).expect("a database"));
+    fn behind_proxy((cluster, alone): (&'static Cluster, MutexGuard<'static, ()>)) -> Self {
         let proxy = Proxy::start(cluster.contact_points()[0]).expect("a proxy");
         Self { cluster, proxy, _alone: alone }
     }

@@ -1,10 +1,5 @@
 //! Who may depend on whom. The table is the architecture; a crate that is not in it, or breaks it, fails the build.
 
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
-
-#[path = "boundaries/modules.rs"]
-mod modules;
-
 use std::{collections::BTreeMap, path::Path, process::Command};
 
 use serde_json::Value;
@@ -63,6 +58,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
     ("rookery-test-collector", &[]),
     ("rookery-test-opensearch", &[]),
     ("rookery-test-randomness", &[]),
+    ("rookery-test-runner", &[]),
     ("rookery-test-s3", &[]),
     ("rookery-test-surface", &[]),
     (

@@ -1,7 +1,5 @@
 //! The documentation holds together: links lead somewhere, and the README lists every page.
 
-#![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
-
 use std::{
     fs,
     path::{Path, PathBuf},

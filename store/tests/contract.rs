@@ -8,8 +8,6 @@
 //!
 //! To add a database, write a function like [`stores::memory`] and add it at the end of this file.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
 mod accounts;
 mod check;
 mod copying;
@@ -34,8 +32,6 @@ mod retention;
 mod rivals;
 mod stores;
 mod strangers;
-#[path = "../support/mod.rs"]
-mod support;
 mod threads;
 
 /// Creates a test for each function, with a store of its own. With `start_paused`, timers elapse at once.
@@ -45,7 +41,7 @@ macro_rules! cases {
             $(#[tokio::test(start_paused = $paused)]
             async fn $case() {
                 let home = $open().await;
-                crate::$area::$case(home.store()).await;
+                crate::contract::$area::$case(home.store()).await;
             })+
         })+
     };
@@ -126,9 +122,6 @@ macro_rules! suite {
                 appends_and_erasures_do_not_hinder_each_other,
                 a_run_over_a_faulty_log_is_repeated_until_it_is_through,
                 all_rooms_of_somebody_are_found,
-            }
-            rivals {
-                two_owners_over_a_faulty_log_never_lie,
             }
             reader {
                 a_page_lies_where_it_was_asked_for,
@@ -243,13 +236,13 @@ macro_rules! suite {
 }
 
 mod memory {
-    suite!(crate::stores::memory, start_paused = true);
+    suite!(crate::contract::stores::memory, start_paused = true);
 }
 
 mod sqlite {
-    suite!(crate::stores::sqlite, start_paused = true);
+    suite!(crate::contract::stores::sqlite, start_paused = true);
 }
 
 mod scylla {
-    suite!(crate::stores::scylla, start_paused = false);
+    suite!(crate::contract::stores::scylla, start_paused = false);
 }

@@ -4,16 +4,12 @@
 //! * [`sqlite`], [`cql`]: compare it, row by row, with the fixtures in `store/fixtures`;
 //! * [`released`]: whole data folders.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
 mod additions;
 mod contents;
 mod cql;
 mod later_additions;
 mod released;
 mod sqlite;
-#[path = "../support/mod.rs"]
-mod support;
 
 use std::{
     collections::BTreeSet,

@@ -5,13 +5,9 @@
 //! * [`outages`]: an S3 server that is away, hangs, restarts or loses an answer;
 //! * [`buckets`]: where a bucket differs from a folder.
 
-#![allow(clippy::unwrap_used, reason = "an unwrap in a test is an assertion")]
-
 mod buckets;
 mod contents;
 mod outages;
-#[path = "../support/mod.rs"]
-mod support;
 mod uploads;
 
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -67,17 +63,22 @@ fn s3_options(server: &S3Server) -> S3Options {
 }
 
 /// Creates a test for each function, with a storage of its own.
-macro_rules! suite {
-    ($open:path; $($area:ident { $($case:ident),+ $(,)? })+) => {
+macro_rules! cases {
+    ($open:path, $attribute:meta; $($area:ident { $($case:ident),+ $(,)? })+) => {
         $(mod $area {
             $(#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+            #[$attribute]
             async fn $case() {
-                crate::$area::$case($open().await).await;
+                crate::storages::$area::$case($open().await).await;
             })+
         })+
     };
-    ($open:path) => {
-        suite! { $open;
+}
+
+/// All tests for one kind of storage, each with this attribute.
+macro_rules! suite {
+    ($open:path, $attribute:meta) => {
+        cases! { $open, $attribute;
             uploads {
                 an_upload_continues_on_another_server,
                 what_came_before_a_broken_connection_is_kept,
@@ -104,9 +105,9 @@ macro_rules! suite {
 }
 
 mod folder {
-    suite!(crate::in_a_folder);
+    suite!(crate::storages::in_a_folder, cfg(test));
 }
 
 mod s3 {
-    suite!(crate::in_s3);
+    suite!(crate::storages::in_s3, ignore = "needs an S3 store: make test-services");
 }
