@@ -3,11 +3,12 @@
 # make lint         checks formatting, lints and types
 # make test-fast    lints and unit tests; needs no browser, Java or Prometheus
 # make check        lints, documentation, dependencies, and compatibility with all releases
-# make test         all tests except the longest
-# make test-long    tests that take minutes: updates from all releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
+# make test         the tests that need only Rust, Node.js, Chromium and Cassandra; of one folder with ONLY=store, of one subject with NAME=webhook
+# make test-services the tests with OpenSearch, an S3 store, ClamAV, Prometheus, libfaketime and OpenAPI generators; also with ONLY and NAME
+# make test-long    tests that take minutes: updates from older releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
 # make test-return  of these, 20,000 people with 60 rooms each return to three servers at once; fewer with PEOPLE=2000
 # make test-encryption  of these, encrypted rooms with 2,000 seeds, 1,000 missed commits and all steps in the browser
-# make test-update  of these, updates from the newest release and back
+# make test-update  updates from the previous release and back
 # make chaos        lets servers and their database fail for about 14 minutes, checks what clients saw, and runs the simulation
 # make chaos-smoke  the same in 3 minutes, with the most important faults
 # make chaos-bugs   lets servers with deliberate bugs fail, and expects that the checks find each
@@ -37,29 +38,34 @@
 SHELL := /bin/sh
 NODE_LEAST := 18
 DATA ?= data
-# The build of `make run` and `make cluster`: quick to compile, or `release`.
-PROFILE := quick
-PROGRAMS := $(or $(CARGO_TARGET_DIR),target)/$(PROFILE)
+# The build of `make run` and `make cluster`: the one of the tests, or `release`.
+PROFILE := dev
+TARGET := $(or $(CARGO_TARGET_DIR),target)
+BUILT := $(TARGET)/debug
+PROGRAMS := $(if $(filter dev,$(PROFILE)),$(BUILT),$(TARGET)/$(PROFILE))
+# With an example, dependencies have the same features as for the tests, so they are compiled only once.
+BUILD := cargo build --workspace --locked --example bot
+BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra)
 
-.PHONY: program run cluster image dist test-fast test test-programs test-long test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
+.PHONY: program run cluster image dist test-fast test test-services test-programs test-long test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
 .PHONY: test-encryption image-test package-test install-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
 
 program: rust web
-	cargo build --profile $(PROFILE) --locked
+	$(BUILD_PROGRAM) --bin rookery
 
 run: program
 	ROOKERY__STORE__FOLDER="$(DATA)" $(PROGRAMS)/rookery serve
 
 cluster: rust web cassandra
-	cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra
+	$(BUILD_PROGRAM) --bin rookery --bin rookery-test-cassandra
 	$(PROGRAMS)/rookery-test-cassandra scripts/cluster $(PROGRAMS)/rookery "$(DATA)/cluster"
 
 image:
 	scripts/image
 
-RELEASE := $(or $(CARGO_TARGET_DIR),target)/release/rookery
+RELEASE := $(TARGET)/release/rookery
 AS_ROOT := $(if $(filter 0,$(shell id -u)),,sudo)
 
 dist: rust web
@@ -89,26 +95,38 @@ test-fast: lint
 	cargo test --workspace --locked --lib --bins
 	cd client-web && npm test
 
-test: rust web chromium cassandra opensearch prometheus s3 clamd faketime openapi-tools
-	cargo test --workspace --locked --no-fail-fast
-	cd client-web && npm test && npm run test:integration && npm run test:browser
+# The folder of a crate, or client-web.
+ONLY ?=
+# A part of the names of Rust tests, and of the files of TypeScript tests.
+NAME ?=
+# The TypeScript tests start the server. Rust's tests build it if they need it.
+BUILD_TESTS := $(BUILD) --bin rookery-test-runner $(if $(filter-out client-web%,$(ONLY)),,--bin rookery)
+RUN_TESTS := $(BUILT)/rookery-test-runner $(if $(CI),--repeat) $(ONLY:%=--only %) $(NAME:%=--name %)
+
+# Other crates need neither the web client nor a browser.
+test: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium)
+	$(BUILD_TESTS)
+	$(RUN_TESTS)
+
+test-services: rust web cassandra opensearch prometheus s3 clamd faketime openapi-tools
+	$(BUILD_TESTS)
+	$(RUN_TESTS) --target $@
 
 test-programs: rust web
-	cargo test --workspace --locked --no-run
+	cargo test --workspace --locked --no-run --tests
 
 test-long: rust web chromium cassandra s3
-	cargo test --workspace --locked --test scylla_cluster --test scylla_data_centres --test cluster -- --ignored --test-threads 1 \
-		--skip mass_return
+	cargo test --workspace --locked --test store --test cluster -- --ignored --test-threads 1 scylla_ rivals:: pauses:: upgrade::
 	cargo test --workspace --locked --test api many_stories -- --ignored
-	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --lib --test decoding
-	cargo test --workspace --locked --test black_box rust_sdk -- --ignored
-	cargo test --workspace --locked --test black_box webhooks -- --ignored --test-threads 1
+	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --lib --test protocol
+	cargo test --workspace --locked --test black_box rust_sdk -- --ignored --skip expired_token
+	cargo test --workspace --locked --test black_box -- --ignored --test-threads 1 crash:: webhooks:: --skip alertmanager
 	cargo test --workspace --locked --lib a_mebibyte_of_repetitions -- --ignored
-	$(BUILD_CHAOS) --example bot
+	$(BUILD_CHAOS)
 	cargo test --workspace --locked --test black_box bots:: -- --ignored --nocapture
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" BOT_KILLS=1000 npm run test:integration -- bot-kills
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
-	$(MAKE) test-encryption test-return firefox-test image-test package-test install-test readme-test
+	$(MAKE) simulation-bugs test-encryption test-return firefox-test image-test package-test install-test readme-test
 
 test-encryption: rust web chromium
 	ROOKERY_SEEDS=2000 cargo test --release --locked --package rookery-encryption --lib simulation
@@ -118,7 +136,9 @@ test-encryption: rust web chromium
 		&& npm run test:integration -- mls && npm run test:browser -- encryption
 
 test-update: rust web cassandra s3
-	cargo test --workspace --locked --test cluster -- --ignored --test-threads 1 upgrade::from_the_previous_release
+	scripts/released >/dev/null
+	$(BUILD_TESTS)
+	$(RUN_TESTS) --target $@
 
 PEOPLE ?= 20000
 
@@ -130,10 +150,8 @@ test-return: rust web cassandra
 
 # Options of rookery-chaos, such as CHAOS="--minutes 60 --seed 7 --faults kill,pause".
 CHAOS ?=
-BUILT := $(or $(CARGO_TARGET_DIR),target)/debug
-# With a test, dependencies have the same features as for `make test`, and are not compiled again.
-CHAOS_PROGRAMS := build --workspace --locked --bin rookery --bin rookery-chaos --bin rookery-test-cassandra --test histories
-BUILD_CHAOS := cargo $(CHAOS_PROGRAMS)
+CHAOS_PROGRAMS := --bin rookery --bin rookery-chaos --bin rookery-test-cassandra
+BUILD_CHAOS := $(BUILD) $(CHAOS_PROGRAMS)
 
 deploy-check: rust
 	$(BUILD_CHAOS)
@@ -173,7 +191,7 @@ chaos-smoke: rust cassandra faults
 		--faults kill,pause,isolate,one-way,database-cut $(CHAOS)
 
 chaos-bugs: rust cassandra faults
-	scripts/with-bugs $(CHAOS_PROGRAMS)
+	scripts/with-bugs $(BUILD_CHAOS:cargo=)
 	$(BUILT)/rookery-chaos bugs --program $(BUILT)/rookery $(CHAOS)
 
 # Options of the command, such as POWER_LOSS="--cuts 100 --synchronous normal".
@@ -199,10 +217,10 @@ fuzz: rust
 # Variables of gateway/src/simulation.rs, such as SIMULATION="ROOKERY_SEED=7 ROOKERY_STEPS=400".
 SIMULATION ?= ROOKERY_SEEDS=1000 ROOKERY_STEPS=10000
 
-# Only our own crates are optimised for it. With these packages, dependencies have the same features as for `make test`, and are
+# Only our own crates are optimised for it. With `rookery`, dependencies have the same features as for `make test`, and are
 # not compiled again.
 SIMULATED := protocol client cluster actors gateway
-SIMULATE := test --locked --lib --package rookery-gateway --package rookery --package rookery-push --package rookery-protocol \
+SIMULATE := test --locked --lib --package rookery-gateway --package rookery \
 	$(SIMULATED:%=--config profile.dev.package.rookery-%.opt-level=2) -- --nocapture promises_hold_while
 
 simulation: rust
@@ -249,7 +267,7 @@ clean:
 
 # What the targets above need.
 
-tools: rust web chromium firefox prometheus cassandra opensearch s3 clamd faults strace shellcheck openapi-tools
+tools: rust web chromium prometheus cassandra opensearch s3 clamd faults strace shellcheck openapi-tools
 
 rust:
 	@scripts/need cargo "the Rust toolchain: https://rustup.rs"

@@ -1,0 +1,59 @@
+//! What `make test` runs: the tests of Rust and TypeScript, one suite after the other, and then one summary.
+//!
+//! * [`cargo`]: chooses and runs Rust's tests; [`libtest`] reads their output;
+//! * [`vitest`]: runs the tests of the web client;
+//! * [`summary`]: the results, and how they are shown.
+
+#![expect(clippy::print_stdout, reason = "the results are the output of this program")]
+
+mod cargo;
+mod libtest;
+mod summary;
+mod vitest;
+
+use std::{process::ExitCode, time::Instant};
+
+use anyhow::Result;
+use clap::Parser;
+
+use crate::summary::{Outcome, Summary};
+
+/// The folder of the TypeScript tests.
+const WEB: &str = "client-web";
+
+/// Runs tests from the root of the repository.
+#[derive(Parser)]
+struct Options {
+    /// Only the tests in this folder: that of a crate, or `client-web`.
+    #[arg(long)]
+    only: Option<String>,
+    /// Only Rust tests with this text in their names, and TypeScript tests with it in their file names.
+    #[arg(long)]
+    name: Option<String>,
+    /// Only the tests that are left to this target of `make`, such as `test-services`. A Rust test names it in `#[ignore]`.
+    #[arg(long)]
+    target: Option<String>,
+    /// Repeats a failed test once, alone, if it uses real processes or a browser and no checker has found a violation.
+    #[arg(long)]
+    repeat: bool,
+}
+
+fn main() -> Result<ExitCode> {
+    let options = Options::parse();
+    let only = options.only.as_deref().map(|folder| folder.trim_end_matches('/'));
+    let mut summary = Summary::default();
+    let mut run = |suite, tests: &dyn Fn() -> Result<Outcome>| {
+        let begun = Instant::now();
+        tests().map(|outcome| summary.add(suite, outcome, begun.elapsed()))
+    };
+    if only != Some(WEB) {
+        run("Rust", &|| cargo::run(only, &options))?;
+    }
+    if only.is_none_or(|folder| folder == WEB) {
+        for suite in vitest::SUITES.iter().filter(|suite| suite.target == options.target.as_deref()) {
+            run(suite.name, &|| vitest::run(suite, &options))?;
+        }
+    }
+    print!("\n{summary}");
+    Ok(if summary.has_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
+}

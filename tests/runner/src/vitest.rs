@@ -1,0 +1,94 @@
+//! Runs the tests of the web client and the TypeScript SDK.
+
+use std::{fs, path::PathBuf, process::Command};
+
+use anyhow::{Context, Result};
+use serde::Deserialize;
+
+use crate::{Options, WEB, summary::Outcome};
+
+/// A script in `client-web/package.json`.
+pub(crate) struct Suite {
+    pub(crate) name: &'static str,
+    script: &'static str,
+    /// The target of `make` that runs it, unless that is `test`.
+    pub(crate) target: Option<&'static str>,
+    /// Whether it uses real processes or a browser.
+    is_repeatable: bool,
+}
+
+pub(crate) const SUITES: [Suite; 4] = [
+    Suite { name: "TypeScript, unit", script: "test", target: None, is_repeatable: false },
+    Suite { name: "TypeScript, integration", script: "test:integration", target: None, is_repeatable: true },
+    Suite { name: "browser", script: "test:browser", target: None, is_repeatable: true },
+    Suite {
+        name: "TypeScript, services",
+        script: "test:services",
+        target: Some("test-services"),
+        is_repeatable: true,
+    },
+];
+
+/// The output of Vitest's JSON reporter.
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct Report {
+    num_passed_tests: usize,
+    num_pending_tests: usize,
+    test_results: Vec<TestFile>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct TestFile {
+    name: PathBuf,
+    status: String,
+    assertion_results: Vec<Test>,
+}
+
+#[derive(Deserialize)]
+struct Test {
+    title: String,
+    status: String,
+}
+
+impl TestFile {
+    /// The tests that have failed, or the file if it has failed outside of its tests.
+    fn failures(&self) -> Vec<String> {
+        let file = self.name.file_name().unwrap_or_default().display();
+        let failed = self.assertion_results.iter().filter(|test| test.status == "failed");
+        let names: Vec<String> = failed.map(|test| format!("{file}: {}", test.title)).collect();
+        if names.is_empty() { vec![file.to_string()] } else { names }
+    }
+}
+
+/// A failed file is repeated as a whole, because its tests may continue where the previous one has ended.
+pub(crate) fn run(suite: &Suite, options: &Options) -> Result<Outcome> {
+    let (has_passed, report) = vitest(suite, options.name.as_deref())?;
+    let mut outcome =
+        Outcome { passed: report.num_passed_tests, skipped: report.num_pending_tests, ..Outcome::default() };
+    let failed: Vec<&TestFile> = report.test_results.iter().filter(|file| file.status == "failed").collect();
+    if !has_passed && failed.is_empty() {
+        outcome.failed.push(format!("{}: an error outside of the tests", suite.name));
+    }
+    for file in failed {
+        let is_flaky = options.repeat && suite.is_repeatable && vitest(suite, file.name.to_str())?.0;
+        if is_flaky { &mut outcome.flaky } else { &mut outcome.failed }.extend(file.failures());
+    }
+    Ok(outcome)
+}
+
+/// Runs the files with this text in their paths. Returns whether all has passed, and the results.
+fn vitest(suite: &Suite, filter: Option<&str>) -> Result<(bool, Report)> {
+    let file = tempfile::NamedTempFile::new()?;
+    let mut npm = Command::new("npm");
+    npm.current_dir(WEB).args(["run", suite.script, "--"]).args(filter);
+    npm.args(["--passWithNoTests", "--reporter=default", "--reporter=json", "--outputFile.json"])
+        .arg(file.path());
+    let status = npm.status().context("can't start npm")?;
+    let report = serde_json::from_slice(&fs::read(file.path())?);
+    Ok((
+        status.success(),
+        report.with_context(|| format!("`npm run {}` has ended without results", suite.script))?,
+    ))
+}
