@@ -286,18 +286,7 @@ test("previews of pages are asked for what is on the screen, and leave the line 
   await ada.page.unroute(PREVIEWS);
 });
 
-test("with a server that lacks these routes, links and built-in commands work without errors", async () => {
-  const refused = ada.page.waitForResponse((answer) => PREVIEWS.test(answer.url()) && answer.status() === 404);
-  await ada.page.route(/\/v1\/rooms\/\w+\/(previews|commands)/, (route) => route.fulfill({ status: 404, json: { code: "not_found" } }));
-  await ada.say("old https://bakery.example/old");
-  await refused;
-  await ada.say("/ship it");
-  await ada.page.getByText("/ship is not a command here").waitFor();
+test("/help lists the built-in commands", async () => {
   await ada.say("/help");
   await ada.page.getByText("Show or set the topic").waitFor();
-  await ada.page.getByRole("button", { name: "About this room" }).click();
-  await ada.page.getByRole("heading", { name: "Notifications" }).waitFor();
-  await ada.page.getByRole("heading", { name: "Integrations" }).waitFor({ state: "detached" });
-  expect(await ada.page.getByRole("alert").count()).toBe(0);
-  await excuse(404);
 });

@@ -17,7 +17,6 @@
   /** Several people may have reported the same message. */
   const messages = $derived([...new Set(reports.map((report) => report.seq))].map((seq) => reports.filter((report) => report.seq === seq)));
 
-  // Older servers have no reports.
   onMount(() => void load().catch(() => {}));
 
   async function load() {

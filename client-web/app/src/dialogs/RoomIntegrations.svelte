@@ -5,19 +5,17 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isConversation } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
-  import { isMissing } from "../lib/missing.js";
   import Failure from "../parts/Failure.svelte";
 
-  /** For those who administer a room, and both people of a direct room. With an older server, it shows nothing. */
+  /** For those who administer a room, and both people of a direct room. */
   let { room }: { room: ListedRoom } = $props();
   const id = $props.id();
   const attempt = new Attempt();
   const ask = <T,>(method: string, body?: unknown) => chat.rookery.auth.request<T>(method, `/v1/rooms/${room.id}/previews/settings`, body);
   let previews = $state<{ enabled: boolean; on_server: boolean } | null>(null);
-  let isOlder = $state(false);
   let isOpen = $state(false);
 
-  onMount(() => void ask<typeof previews>("GET").then((found) => (previews = found), (error: unknown) => (isOlder = isMissing(error))));
+  onMount(() => void ask<typeof previews>("GET").then((found) => (previews = found), () => {}));
 
   const encrypt = () => attempt.run(async () => {
     await chat.rookery.encryption();
@@ -33,7 +31,7 @@
 </script>
 
 {#if room.encrypted}{@render chat.encryption?.integrationsNote()}
-{:else if !isOlder}
+{:else}
   {#if room.visibility !== "public" && room.durability === "durable"}<div class="part"><button class="button" type="button" onclick={encrypt}>{t.encrypt}</button></div>{/if}
   <section class="form part" aria-labelledby={id}>
     <h3 {id}>{t.integrations}</h3>

@@ -1,7 +1,6 @@
 <script lang="ts">
-  import { Refusal, type ListedRoom } from "@rookery/sdk";
+  import type { ListedRoom } from "@rookery/sdk";
   import { onMount } from "svelte";
-  import { reason } from "../lib/reasons.js";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
@@ -37,8 +36,6 @@
     if (!room.encrypted && !attempt.busy) chat.tell(words.notEncrypted);
     onclose();
   }
-
-  const why = (error: unknown) => (error instanceof Refusal && ["not_found", "unsupported"].includes(error.code) ? words.serverCant : reason(error));
 </script>
 
 <Dialog title={restarts ? words.restart : t.encrypt} onclose={cancel} wide>
@@ -50,7 +47,7 @@
     {:else if loading.busy}<p class="soft">{t.moment}</p>{/if}
   </section>
   {#if !restarts}<Limits />{/if}
-  <Failure error={loading.failure ?? attempt.failure} {why} />
+  <Failure error={loading.failure ?? attempt.failure} />
   <div class="line end">
     <button class="button" type="button" onclick={cancel}>{t.cancel}</button>
     {#if loading.failure}<button class="button primary" type="button" onclick={load}>{t.tryAgain}</button>

@@ -4,7 +4,6 @@
   import { t } from "../lib/language.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
-  import { integrationTexts as words } from "../texts/integrations.js";
   import { whyRefused, type Listing, type Question } from "./listing.svelte.js";
 
   /**
@@ -58,7 +57,7 @@
 <section class="part" aria-labelledby={id}>
   <div>
     <svelte:element this={`h${level}`} class="heading" {id} tabindex="-1" bind:this={heading}>{title}</svelte:element>
-    <p class="soft help">{listing.isMissing ? words.olderServer : help}</p>
+    <p class="soft help">{help}</p>
   </div>
   {#if listing.items?.length}<ul>{#each listing.items as one (listing.keyOf(one))}<li>{@render item(one)}</li>{/each}</ul>{/if}
   {#if isAdding}
@@ -70,7 +69,7 @@
         <button class="button primary" disabled={!isComplete}>{t.create}</button>
       </div>
     </form>
-  {:else if !listing.isMissing}
+  {:else}
     <Failure error={listing.failure} {why} />
     <div>
       {#if listing.failure && !listing.items}<button class="button" type="button" onclick={load}>{t.tryAgain}</button>

@@ -2,7 +2,6 @@
 import { Refusal, type List } from "@rookery/sdk";
 import { Attempt } from "../lib/attempt.svelte.js";
 import { t } from "../lib/language.svelte.js";
-import { isMissing } from "../lib/missing.js";
 import { fieldsOf, reason } from "../lib/reasons.js";
 import { integrationTexts as words } from "../texts/integrations.js";
 
@@ -18,8 +17,6 @@ export interface Question {
 export class Listing<T> extends Attempt {
   /** Null until they are loaded. */
   items = $state.raw<T[] | null>(null);
-  /** The server is of an older version. */
-  isMissing = $state(false);
   question = $state.raw<Question | null>(null);
   #loads = 0;
 
@@ -30,13 +27,8 @@ export class Listing<T> extends Attempt {
   /** An answer that a later one has overtaken is dropped. */
   async load(): Promise<void> {
     const turn = ++this.#loads;
-    try {
-      const { items } = await this.list();
-      if (turn === this.#loads) this.items = items;
-    } catch (error) {
-      if (this.items || !isMissing(error)) throw error;
-      this.isMissing = true;
-    }
+    const { items } = await this.list();
+    if (turn === this.#loads) this.items = items;
   }
 
   /** Shows what the server has just made or changed, even if the list can't be loaded again: its secret is shown with it. */

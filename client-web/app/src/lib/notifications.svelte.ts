@@ -16,7 +16,7 @@ const SYNC_EVERY_MS = 300_000;
 const NO_CHOICES: Choices = { quiet: { from: 0, until: 0 }, show_text: null, rooms: {}, utc_offset: null, unsent: [], is_old: false };
 
 const utcOffset = (): number => -new Date().getTimezoneOffset();
-/** Whether the server would refuse the same request again. An older one answers 404. */
+/** Whether the server would refuse the same request again. */
 const isFinal = (error: unknown): boolean => error instanceof Refusal && [400, 403, 422].includes(error.status);
 
 class Notifications {
@@ -128,7 +128,7 @@ class Notifications {
   #sync(): void {
     const rookery = this.#rookery;
     if (!rookery || rookery.connection.state !== "ready") return;
-    // What could not be sent stays for the next time. With an older server, that is after its update.
+    // What could not be sent stays for the next time.
     this.#syncing = this.#syncing.then(() => this.#exchange(rookery.rest)).catch(() => {});
   }
 

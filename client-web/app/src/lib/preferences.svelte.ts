@@ -60,7 +60,6 @@ class Preferences {
     try {
       while (this.#isWanted && this.#rookery?.connection.state === "ready") await this.#exchange(this.#rookery.rest);
     } catch {
-      // With an older server, the changes are sent after its update.
       this.#timer = setTimeout(() => void this.#sync(), AGAIN_MS);
     } finally {
       this.#isRunning = false;

@@ -4,7 +4,6 @@
  */
 import { Refusal, type Auth, type Entry, type Id, type List, type Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
-import { isMissing } from "./missing.js";
 import { steadyNow } from "./steady.js";
 import { NOTHING, unfurledOf, type Unfurled } from "./unfurls.js";
 
@@ -18,8 +17,6 @@ const GATHER_MS = 150;
 const FRESH_MS = 60_000;
 /** Pauses after failures in a row. After the last one, only what comes to the screen causes a request. */
 const AGAIN_MS = [2_000, 10_000, 30_000];
-/** A server without previews is left alone for this long. It may be updated meanwhile. */
-const MISSING_MS = 600_000;
 /** Messages that are remembered. The oldest are asked for again. */
 const KEPT_MOST = 1_000;
 
@@ -28,9 +25,6 @@ interface Wish {
   seq: Seq;
   subject: string;
 }
-
-/** Shared by all rooms. */
-let missingUntil = 0;
 
 /** See the top of this file. */
 export class Unfurler {
@@ -85,7 +79,7 @@ export class Unfurler {
 
   async #ask(): Promise<void> {
     this.#timer = undefined;
-    if (this.#requests >= REQUESTS_MOST || steadyNow() < missingUntil) return;
+    if (this.#requests >= REQUESTS_MOST) return;
     // The room and a thread may show the same message.
     const all = new Map([...this.#visible].map(({ seq, subject }) => [seq, subject]));
     const wanted = [...all].filter(([seq, subject]) => this.#asked.get(seq)?.subject !== subject).slice(-AT_ONCE);
@@ -103,8 +97,7 @@ export class Unfurler {
       this.#failures = 0;
       this.#later(GATHER_MS);
     } catch (error) {
-      if (isMissing(error)) missingUntil = steadyNow() + MISSING_MS;
-      if (error instanceof Refusal && [400, 403, 422].includes(error.status)) return;
+      if (error instanceof Refusal && [400, 403, 404, 422].includes(error.status)) return;
       for (const [seq] of current()) this.#asked.delete(seq);
       this.#retry(error);
     } finally {

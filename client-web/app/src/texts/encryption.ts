@@ -10,7 +10,6 @@ const en = {
   tooMany: (most: number) => `An encrypted room can have at most ${most} people.`,
   switchOn: "Switch on for good",
   notEncrypted: "This room is not encrypted.",
-  serverCant: "This server can't encrypt this room. It may need an update.",
   whatWontWork: "What won't work",
   limits: {
     files: "Files can't be sent in encrypted rooms: they can't be encrypted yet.",
@@ -169,7 +168,6 @@ const de: typeof en = {
   tooMany: (most) => `Ein verschlüsselter Raum kann höchstens ${most} Personen haben.`,
   switchOn: "Dauerhaft einschalten",
   notEncrypted: "Dieser Raum ist nicht verschlüsselt.",
-  serverCant: "Dieser Server kann diesen Raum nicht verschlüsseln. Vielleicht braucht er ein Update.",
   whatWontWork: "Was nicht funktioniert",
   limits: {
     files: "Dateien gehen in verschlüsselten Räumen nicht: Sie lassen sich noch nicht verschlüsseln.",

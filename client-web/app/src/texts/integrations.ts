@@ -3,7 +3,6 @@ import { inLanguage } from "../lib/language.svelte.js";
 
 const en = {
   integrationsOf: (room: string) => `Webhooks and commands of ${room}`,
-  olderServer: "This needs a newer version of the server.",
   madeBy: (name: string, when: string) => `Created by ${name}, ${when}`,
   askDelete: (name: string) => `Delete ${name}?`,
   shownOnce: "Copy it now: it is not shown again.",
@@ -107,7 +106,6 @@ const en = {
 
 const de: typeof en = {
   integrationsOf: (room) => `Webhooks und Befehle von ${room}`,
-  olderServer: "Dafür braucht der Server eine neuere Version.",
   madeBy: (name, when) => `Angelegt von ${name}, ${when}`,
   askDelete: (name) => `${name} löschen?`,
   shownOnce: "Jetzt kopieren: Das wird nicht noch einmal gezeigt.",

@@ -4,7 +4,6 @@ import { SvelteMap } from "svelte/reactivity";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
 import { isConversation } from "../conversations.js";
-import { isMissing } from "../missing.js";
 import { steadyNow } from "../steady.js";
 import { BUILT_IN, isBuiltIn, type BuiltIn } from "./syntax.js";
 
@@ -42,7 +41,7 @@ class Catalogue {
     return this.of(room).find((one) => one.name === name);
   }
 
-  /** Loads the room's own commands, unless that was done less than `freshMs` ago. An older server has none. */
+  /** Loads the room's own commands, unless that was done less than `freshMs` ago. */
   load(room: ListedRoom, freshMs = FRESH_MS): Promise<void> {
     const known = this.#loading.get(room.id);
     if (known && steadyNow() - known.at < freshMs) return known.done;
@@ -62,7 +61,6 @@ class Catalogue {
       const { items } = await chat.rookery.auth.request<List<Command>>("GET", `/v1/rooms/${room}/commands`);
       this.#own.set(room, items.filter(({ name }) => !isBuiltIn(name)));
     } catch (error) {
-      if (isMissing(error)) return;
       this.#loading.delete(room);
       throw error;
     }
