@@ -7,7 +7,10 @@
 use std::time::Duration;
 
 use futures_util::StreamExt;
-use scylla::{client::session::Session, statement::unprepared::Statement, value::Row};
+use scylla::{
+    client::session::Session, errors::ExecutionError, statement::unprepared::Statement, value::Row,
+};
+use tokio::time::Instant;
 
 use super::{
     Findings, ScyllaOptions,
@@ -50,8 +53,8 @@ const LOCK_SECONDS: u32 = 120;
 /// The lock is renewed after so many accounts, which take some seconds.
 const RENEW_AFTER: u64 = 1_000;
 
-/// Retries of a request without a response. Together they take at least some seconds.
-const TRIES: u32 = 10;
+/// How long a request without a response is repeated. Shorter than the lock lasts.
+const PATIENCE: Duration = Duration::from_secs(60);
 
 /// Time limit for one schema change on all nodes.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -370,10 +373,7 @@ impl Schema<'_> {
         let mut statement = Statement::new(statement);
         statement.set_request_timeout(Some(CHANGE_TIMEOUT));
         let done = self.session.query_unpaged(statement, ()).await;
-        done.map(drop).map_err(|error| match errors::effect(&error) {
-            Effect::Never => StoreError::Invalid(error.to_string()),
-            Effect::None | Effect::Unknown => StoreError::Unavailable(error.to_string()),
-        })
+        done.map(drop).map_err(|error| failure(&error))
     }
 
     /// Runs a conditional write that can be repeated. Returns whether the condition was met in the last attempt.
@@ -384,9 +384,16 @@ impl Schema<'_> {
     async fn try_cas(&self, statement: &str) -> Result<bool, StoreError> {
         let mut statement = Statement::new(statement);
         statement.set_execution_profile_handle(Some(self.profiles.conditional.clone()));
-        let done =
-            self.session.query_unpaged(statement, ()).await.map_err(|error| errors::of_write(&error))?;
+        let done = self.session.query_unpaged(statement, ()).await.map_err(|error| failure(&error))?;
         super::response::is_applied(done)
+    }
+}
+
+/// Converts the error of a request so that [`repeat`] gives up at once if the database rejects the statement.
+fn failure(error: &ExecutionError) -> StoreError {
+    match errors::effect(error) {
+        Effect::Never => StoreError::Invalid(error.to_string()),
+        Effect::None | Effect::Unknown => StoreError::Unavailable(error.to_string()),
     }
 }
 
@@ -394,10 +401,10 @@ impl Schema<'_> {
 async fn repeat<T, F: Future<Output = Result<T, StoreError>>>(
     request: impl Fn() -> F,
 ) -> Result<T, StoreError> {
-    let mut backoff = Backoff::new(0);
+    let (mut backoff, deadline) = (Backoff::new(0), Instant::now() + PATIENCE);
     loop {
         match request().await {
-            Err(StoreError::Unknown(_) | StoreError::Unavailable(_)) if backoff.tries() < TRIES => {}
+            Err(StoreError::Unknown(_) | StoreError::Unavailable(_)) if Instant::now() < deadline => {}
             outcome => return outcome,
         }
         backoff.wait().await;

@@ -1,12 +1,16 @@
 //! Migrations, and checks of the schema version.
 
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::{
+    sync::atomic::{AtomicUsize, Ordering},
+    time::Duration,
+};
 
 use rookery_store::{
     StoreError,
     scylla::{MigrationReport, SCHEMA_VERSION, ScyllaOptions, ScyllaStore, migrate},
 };
 use rookery_test_cassandra::{Fault, Request, Rule};
+use tokio::time::sleep;
 
 use crate::support::{
     database::Database,
@@ -75,7 +79,7 @@ async fn a_migration_survives_lost_responses_to_its_lock() {
 }
 
 #[tokio::test]
-async fn a_migration_survives_connections_that_break_while_it_changes_tables() {
+async fn a_migration_survives_broken_connections_and_an_outage_while_it_changes_tables() {
     let database = Database::take().await;
     for (fault, statement) in [
         (Fault::LoseRequest, "CREATE TABLE IF NOT EXISTS broken.room_log"),
@@ -84,7 +88,16 @@ async fn a_migration_survives_connections_that_break_while_it_changes_tables() {
     ] {
         database.proxy.inject(Rule::new(fault).of(&[Request::Query]).containing(statement));
     }
-    database.store("broken").await;
+    let outage = async {
+        while database.proxy.counts().requests_lost == 0 {
+            sleep(Duration::from_millis(10)).await;
+        }
+        database.proxy.refuse();
+        database.proxy.cut();
+        sleep(Duration::from_secs(8)).await;
+        database.proxy.accept();
+    };
+    tokio::join!(database.store("broken"), outage);
     let counts = database.proxy.counts();
     assert_eq!((counts.requests_lost, counts.answers_lost), (1, 2));
 }
