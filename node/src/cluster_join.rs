@@ -155,13 +155,15 @@ async fn claim_first(
     }
 }
 
-/// Waits until the cluster turns out to have a server that this version can't run beside, and returns why this one can't start.
+/// Waits until the cluster turns out to have a server that this version can't run beside. Returns why this one can't start.
 pub(crate) async fn refusal(cluster: Option<&Cluster>) -> anyhow::Error {
     let Some(cluster) = cluster else { return std::future::pending().await };
+    let outdated = cluster.outdated_node().await;
     anyhow!(
         "the server {} of this cluster runs release a36f68c or d61934f, and version {} can't run beside those. Update all \
-         servers to release 8844b0a6 first, or stop all servers before you start this version",
-        cluster.outdated_node().await.id(),
+         servers to release 8844b0a6 first, or stop all servers before you start this version. If it is the only such server, \
+         stop only that one",
+        outdated.id(),
         env!("CARGO_PKG_VERSION")
     )
 }

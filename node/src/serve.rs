@@ -86,14 +86,13 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     let metrics = server.start_metrics(&gateway, repeats)?;
     server.open_admin(metrics, clock_check).await?;
     server.start_maintenance(repeats).await;
-    let served = server.run(&gateway, &manager, &mut signals).await;
-    let stop_delay = *served.as_ref().unwrap_or(&Duration::ZERO);
+    let stop_delay = server.run(&gateway, &manager, &mut signals).await?;
     server.announce_stop(&manager);
     tokio::select! {
         () = server.stop(gateway, stop_delay) => tracing::info!("stopped"),
         _ = signals.next() => tracing::warn!("another signal: ending at once"),
     }
-    served.map(drop)
+    Ok(())
 }
 
 /// Keeps other clusters out of the database, and watches its settings.
@@ -295,7 +294,7 @@ impl Server {
     /// Gets ready, and serves until a signal or `rookery admin drain`. Returns how long load balancers need to notice the stop.
     ///
     /// # Errors
-    /// When it finds an outdated server in its cluster before it is ready.
+    /// When it finds an outdated server in its cluster before it is ready. It has no rooms then, and ends without a shutdown.
     async fn run(
         &self,
         gateway: &Gateway,
@@ -307,7 +306,12 @@ impl Server {
         self.health.set_started(true);
         tokio::select! {
             biased;
-            refusal = cluster_join::refusal(self.cluster.as_ref()) => return Err(refusal),
+            refusal = cluster_join::refusal(self.cluster.as_ref()) => {
+                if let Some(cluster) = &self.cluster {
+                    cluster.leave().await;
+                }
+                return Err(refusal);
+            }
             () = self.keep_ready(gateway.send_away()) => {}
             // A server that can't join its cluster never gets ready, and still stops on a signal.
             _ = signals.next() => return Ok(Duration::ZERO),
