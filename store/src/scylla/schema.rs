@@ -53,8 +53,8 @@ const LOCK_SECONDS: u32 = 120;
 /// The lock is renewed after so many accounts, which take some seconds.
 const RENEW_AFTER: u64 = 1_000;
 
-/// How long a request without a response is repeated. Shorter than the lock lasts.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// How long a request without a response is repeated. It is shorter than the lifetime of the lock.
+const RETRY_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Time limit for one schema change on all nodes.
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
@@ -401,7 +401,7 @@ fn failure(error: &ExecutionError) -> StoreError {
 async fn repeat<T, F: Future<Output = Result<T, StoreError>>>(
     request: impl Fn() -> F,
 ) -> Result<T, StoreError> {
-    let (mut backoff, deadline) = (Backoff::new(0), Instant::now() + PATIENCE);
+    let (mut backoff, deadline) = (Backoff::new(0), Instant::now() + RETRY_TIMEOUT);
     loop {
         match request().await {
             Err(StoreError::Unknown(_) | StoreError::Unavailable(_)) if Instant::now() < deadline => {}

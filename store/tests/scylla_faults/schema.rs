@@ -10,7 +10,7 @@ use rookery_store::{
     scylla::{MigrationReport, SCHEMA_VERSION, ScyllaOptions, ScyllaStore, migrate},
 };
 use rookery_test_cassandra::{Fault, Request, Rule};
-use tokio::time::sleep;
+use tokio::time::{sleep, timeout};
 
 use crate::support::{
     database::Database,
@@ -80,6 +80,7 @@ async fn a_migration_survives_lost_responses_to_its_lock() {
 
 #[tokio::test]
 async fn a_migration_survives_broken_connections_and_an_outage_while_it_changes_tables() {
+    const OUTAGE: Duration = Duration::from_secs(8);
     let database = Database::take().await;
     for (fault, statement) in [
         (Fault::LoseRequest, "CREATE TABLE IF NOT EXISTS broken.room_log"),
@@ -94,10 +95,11 @@ async fn a_migration_survives_broken_connections_and_an_outage_while_it_changes_
         }
         database.proxy.refuse();
         database.proxy.cut();
-        sleep(Duration::from_secs(8)).await;
+        sleep(OUTAGE).await;
         database.proxy.accept();
     };
-    tokio::join!(database.store("broken"), outage);
+    let (_, outage) = tokio::join!(database.store("broken"), timeout(Duration::from_secs(120), outage));
+    outage.expect("the proxy has lost a request");
     let counts = database.proxy.counts();
     assert_eq!((counts.requests_lost, counts.answers_lost), (1, 2));
 }

@@ -30,7 +30,7 @@ struct Options {
     /// Only Rust tests with this text in their names, and TypeScript tests with it in their file names.
     #[arg(long)]
     name: Option<String>,
-    /// Only the tests that are left to this target of `make`, such as `test-services`. A Rust test names it in `#[ignore]`.
+    /// Only the tests of this `make` target, such as `test-services`. A Rust test names its target in the reason for being ignored.
     #[arg(long)]
     target: Option<String>,
     /// Repeats a failed test once, alone, if it uses real processes or a browser and no checker has found a violation.
