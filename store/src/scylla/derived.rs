@@ -241,9 +241,6 @@ impl Core {
     }
 
     async fn put_room(&self, record: &RoomRecord) -> Result<(), StoreError> {
-        if record.encryption.is_some() {
-            Box::pin(self.lock_members(record)).await?;
-        }
         let id = record.room.to_bytes();
         self.upsert(&self.statements.put_index, (index_slot(record.room), id)).await?;
         let listed = record.visibility == Visibility::Public && !record.deleted;

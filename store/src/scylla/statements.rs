@@ -146,11 +146,6 @@ statements! {
     put_member: Upsert =
         "INSERT INTO {ks}.member (room, user, state, role, muted_until, blocked, joined_seq, changed_seq, invite)
          VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
-    // With a timestamp above all sequence numbers, so that nothing overwrites them.
-    lock_by_block: Upsert =
-        "UPDATE {ks}.member USING TIMESTAMP 9007199254740992 SET blocked = true, locked_by = 'block' WHERE room = ? AND user = ?";
-    lock_by_mute: Upsert =
-        "UPDATE {ks}.member USING TIMESTAMP 9007199254740992 SET muted_until = -1, locked_by = 'mute' WHERE room = ? AND user = ?";
     rooms_of_user: Read =
         "SELECT room, state, role, muted_until, blocked, joined_seq, changed_seq, invite FROM {ks}.user_room
          WHERE user = ? AND room > ? LIMIT ?";
