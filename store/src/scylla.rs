@@ -71,7 +71,7 @@ use scylla::{
     client::session::Session,
     deserialize::row::DeserializeRow,
     errors::ExecutionError,
-    response::query_result::QueryResult,
+    response::{PagingState, PagingStateResponse, query_result::QueryResult},
     serialize::{batch::BatchValues, row::SerializeRow},
     statement::{
         batch::{Batch, BatchStatement, BatchType},
@@ -387,7 +387,7 @@ impl Core {
         Ok(())
     }
 
-    /// All rows of a read, which must fit into one page.
+    /// All rows of a read, in one response.
     async fn rows<R>(
         &self,
         statement: &PreparedStatement,
@@ -398,6 +398,43 @@ impl Core {
     {
         let began = Instant::now();
         let found = self.session().execute_unpaged(statement, values).await;
+        self.record_read(began, found)
+    }
+
+    /// All rows of a read, page by page. For results that can be large: without pages, ScyllaDB refuses more than 100 MiB.
+    async fn paged_rows<R>(
+        &self,
+        statement: &PreparedStatement,
+        values: impl SerializeRow,
+    ) -> Result<Vec<R>, StoreError>
+    where
+        R: Decode<Stored: for<'a> DeserializeRow<'a, 'a>>,
+    {
+        let (mut rows, mut position) = (Vec::new(), PagingState::start());
+        loop {
+            let began = Instant::now();
+            let page = self.session().execute_single_page(statement, &values, position).await;
+            let (found, next) = match page {
+                Ok((found, next)) => (Ok(found), next),
+                Err(error) => (Err(error), PagingStateResponse::NoMorePages),
+            };
+            rows.extend(self.record_read(began, found)?);
+            match next {
+                PagingStateResponse::HasMorePages { state } => position = state,
+                PagingStateResponse::NoMorePages => return Ok(rows),
+            }
+        }
+    }
+
+    /// Decodes and counts the response to a read.
+    fn record_read<R>(
+        &self,
+        began: Instant,
+        found: Result<QueryResult, ExecutionError>,
+    ) -> Result<Vec<R>, StoreError>
+    where
+        R: Decode<Stored: for<'a> DeserializeRow<'a, 'a>>,
+    {
         let found = found.map_err(|error| self.counts.failed(errors::of_read(&error)));
         let rows = found.and_then(|found| {
             self.counts.reads.fetch_add(1, Relaxed);

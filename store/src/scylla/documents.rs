@@ -32,7 +32,7 @@ impl Documents for ScyllaStore {
         from: u128,
     ) -> Result<Vec<(u128, String)>, StoreError> {
         self.core
-            .rows(&self.core.statements.documents, (kind, parent.to_be_bytes(), from.to_be_bytes()))
+            .paged_rows(&self.core.statements.documents, (kind, parent.to_be_bytes(), from.to_be_bytes()))
             .await
     }
 
