@@ -4,7 +4,9 @@ kind: ScyllaCluster
 metadata:
   name: scylla
 spec:
-  version: 2025.4.3
+  # Before 2026.1.10, conditional writes on tablets can fail after a node has joined. Needs ScyllaDB Operator 1.21.
+  version: 2026.1.11
+  agentVersion: 3.10.1
   # Without this, a power failure can lose changes of members, deletions, and the counters that detect repeated messages.
   scyllaArgs: --commitlog-sync=batch
   # Deleted and expired rows leave the disks only after a repair. Needs ScyllaDB Manager: without it, this is ignored.

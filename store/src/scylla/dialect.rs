@@ -4,11 +4,18 @@
 use super::Risk;
 use crate::StoreError;
 
+/// The first three numbers of a version.
+type Version = (u32, u32, u32);
+
 /// The first ScyllaDB version with conditional writes on tablets.
-const CONDITIONAL_TABLETS_SINCE: (u32, u32) = (2025, 4);
+const CONDITIONAL_TABLETS_SINCE: Version = (2025, 4, 0);
+
+/// The first release of each ScyllaDB branch in which conditional writes survive a tablet's move after `ALTER TABLE`. Later
+/// branches have the fix from their start.
+const RELIABLE_TABLETS_SINCE: [Version; 2] = [(2026, 1, 10), (2026, 2, 3)];
 
 /// The first versions with tablets: ScyllaDB Open Source, whose versions end with 6.2, and ScyllaDB Enterprise.
-const TABLETS_SINCE: [(u32, u32); 2] = [(6, 0), (2024, 2)];
+const TABLETS_SINCE: [Version; 2] = [(6, 0, 0), (2024, 2, 0)];
 
 /// Versions from this year on have the incremental compaction strategy; ScyllaDB Open Source never had it.
 const FIRST_YEAR: u32 = 2000;
@@ -16,8 +23,10 @@ const FIRST_YEAR: u32 = 2000;
 /// A setting of database nodes, the risk of other values, and its safe values.
 pub(super) type Setting = (&'static str, Risk, &'static [&'static str]);
 
-/// `group` also acknowledges writes after they are on the disk.
-const COMMITLOG_SYNC: Setting = ("commitlog_sync", Risk::CommitLogSync, &["batch", "group"]);
+/// In Cassandra, `group` also acknowledges writes after they are on the disk.
+const CASSANDRA_COMMITLOG_SYNC: Setting = ("commitlog_sync", Risk::CommitLogSync, &["batch", "group"]);
+/// ScyllaDB treats every other value as `periodic`.
+const SCYLLA_COMMITLOG_SYNC: Setting = ("commitlog_sync", Risk::CommitLogSync, &["batch"]);
 /// Variants with other names than `v2` relax the guarantees.
 const PAXOS_VARIANT: Setting = ("paxos_variant", Risk::PaxosVariant, &["v2"]);
 
@@ -26,8 +35,8 @@ const PAXOS_VARIANT: Setting = ("paxos_variant", Risk::PaxosVariant, &["v2"]);
 pub(super) enum Dialect {
     /// Apache Cassandra, with its version.
     Cassandra(String),
-    /// ScyllaDB, with its version.
-    Scylla(String),
+    /// ScyllaDB, with its version if our role may read it.
+    Scylla(Option<String>),
 }
 
 impl Dialect {
@@ -35,15 +44,16 @@ impl Dialect {
     pub(super) fn wants_tablets(&self) -> Option<bool> {
         match self {
             Self::Cassandra(_) => None,
-            Self::Scylla(version) => has_tablets(version).then(|| has_conditional_tablets(version)),
+            Self::Scylla(None) => Some(false),
+            Self::Scylla(Some(version)) => has_tablets(version).then(|| has_reliable_tablets(version)),
         }
     }
 
     /// The settings on which the durability of writes depends.
     pub(super) fn settings(&self) -> &'static [Setting] {
         match self {
-            Self::Cassandra(_) => &[COMMITLOG_SYNC, PAXOS_VARIANT],
-            Self::Scylla(_) => &[COMMITLOG_SYNC],
+            Self::Cassandra(_) => &[CASSANDRA_COMMITLOG_SYNC, PAXOS_VARIANT],
+            Self::Scylla(_) => &[SCYLLA_COMMITLOG_SYNC],
         }
     }
 
@@ -61,16 +71,30 @@ impl Dialect {
     /// [`StoreError::Invalid`] with instructions.
     pub(super) fn check(&self, keyspace: &str, tablets: bool) -> Result<(), StoreError> {
         match self {
-            Self::Scylla(version) if tablets && !has_conditional_tablets(version) => {
+            Self::Scylla(Some(version)) if tablets && numbers(version) < CONDITIONAL_TABLETS_SINCE => {
                 Err(StoreError::Invalid(format!(
                     "keyspace {keyspace} uses tablets, on which ScyllaDB {version} has no conditional writes: use \
-                     2025.4 or later, or make the keyspace WITH tablets = {{'enabled': false}}"
+                     2026.1.10 or later, or make the keyspace WITH tablets = {{'enabled': false}}"
                 )))
             }
-            Self::Cassandra(version) if major(version) < 5 => {
+            Self::Cassandra(version) if numbers(version).0 < 5 => {
                 Err(StoreError::Invalid(format!("Cassandra {version} is too old: 5.0 or later is supported")))
             }
             Self::Scylla(_) | Self::Cassandra(_) => Ok(()),
+        }
+    }
+
+    /// What operators should know about this version. `tablets`: the keyspace uses them.
+    pub(super) fn warning(&self, keyspace: &str, tablets: bool) -> Option<String> {
+        match self {
+            Self::Scylla(None) => Some(
+                "can't check ScyllaDB's version, so a new keyspace gets no tablets: grant SELECT on system.versions".to_owned(),
+            ),
+            Self::Scylla(Some(version)) if tablets && !has_reliable_tablets(version) => Some(format!(
+                "keyspace {keyspace} uses tablets, on which conditional writes of ScyllaDB {version} can fail after a node has \
+                 joined: upgrade to 2026.1.10, 2026.2.3 or a later release of these branches"
+            )),
+            Self::Scylla(Some(_)) | Self::Cassandra(_) => None,
         }
     }
 
@@ -84,11 +108,15 @@ impl Dialect {
                 "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'L10'}",
                 "{'class': 'UnifiedCompactionStrategy', 'scaling_parameters': 'T4'}",
             ),
-            Self::Scylla(version) if numbers(version).0 < FIRST_YEAR => (
-                "{'class': 'SizeTieredCompactionStrategy'}",
-                "{'class': 'LeveledCompactionStrategy'}",
-                "{'class': 'SizeTieredCompactionStrategy'}",
-            ),
+            Self::Scylla(version)
+                if version.as_deref().is_none_or(|version| numbers(version).0 < FIRST_YEAR) =>
+            {
+                (
+                    "{'class': 'SizeTieredCompactionStrategy'}",
+                    "{'class': 'LeveledCompactionStrategy'}",
+                    "{'class': 'SizeTieredCompactionStrategy'}",
+                )
+            }
             Self::Scylla(_) => (
                 "{'class': 'IncrementalCompactionStrategy'}",
                 "{'class': 'LeveledCompactionStrategy'}",
@@ -109,37 +137,49 @@ fn has_tablets(version: &str) -> bool {
     version >= if version.0 < FIRST_YEAR { open_source } else { enterprise }
 }
 
-fn has_conditional_tablets(version: &str) -> bool {
-    numbers(version) >= CONDITIONAL_TABLETS_SINCE
+fn has_reliable_tablets(version: &str) -> bool {
+    let version = numbers(version);
+    let [older, newer] = RELIABLE_TABLETS_SINCE;
+    version >= if (version.0, version.1) == (older.0, older.1) { older } else { newer }
 }
 
-fn major(version: &str) -> u32 {
-    numbers(version).0
-}
-
-/// The first two numbers of a version; 0 for missing ones.
-fn numbers(version: &str) -> (u32, u32) {
+/// Missing numbers are 0.
+fn numbers(version: &str) -> Version {
     let mut parts = version.split(|sign: char| !sign.is_ascii_digit()).map(|part| part.parse().unwrap_or(0));
-    (parts.next().unwrap_or(0), parts.next().unwrap_or(0))
+    let mut next = || parts.next().unwrap_or(0);
+    (next(), next(), next())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
 
+    fn scylla(version: &str) -> Dialect {
+        Dialect::Scylla(Some(version.to_owned()))
+    }
+
     #[test]
     fn tablets_need_a_version_with_conditional_writes_on_them() {
         for version in ["2025.3.9", "6.2.1", "2024.2.0"] {
-            let old = Dialect::Scylla(version.to_owned());
+            let old = scylla(version);
             assert_eq!(old.wants_tablets(), Some(false));
             let told = old.check("rookery", true).unwrap_err().to_string();
             assert!(told.contains("tablets = {'enabled': false}"), "{told}");
             assert!(old.check("rookery", false).is_ok());
         }
-        for version in ["2025.4.0", "2025.4.0-rc1", "2026.1.2"] {
-            let new = Dialect::Scylla(version.to_owned());
-            assert_eq!(new.wants_tablets(), Some(true));
-            assert!(new.check("rookery", true).is_ok());
+    }
+
+    #[test]
+    fn only_versions_with_the_fixes_get_tablets_and_the_others_keep_theirs_with_a_warning() {
+        for version in ["2025.4.0-rc1", "2025.4.12", "2026.1.9", "2026.2.2"] {
+            assert_eq!(scylla(version).wants_tablets(), Some(false), "{version}");
+            assert!(scylla(version).check("rookery", true).is_ok());
+            assert!(scylla(version).warning("rookery", true).unwrap().contains("2026.1.10"));
+            assert_eq!(scylla(version).warning("rookery", false), None);
+        }
+        for version in ["2026.1.10-0.20260729.0f56d7c4fd", "2026.1.11", "2026.2.3", "2026.3.0", "2027.1.0"] {
+            assert_eq!(scylla(version).wants_tablets(), Some(true), "{version}");
+            assert_eq!(scylla(version).warning("rookery", true), None);
         }
     }
 
@@ -152,9 +192,8 @@ mod tests {
 
     #[test]
     fn versions_get_only_the_options_that_they_have() {
-        let of = |version: &str| Dialect::Scylla(version.to_owned());
         for version in ["5.4.9", "2024.1.0"] {
-            assert_eq!(of(version).wants_tablets(), None, "{version} has no tablets");
+            assert_eq!(scylla(version).wants_tablets(), None, "{version} has no tablets");
         }
         for (version, strategy) in [
             ("5.4.9", "SizeTiered"),
@@ -162,14 +201,14 @@ mod tests {
             ("2024.1.0", "Incremental"),
             ("2025.1.0", "Incremental"),
         ] {
-            assert!(of(version).fill("{log}").contains(strategy), "{version}");
+            assert!(scylla(version).fill("{log}").contains(strategy), "{version}");
         }
     }
 
     #[test]
     fn the_schema_has_no_placeholder_left() {
         let schema = include_str!("schema/1.cql");
-        for dialect in [Dialect::Cassandra("5.0".to_owned()), Dialect::Scylla("2025.4".to_owned())] {
+        for dialect in [Dialect::Cassandra("5.0".to_owned()), scylla("2026.1.10"), Dialect::Scylla(None)] {
             let filled = dialect.fill(schema);
             assert!(!filled.contains("{log}") && !filled.contains("{small}") && !filled.contains("{over"));
         }

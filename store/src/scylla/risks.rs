@@ -250,9 +250,10 @@ mod tests {
             );
             findings.sentences(&dialect).collect::<String>()
         };
-        let (scylla, cassandra) =
-            (Dialect::Scylla("2025.4.3".to_owned()), Dialect::Cassandra("5.0.5".to_owned()));
+        let (scylla, cassandra) = (Dialect::Scylla(None), Dialect::Cassandra("5.0.5".to_owned()));
         assert_eq!(sentences(scylla.clone(), "batch"), "");
+        assert_eq!(sentences(cassandra.clone(), "group"), "");
+        assert!(sentences(scylla.clone(), "group").contains("commitlog_sync: batch"));
         let told = sentences(scylla, "periodic");
         for said in ["keeps the messages", "members", "deletions", "stored twice", "commitlog_sync: batch"] {
             assert!(told.contains(said), "{said} is not in {told}");

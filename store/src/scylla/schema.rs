@@ -19,7 +19,7 @@ use super::{
     errors::{self, Effect},
     names::display_name_slot,
     options::Replication,
-    session::{Profiles, has_table, read_first, uses_tablets},
+    session::{Profiles, has_keyspace, has_table, read_first, uses_tablets},
 };
 use crate::{StoreError, backoff::Backoff, search::display_name_keys};
 
@@ -88,8 +88,18 @@ impl Schema<'_> {
         if self.version(ADDITIONS_SLOT).await? < ADDITIONS {
             return Err(StoreError::MissingTables);
         }
-        let tablets = uses_tablets(self.session, &self.options.keyspace).await?;
-        self.dialect.check(&self.options.keyspace, tablets)
+        if let Some(warning) = self.check_version().await? {
+            tracing::warn!("{warning}");
+        }
+        Ok(())
+    }
+
+    /// Checks that the database's version supports the keyspace. Returns a warning for operators, if there is one.
+    async fn check_version(&self) -> Result<Option<String>, StoreError> {
+        let keyspace = &self.options.keyspace;
+        let tablets = uses_tablets(self.session, keyspace).await?;
+        self.dialect.check(keyspace, tablets)?;
+        Ok(self.dialect.warning(keyspace, tablets))
     }
 
     /// Migrates the keyspace, and creates it if it does not exist. `nonce` is random; `progress` receives a line per
@@ -105,18 +115,21 @@ impl Schema<'_> {
         if from > VERSION {
             return Err(StoreError::NewerSchema { found: from, known: VERSION });
         }
+        if let Some(warning) = self.check_version().await? {
+            progress(&format!("warning: {warning}"));
+        }
         self.check_risks(placement, from == 0, progress).await?;
         let home = placement.next_home(self.options, from == 0)?;
         if from == VERSION && home.is_none() && self.version(ADDITIONS_SLOT).await? >= ADDITIONS {
             return Ok(MigrationReport { from, to: VERSION });
         }
-        if from == 0 {
-            progress(&format!("creating keyspace {keyspace} if it does not exist"));
+        // Even with `IF NOT EXISTS`, the statement needs the right to create keyspaces.
+        if !has_keyspace(self.session, keyspace).await? {
+            progress(&format!("creating keyspace {keyspace}"));
             if self.options.replication.least_copies() == 1 {
                 progress("warning: with one replica, a lost disk is lost history");
             }
             self.change(&self.create_keyspace()).await?;
-            self.dialect.check(keyspace, uses_tablets(self.session, keyspace).await?)?;
         }
         for table in [
             "schema_version (slot int PRIMARY KEY, version int)",

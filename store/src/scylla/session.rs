@@ -9,12 +9,14 @@ use scylla::{
         session::Session,
         session_builder::SessionBuilder,
     },
-    deserialize::row::DeserializeRow,
+    deserialize::{row::DeserializeRow, value::DeserializeValue},
+    errors::{DbError, ExecutionError, RequestAttemptError},
     policies::{
         load_balancing::{DefaultPolicy, LoadBalancingPolicy},
         retry::{DefaultRetryPolicy, FallthroughRetryPolicy},
         speculative_execution::SimpleSpeculativeExecutionPolicy,
     },
+    response::query_result::QueryResult,
     serialize::row::SerializeRow,
     statement::{Consistency, SerialConsistency, unprepared::Statement},
     value::Row,
@@ -114,28 +116,56 @@ pub(super) async fn connect(options: &ScyllaOptions) -> Result<Session, StoreErr
         .map_err(|error| StoreError::Unavailable(format!("{}: {error}", options.contact_points.join(", "))))
 }
 
-/// Detects the database system.
+/// Detects the database system, by a table that only ScyllaDB has and that every role may read.
 pub(super) async fn dialect(session: &Session) -> Result<Dialect, StoreError> {
-    // This table exists only in ScyllaDB.
-    let scylla = "SELECT version FROM system.versions WHERE key = 'local'";
-    if let Ok(found) = session.query_unpaged(scylla, ()).await
-        && let Some((Some(version),)) = response::first(found)?
-    {
-        return Ok(Dialect::Scylla(version));
+    let only_in_scylla = "SELECT keyspace_name FROM system_schema.scylla_keyspaces LIMIT 1";
+    if query_unless(session, only_in_scylla, &DbError::Invalid).await?.is_some() {
+        let version = "SELECT version FROM system.versions WHERE key = 'local'";
+        let found = query_unless(session, version, &DbError::Unauthorized).await?;
+        return Ok(Dialect::Scylla(first_value(found)?));
     }
     let cassandra = "SELECT release_version FROM system.local WHERE key = 'local'";
     let found: Option<(Option<String>,)> = read_first(session, cassandra, ()).await?;
     Ok(Dialect::Cassandra(found.and_then(|(version,)| version).unwrap_or_default()))
 }
 
-/// Whether a keyspace uses tablets.
+/// Whether a keyspace uses tablets. Cassandra lacks the table, and ScyllaDB without tablets lacks the column.
 pub(super) async fn uses_tablets(session: &Session, keyspace: &str) -> Result<bool, StoreError> {
-    let query = "SELECT initial_tablets FROM system_schema.scylla_keyspaces WHERE keyspace_name = ?";
-    match session.query_unpaged(query, (keyspace,)).await {
-        Ok(found) => Ok(matches!(response::first::<(Option<i32>,)>(found)?, Some((Some(_),)))),
-        // This table exists only in ScyllaDB.
-        Err(_) => Ok(false),
+    let query = format!(
+        "SELECT initial_tablets FROM system_schema.scylla_keyspaces WHERE keyspace_name = '{keyspace}'"
+    );
+    let found = query_unless(session, &query, &DbError::Invalid).await?;
+    Ok(first_value::<i32>(found)?.is_some())
+}
+
+/// The result of a query; `None` if the database refuses it with the `expected` error. Other errors say nothing about the database.
+async fn query_unless(
+    session: &Session,
+    query: &str,
+    expected: &DbError,
+) -> Result<Option<QueryResult>, StoreError> {
+    match session.query_unpaged(query, ()).await {
+        Ok(found) => Ok(Some(found)),
+        Err(ExecutionError::LastAttemptError(RequestAttemptError::DbError(error, _)))
+            if error == *expected =>
+        {
+            Ok(None)
+        }
+        Err(error) => Err(errors::of_read(&error)),
     }
+}
+
+fn first_value<T: for<'a> DeserializeValue<'a, 'a>>(
+    found: Option<QueryResult>,
+) -> Result<Option<T>, StoreError> {
+    let row = found.map(response::first::<(Option<T>,)>).transpose()?;
+    Ok(row.flatten().and_then(|(value,)| value))
+}
+
+/// Whether a keyspace exists.
+pub(super) async fn has_keyspace(session: &Session, keyspace: &str) -> Result<bool, StoreError> {
+    let query = "SELECT keyspace_name FROM system_schema.keyspaces WHERE keyspace_name = ?";
+    Ok(read_first::<Row>(session, query, (keyspace,)).await?.is_some())
 }
 
 /// Whether a keyspace has a table.

@@ -9,6 +9,8 @@ use rookery_store::{
 use rookery_test_cassandra::{Cluster, ClusterOptions};
 use scylla::client::session_builder::SessionBuilder;
 
+use crate::support::documented_grants;
+
 /// What Cassandra is delivered with, and permissions.
 const YAML: &str = "\
 commitlog_sync: periodic
@@ -70,4 +72,21 @@ async fn a_new_keyspace_needs_safe_settings_or_consent() {
     let restricted = ScyllaOptions { credentials: as_user("server"), ..options };
     let store = ScyllaStore::open(&restricted).await.expect("settings that can't be read don't matter");
     assert_eq!(present(&store), [Risk::DurableWrites]);
+
+    // The manual's grants are enough to fill a keyspace that an administrator has created.
+    let setup = [
+        "DROP KEYSPACE rookery",
+        "CREATE KEYSPACE rookery WITH replication = {'class': 'SimpleStrategy', 'replication_factor': 1}",
+        "CREATE ROLE rookery WITH PASSWORD = 'cassandra' AND LOGIN = true",
+    ];
+    let grants = documented_grants();
+    let of_cassandra = grants.iter().map(String::as_str).filter(|grant| !grant.contains(" system."));
+    for statement in setup.into_iter().chain(of_cassandra) {
+        session.query_unpaged(statement, ()).await.unwrap();
+    }
+    let mut documented = ScyllaOptions { credentials: as_user("rookery"), ..restricted };
+    documented.migration.accept_risks = true;
+    migrate(&documented, 4, &mut |_| {}).await.unwrap();
+    let store = ScyllaStore::open(&documented).await.unwrap();
+    assert_eq!(present(&store), [Risk::CommitLogSync, Risk::PaxosVariant]);
 }
