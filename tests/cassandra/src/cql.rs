@@ -10,8 +10,12 @@ use std::{
 const HEADER: usize = 9;
 /// The longest body that the protocol allows, in bytes.
 const LONGEST_BODY: usize = 256 << 20;
-/// The first byte of a request in version 4; an answer has the highest bit set.
+/// The first byte of a request in version 4.
 const VERSION: u8 = 0x04;
+/// Set in the first byte of a response.
+const RESPONSE: u8 = 0x80;
+/// The flag of a response whose body begins with warnings.
+const WARNINGS: u8 = 0x08;
 /// A node that takes longer over a handshake is taken as one that does not answer.
 const HANDSHAKE_PATIENCE: Duration = Duration::from_secs(2);
 
@@ -27,8 +31,16 @@ pub(crate) struct Frame(Vec<u8>);
 
 impl Frame {
     pub(crate) fn request(stream: i16, opcode: u8, body: &[u8]) -> Self {
+        Self::new(VERSION, stream, opcode, body)
+    }
+
+    pub(crate) fn response(stream: i16, opcode: u8, body: &[u8]) -> Self {
+        Self::new(VERSION | RESPONSE, stream, opcode, body)
+    }
+
+    fn new(version: u8, stream: i16, opcode: u8, body: &[u8]) -> Self {
         let length = u32::try_from(body.len()).expect("a body is shorter than 256 MiB");
-        let mut bytes = vec![VERSION, 0];
+        let mut bytes = vec![version, 0];
         bytes.extend(stream.to_be_bytes());
         bytes.push(opcode);
         bytes.extend(length.to_be_bytes());
@@ -45,7 +57,7 @@ impl Frame {
         }
         from.read_exact(&mut bytes[1..])?;
         let length = u32::from_be_bytes([bytes[5], bytes[6], bytes[7], bytes[8]]) as usize;
-        if bytes[0] & 0x7f != VERSION || length > LONGEST_BODY {
+        if bytes[0] & !RESPONSE != VERSION || length > LONGEST_BODY {
             return Err(io::Error::new(io::ErrorKind::InvalidData, "no frame of version 4"));
         }
         bytes.resize(HEADER + length, 0);
@@ -60,6 +72,10 @@ impl Frame {
 
     pub(crate) fn opcode(&self) -> u8 {
         self.0[4]
+    }
+
+    pub(crate) fn has_warnings(&self) -> bool {
+        self.0[1] & WARNINGS != 0
     }
 
     pub(crate) fn body(&self) -> &[u8] {

@@ -16,13 +16,14 @@ use std::{
     net::{IpAddr, Ipv4Addr, Shutdown, SocketAddr, TcpListener, TcpStream},
     sync::{Arc, Condvar, Mutex, MutexGuard, PoisonError},
     thread::{self, JoinHandle, Scope},
-    time::Duration,
+    time::{Duration, UNIX_EPOCH},
 };
 
 use crate::{
     HarnessError,
     cql::Frame,
     faults::{ConnectionId, Counts, Faults, Rule, Verdict},
+    scylla::{Emulation, Handling, Route},
 };
 
 /// How far a node's proxy is from the node: 127.77.0.101 stands before 127.77.0.1.
@@ -50,9 +51,18 @@ impl Proxy {
     ///
     /// When no such address is free.
     pub fn start(upstream: SocketAddr) -> Result<Self, HarnessError> {
+        Self::start_with(upstream, None)
+    }
+
+    /// The same, with ScyllaDB's rules if `emulation` is given.
+    pub(crate) fn start_with(
+        upstream: SocketAddr,
+        emulation: Option<Emulation>,
+    ) -> Result<Self, HarnessError> {
         let listener = listen_near(upstream).map_err(HarnessError::io("no address for a proxy"))?;
         let address = listener.local_addr().map_err(HarnessError::io("no address of a proxy"))?;
         let shared = Arc::new(Shared::default());
+        shared.state().emulation = emulation;
         let run = {
             let shared = Arc::clone(&shared);
             move || thread::scope(|scope| accept(scope, &shared, &listener, upstream))
@@ -107,6 +117,10 @@ impl Proxy {
         self.shared.state().faults.counts
     }
 
+    pub(crate) fn inspect_emulation<T>(&self, read: impl FnOnce(&Emulation) -> T) -> Option<T> {
+        self.shared.state().emulation.as_ref().map(read)
+    }
+
     /// Waits until it has done something; false when it does not in time.
     #[must_use]
     pub fn await_counts(&self, patience: Duration, mut holds: impl FnMut(&Counts) -> bool) -> bool {
@@ -157,6 +171,7 @@ struct Shared {
 #[derive(Debug, Default)]
 struct State {
     faults: Faults,
+    emulation: Option<Emulation>,
     connections: HashMap<ConnectionId, Arc<Pair>>,
     held: Vec<(Arc<Pair>, Frame)>,
     is_stopping: bool,
@@ -189,6 +204,20 @@ impl Shared {
         drop(state);
         self.changed.notify_all();
         verdict
+    }
+
+    /// Applies ScyllaDB's rules to a request, if the proxy has them.
+    fn emulate_request(&self, id: ConnectionId, frame: Frame) -> io::Result<Handling> {
+        let Some(emulation) = &mut self.state().emulation else { return Ok(Handling::Forward(frame)) };
+        let handling = emulation.request(id, frame, UNIX_EPOCH.elapsed().unwrap_or_default());
+        handling.ok_or_else(|| io::Error::new(io::ErrorKind::InvalidData, "an unknown request"))
+    }
+
+    fn emulate_response(&self, id: ConnectionId, frame: Frame, route: Route) -> Frame {
+        match &mut self.state().emulation {
+            Some(emulation) => emulation.response(id, frame, route),
+            None => frame,
+        }
     }
 
     fn register(&self, pair: &Arc<Pair>) -> Option<ConnectionId> {
@@ -283,7 +312,11 @@ fn pass_requests(shared: &Shared, id: ConnectionId, pair: &Pair) -> io::Result<(
     while let Some(frame) = Frame::read(&mut requests)? {
         match shared.judge(|state| state.faults.request(id, &frame)) {
             Verdict::Cut => break,
-            Verdict::Pass | Verdict::Delay(_) | Verdict::Hold => (&pair.upstream).write_all(frame.bytes())?,
+            Verdict::Pass | Verdict::Delay(_) | Verdict::Hold => {}
+        }
+        match shared.emulate_request(id, frame)? {
+            Handling::Forward(request) => (&pair.upstream).write_all(request.bytes())?,
+            Handling::Respond(response) => pair.answer(&response)?,
         }
     }
     Ok(())
@@ -295,8 +328,10 @@ fn pass_answers<'scope>(
     id: ConnectionId,
     pair: &Arc<Pair>,
 ) -> io::Result<()> {
+    let route = Route { node: pair.upstream.peer_addr()?.ip(), proxy: pair.client.local_addr()?.ip() };
     let mut answers = BufReader::new(&pair.upstream);
     while let Some(frame) = Frame::read(&mut answers)? {
+        let frame = shared.emulate_response(id, frame, route);
         let judge = |state: &mut State| {
             let verdict = state.faults.answer(id, &frame);
             if verdict == Verdict::Hold {
