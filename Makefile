@@ -8,6 +8,7 @@
 # make test-long    tests that take minutes: updates from older releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
 # make test-return  of these, 20,000 people with 60 rooms each return to three servers at once; fewer with PEOPLE=2000
 # make test-encryption  of these, encrypted rooms with 2,000 seeds, 1,000 missed commits and all steps in the browser
+# make test-scylla  the tests of the CQL store and of an encrypted room against ScyllaDB itself; needs Docker
 # make test-update  updates from the previous release and back
 # make chaos        lets servers and their database fail for about 14 minutes, checks what clients saw, and runs the simulation
 # make chaos-smoke  the same in 3 minutes, with the most important faults
@@ -47,7 +48,7 @@ PROGRAMS := $(if $(filter dev,$(PROFILE)),$(BUILT),$(TARGET)/$(PROFILE))
 BUILD := cargo build --workspace --locked --example bot
 BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra)
 
-.PHONY: program run cluster image dist test-fast test test-services test-programs test-long test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
+.PHONY: program run cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
 .PHONY: test-encryption image-test package-test install-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
@@ -134,6 +135,11 @@ test-encryption: rust web chromium
 	$(BUILD_CHAOS)
 	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 ROOKERY_MISSED_COMMITS=1000 \
 		&& npm run test:integration -- mls && npm run test:browser -- encryption
+
+# `make test` runs these tests against Cassandra, behind a proxy with ScyllaDB's rules.
+test-scylla: rust web
+	cargo test --workspace --locked --no-run --test store --test cluster
+	scripts/scylla cargo test --workspace --locked --no-fail-fast --test store --test cluster -- contract::scylla:: _of_scylladb
 
 test-update: rust web cassandra s3
 	scripts/released >/dev/null

@@ -4,7 +4,9 @@
 //! * [`check`]: checks a log's invariants from its rows;
 //! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`strangers`], [`threads`], [`files`], [`copying`],
 //!   [`counts`], [`derived`], [`documents`], [`marks`], [`notifications`], [`preferences`]: the tests;
-//! * [`rivals`]: two owners on a log with [`faults`].
+//! * [`rivals`]: two owners on a log with [`faults`]; [`lease`]: what only the CQL store has.
+//!
+//! The CQL store runs against a database with ScyllaDB's rules, and each of its prepared statements has to pass these.
 //!
 //! To add a database, write a function like [`stores::memory`] and add it at the end of this file.
 
@@ -20,6 +22,7 @@ mod erasure;
 mod faults;
 mod files;
 mod lagging;
+mod lease;
 mod log;
 mod marks;
 mod members;
@@ -40,10 +43,30 @@ macro_rules! cases {
         $(mod $area {
             $(#[tokio::test(start_paused = $paused)]
             async fn $case() {
-                let home = $open().await;
-                crate::contract::$area::$case(home.store()).await;
+                $case::run_once().await;
+            }
+
+            pub(super) mod $case {
+                pub(in crate::contract) async fn run_once() {
+                    static PASSED: tokio::sync::OnceCell<()> = tokio::sync::OnceCell::const_new();
+                    let run = async || {
+                        let home = $open().await;
+                        crate::contract::$area::$case(home.store()).await;
+                    };
+                    PASSED.get_or_init(run).await;
+                }
             })+
         })+
+
+        /// Runs the tests that have not passed in this process yet.
+        #[allow(dead_code, reason = "only the CQL store has statements to count")]
+        pub(super) async fn run_remaining() {
+            let cases: &[fn() -> futures_util::future::LocalBoxFuture<'static, ()>] =
+                &[$($(|| Box::pin($area::$case::run_once())),+),+];
+            for case in cases {
+                case().await;
+            }
+        }
     };
 }
 
@@ -245,4 +268,21 @@ mod sqlite {
 
 mod scylla {
     suite!(crate::contract::stores::scylla, start_paused = false);
+}
+
+#[tokio::test]
+async fn scylla_statements_all_pass_the_rules_of_scylladb() {
+    scylla::run_remaining().await;
+    lease::a_lease_is_kept_from_other_clusters().await;
+    let database = rookery_test_cassandra::Scylla::shared();
+    assert_eq!(database.refusals(), [""; 0]);
+    if let Some(mut statements) = database.prepared_statements() {
+        assert!(statements.len() > 150, "the store's requests bypass the proxy");
+        statements.retain(|_, was_run| !*was_run);
+        assert!(
+            statements.is_empty(),
+            "no test of the contract runs these statements: {:#?}",
+            statements.keys()
+        );
+    }
 }

@@ -1,9 +1,12 @@
-//! Responses that Cassandra never gives: the columns that ScyllaDB returns for a condition, an overloaded coordinator,
-//! an unknown error. A proxy between driver and database creates them.
+//! Responses that Cassandra never gives. [`rules`] tests what ScyllaDB refuses, and [`settings`] how the store deals with its versions
+//! and grants. The test here forges an overloaded coordinator and an unknown error.
+
+mod rules;
+mod settings;
 
 use std::{net::SocketAddr, sync::Arc};
 
-use bytes::{BufMut, Bytes, BytesMut};
+use bytes::{BufMut, BytesMut};
 use rookery_store::{
     Marks, RoomLog,
     members::DerivedUpdates,
@@ -20,9 +23,6 @@ use tokio::sync::MutexGuard;
 use crate::support::{ALICE, ROOM, database::take_node, message, owner_of};
 
 const APPLIED: &str = "[applied]";
-const BOOLEAN: u16 = 0x04;
-const BIGINT: u16 = 0x02;
-const BLOB: u16 = 0x03;
 
 struct Database {
     proxy: RunningProxy,
@@ -97,95 +97,6 @@ impl Database {
 fn batches(times: usize, reaction: RequestReaction) -> RequestRule {
     let opcode = Condition::RequestOpcode(RequestOpcode::Batch);
     RequestRule(opcode.and(Condition::TrueForLimitedTimes(times)), reaction)
-}
-
-/// Whether the condition was met; `None` if the frame is no response to one.
-fn is_applied(body: &[u8]) -> Option<bool> {
-    let number = |at: usize| body.get(at..at + 4).map(|bytes| i32::from_be_bytes(bytes.try_into().unwrap()));
-    let short = |at: usize| {
-        body.get(at..at + 2).map(|bytes| usize::from(u16::from_be_bytes(bytes.try_into().unwrap())))
-    };
-    let (kind, flags, columns) = (number(0)?, number(4)?, number(8)?);
-    // A result with rows, one table for all columns, and a single page.
-    if kind != 2 || flags != 1 {
-        return None;
-    }
-    let mut at = 12;
-    for _ in 0..2 {
-        at += 2 + short(at)?;
-    }
-    for column in 0..columns {
-        let length = short(at)?;
-        if column == 0 && body.get(at + 2..at + 2 + length)? != APPLIED.as_bytes() {
-            return None;
-        }
-        // All column types of our tables have no parameters.
-        at += 2 + length + 2;
-    }
-    Some(*body.get(at + 4 + 4)? == 1)
-}
-
-/// ScyllaDB's response: it always includes the key and the old values of the columns in the condition.
-fn as_scylla(applied: bool, is_last: bool) -> Bytes {
-    let mut columns =
-        vec![("room", BLOB), ("bucket", BIGINT), ("seq", BIGINT), ("epoch", BIGINT), ("last_seq", BIGINT)];
-    columns.insert(if is_last { columns.len() } else { 0 }, (APPLIED, BOOLEAN));
-    let mut body = BytesMut::new();
-    let text = |body: &mut BytesMut, text: &str| {
-        body.put_u16(u16::try_from(text.len()).unwrap());
-        body.put_slice(text.as_bytes());
-    };
-    body.put_i32(2);
-    body.put_i32(1);
-    body.put_i32(i32::try_from(columns.len()).unwrap());
-    text(&mut body, "rookery");
-    text(&mut body, "room_log");
-    for (name, kind) in &columns {
-        text(&mut body, name);
-        body.put_u16(*kind);
-    }
-    body.put_i32(1);
-    for (name, _) in &columns {
-        match *name {
-            APPLIED => {
-                body.put_i32(1);
-                body.put_u8(u8::from(applied));
-            }
-            "epoch" | "last_seq" => {
-                body.put_i32(8);
-                body.put_i64(1);
-            }
-            _ => body.put_i32(-1),
-        }
-    }
-    body.freeze()
-}
-
-fn answer_as_scylla(is_last: bool) -> ResponseRule {
-    let transform = move |frame: ResponseFrame| match is_applied(&frame.body) {
-        Some(applied) => ResponseFrame::new(frame.params, frame.opcode, as_scylla(applied, is_last)),
-        None => frame,
-    };
-    let opcode = Condition::ResponseOpcode(ResponseOpcode::Result);
-    ResponseRule(opcode, ResponseReaction::transform_frame(Arc::new(transform)))
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn responses_of_both_databases_are_understood() {
-    let mut database = Database::start("understood").await;
-    let mut owner = database.claim().await;
-    for is_last in [false, true] {
-        database.proxy.running_nodes[0].change_response_rules(Some(vec![answer_as_scylla(is_last)]));
-        owner = database.committed(owner).await;
-    }
-    let stale = owner;
-    let owner = database.claim().await;
-    let end = database.append(stale).await;
-    assert!(matches!(end, AppendResult::Fenced { committed: false }), "{end:?}");
-    database.committed(owner).await;
-    database.proxy.running_nodes[0].change_response_rules(None);
-    database.assert_rows(3).await;
-    database.finish().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

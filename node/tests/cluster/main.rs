@@ -6,6 +6,7 @@
 //! * [`partitions`]: two nodes can't reach each other;
 //! * [`clocks`]: the clock of a node is far ahead;
 //! * [`database_cuts`]: one node or all can't reach the database;
+//! * [`scylla_rules`]: the database is as strict as ScyllaDB;
 //! * [`pauses`]: nodes are paused and asked meanwhile;
 //! * [`restarts`]: operators restart and add nodes, under [`rest_traffic`], too;
 //! * [`mass_return`]: everybody connects at once;
@@ -49,6 +50,7 @@ mod programs;
 mod prometheus;
 mod rest_traffic;
 mod restarts;
+mod scylla_rules;
 mod search;
 mod secrets;
 mod traces;

@@ -137,7 +137,7 @@ impl Nodes {
             nodes.servers.push(server);
         }
         tokio::task::block_in_place(|| {
-            let spare = nodes.another("migration", &[("CLUSTER__SEEDS", "127.0.0.1:1")]);
+            let spare = nodes.another("migration", &[own, &[("CLUSTER__SEEDS", "127.0.0.1:1")]].concat());
             let migrated = nodes.servers.first().unwrap_or(&spare).output(&["migrate"], "");
             assert!(migrated.status.success(), "{migrated:?}");
             std::thread::scope(|scope| {
@@ -155,7 +155,10 @@ impl Nodes {
     }
 
     fn prepare(&self, name: &str, addresses: &NodeAddresses, own: &[(&str, &str)]) -> Server {
-        let database = tokio::task::block_in_place(|| shared().unwrap().contact_points()[0].to_string());
+        let database = match own.iter().find(|(name, _)| *name == "SCYLLA__CONTACT_POINTS") {
+            Some((_, address)) => (*address).to_owned(),
+            None => tokio::task::block_in_place(|| shared().unwrap().contact_points()[0].to_string()),
+        };
         let secret = secret(self.folder.path(), "secret");
         let tls = self.folder.path().join("tls").display().to_string();
         let [gossip, link] = [addresses.gossip, addresses.link].map(|address| address.to_string());

@@ -129,7 +129,7 @@ pub(crate) async fn the_index_of_a_bucket_only_moves_forward(store: Arc<dyn Stor
     assert_eq!(store.bucket_indexes(ROOM, 0).await.unwrap(), [index(0, 90), index(1, BUCKET_ROWS + 9)]);
     assert_eq!(store.edits(ROOM, &[4, 7]).await.unwrap(), edits[1..]);
     store.set_oldest_bucket(ROOM, 1).await.unwrap();
-    store.empty_bucket(ROOM, 0, 1_800_000_000_000).await.unwrap();
+    store.empty_bucket(ROOM, 0, 9_000).await.unwrap();
     assert_eq!(store.bucket_indexes(ROOM, 0).await.unwrap(), [index(1, BUCKET_ROWS + 9)]);
     assert_eq!(store.edits(ROOM, &[3, 4]).await.unwrap(), []);
 }

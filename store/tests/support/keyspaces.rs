@@ -1,18 +1,19 @@
 //! Keyspaces of a real database. Each test takes an empty one, which is reused afterwards.
 
 use std::{
+    net::SocketAddr,
     sync::{Mutex, PoisonError},
     time::Duration,
 };
 
-use rookery_store::scylla::{ScyllaOptions, migrate};
-use rookery_test_cassandra::shared;
+use rookery_store::scylla::{Replication, ScyllaOptions, migrate};
+use rookery_test_cassandra::{Scylla, shared};
 use scylla::client::{session::Session, session_builder::SessionBuilder};
 
 /// Unused keyspaces, and the number of all.
 static FREE: Mutex<(Vec<String>, usize)> = Mutex::new((Vec::new(), 0));
 
-/// An empty keyspace with all tables.
+/// An empty keyspace with all tables, in a database with ScyllaDB's rules.
 pub(crate) struct Keyspace {
     options: ScyllaOptions,
 }
@@ -28,12 +29,12 @@ impl Keyspace {
         };
         match used {
             Some(name) => {
-                let options = options(name);
+                let options = options_for(Scylla::shared(), &name);
                 empty(&session(&options).await, &options.keyspace).await;
                 Self { options }
             }
             None => {
-                let options = options(format!("test_{number}"));
+                let options = options_for(Scylla::shared(), &format!("test_{number}"));
                 migrate(&options, 1, &mut |_| {}).await.expect("tables");
                 Self { options }
             }
@@ -51,10 +52,20 @@ impl Drop for Keyspace {
     }
 }
 
-/// Options for a keyspace of the shared database. The first call in a process starts the database.
+/// Options for a keyspace of the shared Cassandra node. The first call in a process starts the node.
 pub(crate) fn options(keyspace: String) -> ScyllaOptions {
+    options_at(shared().expect("a database").node(0).address(), keyspace)
+}
+
+/// Options for a keyspace of a database with ScyllaDB's rules. With this replication, the keyspace uses tablets.
+pub(crate) fn options_for(database: &Scylla, keyspace: &str) -> ScyllaOptions {
+    let replication = Replication::Network(vec![("datacenter1".to_owned(), 1)]);
+    ScyllaOptions { replication, ..options_at(database.address(), keyspace.to_owned()) }
+}
+
+fn options_at(address: SocketAddr, keyspace: String) -> ScyllaOptions {
     ScyllaOptions {
-        contact_points: vec![shared().expect("a database").node(0).address().to_string()],
+        contact_points: vec![address.to_string()],
         keyspace,
         // Tests also run on busy machines.
         conditional_timeout: Duration::from_secs(20),
@@ -83,7 +94,8 @@ async fn empty(session: &Session, keyspace: &str) {
         session.query_unpaged(tables, (keyspace,)).await.expect("tables").into_rows_result().expect("rows");
     for table in tables.rows::<(String,)>().expect("names") {
         let (table,) = table.expect("a name");
-        if table.starts_with("schema_") {
+        // ScyllaDB keeps the state of conditional writes in tables with `$` in their names.
+        if table.starts_with("schema_") || table == "home_data_centre" || table.contains('$') {
             continue;
         }
         let first = session.query_unpaged(format!("SELECT * FROM {keyspace}.{table} LIMIT 1"), ()).await;
