@@ -1,4 +1,6 @@
-//! Passwords: Argon2id on a few threads with low priority, so that many sign-ins at once don't slow down the rooms.
+//! Passwords: Argon2id on a few threads of their own, so that many sign-ins at once take a bounded share of the CPU.
+//!
+//! These threads have the normal priority. A lower one would also put them behind all other programs on the machine.
 
 mod memory;
 
@@ -20,9 +22,6 @@ pub use self::memory::memory_bytes;
 
 /// A thread that has had no work for this long ends, and its memory goes back to the system.
 const IDLE: Duration = Duration::from_secs(2);
-
-/// The niceness of these threads, 0 to 19. With 10, a thread that delivers messages gets nine times as much CPU.
-const NICENESS: i32 = 10;
 
 /// The costs of a hash, and how many are computed at once.
 #[derive(Debug, Clone, Copy)]
@@ -87,7 +86,6 @@ impl Passwords {
             .max_blocking_threads(threads)
             .thread_keep_alive(IDLE)
             .thread_name("passwords")
-            .on_thread_start(lower_priority)
             .build()
             .expect("a runtime without drivers needs nothing of the system but a file or two");
         Self {
@@ -144,14 +142,6 @@ impl Drop for Passwords {
         if let Some(runtime) = self.runtime.take() {
             runtime.shutdown_background();
         }
-    }
-}
-
-/// Lets other threads go first. Where that is not permitted, the priority stays as it is.
-fn lower_priority() {
-    #[cfg(target_os = "linux")]
-    if let Err(error) = rustix::process::setpriority_process(Some(rustix::thread::gettid()), NICENESS) {
-        tracing::debug!(%error, "can't lower the priority of the threads that hash passwords");
     }
 }
 
@@ -274,12 +264,12 @@ mod tests {
 
     #[cfg(target_os = "linux")]
     #[tokio::test]
-    async fn hashing_has_a_low_priority() {
+    async fn hashing_has_the_priority_of_other_threads() {
         let niceness = |_: &Argon2<'static>| {
             rustix::process::getpriority_process(Some(rustix::thread::gettid())).unwrap()
         };
         let others = rustix::process::getpriority_process(Some(rustix::thread::gettid())).unwrap();
-        assert_eq!(cheap(1, 1, 8).work(niceness).await.unwrap(), NICENESS.max(others));
+        assert_eq!(cheap(1, 1, 8).work(niceness).await.unwrap(), others);
     }
 
     #[tokio::test]
