@@ -7,7 +7,8 @@
 //! * [`client`]: the client that all such requests use, with its deadlines and limits;
 //! * [`connector`]: resolves a host name and connects only to addresses that are allowed;
 //! * [`addresses`]: which addresses are public;
-//! * [`limits`]: how many requests one destination gets, and one user has.
+//! * [`limits`]: how many requests one destination gets, and one user has;
+//! * [`retry_after`](fn@retry_after): how long a response asks to wait.
 //!
 //! ```text
 //!   request ─ scheme? ─ limits ─ resolve ─ allowed? ─ connect ─ TLS ─▶ response, of limited size
@@ -19,7 +20,9 @@ pub mod addresses;
 pub mod client;
 mod connector;
 mod limits;
+mod retry_after;
 mod settings;
 
 pub use client::{GuardedClient, RequestError};
+pub use retry_after::retry_after;
 pub use settings::{AddressFilter, OutboundSettings};

@@ -1,15 +1,11 @@
 //! Sends a notification to a browser through its push service (RFC 8030).
 
-use std::{
-    sync::Arc,
-    time::{Duration, UNIX_EPOCH},
-};
+use std::{sync::Arc, time::Duration};
 
 use actors::Clock;
 use bytes::Bytes;
-use http::{HeaderMap, Request, StatusCode, Uri, header};
-use outbound::{GuardedClient, RequestError};
-use protocol::Millis;
+use http::{Request, StatusCode, Uri, header};
+use outbound::{GuardedClient, RequestError, retry_after};
 use store::notifications::PushSubscription;
 
 use crate::{
@@ -132,15 +128,4 @@ impl WebPush {
 fn is_temporary(status: StatusCode) -> bool {
     matches!(status, StatusCode::NOT_ACCEPTABLE | StatusCode::REQUEST_TIMEOUT | StatusCode::TOO_MANY_REQUESTS)
         || status.is_server_error()
-}
-
-/// `Retry-After` in seconds or as a date. A date is compared with that of the response, which is from the same clock, or else with `now`.
-fn retry_after(headers: &HeaderMap, now: Millis) -> Option<Duration> {
-    let text = |name| Some(headers.get(name)?.to_str().ok()?.trim());
-    let date = |name| httpdate::parse_http_date(text(name)?).ok();
-    if let Ok(seconds) = text(header::RETRY_AFTER)?.parse() {
-        return Some(Duration::from_secs(seconds));
-    }
-    let now = date(header::DATE).unwrap_or(UNIX_EPOCH + Duration::from_millis(now));
-    date(header::RETRY_AFTER)?.duration_since(now).ok()
 }

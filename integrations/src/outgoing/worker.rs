@@ -3,8 +3,7 @@
 use std::{sync::Arc, time::Duration};
 
 use actors::{Clock, Rooms, session::Refusal};
-use http::header;
-use outbound::RequestError;
+use outbound::{RequestError, retry_after};
 use protocol::{ErrorCode, encryption::changes_keys, entry::Role};
 use store::{
     Store, StoreError,
@@ -152,22 +151,18 @@ impl HookWorker {
         let OutgoingParts { receivers, clock, counters, .. } = &self.parts;
         let request = SignedRequest { id: &id, content_type: "application/json", body: body.to_string() };
         let (status, answer, asked) = match receivers.post(hook.created_by, &hook.receiver, request).await {
-            Ok(response) => {
-                let asked = response.headers().get(header::RETRY_AFTER);
-                let seconds = asked.and_then(|seconds| seconds.to_str().ok()?.parse().ok());
-                (
-                    Some(response.status().as_u16()),
-                    String::from_utf8_lossy(response.body()).into_owned(),
-                    seconds,
-                )
-            }
+            Ok(response) => (
+                Some(response.status().as_u16()),
+                String::from_utf8_lossy(response.body()).into_owned(),
+                retry_after(response.headers(), clock.now()),
+            ),
             Err(RequestError::Busy) => return None,
             Err(error) => (None, reason(&error), None),
         };
         let answer = answer.chars().take(ANSWER_CHARS).collect();
         let attempt = Delivery { id, seq, at: clock.now(), status, answer };
         if is_success(&attempt) { &counters.delivered } else { &counters.failed }.add(1);
-        Some((attempt, Duration::from_secs(asked.unwrap_or(0))))
+        Some((attempt, asked.unwrap_or_default()))
     }
 
     async fn is_maker_allowed(&self, hook: &OutgoingHook) -> Result<bool, StoreError> {
