@@ -5,6 +5,8 @@
 
 /// Deepest nesting, which bounds the recursion.
 const DEPTH: usize = 64;
+/// Most values, which bounds the memory: each takes up to 100 bytes. GitHub's largest payloads have one for each changed path.
+const VALUES: usize = 1_000_000;
 
 /// A value. Senders mix up strings, numbers and booleans, so all three are the text that was written.
 #[derive(Debug)]
@@ -17,7 +19,7 @@ pub(crate) enum Json {
 
 impl Json {
     pub(crate) fn parse(text: &str) -> Option<Self> {
-        let mut reader = Reader { rest: text };
+        let mut reader = Reader { rest: text, values: 0 };
         let value = reader.value(0)?;
         reader.rest.trim().is_empty().then_some(value)
     }
@@ -59,11 +61,14 @@ impl Json {
 
 struct Reader<'a> {
     rest: &'a str,
+    /// How many were read.
+    values: usize,
 }
 
 impl Reader<'_> {
     fn value(&mut self, depth: usize) -> Option<Json> {
-        if depth > DEPTH {
+        self.values += 1;
+        if depth > DEPTH || self.values > VALUES {
             None
         } else if self.skip('{') {
             self.items('}', |reader| reader.member(depth + 1)).map(Json::Object)

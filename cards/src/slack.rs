@@ -63,6 +63,11 @@ pub fn parse_command_answer(
     }
 }
 
+/// Whether an answer asks to delete an earlier one. Such an answer needs no text.
+pub fn is_deletion(content_type: Option<&str>, body: &[u8]) -> bool {
+    payload::read(content_type, body).is_ok_and(|message| message.flag("delete_original") == Some(true))
+}
+
 /// Escapes a text for a receiver that expects Slack's format.
 pub fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")

@@ -139,6 +139,7 @@ pub fn router(parts: RestParts) -> Router {
         pins: tokio::sync::RwLock::default(),
         reporting: tokio::sync::Mutex::default(),
         conversions: Arc::default(),
+        huge_payloads: tokio::sync::Semaphore::new(senders::HUGE_PAYLOADS),
         openapi,
     });
     let routes = Router::from(all_routes())

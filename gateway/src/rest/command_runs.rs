@@ -135,8 +135,17 @@ async fn respond(
         .await?
         .filter(|run| run.hash == token.hash())
         .ok_or_else(|| ended("expired_url"))?;
-    let answer =
-        read_answer(&rest, &run, headers, payload(body).await?).await??.ok_or(PayloadError::NoText)?;
+    let payload = payload(body).await?;
+    let Some(answer) = read_answer(&rest, &run, headers.clone(), payload.clone()).await?? else {
+        // Answers are never deleted, but Slack's libraries throw if they get an error for that.
+        let is_deletion =
+            move |payload: &[u8]| cards::slack::is_deletion(header_text(&headers, "content-type"), payload);
+        return if rest.convert(payload, is_deletion).await? {
+            Ok(OK)
+        } else {
+            Err(PayloadError::NoText.into())
+        };
+    };
     // A private answer is stored together with its count. Otherwise a client might see the run closed without it.
     let used = |run: Option<CommandRun>| {
         let mut run = run?;

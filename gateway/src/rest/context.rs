@@ -90,6 +90,8 @@ pub(crate) struct RestContext {
     pub(crate) reporting: tokio::sync::Mutex<()>,
     /// Held while a large payload of a sender is converted.
     pub(crate) conversions: Arc<tokio::sync::Mutex<()>>,
+    /// A permit for each of GitHub's huge payloads that is in memory.
+    pub(crate) huge_payloads: tokio::sync::Semaphore,
     /// The OpenAPI document, encoded once.
     /// Made at the first request, because few servers ever get one.
     pub(crate) openapi: LazyLock<Bytes, Box<dyn FnOnce() -> Bytes + Send>>,

@@ -185,7 +185,8 @@ async fn from_github(
         github::parse(event, header_text(&headers, "content-type"), payload)
             .map(|post| post.as_ref().map(Post::body))
     };
-    if let Some(message) = rest.convert(payload(body).await?, convert).await?? {
+    let (payload, _permit) = rest.github_payload(body).await?;
+    if let Some(message) = rest.convert(payload, convert).await?? {
         rest.post_as_bot(hook.room, hook.bot, message).await?;
     }
     Ok(OK)

@@ -5,7 +5,7 @@ use std::{sync::Arc, time::Duration};
 
 use actors::{rooms::NewEntry, session::Refusal};
 use axum::{
-    body::{Body as RequestBody, Bytes, to_bytes},
+    body::{Body as RequestBody, Bytes, HttpBody, to_bytes},
     extract::Request,
     middleware::Next,
     response::{IntoResponse, Response},
@@ -16,7 +16,7 @@ use protocol::{Body, ErrorCode, Kind, RoomId, UserId, WriterId};
 use serde_json::Value;
 use store::StoreError;
 use telemetry::TraceContext;
-use tokio::{task::spawn_blocking, time::timeout};
+use tokio::{sync::SemaphorePermit, task::spawn_blocking, time::timeout};
 
 use crate::{
     limits::{RateLimited, network_of},
@@ -27,6 +27,12 @@ use crate::{
 pub(crate) const OK: &str = "ok";
 /// Most bytes of a request.
 const PAYLOAD_BYTES: usize = 1024 * 1024;
+/// The same from GitHub, which lists the changed paths of every commit, and sends nothing that is larger.
+const GITHUB_PAYLOAD_BYTES: usize = 25 * 1024 * 1024;
+/// Payloads beyond [`PAYLOAD_BYTES`] that are in memory at once. Further ones wait for [`TURN_DEADLINE`], and then get 503.
+pub(crate) const HUGE_PAYLOADS: usize = 2;
+/// Time limit for receiving such a payload. GitHub gives up after 10 s.
+const HUGE_PAYLOAD_DEADLINE: Duration = Duration::from_secs(10);
 /// Up to this size, converting it takes milliseconds at worst.
 const SMALL_BYTES: usize = 16 * 1024;
 /// How long a larger one waits for its turn. Then its sender has to repeat it.
@@ -107,9 +113,11 @@ pub(crate) fn without_last_slash(uri: &Uri) -> Option<Uri> {
 
 /// The body of a sender's request.
 pub(crate) async fn payload(body: RequestBody) -> Result<Bytes, SenderError> {
-    to_bytes(body, PAYLOAD_BYTES)
-        .await
-        .map_err(|_| SenderError::new(StatusCode::BAD_REQUEST, "payload_too_large"))
+    payload_within(body, PAYLOAD_BYTES).await
+}
+
+async fn payload_within(body: RequestBody, bytes: usize) -> Result<Bytes, SenderError> {
+    to_bytes(body, bytes).await.map_err(|_| SenderError::new(StatusCode::BAD_REQUEST, "payload_too_large"))
 }
 
 pub(crate) fn header_text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
@@ -132,6 +140,22 @@ impl RestContext {
             _ => counters.refused.add(1),
         }
         response
+    }
+
+    /// The body of GitHub's request. A huge one comes with a permit, which the caller keeps until it has converted the payload.
+    pub(crate) async fn github_payload(
+        &self,
+        body: RequestBody,
+    ) -> Result<(Bytes, Option<SemaphorePermit<'_>>), SenderError> {
+        if body.size_hint().upper().is_some_and(|bytes| bytes <= PAYLOAD_BYTES as u64) {
+            return Ok((payload(body).await?, None));
+        }
+        let busy = |_| SenderError::later("service_unavailable", 1_000);
+        let permit = timeout(TURN_DEADLINE, self.huge_payloads.acquire()).await.map_err(busy)?;
+        let payload = timeout(HUGE_PAYLOAD_DEADLINE, payload_within(body, GITHUB_PAYLOAD_BYTES))
+            .await
+            .map_err(busy)??;
+        Ok((payload, permit.ok()))
     }
 
     /// Turns a payload into a message. Large ones take turns on another thread, so that people don't wait for them.

@@ -92,6 +92,7 @@ async fn a_response_url_takes_five_answers_within_half_an_hour() {
     let run = scene.run("").await.expect(201).json();
     assert_eq!((&run["answers"], &run["is_open"]), (&json!([]), &json!(true)));
     assert_eq!(scene.respond(json!({})).await.expect(400).text, "no_text");
+    assert_eq!(scene.respond(json!({ "delete_original": true })).await.expect(200).text, "ok");
     assert_eq!(
         scene.respond(json!({ "text": "For all", "response_type": "in_channel" })).await.expect(200).text,
         "ok"

@@ -120,6 +120,20 @@ async fn a_long_text_is_shortened_and_a_huge_request_is_refused() {
 }
 
 #[tokio::test]
+async fn a_large_push_of_github_is_posted() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let github = format!("{}/github", server.create_hook(&ann, room).await);
+    let push = async |commits: usize, path: String| {
+        let commit = json!({ "id": "1a2b3c4d", "message": "Merge", "modified": vec![path; 8] });
+        let event = json!({ "ref": "refs/heads/main", "commits": vec![commit; commits] });
+        server.post(&github).header("x-github-event", "push").json(event).send().await
+    };
+    assert_word(&push(1_000, "long/path/".repeat(25)).await, 200, "ok");
+    assert_eq!(server.entries_of_kind(&ann, room, "message").await.len(), 1);
+}
+
+#[tokio::test]
 async fn a_flood_gets_503_and_takes_nothing_from_others_at_its_address() {
     let (auth, rest) = lenient();
     let (per_hook, per_address) = (Rate { per_second: 1, burst: 2 }, Rate { per_second: 1, burst: 20 });
