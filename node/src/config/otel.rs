@@ -123,7 +123,8 @@ impl<'a> Reader<'a> {
             None => (self.take("OTEL_EXPORTER_OTLP_ENDPOINT", url)?, Some(signal.to_ascii_lowercase())),
         };
         let uri: Uri = endpoint.parse().ok()?;
-        let is_http = uri.port_u16() == Some(HTTP_PORT) || path.is_none() && uri.path() != "/";
+        // gRPC has no use for a path.
+        let is_http = uri.port_u16() == Some(HTTP_PORT) || uri.path() != "/";
         let usual = if is_http && !self.is_chosen("protocol") { OtlpProtocol::Http } else { config.protocol };
         let protocol = self.option(signal, "PROTOCOL", &["protocol"], protocol).unwrap_or(usual);
         Some(Destination {

@@ -36,6 +36,7 @@ fn each_signal_goes_where_the_variables_say_unless_a_key_does() {
             ["Grpc http://all:4317", "", "EXPORTER_OTLP_PROTOCOL"],
         ),
         ("", &["EXPORTER_OTLP_ENDPOINT=http://all:4318/"], ["Http http://all:4318/v1/traces", "", ""]),
+        ("", &["EXPORTER_OTLP_ENDPOINT=https://all/otlp"], ["Http https://all/otlp/v1/traces", "", ""]),
         ("", &["EXPORTER_OTLP_TRACES_ENDPOINT=http://one/spans"], ["Http http://one/spans", "", ""]),
         ("", &["EXPORTER_OTLP_METRICS_ENDPOINT=http://one:4317"], ["", "Grpc http://one:4317", ""]),
         (
