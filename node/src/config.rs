@@ -22,6 +22,7 @@ mod integrations;
 mod limits;
 mod listen;
 mod mail;
+mod misreadings;
 mod names;
 mod normalize;
 mod otel;
@@ -134,7 +135,7 @@ pub(crate) struct Config {
     /// What the file and the environment say, without secrets, by key.
     #[serde(skip)]
     pub(crate) chosen: BTreeMap<String, String>,
-    /// What is set, but has no effect or was not checked.
+    /// What is set, but has no effect, may be misread or was not checked.
     #[serde(skip)]
     pub(crate) warnings: Vec<String>,
 }
@@ -236,10 +237,17 @@ impl Config {
         let chosen = chosen.build()?;
         let known = config::Config::builder().add_source(defaults.clone()).build()?;
         refuse_unknown("", &known.cache, &chosen.cache)?;
-        let told = chosen.cache.clone();
-        let merged = config::Config::builder().add_source(defaults).add_source(chosen);
-        let mut config: Self = merged.build()?.try_deserialize()?;
-        list_values("", &told, &mut config.chosen);
+        let told = misreadings::flatten(&chosen.cache);
+        let wrong_types = misreadings::wrong_types(&misreadings::flatten(&known.cache), &told);
+        let mut merged = config::Config::builder().add_source(defaults).add_source(chosen);
+        for wrong in &wrong_types {
+            merged = merged.set_override(&wrong.key, wrong.used.clone())?;
+        }
+        let merged = merged.build()?;
+        let of_variables = misreadings::of_variables(variables, &misreadings::flatten(&merged.cache));
+        let mut config: Self = merged.try_deserialize()?;
+        config.warnings.extend(wrong_types.into_iter().map(|wrong| wrong.warning).chain(of_variables));
+        config.chosen = told.into_iter().map(without_secret).collect();
         config.normalize();
         let unused = otel::apply(&mut config.telemetry, &config.chosen, variables);
         if !unused.is_empty() {
@@ -355,17 +363,9 @@ fn refuse_unknown(path: &str, known: &Value, chosen: &Value) -> Result<()> {
     Ok(())
 }
 
-/// Adds all keys below a value.
-fn list_values(path: &str, value: &Value, values: &mut BTreeMap<String, String>) {
-    if let ValueKind::Table(table) = &value.kind {
-        for (key, value) in table {
-            let path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
-            list_values(&path, value, values);
-        }
-    } else {
-        let text = if SECRETS.contains(&path) { "(secret)".to_owned() } else { value.to_string() };
-        values.insert(path.to_owned(), text);
-    }
+fn without_secret((key, value): (String, Value)) -> (String, String) {
+    let text = if SECRETS.contains(&key.as_str()) { "(secret)".to_owned() } else { value.to_string() };
+    (key, text)
 }
 
 fn shown(value: &Value) -> String {

@@ -1,5 +1,6 @@
 use super::*;
 
+mod misreadings;
 mod normalize;
 mod otel;
 

@@ -8,22 +8,28 @@ use config::{Value, ValueKind};
 use super::LISTS;
 
 /// How the variables of keys begin: `ROOKERY__SECTION__KEY`.
-const OWN: &str = "ROOKERY__";
+pub(super) const OWN: &str = "ROOKERY__";
 /// How OpenTelemetry's variables begin.
 pub(super) const STANDARD: &str = "OTEL_";
 
 /// The variables that can matter, by name.
 pub(super) type Variables = BTreeMap<String, String>;
 
+/// Whether a variable sets a key.
+pub(super) fn is_own(name: &str) -> bool {
+    name.to_uppercase().starts_with(OWN)
+}
+
 /// Reads the variables of this process.
 pub(super) fn read() -> Result<Variables> {
     let mut variables = Variables::new();
     for (name, value) in std::env::vars_os() {
         let Ok(name) = name.into_string() else { continue };
-        let is_own = name.to_uppercase().starts_with(OWN);
+        // Also names with a wrong separator, to warn about them.
+        let can_matter = name.to_uppercase().starts_with("ROOKERY") || name.starts_with(STANDARD);
         match value.into_string() {
-            Ok(value) if is_own || name.starts_with(STANDARD) => _ = variables.insert(name, value),
-            Err(_) if is_own => bail!("the environment variable {name} is not valid UTF-8"),
+            Ok(value) if can_matter => _ = variables.insert(name, value),
+            Err(_) if is_own(&name) => bail!("the environment variable {name} is not valid UTF-8"),
             Ok(_) | Err(_) => {}
         }
     }
