@@ -1,6 +1,6 @@
 //! The handle by which servers use files.
 
-use std::{fmt, ops::Range, sync::Arc, time::SystemTime};
+use std::{fmt, ops::Range, path::PathBuf, sync::Arc, time::SystemTime};
 
 use bytes::Bytes;
 use futures_util::{Stream, TryStreamExt, stream::BoxStream};
@@ -60,6 +60,18 @@ impl FileStorage {
             StorageOptions::S3(options) => Arc::new(Bucket::open(&options)?),
         };
         backend.check().await.map_err(FileError::missing_is_temporary)?;
+        Self::new(backend, processing)
+    }
+
+    /// Opens an existing folder as the source of a copy. Nothing is written, so its disk may be full or read-only.
+    ///
+    /// # Errors
+    /// If the folder can't be opened.
+    pub async fn open_source(folder: PathBuf) -> Result<Self, FileError> {
+        Self::new(Arc::new(Folder::open(folder).await?), ProcessingOptions::default())
+    }
+
+    fn new(backend: Backend, processing: ProcessingOptions) -> Result<Self, FileError> {
         let tasks = TaskTracker::new();
         let finisher = Finisher::new(backend.clone(), processing, tasks.clone())?;
         Ok(Self(Arc::new(Inner { backend, finisher, tasks, stop: CancellationToken::new() })))

@@ -114,7 +114,7 @@ impl Cli {
             Command::Config => say(DEFAULTS.trim_end()),
             Command::CheckConfig { file, skip_missing_files } => check(&file, skip_missing_files),
             Command::Admin { config, offline, request } => {
-                let config = Config::load(config.as_deref())?;
+                let config = load_and_warn(config.as_deref())?;
                 runtime(ONE_EACH)?.block_on(caller::run(&config, request, offline))
             }
             Command::Health { config } => {
@@ -123,13 +123,19 @@ impl Cli {
                     .block_on(async { timeout(HEALTH_TIMEOUT, caller::check_health(&config)).await? })
             }
             Command::Migrate { config, choices } => {
-                let config = Config::load(config.as_deref())?;
+                let config = load_and_warn(config.as_deref())?;
                 runtime(ONE_EACH)?.block_on(stores::migrate(&config, choices, SystemRandom.bits()))
             }
             Command::Version => say(concat!("rookery ", env!("CARGO_PKG_VERSION"))),
         }?;
         Ok(ExitCode::SUCCESS)
     }
+}
+
+fn load_and_warn(file: Option<&Path>) -> Result<Config> {
+    let config = Config::load(file)?;
+    config.warnings.iter().for_each(|warning| warn(warning));
+    Ok(config)
 }
 
 fn check(file: &Path, skip_missing_files: bool) -> Result<()> {
@@ -154,7 +160,10 @@ fn start(file: Option<&Path>) -> Result<()> {
     let repeats = telemetry::start_logs(&config.log.level, format, &tracer).context("log.level")?;
     if !config.warnings.is_empty() {
         // One line, because the log limits the lines from one place.
-        tracing::warn!(problems = config.warnings.join("; "), "parts of the configuration have no effect");
+        tracing::warn!(
+            problems = config.warnings.join("; "),
+            "parts of the configuration have no effect, or may not mean what was intended"
+        );
     }
     let served = runtime.block_on(serve::serve(config, tracer.clone(), &repeats));
     repeats.log_suppressed();
@@ -187,6 +196,11 @@ fn runtime(threads: usize) -> Result<Runtime> {
 pub(crate) fn say(line: &str) -> Result<()> {
     let mut out = stdout().lock();
     writeln!(out, "{line}").and_then(|()| out.flush()).context("standard output is closed")
+}
+
+/// Prints a warning on standard error, so that it stays out of the output that scripts read.
+pub(crate) fn warn(text: &str) {
+    telemetry::output::stderr().print(&format!("rookery: warning: {text}"));
 }
 
 #[cfg(test)]

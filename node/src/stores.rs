@@ -1,8 +1,8 @@
 //! Opens the configured database.
 
-use std::{sync::Arc, time::Duration};
+use std::{path::PathBuf, sync::Arc, time::Duration};
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, bail};
 use store::{
     Store, StoreError,
     folder::FolderLock,
@@ -12,7 +12,7 @@ use store::{
 use tokio::time::sleep;
 
 use crate::{
-    cli::{MigrationChoices, say},
+    cli::{MigrationChoices, say, warn},
     config::{Config, StoreKind},
     settings,
 };
@@ -21,6 +21,9 @@ use crate::{
 const RISK_CHECK_INTERVAL: Duration = Duration::from_secs(10 * 60);
 /// Between two attempts to reach the database at the start.
 const OPEN_RETRY: Duration = Duration::from_secs(1);
+
+/// What to do if a command finds no database.
+const CONFIG_ADVICE: &str = "run the command with the server's --config and environment";
 
 /// An open database. Cheap to clone.
 #[derive(Clone)]
@@ -100,11 +103,39 @@ impl OpenStore {
     }
 }
 
+/// The data folder, if the configuration chooses SQLite and the folder has no database. The usual cause is a forgotten `--config`.
+pub(crate) fn folder_without_database(config: &Config) -> Option<PathBuf> {
+    let folder = &config.store.folder;
+    let is_missing = config.store.kind == StoreKind::Sqlite && SqliteStore::is_missing(folder);
+    is_missing.then(|| std::path::absolute(folder).unwrap_or_else(|_| folder.clone()))
+}
+
+/// Fails if opening the database would create it.
+pub(crate) fn ensure_database(config: &Config) -> Result<()> {
+    match folder_without_database(config) {
+        Some(folder) => bail!("there is no database in {}: {CONFIG_ADVICE}", folder.display()),
+        None => Ok(()),
+    }
+}
+
+/// Opens the database for a command that may be the first one of an installation, and says so if that has created it.
+pub(crate) async fn open_or_create(config: &Config) -> Result<OpenStore> {
+    let new = folder_without_database(config);
+    let store = OpenStore::open(config).await?;
+    if let Some(folder) = new {
+        warn(&format!(
+            "created a new database in {}. If you have one elsewhere, {CONFIG_ADVICE}",
+            folder.display()
+        ));
+    }
+    Ok(store)
+}
+
 /// Updates the tables to this program's version, and prints what was done.
 pub(crate) async fn migrate(config: &Config, choices: MigrationChoices, nonce: u128) -> Result<()> {
     match config.store.kind {
         StoreKind::Sqlite => {
-            OpenStore::open(config).await?;
+            open_or_create(config).await?;
             say("the tables are up to date: SQLite tables are updated whenever the server opens them")
         }
         StoreKind::Scylla => {

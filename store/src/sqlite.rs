@@ -120,6 +120,11 @@ pub struct SqliteStore {
 }
 
 impl SqliteStore {
+    /// Whether `folder` certainly has no database, so that [`Self::open`] would create one.
+    pub fn is_missing(folder: &Path) -> bool {
+        matches!(folder.join(DATABASE).try_exists(), Ok(false))
+    }
+
     /// Opens the store in `folder`, and creates it if it does not exist. Blocks, usually for milliseconds. Copies a
     /// database of an older schema before it changes the tables, which takes as long as the disk needs.
     ///

@@ -2,20 +2,27 @@
 //! which includes signing keys, leaves the server's user and machine by no other way.
 
 use std::{
+    collections::HashSet,
     path::{Path, PathBuf},
     time::{Duration, Instant},
 };
 
 use actors::Clock;
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use files::{FileStorage, ProcessingOptions, StorageOptions};
+use gateway::file_service::key_of;
 use serde_json::json;
-use store::sqlite::backup::{self, CopyProgress};
+use store::sqlite::backup::{self, CopyProgress, UsedContents};
 
-use super::{caller::print, files::copy_contents};
+use super::{
+    caller::print,
+    files::{all_contents, copy_contents},
+};
 use crate::{
+    cli::warn,
     config::{Config, FileStore, StoreKind},
     environment::SteadyClock,
+    stores,
 };
 
 /// Between two lines about the progress.
@@ -24,22 +31,38 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 /// Copies the database to a new file, and people's files to a folder.
 pub(super) async fn back_up(config: &Config, file: &Path, files: Option<&Path>) -> Result<()> {
     ensure_embedded(config)?;
+    stores::ensure_database(config)?;
     let mut printer = ProgressPrinter::new();
-    backup::back_up(&config.store.folder, file, SteadyClock::start().now(), &mut |progress| {
-        printer.report(progress)
-    })?;
+    let now = SteadyClock::start().now();
+    let used = backup::back_up(&config.store.folder, file, now, &mut |progress| printer.report(progress))?;
     printer.printed?;
     // After the database: so the copy has all files that it names, but those that were deleted meanwhile.
-    let files = match config.file_store() {
-        FileStore::Folder(folder) if folder.exists() => {
-            let copy = open_folder(&folder_of(file, files)).await?;
-            Some(copy_contents(&open_folder(&folder).await?, &copy).await?)
-        }
-        FileStore::Folder(_) | FileStore::Off { .. } => Some(0),
+    let (files, missing) = match config.file_store() {
+        FileStore::Folder(folder) => copy_files(&folder, &folder_of(file, files), &used).await?,
+        FileStore::Off { .. } => (Some(0), used.len()),
         // They are not on this server.
-        FileStore::S3 => None,
+        FileStore::S3 => (None, 0),
     };
-    print(&json!({ "backup": file, "bytes": std::fs::metadata(file)?.len(), "files": files }))
+    if missing > 0 {
+        warn(&format!("{missing} uploaded files are not in the backup: check files.store and files.folder"));
+    }
+    let bytes = std::fs::metadata(file)?.len();
+    print(&json!({ "backup": file, "bytes": bytes, "files": files, "missing_files": missing }))
+}
+
+/// Copies the files of one folder to another. Returns how many the first has, and how many of `used` the second lacks afterwards.
+async fn copy_files(from: &Path, to: &Path, used: &UsedContents) -> Result<(Option<u64>, usize)> {
+    let copied = match open_source(from).await? {
+        Some(source) => copy_contents(&source, &open_target(to).await?).await?,
+        None => 0,
+    };
+    Ok((Some(copied), count_missing(to, used).await?))
+}
+
+async fn count_missing(folder: &Path, used: &UsedContents) -> Result<usize> {
+    let Some(storage) = open_source(folder).await? else { return Ok(used.len()) };
+    let stored: HashSet<_> = all_contents(&storage).await?.iter().map(|content| content.key).collect();
+    Ok(used.iter().filter(|file| !stored.contains(&key_of(**file))).count())
 }
 
 /// The folder with the files of a backup.
@@ -49,30 +72,57 @@ fn folder_of(file: &Path, chosen: Option<&Path>) -> PathBuf {
     chosen.map_or_else(|| name.into(), Path::to_owned)
 }
 
-async fn open_folder(folder: &Path) -> Result<FileStorage> {
+/// `None` if the folder does not exist.
+async fn open_source(folder: &Path) -> Result<Option<FileStorage>> {
+    let unreadable = || format!("can't read the folder {}", folder.display());
+    if !folder.try_exists().with_context(unreadable)? {
+        return Ok(None);
+    }
+    FileStorage::open_source(folder.to_owned()).await.map(Some).with_context(unreadable)
+}
+
+async fn open_target(folder: &Path) -> Result<FileStorage> {
     let options = StorageOptions::Folder(folder.to_owned());
     let storage = FileStorage::open(options, ProcessingOptions::default()).await;
     storage.with_context(|| format!("can't use the folder {}", folder.display()))
 }
 
-/// Creates the database from a backup, and copies people's files back.
+/// Creates the database from a backup, and copies people's files back. After a failure there is no database, so the command can be
+/// repeated.
 pub(super) async fn restore(config: &Config, file: &Path, files: Option<&Path>) -> Result<()> {
     ensure_embedded(config)?;
+    if let Some(chosen) = files {
+        ensure!(chosen.is_dir(), "there is no folder {}: nothing was restored", chosen.display());
+    }
     let mut printer = ProgressPrinter::new();
-    let folder = &config.store.folder;
-    let made_at =
-        backup::restore(file, folder, SteadyClock::start().now(), &mut |progress| printer.report(progress))?;
+    let (folder, now) = (&config.store.folder, SteadyClock::start().now());
+    let copy = backup::restore(file, folder, now, &mut |progress| printer.report(progress))?;
     printer.printed?;
-    let source = folder_of(file, files);
-    let files = match config.file_store() {
-        FileStore::Folder(folder) if source.exists() => {
-            Some(copy_contents(&open_folder(&source).await?, &open_folder(&folder).await?).await?)
+    let (source, used) = (folder_of(file, files), &copy.contents);
+    if files.is_some() && !used.is_empty() && count_missing(&source, used).await? == used.len() {
+        bail!("{} has none of the files of this backup: nothing was restored", source.display());
+    }
+    let (files, missing) = match config.file_store() {
+        FileStore::Folder(folder) => copy_files(&source, &folder, used).await?,
+        FileStore::Off { .. } => (Some(0), used.len()),
+        FileStore::S3 if source.exists() => {
+            warn(&format!("files.store is \"s3\", so the files in {} were not restored", source.display()));
+            (None, 0)
         }
-        FileStore::Folder(_) | FileStore::Off { .. } => Some(0),
-        FileStore::S3 => None,
+        FileStore::S3 => (None, 0),
     };
+    let made_at = copy.made_at;
+    copy.finish()?;
+    if missing > 0 {
+        warn(&format!(
+            "{missing} uploaded files were not restored, and can't be opened. They were looked for in {}. If they are \
+             elsewhere, remove the new database and restore again with --files FOLDER",
+            source.display()
+        ));
+    }
     print(&json!({
-        "restored": file, "backed_up_at": made_at, "files": files,
+        "restored": file, "folder": std::path::absolute(folder)?, "backed_up_at": made_at,
+        "files": files, "missing_files": missing,
         "next": "repeat the erasures that were made after the backup, before the server starts",
     }))
 }

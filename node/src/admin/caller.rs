@@ -22,8 +22,7 @@ use super::{
     service::{AdminService, OUTPUT_QUEUE},
 };
 use crate::{
-    clock_check::ClockCheck, config::Config, context::NodeContext, file_storage, message_search,
-    stores::OpenStore,
+    clock_check::ClockCheck, config::Config, context::NodeContext, file_storage, message_search, stores,
 };
 
 /// Time limit for rooms to stop after a command without a server.
@@ -49,6 +48,9 @@ pub(crate) async fn run(config: &Config, mut request: AdminRequest, offline: boo
         _ => {}
     }
     if offline {
+        if !request.may_create_database() {
+            stores::ensure_database(config)?;
+        }
         let (service, actors) = offline_service(config, &request).await?;
         let printed = service.print(request).await;
         actors.stop(STOP).await;
@@ -56,7 +58,11 @@ pub(crate) async fn run(config: &Config, mut request: AdminRequest, offline: boo
     }
     let socket =
         config.admin_socket().context("admin.socket is \"off\": stop the server and use --offline")?;
-    ask(&socket, &request).await
+    let advice = match stores::ensure_database(config) {
+        Ok(()) => ": start it, or use --offline".to_owned(),
+        Err(missing) => format!(", and {missing}"),
+    };
+    ask(&socket, &advice, &request).await
 }
 
 /// Reads a password from the terminal without echo, or the first line of standard input.
@@ -75,7 +81,7 @@ fn ask_password() -> Result<String> {
 }
 
 async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(AdminService, Actors)> {
-    let node = NodeContext::new(config.clone(), OpenStore::open(config).await?, Tracer::off());
+    let node = NodeContext::new(config.clone(), stores::open_or_create(config).await?, Tracer::off());
     let clock_check = ClockCheck::new(node.store.clone(), node.clock.clone(), &config.cluster).await?;
     clock_check.check_only().await?;
     let auth = node.start_auth().await?;
@@ -119,8 +125,9 @@ pub(crate) async fn check_health(config: &Config) -> Result<()> {
     Ok(())
 }
 
-async fn ask(socket: &Path, request: &AdminRequest) -> Result<()> {
-    let stream = super::socket::connect(socket, ": start it, or use --offline").await?;
+/// `advice` is added to the error if no server is running.
+async fn ask(socket: &Path, advice: &str, request: &AdminRequest) -> Result<()> {
+    let stream = super::socket::connect(socket, advice).await?;
     let (mut sender, connection) = http1::handshake(TokioIo::new(stream)).await?;
     let body: Bytes = serde_json::to_vec(request)?.into();
     let mut printer = Printer::new(request);

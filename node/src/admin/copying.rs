@@ -9,10 +9,15 @@ use serde_json::json;
 use store::copy::{CopyReport, Progress, copy};
 
 use super::{caller::print, files};
-use crate::{config::Config, file_storage, stores::OpenStore};
+use crate::{
+    config::Config,
+    file_storage,
+    stores::{self, OpenStore},
+};
 
 /// Prints each room when it is copied, and at last the totals.
 pub(super) async fn run(from: &Config, to_file: &Path) -> Result<()> {
+    stores::ensure_database(from)?;
     let target = Config::load(Some(to_file)).with_context(|| format!("{}", to_file.display()))?;
     let storages = (file_storage::open(from).await?, file_storage::open(&target).await?);
     let from = OpenStore::open(from).await.context("can't open the source database")?.store();

@@ -109,7 +109,7 @@ impl AdminService {
 }
 
 /// Everything in a storage.
-async fn all_contents(storage: &FileStorage) -> Result<Vec<StoredContent>> {
+pub(super) async fn all_contents(storage: &FileStorage) -> Result<Vec<StoredContent>> {
     let mut all: Vec<StoredContent> = Vec::new();
     loop {
         let page = storage.contents(all.last().map(|last| last.key), PAGE).await?;

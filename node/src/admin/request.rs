@@ -205,6 +205,11 @@ impl AdminRequest {
         }
     }
 
+    /// Whether the command makes sense before the first start of a server.
+    pub(crate) fn may_create_database(&self) -> bool {
+        matches!(self, Self::CreateUser { .. } | Self::CreateInvite { .. })
+    }
+
     /// How to draw a flame graph, if the command draws one.
     pub(crate) fn drawing(&self) -> Option<&Drawing> {
         match self {

@@ -1,6 +1,6 @@
 //! `rookery admin backup` copies a server that is in use, and `restore` starts another one from the copy.
 
-use std::{collections::BTreeMap, fs, os::unix::fs::PermissionsExt};
+use std::{collections::BTreeMap, fs, os::unix::fs::PermissionsExt, process::Command};
 
 use client::rest::HttpMethod;
 use protocol::{
@@ -8,7 +8,11 @@ use protocol::{
 };
 use serde_json::Value;
 
-use crate::support::{CANARY, HIGH_LIMITS, PASSWORD, Server, connect, frame_that, socket, within};
+use crate::{
+    manual::shell,
+    released,
+    support::{CANARY, HIGH_LIMITS, PASSWORD, Server, connect, frame_that, socket, within},
+};
 
 const BEFORE: u64 = 200;
 
@@ -90,4 +94,82 @@ async fn a_server_in_use_is_backed_up_and_restored_without_its_sign_ins_and_eras
     });
     assert_eq!(reset.await, room);
     server.assert_quiet(&[alice, bob]);
+}
+
+#[test]
+fn a_restore_says_that_files_are_missing_and_refuses_a_wrong_folder() {
+    let (server, _) = released::prepare("8844b0a6", &[]);
+    let told = server.admin(&["backup", "x.db", "--files", "uploads"], "").pop().unwrap();
+    assert!(told["files"].as_u64() > Some(0) && told["missing_files"] == 0, "{told}");
+    fs::rename(server.data(), server.folder().join("before")).unwrap();
+
+    assert!(server.admin_error(&["restore", "x.db", "--files", "uplaods"], "").contains("no folder uplaods"));
+    assert!(server.admin_error(&["restore", "x.db", "--files", "before"], "").contains("none of the files"));
+    let output = server.output(&["admin", "restore", "x.db"], "");
+    let restored: Value = serde_json::from_slice(&output.stdout).unwrap();
+    assert!(output.status.success() && restored["missing_files"].as_u64() > Some(0), "{restored}");
+    assert!(String::from_utf8_lossy(&output.stderr).contains("uploaded files were not restored"));
+    assert!(server.admin(&["backup", "y.db"], "")[0]["missing_files"].as_u64() > Some(0));
+
+    fs::remove_dir_all(server.data()).unwrap();
+    assert_eq!(server.admin(&["restore", "x.db", "--files", "uploads"], "")[0]["missing_files"], 0);
+}
+
+#[test]
+fn only_commands_that_begin_an_installation_create_a_database_and_they_say_so() {
+    let server = Server::prepare(&[]);
+    server.write_file("other.toml", "");
+    for command in
+        ["list-users", "--offline list-users", "--offline retain", "backup x.db", "copy-store other.toml"]
+    {
+        let error = server.admin_error(&command.split(' ').collect::<Vec<_>>(), "");
+        assert!(error.contains("there is no database") && error.contains("--config"), "{command}: {error}");
+        assert!(!error.contains("--offline") && !server.data().exists(), "{command}: {error}");
+    }
+    for is_new in [true, false] {
+        let output = server.output(&["admin", "--offline", "create-invite"], "");
+        assert!(output.status.success());
+        assert_eq!(String::from_utf8_lossy(&output.stderr).contains("created a new database"), is_new);
+    }
+}
+
+#[test]
+#[ignore = "needs a mount namespace: make test-services"]
+fn a_backup_succeeds_while_the_data_disk_is_full() {
+    let (server, _) = released::prepare("8844b0a6", &[]);
+    let script = r#"
+        mv data original && mkdir data && mount -t tmpfs -o size=16m tmpfs data && cp -r original/. data
+        back_up() {
+            ! cat /dev/zero >data/filler 2>/dev/null
+            rookery admin backup "$1.db"
+            rm data/filler
+        }
+        back_up stopped
+        mkfifo started
+        ROOKERY__LISTEN__ADDRESS=127.0.0.1:0 rookery serve >started 2>log &
+        read -r _ <started
+        echo 'correct horse battery' | rookery admin create-user newcomer >/dev/null
+        back_up running
+        kill -KILL $! && ! wait $!
+        rm data/rookery.db-shm
+        back_up crashed
+        ROOKERY__STORE__FOLDER=copy rookery admin restore crashed.db
+        ROOKERY__STORE__FOLDER=copy rookery admin --offline list-users newcomer
+    "#;
+    let mut unshare = Command::new("timeout");
+    unshare.args([
+        "--signal=KILL",
+        "120",
+        "unshare",
+        "--map-root-user",
+        "--mount",
+        "--pid",
+        "--fork",
+        "--kill-child",
+        "--mount-proc",
+        "sh",
+    ]);
+    let (printed, _) = shell(unshare, &server.folder(), script);
+    assert_eq!(printed.matches(r#""missing_files":0"#).count(), 4, "{printed}");
+    assert!(printed.contains("newcomer"), "{printed}");
 }

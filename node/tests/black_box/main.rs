@@ -11,7 +11,7 @@
 //! * [`mail`]: confirming an e-mail address and resetting a password;
 //! * [`erased_names`]: names of erased users in group conversations;
 //! * [`proxies`]: nginx, HAProxy and Caddy in front of a server;
-//! * [`backup`]: a copy of a server in use, and a server from that copy;
+//! * [`backup`]: a copy of a server in use, and a server from that copy; [`manual`]: the commands for that, as they are documented;
 //! * [`copy_store`]: moving from SQLite into a database;
 //! * [`files`]: people upload, open and delete files;
 //! * [`push`]: notifications for people who are not connected;
@@ -45,6 +45,7 @@ mod files;
 mod invalid_input;
 mod lifecycle;
 mod mail;
+mod manual;
 mod overload;
 mod proxies;
 mod push;

@@ -119,7 +119,7 @@ async fn assert_found(who: &Rest, room: &Value) {
 }
 
 /// A server with a copy of the release's data folder, not yet started, and what the release has said about that data.
-fn prepare(release: &str, variables: &[(&str, &str)]) -> (Server, Value) {
+pub(crate) fn prepare(release: &str, variables: &[(&str, &str)]) -> (Server, Value) {
     let (fixtures, server) = (Path::new(FIXTURES).join(release), Server::prepare(variables));
     copy_folder(&fixtures.join("data"), &server.data());
     (server, serde_json::from_slice(&fs::read(fixtures.join("shows.json")).unwrap()).unwrap())

@@ -4,14 +4,16 @@
 //! stay in the write-ahead log until the copy is complete, which needs that much disk space.
 
 use std::{
+    collections::BTreeSet,
     fs::{self, File},
     path::{Path, PathBuf},
 };
 
-use protocol::Millis;
+use protocol::{FileId, Millis};
 use rusqlite::{
     Connection, OpenFlags, OptionalExtension,
     backup::{Backup, StepResult},
+    config::DbConfig,
 };
 
 use super::{
@@ -21,6 +23,7 @@ use super::{
 };
 use crate::{
     StoreError,
+    files::{FileRecord, FileState},
     folder::{self, FolderLock},
 };
 
@@ -44,34 +47,71 @@ pub struct CopyProgress {
 /// Receives the progress of a copy, several times a second.
 pub type OnProgress<'a> = &'a mut dyn FnMut(CopyProgress);
 
-/// Copies the database in `folder` to the new file `to`, which only its user can read. A server may be running. Blocks
-/// until the copy is synced. `at` is recorded in its activity log.
+/// The stored contents that the files in a database use.
+pub type UsedContents = BTreeSet<FileId>;
+
+/// Copies the database in `folder` to the new file `to`, which only its user can read. A server may be running, and the disk
+/// of `folder` may be full. Blocks until the copy is synced. `at` is recorded in its activity log.
 ///
 /// # Errors
 /// Each names the file.
 ///
 /// * [`StoreError::Invalid`]: there is no database, or `to` exists. Nothing is ever overwritten;
 /// * [`StoreError::Full`] and [`StoreError::Unavailable`]: the copy can't be written. Its parts are deleted.
-pub fn back_up(folder: &Path, to: &Path, at: Millis, progress: OnProgress<'_>) -> Result<(), StoreError> {
+pub fn back_up(
+    folder: &Path,
+    to: &Path,
+    at: Millis,
+    progress: OnProgress<'_>,
+) -> Result<UsedContents, StoreError> {
     let source = folder.join(DATABASE);
     if !source.exists() {
         return Err(StoreError::Invalid(format!("there is no database {}", source.display())));
     }
     ensure_unused(to)?;
     let part = PartialCopy::create(with_suffix(to, ".part"))?;
-    let copy = part.fill(&source, progress)?;
+    let (snapshot, _lock) = match open_snapshot(&source) {
+        Ok(snapshot) => (snapshot, None),
+        Err(error) => match FolderLock::acquire(folder) {
+            Ok(lock) => (open_snapshot_alone(&source).map_err(|error| error.at_open(&source))?, Some(lock)),
+            Err(_) => return Err(error.at_open(&source)),
+        },
+    };
+    let copy = part.fill(snapshot, progress)?;
     // Without a write-ahead log, the copy can be read in a folder that is read-only.
     let noted = copy
         .pragma_update_and_check(None, "journal_mode", "DELETE", |_| Ok(()))
         .map_err(SqliteError::from)
         .and_then(|()| note(&copy, at, BACKED_UP));
-    noted.map_err(|error| error.at_open(&part.path))?;
+    let contents = noted.and_then(|()| used_contents(&copy)).map_err(|error| error.at_open(&part.path))?;
     drop(copy);
-    part.rename(to)
+    part.rename(to).map(|()| contents)
+}
+
+/// A restored database that does not have its name yet. Dropping it deletes it.
+#[derive(Debug)]
+pub struct RestoredCopy {
+    /// When the backup was made, if [`back_up`] has made it.
+    pub made_at: Option<Millis>,
+    /// What has to be in the storage for files.
+    pub contents: UsedContents,
+    part: PartialCopy,
+    file: PathBuf,
+    _lock: FolderLock,
+}
+
+impl RestoredCopy {
+    /// Makes it the database of its folder.
+    ///
+    /// # Errors
+    /// [`StoreError::Full`] and [`StoreError::Unavailable`]: the file can't be renamed.
+    pub fn finish(self) -> Result<(), StoreError> {
+        self.part.rename(&self.file)
+    }
 }
 
 /// Copies a backup into a `folder` without a database, and signs everybody out: the backup may know sign-ins that were
-/// ended later. Returns when the backup was made, if [`back_up`] has made it.
+/// ended later. The caller restores the files, and then calls [`RestoredCopy::finish`].
 ///
 /// # Errors
 /// Each names the file.
@@ -86,16 +126,30 @@ pub fn restore(
     folder: &Path,
     at: Millis,
     progress: OnProgress<'_>,
-) -> Result<Option<Millis>, StoreError> {
-    let _lock = FolderLock::acquire(folder)?;
+) -> Result<RestoredCopy, StoreError> {
+    let snapshot = open_snapshot(from).map_err(|error| error.at_open(from))?;
+    let lock = FolderLock::acquire(folder)?;
     let file = folder.join(DATABASE);
     ensure_unused(&file)?;
     let part = PartialCopy::create(file.with_extension("restored.part"))?;
-    let copy = part.fill(from, progress)?;
+    let copy = part.fill(snapshot, progress)?;
     let made_at = begin_anew(&copy, at).map_err(|error| error.at_open(from))?;
-    drop(copy);
-    part.rename(&file)?;
-    Ok(made_at)
+    let contents = used_contents(&copy).map_err(|error| error.at_open(from))?;
+    Ok(RestoredCopy { made_at, contents, part, file, _lock: lock })
+}
+
+fn used_contents(db: &Connection) -> Result<UsedContents, SqliteError> {
+    let mut contents = UsedContents::new();
+    // Schema 2 has no files.
+    if !db.table_exists(None, "file")? {
+        return Ok(contents);
+    }
+    for state in db.prepare("SELECT state FROM file")?.query_map([], |row| row.get::<_, String>(0))? {
+        if let FileState::Ready(content) = FileRecord::parse_state(&state?)? {
+            contents.insert(content.key);
+        }
+    }
+    Ok(contents)
 }
 
 /// What a restored database adds to the incarnations of its rooms. Epochs, which are the incarnations of ephemeral rooms,
@@ -160,7 +214,22 @@ fn with_suffix(file: &Path, suffix: &str) -> PathBuf {
 
 /// A connection that sees the database as it is now, whatever others commit.
 fn open_snapshot(file: &Path) -> Result<Connection, SqliteError> {
-    let db = open_for_reading(file)?;
+    begin_snapshot(open_for_reading(file)?)
+}
+
+/// The same without the file in which connections share the index of the write-ahead log, for which a full disk has no space.
+/// Nobody else can open the database meanwhile.
+fn open_snapshot_alone(file: &Path) -> Result<Connection, SqliteError> {
+    let db = Connection::open_with_flags(
+        file,
+        OpenFlags::SQLITE_OPEN_READ_WRITE | OpenFlags::SQLITE_OPEN_NO_MUTEX,
+    )?;
+    db.set_db_config(DbConfig::SQLITE_DBCONFIG_NO_CKPT_ON_CLOSE, true)?;
+    db.execute_batch("PRAGMA locking_mode = EXCLUSIVE; PRAGMA query_only = true")?;
+    begin_snapshot(db)
+}
+
+fn begin_snapshot(db: Connection) -> Result<Connection, SqliteError> {
     db.execute_batch("BEGIN")?;
     // The first query decides which state a transaction sees.
     db.query_row("SELECT count(*) FROM sqlite_schema", [], |_| Ok(()))?;
@@ -168,6 +237,7 @@ fn open_snapshot(file: &Path) -> Result<Connection, SqliteError> {
 }
 
 /// A copy that gets its name when it is complete. Deleted if that does not happen.
+#[derive(Debug)]
 struct PartialCopy {
     path: PathBuf,
     file: File,
@@ -180,8 +250,7 @@ impl PartialCopy {
     }
 
     /// Copies all pages, and opens the copy.
-    fn fill(&self, from: &Path, progress: OnProgress<'_>) -> Result<Connection, StoreError> {
-        let source = open_snapshot(from).map_err(|error| error.at_open(from))?;
+    fn fill(&self, source: Connection, progress: OnProgress<'_>) -> Result<Connection, StoreError> {
         let copy = self.copy_pages(&source, progress);
         copy.map_err(|error| error.at_open(&self.path))
     }

@@ -35,7 +35,14 @@ fn files(folder: &Path) -> Vec<String> {
 }
 
 fn back_up_quietly(folder: &Path, to: &Path) -> Result<(), StoreError> {
-    back_up(folder, to, NOW, &mut |_| ())
+    back_up(folder, to, NOW, &mut |_| ()).map(drop)
+}
+
+/// Returns when the backup was made.
+fn restore_quietly(from: &Path, folder: &Path, at: u64) -> Result<Option<u64>, StoreError> {
+    let copy = restore(from, folder, at, &mut |_| ())?;
+    let made_at = copy.made_at;
+    copy.finish().map(|()| made_at)
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -61,7 +68,7 @@ async fn a_backup_has_all_that_was_acknowledged_before_it_while_appends_go_on() 
         let (folder, file) = (folder.path().to_owned(), file.clone());
         move || {
             let mut last = CopyProgress { copied: 0, total: 0 };
-            back_up(&folder, &file, NOW, &mut |progress| last = progress).map(|()| last)
+            back_up(&folder, &file, NOW, &mut |progress| last = progress).map(|_| last)
         }
     });
     let last = copying.await.unwrap().unwrap();
@@ -72,7 +79,7 @@ async fn a_backup_has_all_that_was_acknowledged_before_it_while_appends_go_on() 
     assert_eq!(fs::metadata(&file).unwrap().permissions().mode() & 0o777, 0o600);
 
     let restored = tempfile::tempdir().unwrap();
-    assert_eq!(restore(&file, restored.path(), NOW + MINUTE, &mut |_| ()), Ok(Some(NOW)));
+    assert_eq!(restore_quietly(&file, restored.path(), NOW + MINUTE), Ok(Some(NOW)));
     let copy = open(restored.path());
     let rows = copy.rows_after(ROOM, 0, u64::MAX, usize::MAX).await.unwrap();
     assert!((before..=after).contains(&(rows.len() as u64)), "{before} ≤ {} ≤ {after}", rows.len());
@@ -102,8 +109,8 @@ async fn a_restored_store_has_no_sign_ins_and_voids_what_clients_know() {
     let key = SigningKey { key_id: "key".to_owned(), private: secret.clone(), created_at: 1 };
     store.put_signing_key(&key).await.unwrap();
     back_up_quietly(&file("first"), &file("backup")).unwrap();
-    restore(&file("backup"), &file("second"), NOW, &mut |_| ()).unwrap();
-    restore(&file("backup"), &file("third"), NOW + 60 * MINUTE, &mut |_| ()).unwrap();
+    restore_quietly(&file("backup"), &file("second"), NOW).unwrap();
+    restore_quietly(&file("backup"), &file("third"), NOW + 60 * MINUTE).unwrap();
 
     let copies = [open(&file("second")), open(&file("third"))];
     for copy in &copies {
@@ -141,7 +148,7 @@ fn nothing_is_overwritten_and_no_old_write_ahead_log_is_added() {
     fs::write(file("second.part"), "of a backup that was interrupted").unwrap();
     refused(back_up_quietly(&file("data"), &file("second")), "second.part");
 
-    let restore = |from: &str, to: &str| restore(&file(from), &file(to), NOW, &mut |_| ()).map(drop);
+    let restore = |from: &str, to: &str| restore_quietly(&file(from), &file(to), NOW).map(drop);
     refused(restore("backup", "data"), "data/rookery.db");
     fs::create_dir(file("new")).unwrap();
     fs::write(file("new/rookery.db-wal"), "of the database that was here").unwrap();

@@ -50,6 +50,10 @@ impl Survivors<'_> {
         let data = self.folder.join(Recording::data(self.scenario));
         let rooms: Vec<RoomId> = self.told_rooms().collect();
         let room = (!rooms.is_empty()).then(|| *random.pick(&rooms));
+        if room.is_none() && !data.join("rookery.db").exists() {
+            // The power was cut before the first start had created the database, and admin commands refuse to.
+            Command::new(self.program).arg("migrate").env("ROOKERY__STORE__FOLDER", &data).output()?;
+        }
         // The server is the first to open the files, so it is the one that recovers them.
         let exported = match self.export(&data, room)? {
             Ok(exported) => exported,

@@ -1,0 +1,80 @@
+//! The manual's commands for backups, restores and rollbacks work when they are pasted into a shell.
+
+use std::{fs, path::Path, process::Command};
+
+use serde_json::Value;
+
+use crate::{
+    released,
+    support::{PASSWORD, Server},
+};
+
+/// The shell code of the manual's page, below this heading.
+fn code_blocks(page: &str, heading: &str) -> Vec<String> {
+    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(page)).unwrap();
+    let section = text.split_once(&format!("# {heading}\n")).unwrap().1.split("\n#").next().unwrap();
+    section.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap().to_owned()).collect()
+}
+
+/// Runs a script in a folder, with `rookery` on the path and no other variables. Returns its standard output and error.
+pub(crate) fn shell(mut shell: Command, folder: &Path, script: &str) -> (String, String) {
+    let programs = Path::new(env!("CARGO_BIN_EXE_rookery")).parent().unwrap();
+    shell.env_clear().env("PATH", format!("{}:/usr/bin:/bin", programs.display()));
+    let output = shell.args(["-ec", script]).current_dir(folder).output().unwrap();
+    let [printed, warnings] = [output.stdout, output.stderr].map(|bytes| String::from_utf8(bytes).unwrap());
+    assert!(output.status.success(), "{script}\n{printed}\n{warnings}");
+    (printed, warnings)
+}
+
+/// Runs a command of the manual, which has to succeed without a warning.
+fn paste(folder: &Path, script: &str) -> String {
+    let (printed, warnings) = shell(Command::new("sh"), folder, script);
+    assert_eq!(warnings, "", "{script}");
+    printed
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_rollback_restores_the_copy_into_the_data_folder_and_keeps_the_files() {
+    let (mut server, told) = released::prepare("a36f68c", &[]);
+    server.run();
+    server.user("newcomer").await;
+    server.signal("TERM");
+    assert!(server.ended().await.0.success());
+
+    let [rollback] = &code_blocks("install.md", "Rolling back")[..] else { panic!("expected one block") };
+    let restored: Value = serde_json::from_str(&paste(&server.data(), rollback)).unwrap();
+    assert_eq!(restored["missing_files"], 0);
+    server.run();
+    server.rest().sign_in("ada", told["users"]["ada"]["password"].as_str().unwrap()).await.unwrap();
+    assert!(server.rest().sign_in("newcomer", PASSWORD).await.is_err());
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_backup_is_restored_and_its_erasures_are_repeated() {
+    let mut server = Server::start(&[]);
+    let room = server.user("alice").await.create_room("kept").await.unwrap();
+    server.user("bob").await;
+    let folder = server.folder();
+    // Readers replace these three, too: the folder, the date and the room.
+    let today = paste(&folder, "date +%F");
+    let own = |script: &String| {
+        script
+            .replace("/backup/", "./")
+            .replace("2026-12-20", today.trim())
+            .replace("ROOM", &room.to_string())
+    };
+    let blocks = |heading| code_blocks("running.md", heading).iter().map(own).collect::<Vec<_>>();
+
+    let [backup, list_erasures] = &blocks("Backup")[..] else { panic!("expected two blocks") };
+    paste(&folder, backup);
+    server.admin(&["erase-user", "bob", "--yes"], "");
+    paste(&folder, list_erasures);
+    assert!(paste(&folder, &blocks("Something was deleted by mistake").concat()).contains("kept"));
+
+    server.kill();
+    fs::rename(server.data(), folder.join("before")).unwrap();
+    paste(&folder, &blocks("Restore").concat());
+    server.run();
+    server.rest().sign_in("alice", PASSWORD).await.unwrap();
+    assert!(server.rest().sign_in("bob", PASSWORD).await.is_err());
+}
