@@ -9,7 +9,8 @@
 //!   verified again;
 //! * [`secret`]: refresh tokens, tickets and the secrets of invitation links;
 //! * [`family`]: rotates refresh tokens and detects their reuse; [`lineage`]: which old tokens were issued;
-//! * [`sign_ins`]: signing in, refreshing, signing out;
+//! * [`sign_ins`]: signing in and out; [`refreshing`]: new tokens; [`resumption`]: why a sign-in has ended, and signing in again
+//!   as the same device;
 //! * [`bot_tokens`]: tokens of programs, which have limited [`rights`];
 //! * [`events`]: counters for metrics.
 //!
@@ -53,7 +54,9 @@ mod keys;
 mod known_device;
 mod lineage;
 pub mod passwords;
+mod refreshing;
 pub(crate) mod refusals;
+pub mod resumption;
 mod rights;
 pub(crate) mod secret;
 pub mod settings;
@@ -172,13 +175,18 @@ impl Auth {
     }
 
     /// Creates an access token for this sign-in, and returns it with the time of its expiry.
-    async fn access_token(&self, user: UserId, device: DeviceId) -> Result<(String, Millis), Refusal> {
+    async fn access_token(
+        &self,
+        user: UserId,
+        device: DeviceId,
+        rtm: Option<u32>,
+    ) -> Result<(String, Millis), Refusal> {
         let key = self.keys.newest().await.map_err(store_failed)?;
         let now = self.clock.now() / 1000;
         let issuer = self.settings.issuer.clone();
         let exp = now + self.settings.access_ms / 1000;
         let claims =
-            Claims { iss: issuer.clone(), aud: issuer, sub: user, sid: device, nbf: now, iat: now, exp };
+            Claims { iss: issuer.clone(), aud: issuer, sub: user, sid: device, nbf: now, iat: now, exp, rtm };
         Ok((jwt::sign(&key.signing, &key.id, &claims), exp * 1000))
     }
 
@@ -195,6 +203,7 @@ impl Auth {
             device: claims.sid,
             expires_at: claims.exp * 1000,
             rights: Rights::default(),
+            refresh_mark: claims.rtm,
         })
     }
 
@@ -209,7 +218,13 @@ impl Auth {
         }
         // As long as an access token. The client extends it before with a `refresh` frame.
         let expires_at = now + self.settings.access_ms;
-        Ok(Identity { user: ticket.user, device: ticket.device, expires_at, rights: Rights::default() })
+        Ok(Identity {
+            user: ticket.user,
+            device: ticket.device,
+            expires_at,
+            rights: Rights::default(),
+            refresh_mark: None,
+        })
     }
 
     async fn require_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {
@@ -220,12 +235,14 @@ impl Auth {
         .await
         .map_err(|error| store_failed(error).code)?;
         let now = self.clock.now();
-        let is_signed_in =
-            sign_in.is_some_and(|sign_in| sign_in.user == identity.user && sign_in.expires_at > now);
-        match user {
-            Some(user) if user.disabled => Err(ErrorCode::Disabled),
-            Some(_) if is_signed_in => Ok(()),
-            Some(_) | None => Err(ErrorCode::Unauthenticated),
+        let sign_in = sign_in.filter(|sign_in| sign_in.user == identity.user && sign_in.expires_at > now);
+        match (user, sign_in) {
+            (Some(user), _) if user.disabled => Err(ErrorCode::Disabled),
+            (Some(_), Some(sign_in)) => {
+                self.note_use(&sign_in, identity.refresh_mark).await;
+                Ok(())
+            }
+            _ => Err(ErrorCode::Unauthenticated),
         }
     }
 }

@@ -31,7 +31,7 @@ mod waiting;
 use std::{
     collections::BTreeMap,
     future::{Future, poll_fn},
-    pin::Pin,
+    pin::{Pin, pin},
     sync::Arc,
     task::{Context, Poll},
     time::Duration,
@@ -39,6 +39,7 @@ use std::{
 
 use actors::{Notice, Session, rooms::OpenRequest, session::Refusal};
 use bytes::Bytes;
+use futures_util::{FutureExt, future::FusedFuture};
 use protocol::{
     CloseCode, Encoding, Millis, PROTOCOL_VERSION, RoomId, ServerFrame, SessionId,
     client::{Identify, Resume},
@@ -135,9 +136,16 @@ async fn welcome(
         outbox: outbox.clone(),
     };
     let registration = HomeRegistration::new(gateway.clone(), session.clone());
-    let is_signed_in = is_signed_in(gateway, identity);
-    let for_users = one_room::for_users(&session, identity.rights.only_room());
-    let connecting = gateway.users.connect_if(for_users, is_signed_in, Some(Arc::new(place)));
+    let connecting = async {
+        let mut is_signed_in = pin!(is_signed_in(gateway, identity).fuse());
+        let for_users = one_room::for_users(&session, identity.rights.only_room());
+        let allowance = gateway.users.connect_if(for_users, &mut is_signed_in, Some(Arc::new(place))).await?;
+        // A known device is not checked. But the check also records that the response to a refresh has arrived.
+        if identity.refresh_mark.is_some() && !is_signed_in.is_terminated() {
+            _ = is_signed_in.await;
+        }
+        Ok(allowance)
+    };
     let allowance = match lookups::in_time(gateway.settings.work_timeout, connecting).await {
         Ok(allowance) => allowance,
         Err(refusal) => {

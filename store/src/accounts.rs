@@ -240,13 +240,14 @@ pub trait Accounts: Send + Sync {
     /// A user's sign-ins, newest first; at most 1,000.
     async fn sign_ins(&self, user: UserId) -> Result<Vec<SignIn>, StoreError>;
 
-    /// Replaces the tokens if the current one is `current`, and updates the time of last use. `false` if another token
-    /// is current or the sign-in has ended.
+    /// Replaces the tokens and the two times if the current token is `current`. `false` if another token is current or the sign-in
+    /// has ended.
     async fn rotate_tokens(
         &self,
         device: DeviceId,
         current: [u8; 32],
         next: TokenFamily,
+        last_used_at: Millis,
         expires_at: Millis,
     ) -> Result<bool, StoreError>;
 

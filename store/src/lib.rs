@@ -13,6 +13,7 @@
 //! * [`readable`]: whether a user may read an entry, and messages as they are now, by way of the [`log_index`];
 //! * [`paging`]: pages of what somebody may see;
 //! * [`accounts`], [`emails`]: accounts and sign-ins; confirmed e-mail addresses, and links in mails;
+//! * [`restores`]: the login sessions from before a restore;
 //! * [`marks`], [`audit`]: read marks and last-seen times; the audit log;
 //! * [`people`]: status texts, and reports of messages;
 //! * [`unread`]: unread messages, without deleted ones; [`preferences`]: what clients keep for a user;
@@ -68,6 +69,7 @@ pub mod pins;
 pub mod preferences;
 pub mod readable;
 pub mod reader;
+pub mod restores;
 pub mod retention;
 mod row_ranges;
 pub mod scylla;

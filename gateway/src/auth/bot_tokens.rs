@@ -72,9 +72,13 @@ impl Auth {
         }
         // An earlier release may have disabled the owner, and left the tokens.
         match self.store.user(token.owner).await.map_err(|error| store_failed(error).code)? {
-            Some(owner) if !owner.disabled => {
-                Ok(Identity { user: token.bot, device: token.id, expires_at, rights: Rights::of(&token) })
-            }
+            Some(owner) if !owner.disabled => Ok(Identity {
+                user: token.bot,
+                device: token.id,
+                expires_at,
+                rights: Rights::of(&token),
+                refresh_mark: None,
+            }),
             Some(_) | None => Err(ErrorCode::Disabled),
         }
     }

@@ -34,6 +34,8 @@ pub struct Identity {
     pub expires_at: Millis,
     /// What they allow.
     pub rights: Rights,
+    /// For an access token from a refresh: the [mark](super::family::mark) of the refresh token that came with it.
+    pub refresh_mark: Option<u32>,
 }
 
 /// Checks credentials.

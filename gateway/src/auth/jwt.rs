@@ -32,6 +32,9 @@ pub(crate) struct Claims {
     pub(crate) iat: u64,
     /// When it expires.
     pub(crate) exp: u64,
+    /// In a token from a refresh: the [mark](super::family::mark) of the refresh token that came with it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) rtm: Option<u32>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -163,6 +166,7 @@ mod tests {
             nbf: now,
             iat: now,
             exp: now + 600,
+            rtm: None,
         }
     }
 

@@ -93,7 +93,7 @@ async fn create(
     rest.audit(AuditEntry::new(Some(user.user), address, "account.created", user.user)).await;
     emails::welcome(&rest, &user);
     let tokens = rest.auth.create_sign_in(user, &label).await?;
-    Ok(sign_in_response(&rest, StatusCode::CREATED, tokens, web))
+    Ok(sign_in_response(&rest, &headers, StatusCode::CREATED, tokens, web))
 }
 
 async fn new_user(rest: &Rest, request: &NewAccount) -> Result<UserRecord, Problem> {

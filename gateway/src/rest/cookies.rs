@@ -7,6 +7,9 @@
 //!
 //! Browsers send cookies with this prefix to all paths of the host. A server under a path shares the host with others, and uses
 //! only the names without it: its cookies are sent to its own path, and it ignores those of a server at the root.
+//!
+//! Browsers also send cookies to all ports of the host. So a server on a port of its own keeps the refresh token in a further
+//! cookie, whose name has that port, and which no other server replaces.
 
 use http::{HeaderMap, HeaderValue, header};
 use protocol::Millis;
@@ -27,9 +30,17 @@ const PATH: &str = "/v1/sessions";
 /// replaced.
 pub(crate) fn refresh_tokens<'a>(headers: &'a HeaderMap, settings: &RestSettings) -> Vec<&'a str> {
     let names = if owns_host(settings) { &[REFRESH_OF_HOST, REFRESH][..] } else { &[REFRESH] };
-    let mut tokens: Vec<_> = names.iter().filter_map(|name| value(headers, name)).collect();
+    let of_port = name_with_port(headers, settings).and_then(|name| value(headers, &name));
+    let mut tokens: Vec<_> =
+        of_port.into_iter().chain(names.iter().filter_map(|name| value(headers, name))).collect();
     tokens.dedup();
     tokens
+}
+
+/// The name of the refresh token's cookie for the port in a request's `Host` header, if that has one.
+fn name_with_port(request: &HeaderMap, settings: &RestSettings) -> Option<String> {
+    let port: u16 = request.get(header::HOST)?.to_str().ok()?.rsplit_once(':')?.1.parse().ok()?;
+    Some(format!("{}_{port}", if uses_prefix(settings) { REFRESH_OF_HOST } else { REFRESH }))
 }
 
 /// The proof that this browser was signed in before, if it has one.
@@ -60,25 +71,35 @@ fn value<'a>(headers: &'a HeaderMap, wanted: &str) -> Option<&'a str> {
 /// Adds the headers that keep these tokens for `lifetime_ms`.
 pub(crate) fn set(
     headers: &mut HeaderMap,
+    request: &HeaderMap,
     settings: &RestSettings,
     tokens: &SignInTokens,
     lifetime_ms: Millis,
 ) {
     let seconds = lifetime_ms / 1000;
-    set_refresh(headers, settings, &tokens.refresh_token, seconds);
+    set_refresh(headers, request, settings, &tokens.refresh_token, seconds);
     let name = if uses_prefix(settings) { DEVICE_OF_HOST } else { DEVICE };
     headers.append(header::SET_COOKIE, cookie(settings, name, &tokens.device_proof, seconds));
 }
 
 /// Adds the headers that delete the refresh token. The proof stays, for the next sign-in.
-pub(crate) fn delete(headers: &mut HeaderMap, settings: &RestSettings) {
-    set_refresh(headers, settings, "", 0);
+pub(crate) fn delete(headers: &mut HeaderMap, request: &HeaderMap, settings: &RestSettings) {
+    set_refresh(headers, request, settings, "", 0);
 }
 
-fn set_refresh(headers: &mut HeaderMap, settings: &RestSettings, token: &str, seconds: u64) {
+fn set_refresh(
+    headers: &mut HeaderMap,
+    request: &HeaderMap,
+    settings: &RestSettings,
+    token: &str,
+    seconds: u64,
+) {
     headers.append(header::SET_COOKIE, cookie(settings, REFRESH, token, seconds));
     if uses_prefix(settings) {
         headers.append(header::SET_COOKIE, cookie(settings, REFRESH_OF_HOST, token, seconds));
+    }
+    if let Some(name) = name_with_port(request, settings) {
+        headers.append(header::SET_COOKIE, cookie(settings, &name, token, seconds));
     }
 }
 
@@ -117,6 +138,13 @@ mod tests {
     }
 
     #[test]
+    fn a_server_on_a_port_prefers_the_cookie_that_no_other_server_of_the_host_replaces() {
+        let mut request = headers("rookery_refresh=b; rookery_refresh_8081=a; rookery_refresh_8082=b");
+        request.insert(header::HOST, HeaderValue::from_static("chat.lan:8081"));
+        assert_eq!(refresh_tokens(&request, &at("http://chat.lan:8081")), ["a", "b"]);
+    }
+
+    #[test]
     fn cookies_of_other_applications_may_have_any_bytes() {
         let line = HeaderValue::from_bytes(b"town=K\xf6ln; rookery_refresh=x; name=Zo\xc3\xab").unwrap();
         let headers = HeaderMap::from_iter([(header::COOKIE, line)]);
@@ -137,7 +165,7 @@ mod tests {
     fn the_prefix_is_used_only_where_browsers_accept_it() {
         let lines = |public_url| {
             let mut headers = HeaderMap::new();
-            delete(&mut headers, &at(public_url));
+            delete(&mut headers, &HeaderMap::new(), &at(public_url));
             let lines =
                 headers.get_all(header::SET_COOKIE).iter().map(|line| line.to_str().unwrap().to_owned());
             lines.collect::<Vec<_>>()

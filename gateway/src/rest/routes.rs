@@ -66,6 +66,7 @@ pub const ROUTES: &[Route] = &[
     route(Method::GET, "/v1/sessions", Permission::SignedIn),
     route(Method::DELETE, "/v1/sessions", Permission::SignedIn),
     route(Method::DELETE, "/v1/sessions/{device}", Permission::SignedIn),
+    route(Method::GET, "/v1/sessions/{device}/state", Permission::Anyone),
     route(Method::POST, "/v1/tickets", Permission::SignedIn),
     route(Method::GET, "/v1/me", Permission::SignedIn),
     route(Method::PATCH, "/v1/me", Permission::SignedIn),

@@ -16,6 +16,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::{
     auth::{
         Credential, Identity,
+        resumption::{Resumable, SessionState},
+        secret::RefreshToken,
         sign_ins::{RefreshError, SignInTokens},
     },
     rest::{
@@ -44,6 +46,7 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
         .routes(routes!(refresh))
         .routes(routes!(sign_out_current))
         .routes(routes!(sign_out_device))
+        .routes(routes!(state))
         .routes(routes!(ticket))
 }
 
@@ -61,6 +64,18 @@ struct SignInRequest {
     /// `device_proof` of an earlier sign-in on this device. With it, wrong passwords that others have tried don't delay you.
     /// Clients that signed in with `web` leave it out: a cookie holds it.
     device_proof: Option<String>,
+    /// Earlier sessions whose encryption keys this client has; the first 10 count. If one of them is this user's and has expired or
+    /// was ended by a restore, the response has that `device` again.
+    #[schema(value_type = Option<Vec<String>>)]
+    resume: Option<Vec<DeviceId>>,
+}
+
+/// The state of a session.
+#[derive(Serialize, ToSchema)]
+struct SessionStateResponse {
+    /// With `revoked`, the device deletes its encryption keys. Otherwise it keeps them for the next sign-in of the same user.
+    #[schema(inline)]
+    state: SessionState,
 }
 
 /// A refresh token.
@@ -78,7 +93,7 @@ struct RefreshRequest {
 pub(crate) struct SignInResponse {
     /// The user who signed in.
     user: OwnProfile,
-    /// The id of this sign-in. Each sign-in is a device of its own.
+    /// The id of this sign-in. Each sign-in is a device of its own, unless it resumes an earlier one.
     #[schema(value_type = String)]
     device: DeviceId,
     /// Proves who you are: in the header `Authorization: Bearer`, and in the WebSocket frame `identify`.
@@ -120,14 +135,18 @@ async fn sign_in(
     let noted = if rules.finish().is_ok() { name.clone() } else { "?".into() };
     let device_proof =
         request.device_proof.as_deref().or_else(|| cookies::device_proof(&headers, &rest.settings));
-    match rest.auth.sign_in(&name, &request.password, &label, address, device_proof).await {
+    let resumable = Resumable { devices: request.resume.as_deref().unwrap_or_default(), has_cookie: web };
+    match rest.auth.sign_in(&name, &request.password, &label, address, device_proof, resumable).await {
         Ok(tokens) => {
+            if resumable.devices.contains(&tokens.device) {
+                rest.keys.announce_changes(tokens.user.user).await;
+            }
             let entry = AuditEntry::new(Some(tokens.user.user), address, "session.created", tokens.device);
             rest.audit(entry.with_detail(label)).await;
             if let Err(error) = end_surplus_devices(&rest, tokens.user.user, tokens.device).await {
                 tracing::warn!(%error, "can't sign out the oldest devices of a user who has too many");
             }
-            Ok(sign_in_response(&rest, StatusCode::OK, tokens, web))
+            Ok(sign_in_response(&rest, &headers, StatusCode::OK, tokens, web))
         }
         Err(refusal) => {
             // Attempts that were refused unchecked are not logged: there may be thousands.
@@ -143,7 +162,8 @@ async fn sign_in(
 /// Get new tokens for a refresh token.
 ///
 /// Each refresh token is replaced by the one in the response. A client that did not get the response may repeat the
-/// request within a minute. Any other use of a replaced token signs the device out, because it may have been stolen.
+/// request: within a minute, or as long as neither of the new tokens has been used. Any other use of a replaced token signs the
+/// device out, because it may have been stolen.
 #[utoipa::path(post, path = "/v1/sessions/refresh", tag = "sessions", operation_id = "refresh_session",
     request_body = Option<RefreshRequest>,
     responses((status = 200, body = SignInResponse)), security(("refresh_cookie" = []), ()))]
@@ -157,13 +177,13 @@ async fn refresh(
     // A token that came in a cookie stays in one: scripts must not read it.
     let web = by_cookie || wants_cookie(&rest, &headers, request.client.as_deref())?;
     match rest.auth.refresh(&token, address).await {
-        Ok(tokens) => Ok(sign_in_response(&rest, StatusCode::OK, tokens, web)),
+        Ok(tokens) => Ok(sign_in_response(&rest, &headers, StatusCode::OK, tokens, web)),
         Err(error) => {
             let problem = refresh_refused(&rest, error, address).await;
             let is_useless = by_cookie && problem.code() == ErrorCode::Unauthenticated;
             let mut response = problem.into_response();
             if is_useless {
-                cookies::delete(response.headers_mut(), &rest.settings);
+                cookies::delete(response.headers_mut(), &headers, &rest.settings);
             }
             Ok(response)
         }
@@ -201,16 +221,20 @@ async fn sign_out_current(
     };
     rest.finish_sign_out(user, SignOutScope::Device(device)).await;
     rest.audit(AuditEntry::new(Some(user), address, "session.ended", device)).await;
-    Ok(signed_out(&rest))
+    Ok(signed_out(&rest, &headers))
 }
 
 /// Sign out all your devices.
 #[utoipa::path(delete, path = "/v1/sessions", tag = "sessions", responses((status = 204)))]
-async fn sign_out_everywhere(State(rest): State<Rest>, caller: SignedIn) -> Result<Response, Problem> {
+async fn sign_out_everywhere(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    headers: HeaderMap,
+) -> Result<Response, Problem> {
     rest.auth.end_sign_ins(caller.user, None).await?;
     rest.finish_sign_out(caller.user, SignOutScope::AllExcept(None)).await;
     rest.audit(caller.action("session.all_ended", caller.user)).await;
-    Ok(signed_out(&rest))
+    Ok(signed_out(&rest, &headers))
 }
 
 /// List your devices that are signed in.
@@ -240,6 +264,19 @@ async fn sign_out_device(
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// Find out why a session has ended.
+///
+/// It needs no token, because the device that asks has none any more.
+#[utoipa::path(get, path = "/v1/sessions/{device}/state", tag = "sessions", operation_id = "get_session_state",
+    params(("device" = String, Path)), responses((status = 200, body = SessionStateResponse)), security(()))]
+async fn state(
+    State(rest): State<Rest>,
+    AnonymousClient(_): AnonymousClient,
+    Path(device): Path<DeviceId>,
+) -> Result<Answer<SessionStateResponse>, Problem> {
+    Ok(Answer(SessionStateResponse { state: rest.auth.session_state(device).await? }))
+}
+
 /// Get a ticket to open a WebSocket with.
 #[utoipa::path(post, path = "/v1/tickets", tag = "sessions", operation_id = "create_ticket",
     responses((status = 201, body = TicketResponse)))]
@@ -252,11 +289,17 @@ async fn ticket(
 }
 
 /// The response to a sign-in or refresh.
-pub(crate) fn sign_in_response(rest: &Rest, status: StatusCode, tokens: SignInTokens, web: bool) -> Response {
+pub(crate) fn sign_in_response(
+    rest: &Rest,
+    request: &HeaderMap,
+    status: StatusCode,
+    tokens: SignInTokens,
+    web: bool,
+) -> Response {
     let lifetime = tokens.refresh_expires_at.saturating_sub(rest.clock.now());
     let mut set_cookies = HeaderMap::new();
     if web {
-        cookies::set(&mut set_cookies, &rest.settings, &tokens, lifetime);
+        cookies::set(&mut set_cookies, request, &rest.settings, &tokens, lifetime);
     }
     let body = SignInResponse {
         device: tokens.device,
@@ -272,9 +315,9 @@ pub(crate) fn sign_in_response(rest: &Rest, status: StatusCode, tokens: SignInTo
 }
 
 /// The response to a client that has signed out.
-fn signed_out(rest: &Rest) -> Response {
+fn signed_out(rest: &Rest, request: &HeaderMap) -> Response {
     let mut response = StatusCode::NO_CONTENT.into_response();
-    cookies::delete(response.headers_mut(), &rest.settings);
+    cookies::delete(response.headers_mut(), request, &rest.settings);
     response
 }
 
@@ -293,10 +336,18 @@ async fn refresh_token(
     headers: &HeaderMap,
     body: Option<String>,
 ) -> Result<(String, bool), Problem> {
-    if let Some(token) = body {
-        return Ok((token, false));
-    }
     let tokens = cookies::refresh_tokens(headers, &rest.settings);
+    if let Some(token) = body {
+        // A page may get the same first token from its backend at each load, while the cookie has its successor.
+        let device = |token: &str| RefreshToken::parse(token).map(|token| token.device);
+        let mut same: Vec<_> = tokens.into_iter().filter(|other| device(other) == device(&token)).collect();
+        if same.is_empty() || origin::require_own_page(headers, &rest.settings).is_err() {
+            return Ok((token, false));
+        }
+        same.push(&token);
+        let accepted = rest.auth.first_accepted(&same).await?.unwrap_or(&token);
+        return Ok((accepted.to_owned(), accepted != token));
+    }
     let Some(first) = tokens.first() else {
         return Err(Problem::new(ErrorCode::Unauthenticated, "the refresh token is missing"));
     };

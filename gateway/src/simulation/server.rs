@@ -56,6 +56,7 @@ impl Identifier for Tokens {
         let number = |text: &str| text.parse().map_err(|_| ErrorCode::Unauthenticated);
         let (user, device) = (UserId::from_u128(number(user)?), DeviceId::from_u128(number(device)?));
         Ok(Identity {
+            refresh_mark: None,
             user,
             device,
             expires_at: START + Millis::from(u32::MAX),

@@ -33,6 +33,7 @@ mod rest_registration;
 mod rest_reports;
 mod rest_rooms;
 mod rest_search;
+mod rest_session_ends;
 mod rest_strangers;
 mod rest_threads;
 mod rest_unread;

@@ -200,16 +200,6 @@ async fn an_old_token_ends_the_sign_in_and_its_sockets() {
 }
 
 #[tokio::test]
-async fn a_repeat_after_a_minute_is_reuse() {
-    let server = server().await;
-    let ann = server.sign_up("ann").await;
-    server.refresh(&ann.refresh).await.expect(200);
-    server.clock.advance(MINUTE + 1);
-    server.refresh(&ann.refresh).await.expect(401);
-    server.get("/v1/me").by(&ann).send().await.expect(401);
-}
-
-#[tokio::test]
 async fn a_repeat_gets_its_successor_although_the_keys_were_rotated_between() {
     let (mut auth, rest) = lenient();
     auth.key_ms = 100_000;

@@ -63,7 +63,13 @@ impl Identifier for FakeIdentifier {
         let number = |text: &str| text.parse().map_err(|_| ErrorCode::Unauthenticated);
         let expires_at = START + 600_000;
         let (user, device) = (UserId::from_u128(number(user)?), DeviceId::from_u128(number(device)?));
-        Ok(Identity { user, device, expires_at, rights: rookery_gateway::auth::Rights::default() })
+        Ok(Identity {
+            user,
+            device,
+            expires_at,
+            rights: rookery_gateway::auth::Rights::default(),
+            refresh_mark: None,
+        })
     }
 
     async fn check_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {

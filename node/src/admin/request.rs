@@ -144,6 +144,8 @@ pub(crate) enum AdminRequest {
         #[serde(default)]
         files: Option<PathBuf>,
     },
+    /// Sign everybody out after a restore of ScyllaDB or Cassandra. Devices keep their encryption keys. Needs --offline.
+    ExpireSessions,
     /// Show the activity log, newest first: sign-ins, changes to rooms and roles, actions of administrators.
     Audit(ActivityFilter),
     /// The same for people: with names of users and rooms, and readable times. Shows, for example, who has deleted a room.

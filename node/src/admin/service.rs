@@ -118,6 +118,7 @@ impl AdminService {
                 bail!("this command opens the database itself: run it with `rookery admin`")
             }
             AdminRequest::Files { limit } => self.files(limit, output).await,
+            AdminRequest::ExpireSessions => self.expire_sessions(output).await,
             AdminRequest::CleanFiles => self.clean_files(output).await,
             AdminRequest::Audit(filter) => self.audit(filter, output).await,
             AdminRequest::Activity { room, filter } => self.activity(room.as_deref(), filter, output).await,
@@ -195,6 +196,15 @@ impl AdminService {
         self.sign_out(user.user, CloseCode::SignedOut).await?;
         self.end_bot_tokens(user.user).await?;
         self.note("session.all_ended", user.user).await
+    }
+
+    async fn expire_sessions(&self, output: &OutputSender) -> Result<()> {
+        if self.connected().is_some() {
+            bail!("stop all servers, and use --offline");
+        }
+        let count = store::restores::expire_sessions(&*self.store, self.clock.now()).await?;
+        self.note("session.all_expired", count).await?;
+        send_item(output, json!({ "expired": count })).await
     }
 
     /// Whoever had the account may have given themselves a token.

@@ -206,7 +206,11 @@ async fn a_sign_in_that_has_expired_by_a_clock_far_ahead_keeps_its_subscription(
     let room = scene.create_room(&[ann, bob, cyd]).await;
     // Cyd's sign-in goes on, and shows when the message has been handled.
     let sign_in = scene.store.sign_ins(cyd).await.unwrap().remove(0);
-    scene.store.rotate_tokens(sign_in.device, sign_in.tokens.current, sign_in.tokens, 3 * NOW).await.unwrap();
+    scene
+        .store
+        .rotate_tokens(sign_in.device, sign_in.tokens.current, sign_in.tokens, NOW, 3 * NOW)
+        .await
+        .unwrap();
     scene.clock.is_ahead.store(true, std::sync::atomic::Ordering::Relaxed);
     scene.send(room, ann, "Hello", &[bob, cyd]).await;
     scene.received("/cyd", 1).await;

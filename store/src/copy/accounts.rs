@@ -14,6 +14,7 @@ use crate::{
     notifications::{SERVER_KEYS, UserNotifications},
     paging::Pager,
     people::SERVER_REPORTS,
+    restores::{Restore, ResumedSession},
     threads::FollowedThread,
 };
 
@@ -65,6 +66,7 @@ pub(super) async fn copy(
     }
     copy_reports(from, to, SERVER_REPORTS).await?;
     copy_documents(from, to, &OF_SERVER, 0).await?;
+    copy_documents(from, to, &[Restore::KIND, ResumedSession::KIND], 0).await?;
     for slot in 0..SLOTS {
         copy_documents(from, to, &[KeyOwner::KIND, KeyCheck::KIND], slot).await?;
     }

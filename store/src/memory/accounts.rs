@@ -178,6 +178,7 @@ impl Accounts for MemoryStore {
         device: DeviceId,
         current: [u8; 32],
         next: TokenFamily,
+        last_used_at: Millis,
         expires_at: Millis,
     ) -> Result<bool, StoreError> {
         let mut state = self.state();
@@ -185,7 +186,7 @@ impl Accounts for MemoryStore {
         Ok(found
             .map(|sign_in| {
                 sign_in.tokens = next;
-                sign_in.last_used_at = next.rotated_at;
+                sign_in.last_used_at = last_used_at;
                 sign_in.expires_at = expires_at;
             })
             .is_some())

@@ -406,12 +406,13 @@ impl Accounts for ScyllaStore {
         device: DeviceId,
         current: [u8; 32],
         next: TokenFamily,
+        last_used_at: Millis,
         expires_at: Millis,
     ) -> Result<bool, StoreError> {
         let rotated_at = int(next.rotated_at);
         let tokens = (next.current, token(next.previous));
         let values =
-            (tokens.0, tokens.1, rotated_at, rotated_at, int(expires_at), device.to_bytes(), current);
+            (tokens.0, tokens.1, rotated_at, int(last_used_at), int(expires_at), device.to_bytes(), current);
         self.core.cas(&self.core.statements.rotate_tokens, values).await
     }
 

@@ -197,13 +197,16 @@ impl Accounts for SqliteStore {
         device: DeviceId,
         current: [u8; 32],
         next: TokenFamily,
+        last_used_at: Millis,
         expires_at: Millis,
     ) -> Result<bool, StoreError> {
         let sql =
-            "UPDATE sign_in SET current_token = ?3, previous_token = ?4, rotated_at = ?5, last_used_at = ?5,
-                 expires_at = ?6 WHERE device = ?1 AND current_token = ?2";
+            "UPDATE sign_in SET current_token = ?3, previous_token = ?4, rotated_at = ?5, last_used_at = ?6,
+                 expires_at = ?7 WHERE device = ?1 AND current_token = ?2";
         let TokenFamily { current: new, previous, rotated_at } = next;
-        self.modify(sql, (device.to_bytes(), current, new, previous, int(rotated_at), int(expires_at))).await
+        let [rotated_at, last_used_at, expires_at] = [rotated_at, last_used_at, expires_at].map(int);
+        self.modify(sql, (device.to_bytes(), current, new, previous, rotated_at, last_used_at, expires_at))
+            .await
     }
 
     async fn end_sign_in(&self, device: DeviceId) -> Result<bool, StoreError> {

@@ -23,8 +23,10 @@ use super::{
 };
 use crate::{
     StoreError,
+    documents::Record,
     files::{FileRecord, FileState},
     folder::{self, FolderLock},
+    restores::Restore,
 };
 
 /// Pages that are copied between two syncs: 4 MiB. Larger syncs would hold up those of the server's commits.
@@ -167,8 +169,8 @@ fn begin_incarnations(copy: &Connection, at: Millis) -> Result<(), SqliteError> 
     Ok(())
 }
 
-/// Checks the copy. Ends all sign-ins, deletes the keys that signed their tokens, and voids what clients know of rooms.
-/// Returns when the backup was made.
+/// Checks the copy. Lets all sign-ins expire (see [`crate::restores`]), deletes the keys that signed their tokens, and voids what clients
+/// know of rooms. Returns when the backup was made.
 fn begin_anew(copy: &Connection, at: Millis) -> Result<Option<Millis>, SqliteError> {
     if schema::known_version(copy)? == 0 {
         return Err(StoreError::Invalid("this database is empty".to_owned()).into());
@@ -180,11 +182,28 @@ fn begin_anew(copy: &Connection, at: Millis) -> Result<Option<Millis>, SqliteErr
     let made_at = "SELECT at FROM audit WHERE action = ?1 ORDER BY id DESC LIMIT 1";
     let made_at = copy.query_row(made_at, [BACKED_UP], |row| Ok(row.number(0))).optional()?.transpose()?;
     copy.pragma_update_and_check(None, "secure_delete", true, |_| Ok(()))?;
-    copy.execute_batch("BEGIN; DELETE FROM sign_in; DELETE FROM ticket; DELETE FROM signing_key")?;
+    copy.execute_batch(
+        "BEGIN; DELETE FROM ticket; DELETE FROM signing_key;
+         UPDATE sign_in SET expires_at = 0, current_token = zeroblob(32), previous_token = NULL",
+    )?;
+    if let Some(backed_up_at) = made_at {
+        note_restore(copy, &Restore { backed_up_at, restored_at: at })?;
+    }
     begin_incarnations(copy, at)?;
     note(copy, at, "store.restored")?;
     copy.execute_batch("COMMIT")?;
     Ok(made_at)
+}
+
+fn note_restore(copy: &Connection, restore: &Restore) -> Result<(), SqliteError> {
+    // Older schemas have neither documents nor encryption keys.
+    if copy.table_exists(None, "document")? {
+        let ((parent, id), json) =
+            (restore.key(), serde_json::to_string(restore).expect("it has a JSON form"));
+        let sql = "INSERT OR IGNORE INTO document (kind, parent, id, content) VALUES (?1, ?2, ?3, ?4)";
+        copy.execute(sql, (Restore::KIND, parent.to_be_bytes(), id.to_be_bytes(), json))?;
+    }
+    Ok(())
 }
 
 fn note(copy: &Connection, at: Millis, action: &str) -> Result<(), SqliteError> {

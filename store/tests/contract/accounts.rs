@@ -167,16 +167,18 @@ pub(crate) async fn tokens_rotate_from_the_current_one_only(store: Arc<dyn Store
     store.create_sign_in(&made).await.unwrap();
     assert_eq!(store.sign_in(made.device).await.unwrap(), Some(made.clone()));
     let next = TokenFamily { current: [2; 32], previous: Some([1; 32]), rotated_at: 50 };
-    assert!(!store.rotate_tokens(made.device, [9; 32], next, 1_000).await.unwrap());
-    assert!(store.rotate_tokens(made.device, [1; 32], next, 1_000).await.unwrap());
+    assert!(!store.rotate_tokens(made.device, [9; 32], next, next.rotated_at, 1_000).await.unwrap());
+    assert!(store.rotate_tokens(made.device, [1; 32], next, next.rotated_at, 1_000).await.unwrap());
     assert!(
-        !store.rotate_tokens(made.device, [1; 32], next, 1_000).await.unwrap(),
+        !store.rotate_tokens(made.device, [1; 32], next, next.rotated_at, 1_000).await.unwrap(),
         "another one is current now"
     );
     store.create_sign_in(&made).await.unwrap();
     let rotated = SignIn { tokens: next, last_used_at: 50, expires_at: 1_000, ..made };
     assert_eq!(store.sign_in(rotated.device).await.unwrap(), Some(rotated));
-    assert!(!store.rotate_tokens(DeviceId::from_u128(9), [1; 32], next, 1_000).await.unwrap());
+    assert!(
+        !store.rotate_tokens(DeviceId::from_u128(9), [1; 32], next, next.rotated_at, 1_000).await.unwrap()
+    );
 }
 
 pub(crate) async fn sign_ins_end_alone_or_all_but_one(store: Arc<dyn Store>) {

@@ -119,7 +119,7 @@ pass_on! { Accounts:
     fn create_sign_in(sign_in: &SignIn) -> ();
     fn sign_in(device: DeviceId) -> Option<SignIn>;
     fn sign_ins(user: UserId) -> Vec<SignIn>;
-    fn rotate_tokens(device: DeviceId, current: [u8; 32], next: TokenFamily, expires_at: Millis) -> bool;
+    fn rotate_tokens(device: DeviceId, current: [u8; 32], next: TokenFamily, last_used_at: Millis, expires_at: Millis) -> bool;
     fn end_sign_in(device: DeviceId) -> bool;
     fn end_sign_ins(user: UserId, except: Option<DeviceId>) -> Vec<DeviceId>;
     fn put_ticket(hash: [u8; 32], ticket: Ticket) -> ();

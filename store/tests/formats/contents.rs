@@ -431,7 +431,10 @@ pub(crate) async fn go_on(store: &dyn Store) {
     let erased = store.rows_after(SQUARE, 8, 9, 1).await.unwrap();
     assert_eq!(store.erase(SQUARE, &erased).await, Ok(true));
     let next = TokenFamily { current: [0xc3; 32], previous: Some([0xc1; 32]), rotated_at: NOW + 10 };
-    assert_eq!(store.rotate_tokens(LAPTOP, [0xc1; 32], next, NOW + 2_000_000).await, Ok(true));
+    assert_eq!(
+        store.rotate_tokens(LAPTOP, [0xc1; 32], next, next.rotated_at, NOW + 2_000_000).await,
+        Ok(true)
+    );
     assert_eq!(store.end_sign_in(TABLET).await, Ok(true));
     assert_eq!(store.take_ticket(TICKET, NOW).await.unwrap().map(|ticket| ticket.device), Some(LAPTOP));
     assert_eq!(store.put_read_mark(ADA, SQUARE, 3).await, Ok(7), "marks only move forward");

@@ -115,7 +115,8 @@ async fn a_restored_store_has_no_sign_ins_and_voids_what_clients_know() {
     let copies = [open(&file("second")), open(&file("third"))];
     for copy in &copies {
         assert!(copy.user(ALICE).await.unwrap().is_some());
-        assert_eq!(copy.sign_ins(ALICE).await.unwrap(), []);
+        let [session] = &copy.sign_ins(ALICE).await.unwrap()[..] else { panic!("expected one") };
+        assert_eq!((session.expires_at, session.tokens.current, session.tokens.previous), (0, [0; 32], None));
         assert_eq!(copy.signing_keys().await.unwrap(), []);
         let acts = copy.audit(None, 10).await.unwrap().items;
         assert!(

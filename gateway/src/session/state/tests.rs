@@ -23,7 +23,13 @@ fn at(seconds: u64) -> Now {
 }
 
 fn identity() -> Identity {
-    Identity { user: USER, device: DEVICE, expires_at: 1_600_000, rights: Rights::default() }
+    Identity {
+        user: USER,
+        device: DEVICE,
+        expires_at: 1_600_000,
+        rights: Rights::default(),
+        refresh_mark: None,
+    }
 }
 
 fn session() -> SessionState {

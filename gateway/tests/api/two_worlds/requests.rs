@@ -34,6 +34,7 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         | "/v1/sessions/refresh"
         | "/v1/sessions/current"
         | "/v1/sessions/{device}"
+        | "/v1/sessions/{device}/state"
         | "/v1/tickets"
         | "/v1/me/password"
         | "/v1/password-reset"
