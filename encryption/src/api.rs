@@ -169,6 +169,25 @@ pub struct SealedForDevice {
     pub sealed: Bytes,
 }
 
+/// Something that only the recovery code of one person can open.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SealedForRecovery {
+    /// The person.
+    pub user: UserId,
+    /// Encrypted to their [`Identity::recovery`].
+    pub sealed: Bytes,
+}
+
+/// The answer to `GET /v1/rooms/{room}/group/recovery?upto=NUMBER`: the newest commit up to that number which has keys for the asking
+/// user's recovery code.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct RecoveryKeys {
+    /// That commit, or the oldest one that was searched.
+    pub number: u64,
+    /// Its [`NewCommit::recovery_keys`] for the user; `None` if no searched commit has any.
+    pub sealed: Option<Bytes>,
+}
+
 /// The body of `POST /v1/rooms/{room}/group/commits`. The first one switches encryption on.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct NewCommit {
@@ -188,6 +207,9 @@ pub struct NewCommit {
     pub last_key: Option<Bytes>,
     /// Older room keys that `last_key` does not lead to.
     pub shared_keys: Vec<SealedForDevice>,
+    /// For each person: the new room key, and older ones that they get with this commit. Release `8844b0a6` sends and stores none.
+    #[serde(default, deserialize_with = "protocol::input::or_default")]
+    pub recovery_keys: Vec<SealedForRecovery>,
     /// Commits whose room keys the sending device lacks.
     pub wanted: Vec<CommitRange>,
 }

@@ -7,9 +7,11 @@ mod catch_up;
 mod commit;
 mod messages;
 mod plan;
+mod recovery;
 mod room;
 mod rooms;
 mod seen;
+mod sharing;
 
 #[cfg(test)]
 mod tests;

@@ -237,6 +237,7 @@ impl Group {
             key: self.key().id(self.room),
             last_key: None,
             shared_keys: Vec::new(),
+            recovery_keys: Vec::new(),
             wanted: Vec::new(),
         };
         Ok((self, commit))

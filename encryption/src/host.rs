@@ -18,7 +18,8 @@ pub struct Request {
 
 /// The server, the device's storage, and the time.
 ///
-/// The storage holds secret keys. It belongs to one sign-in, and must be deleted with it. Tabs or processes that share it must hold
+/// The storage holds secret keys. It belongs to one sign-in, and must be deleted when that is revoked. After an expiry or a
+/// restore, keep it: the user can resume the sign-in. Tabs or processes that share it must hold
 /// a lock for each call of a method of [`crate::Device`], which keeps nothing in memory between calls.
 ///
 /// The record `removals` is the exception: it has no secret, and should stay for the next sign-in if the server has ended this one.

@@ -1,7 +1,7 @@
 //! Memberships that were seen to end, as hashes that tell nothing to somebody who does not know them.
 //!
-//! Restoring a backup ends all sign-ins, and so deletes everything else that devices know. This record outlasts that, and keeps
-//! people out whom the backup has brought back.
+//! A device that is signed out deletes everything else that it knows. This record outlasts that, and keeps people out whom a
+//! restored backup has brought back.
 
 use std::collections::BTreeSet;
 

@@ -10,6 +10,7 @@ use crate::{
     api::{
         Bytes, Certificate, Commit, CommitRange, CommitSummary, Directory, Epoch, GroupInfo, KeyBox, KeyId,
         MAX_DEVICES, MAX_PEOPLE, MAX_WANTED, MemberKeys, NewCommit, NewKeyBox, Package, SealedForDevice,
+        SealedForRecovery,
     },
     crypto::Random,
     error::{Error, require},
@@ -70,6 +71,8 @@ pub struct StoredCommit {
     welcome: Option<Bytes>,
     welcomed: Vec<DeviceId>,
     shared_keys: Vec<SealedForDevice>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    recovery_keys: Vec<SealedForRecovery>,
     wanted: Vec<CommitRange>,
 }
 
@@ -89,6 +92,11 @@ impl StoredSummary {
 }
 
 impl StoredCommit {
+    /// What it has for a user's recovery code.
+    pub fn recovery_keys(self, user: UserId) -> Option<Bytes> {
+        self.recovery_keys.into_iter().find(|keys| keys.user == user).map(|keys| keys.sealed)
+    }
+
     /// What a device gets of it.
     pub fn for_device(&self, device: DeviceId) -> Commit {
         Commit {
@@ -140,7 +148,8 @@ pub fn check_commit(
 fn check_sizes(new: &NewCommit) -> Result<(), Error> {
     let fits = new.last_key.as_ref().is_none_or(|key| key.len() <= MAX_LAST_KEY_BYTES)
         && new.wanted.len() <= MAX_WANTED
-        && new.shared_keys.len() <= MAX_PEOPLE * MAX_DEVICES;
+        && new.shared_keys.len() <= MAX_PEOPLE * MAX_DEVICES
+        && new.recovery_keys.len() <= MAX_PEOPLE;
     require(fits, "a part of the commit is too large")
 }
 
@@ -148,10 +157,12 @@ fn check_sizes(new: &NewCommit) -> Result<(), Error> {
 fn check_recipients(new: &NewCommit, directory: &Directory) -> Result<(), Error> {
     let devices = directory.members.iter().flat_map(|member| &member.devices);
     let present: BTreeSet<_> = devices.map(|device| device.keys.device).collect();
-    if new.shared_keys.iter().all(|keys| present.contains(&keys.device)) {
+    if new.shared_keys.iter().all(|keys| present.contains(&keys.device))
+        && new.recovery_keys.iter().all(|keys| directory.member(keys.user).is_some())
+    {
         return Ok(());
     }
-    Err(Error::conflict("the commit has keys for a device that is gone"))
+    Err(Error::conflict("the commit has keys for a device or a person who is gone"))
 }
 
 /// From one epoch to the next.
@@ -244,7 +255,18 @@ impl Step {
 
     fn checked(self, new: NewCommit, needs_commit: bool) -> CheckedCommit {
         let Self { kind, before, after, committer, tree } = self;
-        let NewCommit { number, message, group_info, welcome, key, last_key, shared_keys, wanted, .. } = new;
+        let NewCommit {
+            number,
+            message,
+            group_info,
+            welcome,
+            key,
+            last_key,
+            shared_keys,
+            recovery_keys,
+            wanted,
+            ..
+        } = new;
         let device = committer.keys.device;
         let welcomed: Vec<_> = after
             .added_since(&before)
@@ -259,7 +281,16 @@ impl Step {
         CheckedCommit {
             group: GroupInfo { number, group_info, tree },
             summary: StoredSummary { number, key, epoch: after.epoch, last_key, concerns },
-            commit: StoredCommit { number, device, message, welcome, welcomed, shared_keys, wanted },
+            commit: StoredCommit {
+                number,
+                device,
+                message,
+                welcome,
+                welcomed,
+                shared_keys,
+                recovery_keys,
+                wanted,
+            },
             is_start: kind == StepKind::Start,
             needs_commit,
             added: people_beyond(&after.roster, &before.roster),

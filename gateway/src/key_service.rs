@@ -3,6 +3,7 @@
 //! * [`records`]: what is stored;
 //! * [`devices`]: the keys of users and their devices;
 //! * [`commits`]: stores commits so that a crash at any step loses none;
+//! * [`owed`]: direct rooms that a user has left before the other one got their keys;
 //! * [`checks`]: what follows the end of a sign-in or of a room, also after a crash.
 
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use store::{
 mod checks;
 mod commits;
 mod devices;
+mod owed;
 pub(crate) mod records;
 
 /// Users or rooms that one request works on at the same time.

@@ -61,6 +61,23 @@ impl Record for KeyOwner {
     }
 }
 
+/// A direct room that a user has left while the other one still waits for its keys. Only the user's devices can give them.
+#[derive(Debug, Clone, Copy, Serialize, Deserialize)]
+pub struct OwedKeys {
+    /// Who has left.
+    pub user: UserId,
+    /// The room.
+    pub room: RoomId,
+}
+
+impl Record for OwedKeys {
+    const KIND: &'static str = "owed_keys";
+
+    fn key(&self) -> (u128, u128) {
+        (self.user.as_u128(), self.room.as_u128())
+    }
+}
+
 /// Work that has to be done even if the server that has begun it crashes.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct KeyCheck {

@@ -86,6 +86,8 @@ pub(crate) fn may_command(command: &RoomCommand, at: &CommandContext<'_>) -> Res
         RoomCommand::Join { .. } if direct => return Ok(!at.actor.has_accepted()),
         RoomCommand::Join { invite } => return may_join(invite.as_ref(), at),
         RoomCommand::Leave => return may_leave(at, direct),
+        // Somebody who has left may be the only one who can give the other the keys.
+        RoomCommand::Commit { .. } if direct && at.actor.is_known() => return Ok(true),
         // Also for muted and blocked members, whose new devices join by a commit.
         RoomCommand::Commit { .. } => needs(at, Role::Member)?,
         RoomCommand::KeysChanged => return Ok(true),

@@ -150,7 +150,7 @@ impl<H: Host> Device<H> {
     }
 
     /// Makes new keys and a new recovery code, at the user's request. Their other devices are locked, and in each room a member
-    /// has to let them in again. What this device can read stays readable.
+    /// has to let them in again. What this device can read stays readable, and it still gives that history to people whom the user invites.
     pub async fn reset_keys(&mut self) -> Result<AccountStatus, Error> {
         self.change_key_box(|account, _| Ok(Some(self.new_keys(account)))).await?;
         self.account().await
@@ -165,12 +165,18 @@ impl<H: Host> Device<H> {
         self.store_account(&account).await
     }
 
-    /// Gets the user's keys with their recovery code. Call [`Self::sync`] afterwards.
+    /// Gets the user's keys with their recovery code, and the room keys that were sealed to it. Call [`Self::sync`] afterwards.
     ///
     /// # Errors
     /// [`Error::MistypedCode`] or [`Error::WrongCode`].
     pub async fn recover(&mut self, code: &str) -> Result<AccountStatus, Error> {
         let code = RecoveryCode::parse(code)?.secret(self.user);
+        let own = self.refresh(&mut self.load_account().await?).await?;
+        if own.key_box.is_none_or(|stored| stored.identity.root != code.signing_key()) {
+            return Err(Error::WrongCode);
+        }
+        // First: once the device has the keys, nobody asks for the code again.
+        Box::pin(self.recover_rooms(&code)).await?;
         self.change_key_box(|account, own| {
             let stored = own.key_box.as_ref().filter(|stored| stored.identity.root == code.signing_key());
             let (stored, secrets) =

@@ -11,12 +11,7 @@ use super::{
     room::{Leaf, Room},
 };
 use crate::{
-    api::{
-        Certificate, Directory, GroupInfo, GroupState, NewCommit, Package, PackageClaim, Packages,
-        SealedForDevice,
-    },
-    bytes::encode,
-    crypto::encrypt_to,
+    api::{Certificate, Directory, GroupInfo, GroupState, NewCommit, Package, PackageClaim, Packages},
     error::Error,
     group::{self, Changes, Group, OwnDevice},
     host::Host,
@@ -26,9 +21,6 @@ use crate::{
     room_key::{Epoch, RoomKey},
     roster::{Person, Roster},
 };
-
-/// Older keys in one commit, for all devices together: 500 kB. Devices ask for the rest.
-const MAX_SHARED_KEYS: usize = 10_000;
 
 /// The result of one [`Attempt`].
 pub(super) enum Outcome {
@@ -128,7 +120,8 @@ impl<H: Host> Attempt<'_, H> {
             .and_then(|head| keyring.key(head))
             .filter(|key| key.epoch == members.epoch)
             .cloned();
-        self.submit(group, commit, last, None).await.map(|_| Outcome::Again)
+        let directory = self.directory().await?;
+        self.submit(group, commit, last, &directory, None).await.map(|_| Outcome::Again)
     }
 
     /// Starts a new group in place of one that can't go on. Only the user's word makes somebody do that who was not let in.
@@ -157,7 +150,7 @@ impl<H: Host> Attempt<'_, H> {
             .key
             .clone()
             .filter(|key| self.room.roster() == Some(&last) && key.epoch == self.room.epoch());
-        self.submit(group, commit, key, Some(&newcomers)).await
+        self.submit(group, commit, key, &directory, Some(&newcomers)).await
     }
 
     /// Makes a member's commit, if there is a reason for one.
@@ -198,7 +191,9 @@ impl<H: Host> Attempt<'_, H> {
         let newcomers = self.newcomers(&directory, &last, &roster);
         let added = self.packages(&newcomers).await?;
         match group.commit(&self.me, Changes { roster, added, removed }) {
-            Ok((group, commit)) => self.submit(group, commit, self.room.key.clone(), Some(&newcomers)).await,
+            Ok((group, commit)) => {
+                self.submit(group, commit, self.room.key.clone(), &directory, Some(&newcomers)).await
+            }
             Err(_) => self.start(last).await,
         }
     }
@@ -208,8 +203,8 @@ impl<H: Host> Attempt<'_, H> {
         Ok(self.intent == Intent::Renew
             || (self.intent == Intent::Write && room.needs_commit)
             // At once: a status lists only members, so the server could otherwise hide somebody who has the keys.
-|| roster.people.iter().any(|person| !self.state.members.contains(&person.user))
-|| room.has_lost_device(self.account.key_box()?)
+            || roster.people.iter().any(|person| !self.state.members.contains(&person.user))
+            || room.has_lost_device(self.account.key_box()?)
             || room.should_ask(user, self.device.host.now())
             || room.requests.values().any(|request| !room.answer(request, roster).is_empty())
             || self
@@ -220,12 +215,13 @@ impl<H: Host> Attempt<'_, H> {
     }
 
     /// Adds what concerns older keys, and sends the commit. The next catching up finds the stored group, even after a crash.
-    /// A device that joins has no `newcomers` and shares nothing, because the group may still have devices that are gone.
+    /// A device that joins has no `newcomers` and shares no older keys, because the group may still have devices that are gone.
     async fn submit(
         &mut self,
         group: Group,
         mut commit: NewCommit,
         last: Option<RoomKey>,
+        directory: &Directory,
         newcomers: Option<&[Certificate]>,
     ) -> Result<Outcome, Error> {
         let roster = &group.members.roster;
@@ -234,6 +230,7 @@ impl<H: Host> Attempt<'_, H> {
         commit.last_key = last.as_ref().map(|last| group.key().seal_last(last, &self.me.random));
         commit.shared_keys =
             newcomers.map_or_else(Vec::new, |new| self.shared_keys(&group, last.as_ref(), new));
+        commit.recovery_keys = self.recovery_keys(&group, directory, newcomers.is_some());
         if !self.room.is_member(&self.me.certificate)
             || self.room.should_ask(self.device.user, self.device.host.now())
         {
@@ -247,49 +244,6 @@ impl<H: Host> Attempt<'_, H> {
         }
         *self.claimed = Claimed::default();
         Ok(Outcome::Committed)
-    }
-
-    /// Keys for devices that have asked, whose person may now read further back, or that had no key package left.
-    fn shared_keys(
-        &self,
-        group: &Group,
-        last: Option<&RoomKey>,
-        newcomers: &[Certificate],
-    ) -> Vec<SealedForDevice> {
-        let Members { roster, devices, .. } = &group.members;
-        let outside = newcomers.iter().filter(|new| devices.values().all(|device| device.keys != new.keys));
-        let all =
-            devices.values().map(|device| (device, None)).chain(outside.map(|new| (new, Some(group.key()))));
-        let mut shared = Vec::new();
-        for (device, new_key) in all.filter(|(device, _)| device.keys != self.me.certificate.keys) {
-            let mut keys = self.older_keys(device, roster);
-            let is_asked = self.room.requests.contains_key(&device.keys.device);
-            keys.retain(|key| is_asked || last.is_none_or(|last| last.secret != key.secret));
-            keys.splice(..0, new_key);
-            shared.extend((!keys.is_empty()).then_some((&device.keys, keys)));
-        }
-        let each = MAX_SHARED_KEYS / shared.len().max(1);
-        let sealed = shared.into_iter().map(|(to, keys)| SealedForDevice {
-            device: to.device,
-            sealed: encrypt_to(
-                &to.encryption,
-                "room keys",
-                &encode(&&keys[..keys.len().min(each)]),
-                &self.me.random,
-            ),
-        });
-        sealed.collect()
-    }
-
-    fn older_keys(&self, device: &Certificate, roster: &Roster) -> Vec<RoomKey> {
-        let Some(person) = roster.holder(&device.identity) else { return Vec::new() };
-        let before = self.room.roster().and_then(|known| known.same(person));
-        if before.is_none_or(|before| person.reads_from < before.reads_from) {
-            return self.room.keyring.covering(|commit| commit.epoch >= person.reads_from);
-        }
-        let request =
-            self.room.requests.get(&device.keys.device).filter(|request| request.user == Some(person.user));
-        request.map_or_else(Vec::new, |request| self.room.answer(request, roster))
     }
 
     /// The other devices of the people who are in `roster` and not in `last`.

@@ -76,7 +76,7 @@ impl<H: Host> Device<H> {
         Ok(self.load_room(room).await?.is_encrypted)
     }
 
-    async fn encrypted_rooms(&self) -> Result<Vec<EncryptedRoom>, Error> {
+    pub(super) async fn encrypted_rooms(&self) -> Result<Vec<EncryptedRoom>, Error> {
         self.get("/v1/me/keys/rooms".to_owned()).await.map(|EncryptedRooms { rooms }| rooms)
     }
 
@@ -148,7 +148,7 @@ impl<H: Host> Device<H> {
 }
 
 /// A room that the user has just left, or whose group is beyond repair, must not hold up the others.
-fn unless_broken<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
+pub(super) fn unless_broken<T>(result: Result<T, Error>) -> Result<Option<T>, Error> {
     match result {
         Err(Error::Refused { code, .. }) if !code.is_transient() && code != ErrorCode::Unauthenticated => {
             Ok(None)

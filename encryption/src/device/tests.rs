@@ -4,6 +4,7 @@ mod attacks;
 mod commit_checks;
 mod everyday;
 mod fixtures;
+mod losses;
 mod model_server;
 mod simulation;
 mod world;

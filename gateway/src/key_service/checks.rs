@@ -15,7 +15,7 @@ use protocol::{ErrorCode, RoomId, UserId};
 use store::{
     StoreError,
     documents::{MAX_DOCUMENTS, Record},
-    encryption::{CheckSubject, KeyCheck, KeyOwner, SLOTS},
+    encryption::{CheckSubject, KeyCheck, KeyOwner, OwedKeys, SLOTS},
     integrations::RecordId,
     paging::Pager,
     reader::current_room,
@@ -157,6 +157,7 @@ impl KeyService {
         for room in self.rooms_ever_of(user).await? {
             self.records::<RoomBackup>().delete((room.as_u128(), id)).await?;
         }
+        self.records::<OwedKeys>().delete_all(id).await?;
         self.records::<DevicePackages>().delete_all(id).await?;
         self.records::<UserKeys>().delete_all(id).await?;
         self.records::<KeyOwner>().delete(KeyOwner { user }.key()).await.map(drop)

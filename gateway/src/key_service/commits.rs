@@ -8,11 +8,16 @@
 
 use actors::{rooms::RoomCommand, session::Refusal};
 use encryption::{
-    api::Commit,
+    api::{Commit, RecoveryKeys},
     server::{CheckedCommit, StoredGroup},
 };
 use protocol::{DeviceId, RoomId, Seq, UserId, encryption::CommitEntry};
-use store::{StoreError, encryption::commit_parent, members::RoomRecord, reader::current_room};
+use store::{
+    StoreError,
+    encryption::{commit_parent, summary_parent},
+    members::RoomRecord,
+    reader::current_room,
+};
 
 use super::{
     KeyService,
@@ -98,6 +103,25 @@ impl KeyService {
             }
         }
         Ok(commits)
+    }
+
+    /// What the newest commit up to `upto` has for a user's recovery code. It searches the summaries that are stored together.
+    pub(crate) async fn recovery_keys(
+        &self,
+        room: RoomId,
+        upto: u64,
+        user: UserId,
+    ) -> Result<RecoveryKeys, StoreError> {
+        let mut summaries = self.records::<SummaryRecord>().list(summary_parent(room, upto)).await?;
+        summaries.retain(|summary| summary.name.number <= upto);
+        for SummaryRecord { name, .. } in
+            summaries.iter().rev().filter(|summary| summary.people.contains(&user))
+        {
+            if let Some(sealed) = self.commit(*name).await?.commit.recovery_keys(user) {
+                return Ok(RecoveryKeys { number: name.number, sealed: Some(sealed) });
+            }
+        }
+        Ok(RecoveryKeys { number: summaries.first().map_or(0, |oldest| oldest.name.number), sealed: None })
     }
 
     /// Removes the commits and backups of a room, if it is deleted.

@@ -176,8 +176,19 @@ pub(crate) struct CommitRequest {
     last_key: Option<String>,
     /// Older room keys, each sealed for one device.
     shared_keys: Vec<DeviceValue>,
+    /// The new room key and older ones, each sealed for one person's recovery code.
+    recovery_keys: Option<Vec<DeviceValue>>,
     /// Ranges of commits whose room keys the sending device lacks.
     wanted: Vec<DeviceValue>,
+}
+
+/// Room keys for your recovery code.
+#[derive(ToSchema)]
+pub(crate) struct RecoveryKeys {
+    /// The commit that has them. Without keys: the oldest commit that was searched; ask again for those before it.
+    number: u64,
+    /// The keys.
+    sealed: Option<String>,
 }
 
 /// What a device needs to join by itself.

@@ -132,24 +132,27 @@ async fn add_packages(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// List the encrypted rooms that you have joined.
+/// List the encrypted rooms that you have joined, and direct rooms that you have left while the other user waits for their keys.
 #[utoipa::path(get, path = "/v1/me/keys/rooms", tag = "encryption", operation_id = "list_encrypted_rooms",
     responses((status = 200, body = schema::EncryptedRooms)))]
 async fn encrypted_rooms(
     State(rest): State<Rest>,
     caller: SignedIn,
 ) -> Result<Answer<EncryptedRooms>, Problem> {
-    let (mut rooms, mut pager) = (Vec::new(), Pager::default());
+    let (mut records, mut pager) = (rest.keys.owed_rooms(caller.user).await?, Pager::default());
     while pager.has_more() {
-        for UserRoom { room, member } in
-            pager.advance(rest.store.rooms_of(caller.user, pager.cursor(), PAGE).await?)
-        {
-            let is_shown = member.is_joined() && caller.rights.require_room(Some(room.room)).is_ok();
-            let Some(newest) = room.encryption.filter(|_| is_shown) else { continue };
-            let key = serde_json::from_value(newest.key.as_str().into())
-                .map_err(|error| StoreError::Corrupt(format!("room {}: key: {error}", room.room)))?;
-            rooms.push(EncryptedRoom { room: room.room, key, needs_commit: newest.needs_commit() });
-        }
+        let page = pager.advance(rest.store.rooms_of(caller.user, pager.cursor(), PAGE).await?);
+        let joined = page.into_iter().filter(|one| one.member.is_joined() && one.room.encryption.is_some());
+        records.extend(joined.map(|UserRoom { room, .. }| room));
+    }
+    records.sort_by_key(|record| record.room);
+    records.dedup_by_key(|record| record.room);
+    let mut rooms = Vec::new();
+    for room in records.into_iter().filter(|room| caller.rights.require_room(Some(room.room)).is_ok()) {
+        let Some(newest) = room.encryption else { continue };
+        let key = serde_json::from_value(newest.key.as_str().into())
+            .map_err(|error| StoreError::Corrupt(format!("room {}: key: {error}", room.room)))?;
+        rooms.push(EncryptedRoom { room: room.room, key, needs_commit: newest.needs_commit() });
     }
     Ok(Answer(EncryptedRooms { rooms }))
 }

@@ -44,6 +44,9 @@ struct PasswordReset {
     token: String,
     /// 8 to 256 bytes in UTF-8.
     new_password: String,
+    /// If true, the request is refused as `conflict` for an account with encryption keys, and the link stays valid. Signing out
+    /// deletes the keys on all devices, so ask the user whether they have their recovery code.
+    unless_keys: Option<bool>,
 }
 
 /// Get a mail with a link to choose a new password.
@@ -97,8 +100,14 @@ async fn reset(
     rest.mailer()?;
     Validator::check(|rules| rules.password("new_password", &request.new_password))?;
     let link = valid_link(&rest, &request.token, LinkPurpose::ResetPassword).await?;
-    let hash = rest.auth.hash_password(&request.new_password).await?;
     let user = link.user.user;
+    if request.unless_keys == Some(true) && rest.keys.key_box(user).await?.is_some() {
+        return Err(Problem::new(
+            protocol::ErrorCode::Conflict,
+            "this would delete the encryption keys on all devices",
+        ));
+    }
+    let hash = rest.auth.hash_password(&request.new_password).await?;
     // Before the link is used up: if the store fails here, the request can be repeated.
     rest.auth.end_sign_ins(user, None).await?;
     link.take(&rest).await?;

@@ -7,12 +7,16 @@ use axum::{Json as Answer, extract::State};
 use encryption::{
     api::{
         Backup, Commits, Directory, GroupInfo, GroupState, MAX_COMMIT_BYTES, MAX_PEOPLE, MAX_SEALED_BYTES,
-        NewCommit, PackageClaim, Packages,
+        NewCommit, PackageClaim, Packages, RecoveryKeys,
     },
     server::{CheckedCommit, check_commit},
 };
 use http::StatusCode;
-use protocol::{DeviceId, ErrorCode, Incarnation, RoomId, Seq, UserId, entry::HistoryAccess, limits};
+use protocol::{
+    DeviceId, ErrorCode, Incarnation, RoomId, Seq, UserId,
+    entry::{HistoryAccess, Visibility},
+    limits,
+};
 use serde::Deserialize;
 use store::{
     bots::Scope,
@@ -46,6 +50,7 @@ pub(crate) fn routes() -> OpenApiRouter<Rest> {
         .routes(routes!(commits, commit))
         .routes(routes!(info))
         .routes(routes!(devices))
+        .routes(routes!(recovery_keys))
         .routes(routes!(claim_packages))
         .routes(routes!(backup, replace_backup))
 }
@@ -58,6 +63,14 @@ struct CommitsQuery {
     from: Option<u64>,
 }
 
+/// Where to search for keys of the recovery code.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct RecoveryQuery {
+    /// The number of the newest commit to search. Default: the room's newest.
+    upto: Option<u64>,
+}
+
 /// A room that is encrypted or could be, as its log has it.
 struct GroupRoom {
     record: RoomRecord,
@@ -65,25 +78,31 @@ struct GroupRoom {
     upto: Seq,
     /// Who may have its keys.
     members: Vec<UserId>,
+    /// Who has left a direct room, unless one of the two has blocked the other.
+    absent: Option<UserId>,
     newest: Option<SummaryRecord>,
 }
 
 impl GroupRoom {
-    /// Refuses everybody who has not joined.
+    /// Refuses everybody who has not joined, and does not owe the room's keys.
     async fn read(rest: &Rest, room: RoomId, user: UserId) -> Result<Self, Problem> {
         // Before all members of a large room are read.
         require_group_member(rest, room, user).await?;
         let upto = newest_bucket(&*rest.store, room).await?.ok_or_else(no_such_room)?.1.member_seq;
         let found = room_members(&*rest.store, room, upto).await?.filter(|found| !found.room.deleted);
         let RoomMembers { room: record, members, .. } = found.ok_or_else(no_such_room)?;
-        require_joined(
-            members.iter().find(|one| one.user == user).map_or(MemberState::Left, |own| own.state),
-        )?;
+        let is_open = record.visibility == Visibility::Direct && members.iter().all(|one| !one.blocked);
+        let absent = members.iter().find(|one| is_open && !one.is_joined()).map(|one| one.user);
+        if absent != Some(user) {
+            require_joined(
+                members.iter().find(|one| one.user == user).map_or(MemberState::Left, |own| own.state),
+            )?;
+        }
         let members: Vec<_> =
             members.iter().filter(|one| record.may_have_keys(one)).map(|one| one.user).collect();
         require_encryptable(&record, members.len() as u64)?;
         let newest = rest.keys.newest_commit(&record).await?;
-        Ok(Self { record, upto, members, newest })
+        Ok(Self { record, upto, members, absent, newest })
     }
 
     /// The group after the newest commit, if there is one.
@@ -94,7 +113,11 @@ impl GroupRoom {
 }
 
 async fn require_group_member(rest: &Rest, room: RoomId, user: UserId) -> Result<(), Problem> {
-    rest.require_member(room, user).await?;
+    if let Err(refusal) = rest.require_member(room, user).await
+        && !rest.keys.owes_keys(user, room).await?
+    {
+        return Err(refusal);
+    }
     let record = rest.store.room(room).await?.filter(|room| !room.deleted).ok_or_else(no_such_room)?;
     require_encryptable(&record, record.joined)
 }
@@ -129,19 +152,27 @@ async fn state(
     Path(room): Path<RoomId>,
     Query(CommitsQuery { from }): Query<CommitsQuery>,
 ) -> Result<Answer<GroupState>, Problem> {
-    let GroupRoom { record, members, newest, .. } = GroupRoom::read(&rest, room, caller.user).await?;
+    let GroupRoom { record, members, absent, newest, .. } = GroupRoom::read(&rest, room, caller.user).await?;
     let needs_commit = record.encryption.as_ref().is_some_and(|newest| newest.needs_commit());
     let (summaries, people) = match newest {
         Some(newest) => (rest.keys.summaries(&newest, from.unwrap_or(1).max(1)).await?, newest.people),
         None => Default::default(),
     };
     let unknown = members.iter().copied().filter(|user| needs_commit || !people.contains(user)).collect();
+    let identities = rest.keys.identities(unknown).await?;
+    if let Some(absent) = absent.filter(|absent| people == [*absent] && *absent != caller.user)
+        && identities.iter().any(|identity| identity.user == caller.user)
+        && rest.keys.note_owed(absent, room).await?
+    {
+        // Their clients look for work in encrypted rooms whenever they hear this.
+        rest.users.preferences_changed(absent);
+    }
     Ok(Answer(GroupState {
         incarnation: Incarnation(DURABLE_INCARNATION.0 + rest.store.incarnation_offset()),
         head: record.commits(),
         needs_commit,
         shares_history: record.history == HistoryAccess::All,
-        identities: rest.keys.identities(unknown).await?,
+        identities,
         members,
         commits: summaries.iter().map(|one| one.summary.for_device(one.seq, caller.device)).collect(),
     }))
@@ -241,6 +272,19 @@ async fn info(
 ) -> Result<Answer<GroupInfo>, Problem> {
     let group = GroupRoom::read(&rest, room, caller.user).await?.group(&rest).await?;
     group.map(Answer).ok_or_else(|| Problem::new(ErrorCode::NotFound, "this room is not encrypted"))
+}
+
+/// Get room keys that are sealed to your recovery code: those of the newest commit up to a number that has any.
+#[utoipa::path(get, path = "/v1/rooms/{room}/group/recovery", tag = "encryption", operation_id = "get_recovery_keys",
+    params(("room" = String, Path), RecoveryQuery), responses((status = 200, body = schema::RecoveryKeys)))]
+async fn recovery_keys(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Query(RecoveryQuery { upto }): Query<RecoveryQuery>,
+) -> Result<Answer<RecoveryKeys>, Problem> {
+    let head = GroupRoom::read(&rest, room, caller.user).await?.record.commits();
+    Ok(Answer(rest.keys.recovery_keys(room, upto.unwrap_or(head).min(head), caller.user).await?))
 }
 
 /// Get the public keys of a room's members and of their devices.

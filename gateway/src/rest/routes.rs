@@ -194,6 +194,7 @@ pub const ROUTES: &[Route] = &[
     route(Method::GET, "/v1/rooms/{room}/group/commits", Permission::Member),
     route(Method::POST, "/v1/rooms/{room}/group/commits", Permission::Member),
     route(Method::GET, "/v1/rooms/{room}/group/info", Permission::Member),
+    route(Method::GET, "/v1/rooms/{room}/group/recovery", Permission::Member),
     route(Method::GET, "/v1/rooms/{room}/group/devices", Permission::Member),
     route(Method::POST, "/v1/rooms/{room}/group/packages", Permission::Member),
     route(Method::GET, "/v1/rooms/{room}/group/backup", Permission::Member),

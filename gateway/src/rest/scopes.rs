@@ -26,7 +26,7 @@ fn needs(method: &Method, route: &str) -> Option<(&'static [Scope], Reach)> {
             "/entries" | "/entries/{seq}/answer" => &[Write],
             // A device that only reads has to commit, too.
             "/group" | "/group/commits" | "/group/info" | "/group/devices" | "/group/packages"
-            | "/group/backup" => &[Read],
+            | "/group/recovery" | "/group/backup" => &[Read],
             "/join" | "/leave" => &[Join],
             "/uploads" | "/links" => &[Files],
             // The file comes from another room.

@@ -40,7 +40,7 @@ async fn each_scope_allows_its_routes_and_no_others() {
         PUT ROOM/read, GET ROOM/unread, GET /v1/search, GET /v1/threads, GET ROOM/threads, GET ROOM/threads/{seq}, \
         PUT ROOM/threads/{seq}, GET ROOM/pins, POST /v1/feed, GET ROOM/position, PUT ROOM/position, \
         GET /v1/me/keys, PUT /v1/me/keys, PUT /v1/me/keys/approvals, POST /v1/me/keys/packages, GET /v1/me/keys/rooms, \
-        GET ROOM/group, GET ROOM/group/commits, POST ROOM/group/commits, GET ROOM/group/info, GET ROOM/group/devices, \
+        GET ROOM/group, GET ROOM/group/commits, POST ROOM/group/commits, GET ROOM/group/info, GET ROOM/group/recovery, GET ROOM/group/devices, \
         POST ROOM/group/packages, GET ROOM/group/backup, PUT ROOM/group/backup";
     let files = "GET ROOM/uploads, POST ROOM/uploads, GET /v1/uploads/{upload}, HEAD /v1/uploads/{upload}, \
         PATCH /v1/uploads/{upload}, DELETE /v1/uploads/{upload}, POST ROOM/links";

@@ -157,6 +157,29 @@ async fn who_leaves_a_direct_room_keeps_its_keys() {
 }
 
 #[tokio::test]
+async fn who_has_left_a_direct_room_still_lets_the_recipient_in_but_reads_nothing_there() {
+    let server = server().await;
+    let writer = server.sign_up("ann").await;
+    let (mut ann, bob) = (device(&server, &writer).with_new_keys().await, server.sign_up("bob").await);
+    let room = ann.direct_room(bob.id).await;
+    ann.keys.encrypt(room, &[bob.id]).await.unwrap();
+    ann.say(room, "Goodbye").await;
+    ann.call("POST", &format!("/v1/rooms/{room}/leave"), Value::Null).await.unwrap();
+    let (group, socket) = (format!("/v1/rooms/{room}/group"), server.connect(&writer).await);
+    assert_eq!(ann.call("GET", &group, Value::Null).await.unwrap_err(), "not_a_member");
+
+    let mut bob = device(&server, &bob).with_new_keys().await;
+    assert!(socket.changes()[0].preferences);
+    ann.keys.sync().await.unwrap();
+    assert_eq!(bob.read(room).await, ["Goodbye"]);
+    assert_eq!(ann.get("/v1/me/keys/rooms").await["rooms"], json!([]));
+    for path in [group, format!("/v1/rooms/{room}/entries")] {
+        assert_eq!(ann.call("GET", &path, Value::Null).await.unwrap_err(), "not_a_member");
+    }
+    bob.say(room, "Wait").await;
+}
+
+#[tokio::test]
 async fn only_administrators_and_equals_switch_encryption_on() {
     let server = server().await;
     let (ann, mut bob) = (person(&server, "ann").await, person(&server, "bob").await);

@@ -57,7 +57,7 @@ fn a_commit_has_no_keys_for_a_device_that_was_signed_out_meanwhile() {
     world.server().sign_out(bob.host.caller);
     let mut commit = ada.forge(|changes| changes.removed.push(1));
     commit.shared_keys.push(SealedForDevice { device: bob.id, sealed: Default::default() });
-    assert_eq!(refusal(&ada, commit), "the commit has keys for a device that is gone");
+    assert_eq!(refusal(&ada, commit), "the commit has keys for a device or a person who is gone");
 }
 
 #[test]

@@ -22,24 +22,6 @@ fn a_confirmed_device_reads_everything_with_nobody_else_online() {
 }
 
 #[test]
-fn with_the_recovery_code_only_the_newest_messages_wait_for_another_member() {
-    let (world, [mut ada, mut bob]) = World::with([ADA, BOB]);
-    let code = ada.code();
-    world.server().sign_out(ada.host.caller);
-    bob.say("second");
-    let mut new = world.sign_in(ADA);
-    assert_eq!(new.create_keys().run(), AccountStatus::Locked);
-    assert_eq!(new.reads(), ["(waiting)"; 2]);
-    assert_eq!(new.recover(&bob.code()).try_run(), Err(Error::WrongCode));
-    new.recover(&code).run();
-    new.say("third");
-    assert_eq!(new.reads(), ["first", "(waiting)", "third"]);
-    bob.sync().run();
-    assert_eq!(new.reads(), ["first", "second", "third"]);
-    assert_eq!(bob.sees(ADA).standing, Standing::Member);
-}
-
-#[test]
 fn the_recovery_code_leaves_the_device_once_it_is_saved() {
     let mut ada = World::new(0).person(ADA);
     let code = ada.code();
@@ -245,6 +227,7 @@ fn a_device_that_is_ahead_of_a_restored_server_answers_requests_for_keys() {
     let (world, [mut ada, mut bob]) = World::with([ADA, BOB]);
     let mut backup = world.server().clone();
     backup.room(ROOM).backups.clear();
+    backup.room(ROOM).drop_recovery_keys();
     ada.renew(ROOM).run();
     world.server().restore(&backup);
     let mut new = world.recovered(BOB, &bob.code());

@@ -82,6 +82,15 @@ impl ModelRoom {
         self.log.iter().rev().find_map(|edit| message.edited(edit)).or(Some(message))
     }
 
+    /// As if a server of release `8844b0a6` had stored the commits.
+    pub(super) fn drop_recovery_keys(&mut self) {
+        for (_, checked) in &mut self.commits {
+            let mut stored = json!(checked.commit);
+            stored["recovery_keys"] = json!([]);
+            checked.commit = serde_json::from_value(stored).unwrap();
+        }
+    }
+
     pub(super) fn groups(&self) -> usize {
         self.commits.iter().filter(|(_, commit)| commit.is_start).count()
     }
@@ -210,6 +219,14 @@ impl ModelServer {
             }),
             "/group/commits?from" => {
                 json!(Commits { commits: page().map(|(_, one)| one.commit.for_device(device)).collect() })
+            }
+            "/group/recovery?upto" => {
+                let searched = room.commits[..query.parse().unwrap()].iter().rev().take(PAGE);
+                let mut all = searched.map(|(_, one)| RecoveryKeys {
+                    number: one.summary.number,
+                    sealed: one.commit.clone().recovery_keys(user),
+                });
+                json!(all.clone().find(|keys| keys.sealed.is_some()).or(all.next_back()))
             }
             "/group/info" => json!(room.head().ok_or(refused(ErrorCode::NotFound))?.group),
             "/group/devices" => json!(self.directory(id)),

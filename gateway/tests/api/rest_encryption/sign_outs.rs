@@ -2,15 +2,20 @@
 
 use std::time::Duration;
 
+use actors::Clock;
 use rookery_gateway::key_service::KeyService;
 use serde_json::{Value, json};
-use store::encryption::{COMMIT, GROUP, KEY_BACKUP, KEY_BOX, KEY_PACKAGES, SUMMARY};
+use store::{
+    encryption::{COMMIT, GROUP, KEY_BACKUP, KEY_BOX, KEY_PACKAGES, SUMMARY},
+    restores::expire_sessions,
+};
 use tokio::time::sleep;
 
-use super::{ann_and_bob, commits::stored, device, person};
+use super::{ann_and_bob, commits::stored, device, person, transport};
 use crate::{
     rest_mail::{confirmed, secret},
-    support::rest::{PASSWORD, RestServer, server},
+    rest_session_ends::resume,
+    support::rest::{PASSWORD, RestServer, server, signed_in},
 };
 
 /// After this time a requested check is done.
@@ -42,7 +47,8 @@ async fn every_end_of_a_sign_in_with_keys_outdates_the_keys_of_its_rooms() {
             "refresh token" => server.delete("/v1/sessions/current").json(refresh),
             "other device" => server.delete(&format!("/v1/sessions/{}", lost.device)).by(&other),
             "reuse" => {
-                server.refresh(&lost.refresh).await.expect(200);
+                let thief = signed_in(&server.refresh(&lost.refresh).await.expect(200));
+                server.get("/v1/me").by(&thief).send().await.expect(200);
                 server.clock.advance(2 * 60_000);
                 server.post("/v1/sessions/refresh").json(refresh)
             }
@@ -56,8 +62,11 @@ async fn every_end_of_a_sign_in_with_keys_outdates_the_keys_of_its_rooms() {
         ann.say(room, way).await;
     }
     let mut back = device(&server, &server.sign_in("bob").await).recovered(&bob).await;
-    ann.keys.sync().await.unwrap();
-    assert_eq!(back.read(room).await.len(), 6, "also what was written while he had no device");
+    assert_eq!(
+        back.read(room).await.len(),
+        6,
+        "also what was written while he had no device, without Ann's help"
+    );
 }
 
 #[tokio::test]
@@ -156,8 +165,34 @@ async fn a_forgotten_password_ends_the_devices_but_not_the_keys() {
     ann.say(room, "A note").await;
     server.post("/v1/password-reset").json(json!({ "name": "ann" })).send().await;
     let reset = json!({ "token": secret(&server, "ann@example.org", "reset-password").await, "new_password": PASSWORD });
+    let mut careful = reset.clone();
+    careful["unless_keys"] = true.into();
+    server.put("/v1/password-reset").json(careful).send().await.expect(409);
+    assert!(!ann.needs_commit(room).await);
     server.put("/v1/password-reset").json(reset).send().await.expect(204);
     let again = device(&server, &server.sign_in("ann").await);
     assert!(again.needs_commit(room).await);
     assert_eq!(again.recovered(&ann).await.read(room).await, ["A note"]);
+}
+
+#[tokio::test]
+async fn a_resumed_device_reads_what_it_has_missed_and_its_next_sign_out_reaches_the_room() {
+    let server = server().await;
+    let (mut ann, mut bob, room) = ann_and_bob(&server).await;
+    ann.say(room, "Before").await;
+    expire_sessions(&*server.store, server.clock.now()).await.unwrap();
+    ann.replace_transport(transport(&server, &resume(&server, "ann", ann.device).await));
+    tokio::time::pause();
+    tokio::spawn(keys(&server).run_checks());
+    sleep(Duration::from_secs(61 * 60)).await;
+    assert!(ann.needs_commit(room).await);
+    ann.say(room, "Meanwhile").await;
+
+    bob.replace_transport(transport(&server, &resume(&server, "bob", bob.device).await));
+    bob.keys.sync().await.unwrap();
+    ann.keys.sync().await.unwrap();
+    assert_eq!(bob.read(room).await, ["Before", "Meanwhile"]);
+    bob.say(room, "Back").await;
+    bob.call("DELETE", "/v1/sessions/current", Value::Null).await.unwrap();
+    assert!(ann.needs_commit(room).await);
 }
