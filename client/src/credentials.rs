@@ -90,17 +90,20 @@ impl Credentials {
         known.or_else(of_token).context("keys need a sign-in, or the token of a bot")
     }
 
-    /// Deletes this folder when the sign-in ends.
+    /// Deletes this folder when the session is revoked.
     pub(crate) fn set_key_folder(&self, folder: KeyFolder) {
         self.state().key_folder = Some(folder);
     }
 
-    /// Deletes the keys if the server has refused the refresh token for good.
-    fn refresh_failed(&self, error: &Error) {
+    /// Deletes the keys if the server has refused the refresh token because the session was revoked.
+    async fn refresh_failed(&self, anonymous: &Rest, error: &Error) {
         let has_ended = error.downcast_ref::<Refusal>().is_some_and(Refusal::ends_sign_in);
-        let folder = self.state().key_folder.take_if(|_| has_ended);
-        if let Some(Err(error)) = folder.map(|folder| folder.remove()) {
-            tracing::warn!(%error, "the keys of an ended sign-in can't be deleted");
+        let folder = self.state().key_folder.clone();
+        if let Some(folder) = folder.filter(|_| has_ended)
+            && is_revoked(anonymous, self.session().device).await
+            && let Err(error) = folder.remove()
+        {
+            tracing::warn!(%error, "the keys of a revoked session can't be deleted");
         }
     }
 
@@ -138,9 +141,12 @@ impl Credentials {
             return Ok(());
         }
         let token = session.refresh_token.context("no refresh token")?;
-        let next = exchange(&Rest::new(server.clone()), &token)
-            .await
-            .inspect_err(|error| self.refresh_failed(error))?;
+        let anonymous = Rest::new(server.clone());
+        let next = exchange(&anonymous, &token).await;
+        if let Err(error) = &next {
+            self.refresh_failed(&anonymous, error).await;
+        }
+        let next = next?;
         {
             let mut state = self.state();
             (state.session, state.replaced) = (next.clone(), stored);
@@ -164,7 +170,16 @@ impl Credentials {
     }
 }
 
-/// Gets the next tokens. The server repeats a lost answer only for a minute, and the next request may come later than that.
+/// Whether the server says that a session can't be resumed. Without a response, the next failed refresh asks again.
+async fn is_revoked(anonymous: &Rest, device: DeviceId) -> bool {
+    match anonymous.session_state(device).await {
+        Ok(response) => response["state"] == "revoked",
+        // Release `8844b0a6` lacks the route, and resumes no session.
+        Err(error) => error.downcast_ref::<Refusal>().is_some_and(|refusal| refusal.status == 404),
+    }
+}
+
+/// Gets the next tokens. Release `8844b0a6` repeats a lost response only for a minute, and the next request may come later than that.
 async fn exchange(rest: &Rest, token: &str) -> Result<SignedIn> {
     let begun = Instant::now();
     match rest.exchange_refresh_token(token).await {

@@ -106,7 +106,7 @@ async fn run_connection(
     token: &mut String,
     shared: &ClientShared,
 ) -> Disconnected {
-    let socket = match Socket::connect(server, settings.encoding, "").await {
+    let mut socket = match Socket::connect(server, settings.encoding, "").await {
         Ok(socket) => socket,
         Err(error) => {
             let too_many = error.downcast_ref::<Refusal>().filter(|refusal| refusal.status == 429);
@@ -115,6 +115,9 @@ async fn run_connection(
             return Disconnected { not_before: wait.min(RETRY_AFTER), ..Disconnected::NETWORK };
         }
     };
+    if shared.state().has_encryption() {
+        socket.watch_keys();
+    }
     let identify = shared.state().identify(token.clone(), NAME);
     let mut connection = Connection {
         socket,
@@ -218,6 +221,10 @@ impl Connection<'_> {
     fn received(&mut self, received: Received) -> bool {
         match received {
             Received::Frame(frame) => self.frame(*frame),
+            Received::Alive if self.socket.take_key_change() => {
+                self.shared.state().need_full_sync();
+                self.shared.notify_changed();
+            }
             Received::Alive => {}
             Received::Unreadable(error) => self.log_error("unreadable", error.to_string()),
             Received::End(close) => {

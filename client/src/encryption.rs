@@ -73,8 +73,8 @@ impl fmt::Debug for Encryption {
 
 impl Encryption {
     /// Keeps the keys of this sign-in in a subfolder of `folder`, which only its owner can read. Several processes may use it at once.
-    /// It is deleted when the server says that the sign-in has ended. One file without secrets stays, so that the next sign-in knows
-    /// who was removed from rooms.
+    /// It is deleted when the server says that the session was revoked, and stays after an expiry or a restore: see
+    /// [`Self::stored_devices`]. One file without secrets always stays, so that the next sign-in knows who was removed from rooms.
     ///
     /// # Errors
     /// When the folder can't be created.
@@ -95,6 +95,11 @@ impl Encryption {
             released: Notify::new(),
             synced: watch::Sender::new(()),
         })))
+    }
+
+    /// The devices that have keys in `folder`, the one that was used last first, for [`Rest::sign_in_resuming`].
+    pub fn stored_devices(folder: impl AsRef<Path>) -> Vec<DeviceId> {
+        KeyFolder::devices(folder.as_ref())
     }
 
     /// Locks the keys for an operation, as in `encryption.device().await?.create_keys().await?`. Don't keep the guard: until it is

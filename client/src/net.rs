@@ -32,7 +32,7 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use futures_util::{SinkExt, StreamExt};
-use protocol::{ClientFrame, DecodeError, Encoding, ServerFrame, limits::Rates};
+use protocol::{ClientFrame, DecodeError, Encoding, ServerFrame, client::Features, limits::Rates};
 use rustls::{
     ClientConfig, RootCertStore,
     pki_types::{CertificateDer, ServerName, pem::PemObject},
@@ -256,6 +256,8 @@ pub struct Socket {
     /// Frames wait because the connection takes no more.
     is_blocked: bool,
     rates: Option<Rates>,
+    /// Whether a `changed` frame has named the user's keys since the last look. `None` unless the client has asked for such frames.
+    have_keys_changed: Option<bool>,
 }
 
 impl Socket {
@@ -270,7 +272,9 @@ impl Socket {
         let subprotocol = HeaderValue::from_static(encoding.subprotocol());
         request.headers_mut().insert("sec-websocket-protocol", subprotocol);
         match timeout(CONNECT, client_async(request, stream)).await.context("no upgrade in time")? {
-            Ok((stream, _)) => Ok(Self { stream, encoding, is_blocked: false, rates: None }),
+            Ok((stream, _)) => {
+                Ok(Self { stream, encoding, is_blocked: false, rates: None, have_keys_changed: None })
+            }
             Err(tungstenite::Error::Http(response)) => {
                 let answer = Answer::of(response.status(), response.body().as_deref().unwrap_or_default());
                 let refusal = Refusal::with_headers(&answer, response.headers());
@@ -294,8 +298,25 @@ impl Socket {
         self.send_raw(message).await
     }
 
+    /// Asks for `changed` frames in the `identify` that follows.
+    pub(crate) fn watch_keys(&mut self) {
+        self.have_keys_changed = Some(false);
+    }
+
+    /// Whether the user's keys, or what the server wants of them, may have changed since the last call.
+    pub(crate) fn take_key_change(&mut self) -> bool {
+        self.have_keys_changed.as_mut().is_some_and(std::mem::take)
+    }
+
     fn encode(&self, frame: &ClientFrame) -> Result<Message> {
-        let bytes = self.encoding.encode_client(frame);
+        let bytes = match frame {
+            ClientFrame::Identify(identify) if self.have_keys_changed.is_some() => {
+                let mut features = Features::default();
+                features.changes = true;
+                self.encoding.encode_identify(identify, features)
+            }
+            _ => self.encoding.encode_client(frame),
+        };
         Ok(match self.encoding {
             Encoding::Json => Message::text(String::from_utf8(bytes)?),
             Encoding::MessagePack => Message::binary(bytes),
@@ -381,7 +402,13 @@ impl Socket {
                 }
                 Received::Frame(Box::new(frame))
             }
-            Err(error) => Received::Unreadable(error),
+            Err(error) => match (&mut self.have_keys_changed, self.encoding.decode_changed(bytes)) {
+                (Some(have_changed), Some(changed)) => {
+                    *have_changed |= changed.preferences;
+                    Received::Alive
+                }
+                _ => Received::Unreadable(error),
+            },
         }
     }
 

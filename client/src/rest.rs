@@ -230,8 +230,17 @@ impl Rest {
     /// # Errors
     /// As [`Self::register`].
     pub async fn sign_in(&self, name: &str, password: &str) -> Result<Self> {
-        self.authenticate("/v1/sessions", json!({ "name": name, "password": password, "client": "cli" }))
-            .await
+        self.sign_in_resuming(name, password, &[]).await
+    }
+
+    /// Signs in as one of these devices, if its session is this user's and has expired or was ended by a restore; otherwise as a new
+    /// device. With [`Encryption::stored_devices`](crate::Encryption::stored_devices), the device keeps its encryption keys.
+    ///
+    /// # Errors
+    /// As [`Self::register`].
+    pub async fn sign_in_resuming(&self, name: &str, password: &str, devices: &[DeviceId]) -> Result<Self> {
+        let body = json!({ "name": name, "password": password, "client": "cli", "resume": devices });
+        self.authenticate("/v1/sessions", body).await
     }
 
     /// Gets a new access token for the same sign-in now, which all copies of this value use, too. Requests do so by themselves when
@@ -259,6 +268,12 @@ impl Rest {
         let body = json!({ "refresh_token": token, "client": "cli" });
         let request = RestRequest::json(Method::POST, "/v1/sessions/refresh", Some(body));
         self.exchange_once(&request, None).await?.1.parse()
+    }
+
+    /// Asks why a session has ended.
+    pub(crate) async fn session_state(&self, device: DeviceId) -> Result<Value> {
+        let path = format!("/v1/sessions/{device}/state");
+        self.exchange_once(&RestRequest::json(Method::GET, &path, None), None).await?.1.parse()
     }
 
     async fn authenticate(&self, path: &str, body: Value) -> Result<Self> {

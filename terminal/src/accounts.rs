@@ -7,7 +7,8 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail};
-use client::{Rest, SessionFile};
+use client::{Encryption, Rest, SessionFile};
+use protocol::DeviceId;
 use serde::Serialize;
 use tempfile::NamedTempFile;
 
@@ -108,16 +109,23 @@ impl Accounts {
         one_of(accounts.iter().filter(is_meant), url)
     }
 
+    /// The devices that have keys here, of all accounts at the server with this URL: a sign-in may name an e-mail address.
+    pub(crate) fn devices_at(&self, url: &str) -> Result<Vec<DeviceId>> {
+        let accounts = self.list()?.into_iter().filter(|account| account.host() == host_of(url));
+        Ok(accounts.flat_map(|account| Encryption::stored_devices(account.key_folder())).collect())
+    }
+
     /// Adds an account, which is the one to use from now on.
     pub(crate) fn add(&self, rest: &Rest) -> Result<Account> {
         let label = format!("{}@{}", rest.session().user.name, host_of(&rest.server().url()));
         let folder = self.folder.join("accounts").join(encode(&label));
         create_private(&folder).with_context(|| format!("can't create {}", folder.display()))?;
         let account = Account { label, folder };
-        // The subfolders belong to earlier sign-ins. The file beside them is for this one, too.
-        let earlier =
+        // The other subfolders belong to earlier sign-ins. The file beside them is for this one, too.
+        let own = account.key_folder().join(rest.session().device.to_string());
+        let all =
             fs::read_dir(account.key_folder()).into_iter().flatten().flatten().map(|entry| entry.path());
-        earlier.filter(|path| path.is_dir()).try_for_each(|path| remove_folder(&path))?;
+        all.filter(|path| path.is_dir() && *path != own).try_for_each(|path| remove_folder(&path))?;
         account.session_file().save(rest)?;
         self.used(&account);
         Ok(account)
@@ -207,7 +215,7 @@ mod tests {
         net::Server,
         rest::{Person, SignedIn},
     };
-    use protocol::{DeviceId, UserId};
+    use protocol::UserId;
 
     use super::*;
 

@@ -23,7 +23,7 @@ use crate::{
     accounts::{Account, Accounts},
     chat,
     dialog::Dialog,
-    encryption::{KeysAction, Task, confirm_losing_keys},
+    encryption::{KeysAction, Task, confirm_losing_kept_keys, confirm_losing_keys},
     exit_status::{Failure, status_of},
     files, log, rooms, send,
     session::Session,
@@ -348,8 +348,11 @@ async fn login(accounts: &Accounts, url: &str, name: Option<String>, register: b
         Some(Ok(session)) => confirm_losing_keys(&session).await?.then_some(session),
         Some(Err(_)) | None => None,
     };
-    let rest =
-        if register { rest.register(&name, &password).await } else { rest.sign_in(&name, &password).await }?;
+    let rest = if register {
+        rest.register(&name, &password).await?
+    } else {
+        rest.sign_in_resuming(&name, &password, &accounts.devices_at(&url)?).await?
+    };
     if let Some(replaced) = replaced {
         // Otherwise it would stay among the user's devices with keys. If this fails, `keys sign-out` ends it.
         _ = replaced.call::<Value>(HttpMethod::DELETE, "/v1/sessions/current", None).await;
@@ -387,10 +390,11 @@ async fn logout(choice: &AccountChoice) -> Result<()> {
     confirm_losing_keys(&session).await?;
     let ended = session.call::<Value>(HttpMethod::DELETE, "/v1/sessions/current", None).await;
     // Without an answer the sign-in may still be valid: the file stays, so that the next attempt can end it.
-    if let Err(error) = ended
-        && !error.downcast_ref::<Refusal>().is_some_and(Refusal::ends_sign_in)
-    {
-        return Err(error).context("still signed in");
+    if let Err(error) = ended {
+        if !error.downcast_ref::<Refusal>().is_some_and(Refusal::ends_sign_in) {
+            return Err(error).context("still signed in");
+        }
+        confirm_losing_kept_keys(&account).await?;
     }
     accounts.remove(&account)?;
     say(&format!("signed out {label}"))

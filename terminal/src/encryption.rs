@@ -7,10 +7,10 @@ mod rooms;
 
 use anyhow::Result;
 use clap::ValueEnum;
-use client::encryption::{Access, AccountStatus, DeviceGuard};
+use client::encryption::{Access, AccountStatus, DeviceGuard, Encryption};
 use protocol::RoomId;
 
-use crate::{dialog::Dialog, exit_status::Failure, session::Session};
+use crate::{accounts::Account, dialog::Dialog, exit_status::Failure, session::Session};
 
 /// What to do with the user's keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
@@ -94,11 +94,22 @@ pub(crate) async fn confirm_losing_keys(session: &Session) -> Result<bool> {
     let steps = Steps { session, dialog: &Dialog::Console };
     // A sign-in that does not work any more must not keep anybody from the next one.
     let Ok(AccountStatus::Ready { devices, .. }) = steps.account().await else { return Ok(false) };
+    // Only this device has the code.
+    steps.show_recovery_code().await?;
     if steps.sign_ins().await?.iter().any(|one| !one.current && devices.contains(&one.device)) {
         return Ok(true);
     }
-    steps.show_recovery_code().await?;
     let warning = "This deletes your keys here, and no other device has them. You will need your recovery code to read your \
         encrypted rooms. Go on?";
     steps.dialog.confirm(warning).await.map(|()| true)
+}
+
+/// Asks before keys are deleted that have outlasted their session.
+pub(crate) async fn confirm_losing_kept_keys(account: &Account) -> Result<()> {
+    if Encryption::stored_devices(account.key_folder()).is_empty() {
+        return Ok(());
+    }
+    let warning = "Your session has expired. This deletes your keys here; `rookery login` would keep them. You will need your \
+        recovery code or another device to read your encrypted rooms. Go on?";
+    Dialog::Console.confirm(warning).await
 }

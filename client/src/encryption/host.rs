@@ -30,7 +30,9 @@ const TURN: Duration = Duration::from_secs(300);
 const LOCK_FILE: &str = "device.lock";
 /// Gets new content whenever an application changes the keys, so that clients in all processes notice it.
 const VERSION_FILE: &str = "device.version";
-/// The one record that outlasts a sign-in which the server ends. Restoring a backup ends them all, and brings removed people back.
+/// The record with the keys of the device and its user.
+const ACCOUNT: &str = "account";
+/// The one record that outlasts a revoked session. Restoring a backup would otherwise bring removed people back.
 const REMOVALS: &str = "removals";
 
 /// The folder of one sign-in.
@@ -50,6 +52,18 @@ impl KeyFolder {
         std::os::unix::fs::DirBuilderExt::mode(&mut builder, 0o700);
         builder.recursive(true).create(&path)?;
         Ok(Self { removals: path.with_file_name(format!("{user}.{REMOVALS}")), path, turn: Arc::default() })
+    }
+
+    pub(super) fn devices(parent: &Path) -> Vec<DeviceId> {
+        let device = |folder: fs::DirEntry| {
+            let used_at = folder.metadata().ok()?.modified().ok()?;
+            let device: DeviceId = folder.file_name().to_str()?.parse().ok()?;
+            folder.path().join(ACCOUNT).exists().then_some((used_at, device))
+        };
+        let mut devices: Vec<_> =
+            fs::read_dir(parent).into_iter().flatten().flatten().filter_map(device).collect();
+        devices.sort();
+        devices.into_iter().rev().map(|(_, device)| device).collect()
     }
 
     pub(crate) fn remove(&self) -> io::Result<()> {

@@ -50,6 +50,10 @@ impl ClientState {
         self.encryption = Some(EncryptionState::default());
     }
 
+    pub(crate) fn has_encryption(&self) -> bool {
+        self.encryption.is_some()
+    }
+
     /// Notes what a frame says about keys.
     pub(super) fn follow_keys(&mut self, frame: &ServerFrame) {
         let Some(encryption) = &mut self.encryption else { return };

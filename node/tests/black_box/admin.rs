@@ -330,3 +330,33 @@ async fn a_collector_gets_the_metrics_that_prometheus_reads() {
         names.map(|name| name.strip_suffix("_total").unwrap_or(name).to_owned()).collect();
     assert_eq!(sent, read);
 }
+
+#[tokio::test]
+async fn sessions_expire_on_command_only_while_the_server_is_stopped() {
+    let mut server = Server::start(&[]);
+    let ann = server.user("ann").await;
+    assert!(server.admin_error(&["expire-sessions"], "").contains("--offline"));
+    server.kill();
+    assert_eq!(server.admin(&["--offline", "expire-sessions"], ""), [json!({ "expired": 1 })]);
+    server.run();
+    assert!(ann.refresh().await.is_err());
+    let again = server.rest().sign_in_resuming("ann", PASSWORD, &[ann.session().device]).await.unwrap();
+    assert_eq!(again.session().device, ann.session().device);
+}
+
+#[tokio::test]
+async fn a_socket_counts_as_use_of_a_refreshed_token_also_if_its_device_is_connected_already() {
+    let server = Server::start(&[]);
+    let ann = server.user("ann").await;
+    let observer = server.rest().sign_in("ann", PASSWORD).await.unwrap();
+    let last_use = async || {
+        let mut listed: Value = observer.fetch(HttpMethod::GET, "/v1/sessions", None).await.unwrap();
+        let mut sessions = listed["items"].as_array_mut().unwrap().iter_mut();
+        sessions.find(|session| session["current"] == false).unwrap()["last_used_at"].take()
+    };
+    let _first = socket(&ann, Encoding::Json, BTreeMap::new()).await;
+    let refreshed = ann.refresh().await.unwrap();
+    let before = last_use().await;
+    let _second = socket(&refreshed, Encoding::Json, BTreeMap::new()).await;
+    assert_ne!(last_use().await, before);
+}

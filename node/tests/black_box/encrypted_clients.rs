@@ -322,6 +322,26 @@ async fn keys_are_private_and_end_with_their_sign_in() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_client_that_has_left_a_direct_room_lets_the_recipient_in() {
+    let Pair { server, ada, .. } = Pair::start().await;
+    let cleo = TestDevice::new(&server, server.user("cleo").await);
+    let path = format!("/v1/direct/{}", cleo.user());
+    let room: Value = ada.rest.fetch(HttpMethod::PUT, &path, None).await.unwrap();
+    let room = room["id"].as_str().unwrap().parse().unwrap();
+    ada.keys.device().await.unwrap().encrypt(room, &[cleo.user()]).await.unwrap();
+    let say = async |client: &Client, text| {
+        stored(client, client.try_send(room, Kind::Message, None, Body::text(text).unwrap()).unwrap()).await
+    };
+    let writer = ada.client();
+    say(&writer, "Goodbye").await;
+    ada.post(&format!("/v1/rooms/{room}/leave"), json!({})).await;
+
+    cleo.create_keys().await;
+    say(&cleo.client(), "Wait").await;
+    assert_eq!(cleo.texts(room).await, ["Goodbye", "Wait"]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_server_can_not_take_back_that_a_room_is_encrypted() {
     let pair = Pair::start().await;
     pair.bob.keys.remember_encrypted(pair.room);

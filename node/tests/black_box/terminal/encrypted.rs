@@ -1,6 +1,6 @@
 //! The commands in encrypted rooms.
 
-use std::thread;
+use std::{fs, thread};
 
 use super::Terminal;
 use crate::support::{CANARY, PASSWORD};
@@ -56,4 +56,25 @@ fn somebody_with_new_keys_reads_what_follows_and_older_messages_after_comparing_
         (number.clone(), number.len())
     );
     assert_eq!(done("bob", &["history", "@ada"], "").matches(CANARY).count(), 4);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn keys_outlast_a_restore_also_with_a_newer_recovery_code_than_the_backup() {
+    let mut terminal = Terminal::start();
+    terminal.sign_in("ada");
+    terminal.done(&["encrypt", "notes", "--create"], "yes\nyes\n");
+    terminal.done(&["send", "notes", CANARY], "");
+    let backup = terminal.server.folder().join("backup.db");
+    terminal.server.admin(&["backup", backup.to_str().unwrap()], "");
+    terminal.done(&["keys", "reset"], "yes\nyes\n");
+    terminal.server.signal("TERM");
+    terminal.server.ended().await;
+    fs::remove_dir_all(terminal.server.data()).unwrap();
+    terminal.server.admin(&["restore", backup.to_str().unwrap()], "");
+    terminal.server.run();
+
+    assert_eq!(terminal.run(&["history", "notes"], "").1, "", "nobody is signed in");
+    assert!(terminal.run(&["logout"], "no\n").1.contains("`rookery login` would keep them"));
+    terminal.done(&["login", terminal.server.url(), "--name", "ada"], &format!("{PASSWORD}\n"));
+    assert!(terminal.done(&["history", "notes"], "").contains(CANARY));
 }
