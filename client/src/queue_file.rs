@@ -51,6 +51,9 @@ pub(crate) struct StoredMessage {
     pub(crate) n: u64,
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) seal: Option<Box<Seal>>,
+    /// It was never sent, because it waits for a new writer.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_held: bool,
     #[serde(flatten)]
     pub(crate) content: Content,
 }

@@ -33,7 +33,7 @@ use protocol::{
 };
 
 pub(crate) use self::seals::Seal;
-use crate::queue_file::Content;
+use crate::queue_file::StoredMessage;
 
 /// Refusals of one message after a resend, none of them definite, before its outcome counts as unknown.
 const INDEFINITE_REFUSALS: u32 = 5;
@@ -60,6 +60,8 @@ pub struct Pending {
     attempts: u32,
     /// Refusals that were not definite.
     refusals: u32,
+    /// An earlier process has given it its number, and may have sent it.
+    is_inherited: bool,
 }
 
 impl Pending {
@@ -110,26 +112,47 @@ pub struct SendQueue {
     bytes_in_flight: usize,
     /// Rises when a number that a message had may go to another one.
     numbering: u64,
+    /// The writer is that of an earlier process, whose file may be outdated: it may have used more numbers than the file says. So
+    /// only inherited messages are sent, and the others wait for a new writer.
+    is_inherited: bool,
 }
 
 impl SendQueue {
     /// An empty queue of a writer that has never sent to this room: its numbers begin at 1.
     pub fn new(writer: WriterId) -> Self {
         let queue = VecDeque::new();
-        Self { writer, stored_upto: 0, queue, in_flight: 0, bytes_in_flight: 0, numbering: 0 }
+        Self {
+            writer,
+            stored_upto: 0,
+            queue,
+            in_flight: 0,
+            bytes_in_flight: 0,
+            numbering: 0,
+            is_inherited: false,
+        }
     }
 
-    /// The queue of an earlier process. Each of its messages may have been sent.
+    /// The queue of an earlier process.
     pub(crate) fn restored(writer: WriterId, stored_upto: u64) -> Self {
-        Self { stored_upto, ..Self::new(writer) }
+        Self { stored_upto, is_inherited: true, ..Self::new(writer) }
     }
 
-    /// Adds a message of an earlier process, which has given it this number.
-    pub(crate) fn restore(&mut self, message: usize, n: u64, content: Content, seal: Option<Box<Seal>>) {
+    /// Adds a message of an earlier process.
+    pub(crate) fn restore(
+        &mut self,
+        message: usize,
+        StoredMessage { n, seal, is_held, content }: StoredMessage,
+    ) {
         self.push(message, content.kind, content.target, content.body);
         if let Some(restored) = self.queue.back_mut() {
-            (restored.n, restored.attempts, restored.seal) = (n, 1, seal);
+            (restored.n, restored.seal) = (n, seal);
+            (restored.attempts, restored.is_inherited) = (u32::from(!is_held), !is_held);
         }
+    }
+
+    /// Whether a message waits for a new writer.
+    pub(crate) fn holds(&self, pending: &Pending) -> bool {
+        self.is_inherited && !pending.is_inherited
     }
 
     /// The highest number that is known to be stored.
@@ -192,6 +215,7 @@ impl SendQueue {
             in_flight: false,
             attempts: 0,
             refusals: 0,
+            is_inherited: false,
         });
     }
 
@@ -212,7 +236,8 @@ impl SendQueue {
     fn next_index(&self) -> Option<usize> {
         let continues = self.queue.front()?.n <= self.stored_upto + 1;
         let first_idle = self.queue.iter().position(|pending| !pending.in_flight)?;
-        (continues && first_idle == self.in_flight).then_some(first_idle)
+        (continues && first_idle == self.in_flight && !self.holds(&self.queue[first_idle]))
+            .then_some(first_idle)
     }
 
     /// Takes the next message to send it now. It stays in the queue until it has an answer.
@@ -317,8 +342,8 @@ impl SendQueue {
         // A number was freed by a refusal. Those behind it move up once all of them are answered, unless one of them may have
         // been stored: that one can neither move nor stay.
         let hole = self.queue.front().is_some_and(|oldest| oldest.n > self.stored_upto + 1);
-        let mut retire = false;
-        if hole && self.in_flight == 0 {
+        let mut retire = self.is_inherited && self.queue.iter().all(|pending| !pending.is_inherited);
+        if hole && self.in_flight == 0 && !retire {
             retire = self.queue.iter().any(|pending| pending.attempts > 0);
             if !retire {
                 self.renumber();
@@ -335,7 +360,7 @@ impl SendQueue {
     }
 
     fn remove(&mut self, n: u64) -> Option<usize> {
-        let index = self.queue.iter().position(|pending| pending.n == n)?;
+        let index = self.queue.iter().position(|pending| pending.n == n && !self.holds(pending))?;
         self.clear_in_flight(index);
         self.queue.remove(index).map(|pending| pending.message)
     }
@@ -355,6 +380,7 @@ mod tests {
     use protocol::RoomId;
 
     use super::*;
+    use crate::queue_file::Content;
 
     const WRITER: WriterId = WriterId::from_u128(1);
     const ROOM: RoomId = RoomId::from_u128(2);
@@ -486,6 +512,18 @@ mod tests {
         queue.acked(ack(3));
         queue.push(3, Kind::Message, None, Body::text("later").unwrap());
         assert_eq!(take_all(&mut queue), [(3, 4)]);
+    }
+
+    #[test]
+    fn new_messages_never_get_a_number_of_an_earlier_process() {
+        let mut queue = SendQueue::restored(WRITER, 4);
+        let content = Content { kind: Kind::Message, target: None, body: Body::text("old").unwrap() };
+        queue.restore(0, StoredMessage { n: 5, seal: None, is_held: false, content });
+        queue.push(1, Kind::Message, None, Body::text("new").unwrap());
+        assert_eq!(take_all(&mut queue), [(0, 5)]);
+        assert_eq!(queue.seen(6, 106), Verdict::default(), "the file was outdated");
+        assert!(queue.acked(ack(5)).retire);
+        assert_eq!((queue.retire(WriterId::from_u128(9)), take_all(&mut queue)), (vec![], vec![(1, 1)]));
     }
 
     #[test]

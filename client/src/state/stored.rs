@@ -1,3 +1,5 @@
+use std::time::Duration;
+
 use protocol::{RoomId, WriterId};
 
 use super::{ClientState, RoomState};
@@ -23,12 +25,12 @@ impl ClientState {
         let Some(StoredMessages { queues, failed, .. }) = stored else { return };
         for StoredQueue { room, writer, stored_upto, messages, is_encrypted } in queues {
             let mut sends = SendQueue::restored(writer, stored_upto);
-            for StoredMessage { n, content, seal } in messages {
-                let message = self.remember(room, writer, n, &content, Outcome::Open);
-                sends.restore(message, n, content, seal);
+            for stored in messages {
+                sends.restore(self.remember(room, writer, stored.n, &stored.content, Outcome::Open), stored);
             }
-            let saved = saved(&sends);
+            let (saved, verdict) = (saved(&sends), sends.lost());
             self.rooms.insert(room, RoomState { sends, saved, ..RoomState::new(writer) });
+            self.apply(room, verdict, Duration::ZERO);
             if is_encrypted {
                 self.learn_encryption(room, true);
             }
@@ -115,7 +117,8 @@ fn saved(sends: &SendQueue) -> (u64, u64) {
 fn stored(room: RoomId, RoomState { sends, sealing, .. }: &RoomState) -> StoredQueue {
     let messages = sends.pending().map(|pending| {
         let (kind, target, body) = (pending.kind.clone(), pending.target, pending.body.clone());
-        StoredMessage { n: pending.n, seal: pending.seal.clone(), content: Content { kind, target, body } }
+        let (seal, is_held) = (pending.seal.clone(), sends.holds(pending));
+        StoredMessage { n: pending.n, seal, is_held, content: Content { kind, target, body } }
     });
     let messages = messages.collect();
     StoredQueue {
