@@ -1,5 +1,14 @@
 /** Addresses of the server. */
 
+/** Null if the text is no URL. Safari 16 lacks `URL.canParse`. */
+export function parseUrl(text: string, base?: string): URL | null {
+  try {
+    return new URL(text, base);
+  } catch {
+    return null;
+  }
+}
+
 /** The WebSocket URL of the server at this origin; without one, of the page's own server. */
 export function socketUrl(server: string): string {
   const base = server || globalThis.location?.origin || "";
@@ -11,7 +20,7 @@ export function socketUrl(server: string): string {
  * servers if they are under paths. Empty for a server that has its origin for itself.
  */
 export function namespace(server: string): string {
-  const path = URL.canParse(server) ? new URL(server).pathname.replace(/\/$/, "") : "";
+  const path = parseUrl(server)?.pathname.replace(/\/$/, "") ?? "";
   // No path has a space, so no name begins with that of another server.
   return path && `${path}/ `;
 }

@@ -1,4 +1,5 @@
 /** Asks which server of a cluster to connect to. Loaded by clients that do. */
+import { parseUrl } from "./address.js";
 import type { Platform } from "./platform.js";
 
 /** The URL of the advised socket, or null. `own`: that of the asked server. */
@@ -9,7 +10,7 @@ export async function askWhere({ fetch }: Platform, server: string, own: string,
 
 /** The URL that the server advises, which may be only a path on the asked server. Null if it leads from `wss` to `ws`. */
 export function advisedUrl(own: string, advice: string): string | null {
-  const url = URL.canParse(advice, own) ? new URL(advice, own) : null;
+  const url = parseUrl(advice, own);
   const isSocket = url?.protocol === "wss:" || (url?.protocol === "ws:" && own.startsWith("ws:"));
   return url && isSocket ? url.href : null;
 }

@@ -1,4 +1,5 @@
 /** Tells a refused origin from a server that is down: to a page, both are a failed `fetch`. Loaded after such a failure. */
+import { parseUrl } from "./address.js";
 import type { Platform } from "./platform.js";
 import { Refusal } from "./rest.js";
 
@@ -8,7 +9,7 @@ const PROBE_MS = 3_000;
 /** Throws if the server answers, but the browser hides its answers from this page. */
 export async function checkOrigin({ clock, fetch }: Platform, server: string): Promise<void> {
   const { origin, href } = location;
-  if (!URL.canParse(server, href) || new URL(server, href).origin === origin) return;
+  if ((parseUrl(server, href)?.origin ?? origin) === origin) return;
   const control = new AbortController();
   const timer = clock.setTimeout(() => control.abort(), PROBE_MS);
   const answers = (mode: RequestMode) =>

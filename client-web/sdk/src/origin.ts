@@ -1,4 +1,5 @@
 /** Whether a page and a server belong to the same site: only then do browsers send the server's cookies from that page. */
+import { parseUrl } from "./address.js";
 
 /** The page, as far as it matters here: `location` and `document`. */
 export interface Page {
@@ -11,8 +12,7 @@ const PROBE = "rookery_site";
 /** Whether pages here may keep their sign-in in a cookie of the server at this address, which is empty for the page's own. */
 export function sharesCookies(server: string, page: Page): boolean {
   if (server === "") return true;
-  if (!URL.canParse(server)) return false;
-  const { protocol, hostname } = new URL(server);
+  const { protocol, hostname = "" } = parseUrl(server) ?? {};
   const { location, document } = page;
   if (protocol !== location.protocol) return false;
   return hostname === location.hostname || isSite(commonDomain(hostname, location.hostname), document);

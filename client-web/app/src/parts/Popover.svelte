@@ -12,7 +12,8 @@
 
   function show(element: HTMLElement) {
     popover = element;
-    element.showPopover();
+    // Older browsers have no top layer, and show it by its `z-index`.
+    element.showPopover?.();
     place();
     (element.querySelector<HTMLElement>("input, [role=menuitem], button") ?? element).focus({ preventScroll: true });
     const observer = new ResizeObserver(place);
@@ -61,7 +62,7 @@
 
 <style>
   .popover {
-    position: fixed; inset: auto; max-width: calc(100vw - 12px); max-height: calc(100dvh - 12px); margin: 0; padding: var(--s1); overflow: auto;
+    position: fixed; inset: auto; z-index: 20; max-width: calc(100vw - 12px); max-height: calc(100dvh - 12px); margin: 0; padding: var(--s1); overflow: auto;
     border: 1px solid var(--line); border-radius: var(--radius-l); background: var(--raised); color: var(--ink); box-shadow: var(--shadow); animation: open 110ms ease-out;
   }
   .popover:focus { outline: none; }

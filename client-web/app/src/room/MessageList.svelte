@@ -458,6 +458,8 @@
   .new::before, .new::after { background: var(--accent); }
   @media (forced-colors: active) { .rule::before, .rule::after { background: CanvasText; } }
   .mark { padding: var(--s4); font-size: var(--text-m); text-align: center; }
+  /* Without a top layer, containment would cut off the menus of messages. */
+  @supports not selector(:popover-open) { .box { contain: size; } }
   .end { position: absolute; left: 50%; bottom: var(--s3); border-radius: 18px; box-shadow: var(--shadow); transform: translateX(-50%); animation: rise 140ms ease-out; }
   @keyframes rise { from { opacity: 0; transform: translate(-50%, 8px); } }
 </style>
