@@ -98,6 +98,18 @@ export class Server {
     await gone;
   }
 
+  /** Makes a backup now. The returned function restores it, and starts the server again. */
+  backUp(): () => Promise<void> {
+    const file = join(this.folder, `backup-${randomBytes(4).toString("hex")}.db`);
+    this.admin(["backup", file]);
+    return async () => {
+      await this.kill();
+      rmSync(join(this.folder, "data"), { recursive: true });
+      this.admin(["restore", file]);
+      await this.start();
+    };
+  }
+
   /** Puts `dist/` in front of the server, if that holds another build. */
   async serveDist(): Promise<this> {
     this.page = this.url;

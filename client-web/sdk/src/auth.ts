@@ -3,6 +3,7 @@
  * cookie that scripts can't read, if the page and the server belong to the same site; otherwise, and in Node, it is in this
  * object. Only one tab refreshes at a time. A bot's token is never replaced: to refresh it only checks that it is still valid.
  */
+import { socketUrl } from "./address.js";
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
 import { timeOfDay, type Channel, type Platform } from "./platform.js";
@@ -88,6 +89,8 @@ export interface AuthOptions {
   deviceProof?: string | undefined;
   /** The token of a bot, instead of a sign-in. */
   token?: string | undefined;
+  /** Earlier sessions whose encryption keys are stored here. */
+  resumable?(): Promise<Id[]> | undefined;
 }
 
 /** How a request differs from the others. */
@@ -116,9 +119,12 @@ export class Auth extends Emitter<AuthEvents> {
   /** Interrupts the present step of a refresh, if it has taken too long. */
   #hurry: (() => void) | null = null;
   #channel: Channel;
+  /** Tells this server from others that pages of this origin use. */
+  #server: string;
 
   constructor(private readonly platform: Platform, private readonly options: AuthOptions) {
     super();
+    this.#server = socketUrl(options.server);
     this.#refreshToken = options.refreshToken;
     this.#deviceProof = options.deviceProof;
     const isForeign = options.client === WEB && platform.sharesCookies?.(options.server) === false;
@@ -142,8 +148,8 @@ export class Auth extends Emitter<AuthEvents> {
   }
 
   /** `name`: the account's name, or its confirmed e-mail address. */
-  signIn(name: string, password: string): Promise<LiveSession> {
-    return this.#enter("/v1/sessions", { name, password, device_proof: this.#deviceProof || undefined });
+  async signIn(name: string, password: string): Promise<LiveSession> {
+    return this.#enter("/v1/sessions", { name, password, device_proof: this.#deviceProof || undefined, resume: await this.options.resumable?.() });
   }
 
   /** Asks the server who may create an account. */
@@ -170,9 +176,14 @@ export class Auth extends Emitter<AuthEvents> {
     return this.#call("POST", "/v1/password-reset", { name });
   }
 
-  /** Sets a new password, with the last part of the link from the mail. Signs out all devices. */
+  /** Sets a new password, with the last part of the link from the mail. Signs out all devices, which deletes their encryption keys. */
   resetPassword(token: string, new_password: string): Promise<void> {
     return this.#call("PUT", "/v1/password-reset", { token, new_password });
+  }
+
+  /** The same, but fails as `conflict` for a user with encryption keys, so that they can be asked first. The link then stays valid. */
+  resetPasswordUnlessKeys(token: string, new_password: string): Promise<void> {
+    return this.#call("PUT", "/v1/password-reset", { token, new_password, unless_keys: true });
   }
 
   /** Confirms an e-mail address, with the last part of the link that was mailed to it. */
@@ -250,12 +261,20 @@ export class Auth extends Emitter<AuthEvents> {
 
   /** As `request`, with more choices. */
   async ask<T>(method: string, path: string, body?: unknown, options?: RequestOptions<T>): Promise<T> {
+    let user = this.#session?.user.id;
+    // Neither the request nor its response is for a user who signs in meanwhile.
+    const checked = <V>(value: V): V => {
+      const now = this.#session?.user.id;
+      if (now && now !== (user ??= now)) throw otherUser();
+      return value;
+    };
+    const call = (token: string) => this.#call<T>(method, path, body, checked(token), options).then(checked);
     const token = await this.token();
     try {
-      return await this.#call<T>(method, path, body, token, options);
+      return await call(token);
     } catch (error) {
-      if (!hasStatus(error, 401)) throw error;
-      return this.#call<T>(method, path, body, (await this.refresh(token)).access_token, options);
+      if (!hasStatus(checked(error), 401)) throw error;
+      return call((await this.refresh(token)).access_token);
     }
   }
 
@@ -316,9 +335,11 @@ export class Auth extends Emitter<AuthEvents> {
     if (current && current.access_token !== stale && this.platform.clock.now() < this.#renewAt) return current;
     try {
       const answer = await this.#askForTokens();
+      // Somebody has signed in meanwhile.
+      if (this.#session && this.#session.device !== (current ?? answer).device) return this.#session;
       if (current && answer.user.id !== current.user.id) {
         this.#ended("other_user", false);
-        throw new Refusal("unauthenticated", "another user has signed in", 401);
+        throw otherUser();
       }
       return this.#adopt(answer, true);
     } catch (error) {
@@ -335,7 +356,9 @@ export class Auth extends Emitter<AuthEvents> {
   }
 
   #adopt(session: LiveSession, tell: boolean): LiveSession {
-    this.#refreshToken = session.refresh_token ?? this.#refreshToken;
+    const replaced = this.#refreshToken;
+    // If there is none, a cookie has the successor.
+    this.#refreshToken = session.refresh_token;
     this.#deviceProof = session.device_proof ?? this.#deviceProof;
     if (session.access_token !== this.#session?.access_token) {
       // From the time of day, which all tabs share, to this tab's clock for durations.
@@ -345,7 +368,7 @@ export class Auth extends Emitter<AuthEvents> {
     // Tokens that come while the user signs out change nothing.
     if (!this.#session) this.#leaving = false;
     this.#session = session;
-    if (tell) this.#channel.post({ type: "session", session } satisfies TabMessage);
+    if (tell) this.#tell({ type: "session", session, replaced });
     this.emit("session", session);
     return session;
   }
@@ -355,20 +378,30 @@ export class Auth extends Emitter<AuthEvents> {
     if (reason === "asked") this.#leaving = true; // perhaps in another tab
     this.#session = null;
     this.#refreshToken = undefined;
-    if (tell && had) this.#channel.post({ type: "signed_out", device: had.device, reason } satisfies TabMessage);
+    if (tell && had) this.#tell({ type: "signed_out", device: had.device, reason });
     this.emit("signed_out", { reason });
+  }
+
+  #tell(message: TabMessage): void {
+    this.#channel.post({ ...message, server: this.#server });
   }
 
   #heard(message: TabMessage): void {
     const mine = this.#session;
-    if (!mine) {
-      // This tab can continue the new session.
-      if (message.type === "session") this.#leaving = false;
+    if ((message.server ?? this.#server) !== this.#server) return;
+    if (message.type === "signed_out") {
+      if (message.device === mine?.device && !this.#leaving) this.#ended(message.reason, false);
       return;
     }
-    if (message.type === "signed_out") {
-      if (message.device === mine.device && !this.#leaving) this.#ended(message.reason, false);
-    } else if (message.session.user.id === mine.user.id) this.#adopt(message.session, false);
+    const { session, replaced } = message;
+    if (!mine) {
+      // This tab can continue the new session.
+      this.#leaving = false;
+      if (replaced === this.#refreshToken && replaced) this.#refreshToken = session.refresh_token;
+    } else if (mine.refresh_token || session.refresh_token) {
+      // Without a cookie, each client has a session of its own, unless they got the same token.
+      if (session.device === mine.device) this.#adopt(session, false);
+    } else if (session.user.id === mine.user.id) this.#adopt(session, false);
     // All tabs share the cookie, which belongs to another user now.
     else this.#ended("other_user", false);
   }
@@ -397,7 +430,13 @@ export class Auth extends Emitter<AuthEvents> {
   }
 }
 
-type TabMessage = { type: "session"; session: LiveSession } | { type: "signed_out"; device: Id; reason: SignedOutReason };
+/** Tabs with release `8844b0a6` name no `server`. */
+type TabMessage = { server?: string } & (
+  | { type: "session"; session: LiveSession; replaced: string | undefined }
+  | { type: "signed_out"; device: Id; reason: SignedOutReason }
+);
+
+export const otherUser = (): Refusal => new Refusal("unauthenticated", "another user has signed in", 401);
 
 /** The lifetime of a token: the difference of two times by the server's clock, which the token contains. */
 function tokenLife(token: string): number | null {

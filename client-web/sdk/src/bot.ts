@@ -217,7 +217,7 @@ class RoomBot {
     const { rookery, room } = this;
     const put = (body: Body) => this.#request("PUT", `entries/${entry.seq}/answer`, { body, kind });
     try {
-      if (!rookery.room(room)?.encrypted) return await put(body);
+      if (!(await rookery.isEncrypted(room))) return await put(body);
     } catch (error) {
       if ((error as Refusal).code !== "encrypted") throw error;
     }

@@ -77,6 +77,10 @@ export class Conversations {
     this.#conversations.delete(room);
   }
 
+  clear(): void {
+    this.#conversations.clear();
+  }
+
   #of(room: Id): Conversation {
     const known = this.#conversations.get(room) ?? { messages: [], isCurrent: false, quoted: new Map(), sent: new Map() };
     this.#conversations.set(room, known);

@@ -9,7 +9,7 @@ import { isMessage } from "./bodies.js";
 import { defined } from "./defined.js";
 import { Buckets, ratesOf } from "./pacer.js";
 import { SendQueue } from "./sendqueue.js";
-import { fromDraft, isFailed, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
+import { fromDraft, isEntryOf, isFailed, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
 import { refusalOf } from "./sendable.js";
 import type { StoredSendQueue } from "./storage/store.js";
 import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Body, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type Seq, type Welcome } from "./wire.js";
@@ -25,8 +25,20 @@ export const IN_ORDER_BYTES = 25 * 1024 * 1024;
 /** Errors that say nothing about the message. */
 const FAULTS = new Set(["internal", "other"]);
 
+/** What the outbox has to know about rooms. */
+export interface OutboxRooms {
+  /** Undefined while that is not known. */
+  isEncrypted(room: Id): boolean | undefined;
+  /** What to send instead of the body, if that needs no wait. */
+  trySeal(pending: Pending): Body | undefined;
+  /** A position that the log has reached; 0 for a room that reuses positions. */
+  head(room: Id): Seq;
+}
+
 export class Outbox {
   #writers: Id[] = [];
+  /** The writers that other pages have used. */
+  #inherited = new Set<Id>();
   #queues = new Map<string, SendQueue>();
   /** Messages without a number: they have no writer yet, or wait for files or the user. */
   #loose: Pending[] = [];
@@ -37,8 +49,7 @@ export class Outbox {
   #buckets = new Buckets();
   #out: OutboxOutput[] = [];
 
-  /** `isEncrypted`: undefined while that is not known. `trySeal`: what to send instead of the body, if that needs no wait. */
-  constructor(private readonly isEncrypted: (room: Id) => boolean | undefined = () => false, private readonly trySeal?: (item: Pending) => Body | undefined) {}
+  constructor(private readonly rooms: OutboxRooms) {}
 
   /** The messages of a room that are not known to be stored, oldest first. */
   pending(room: Id): Pending[] {
@@ -65,8 +76,9 @@ export class Outbox {
   }
 
   /** Adds a writer of this tab, with its stored state. New messages use the first one that they can. */
-  addWriter(writer: Id, queues: StoredSendQueue[], items: Pending[], now: number): OutboxOutput[] {
+  addWriter(writer: Id, isInherited: boolean, queues: StoredSendQueue[], items: Pending[], now: number): OutboxOutput[] {
     this.#writers.push(writer);
+    if (isInherited) this.#inherited.add(writer);
     for (const stored of queues) Object.assign(this.#queue(writer, stored.room), { next: stored.next, acked: stored.acked, retired: stored.retired });
     for (const item of [...items].sort((a, b) => a.n! - b.n!)) {
       const queue = this.#queue(writer, item.room);
@@ -132,16 +144,17 @@ export class Outbox {
     const item = queue?.find(ack.n);
     if (queue && item) {
       queue.careful = false;
-      this.#done(item, ack.seq);
+      if (ack.seq > (item.after ?? 0)) this.#done(item, ack.seq);
+      else this.#taken(queue, item);
     }
     return this.pump(now);
   }
 
   /** Own entries that were read from the log have writer and number, which is as good as an acknowledgement. */
   seen(room: Id, entries: readonly Entry[], now: number): OutboxOutput[] {
-    for (const { writer, n, seq } of entries) {
-      const item = writer && this.all().find((other) => other.room === room && other.writer === writer && other.n === n);
-      if (item) this.#done(item, seq);
+    for (const entry of entries) {
+      const item = entry.writer && this.all().find((other) => other.room === room && other.writer === entry.writer && other.n === entry.n);
+      if (item && isEntryOf(item, entry)) this.#done(item, entry.seq);
     }
     return this.pump(now);
   }
@@ -153,10 +166,10 @@ export class Outbox {
     return this.pump(now);
   }
 
-  /** The answer to `seal`: what to send, or an error code, which counts like a refusal by the server. */
-  sealed(item: Pending, result: Body | string, now: number): OutboxOutput[] {
+  /** The answer to `seal`: what to send, an error code, which counts like a refusal by the server, or null if the room is not encrypted. */
+  sealed(item: Pending, result: Body | string | null, now: number): OutboxOutput[] {
     const queue = this.queue(item.writer!, item.room);
-    if (!queue?.live.includes(item)) return [];
+    if (!result || !queue?.live.includes(item)) return this.pump(now);
     if (typeof result === "string") {
       item.wires += 1;
       this.#answer(queue, item, { code: result, definite: true } as Refused, now);
@@ -167,10 +180,14 @@ export class Outbox {
     return this.pump(now);
   }
 
-  /** The answer to `locate`. Even without `seq`, the message is stored: the server has said so. */
-  located(local: string, seq: Seq | undefined, now: number): OutboxOutput[] {
+  /** The answer to `locate`: the entry with the message's number, `absent` if there is none after `after`, or null if that can't be told. */
+  located(local: string, found: Entry | "absent" | null, now: number): OutboxOutput[] {
     const item = this.get(local);
-    if (item?.state === "locating") this.#done(item, seq);
+    const queue = item?.state === "locating" && this.queue(item.writer!, item.room);
+    if (!queue) return [];
+    if (!found) this.#retire(queue);
+    else if (found !== "absent" && isEntryOf(item, found)) this.#done(item, found.seq);
+    else this.#taken(queue, item);
     return this.pump(now);
   }
 
@@ -232,7 +249,8 @@ export class Outbox {
     // The server does not know of attempts on earlier connections, which may have stored the message.
     const definite = frame.definite && item.wires === 1;
     item.code = frame.code;
-    if (frame.code === "stored") {
+    // Other content than the sealed one may be the same message, from before the room was encrypted.
+    if (frame.code === "stored" || (frame.code === "conflict" && item.sealed)) {
       this.#set(item, "locating");
       this.#out.push({ type: "locate", pending: item, seq: frame.seq });
     } else if (frame.code === "out_of_order") {
@@ -250,10 +268,7 @@ export class Outbox {
       queue.careful = true;
       this.#set(item, "queued");
     } else if (frame.code === "conflict") {
-      // The number was used for other content, because local storage was lost or copied. This content was not stored,
-      // unless it is sealed: the other content may be the same message, from before the room was encrypted.
-      if (!item.sealed) this.#fail(item, frame.code);
-      this.#retire(queue);
+      this.#taken(queue, item);
     } else if (definite) {
       queue.free(item);
       this.#fail(item, frame.code);
@@ -262,6 +277,16 @@ export class Outbox {
       this.#retire(queue);
     }
     this.#settle(queue);
+  }
+
+  /**
+   * The number belongs to another message, because local storage has failed or was copied. A message from storage is left to the
+   * user: its page may have sent it under another number.
+   */
+  #taken(queue: SendQueue, item: Pending): void {
+    item.wires = 0;
+    if (item.after === undefined) this.#fail(item, "conflict");
+    this.#retire(queue);
   }
 
   #pause(item: Pending): number {
@@ -312,7 +337,7 @@ export class Outbox {
 
   /** Gives the message a number, unless every server would refuse it, or files are missing. */
   #submit(item: Pending): void {
-    const code = item.uploads && this.isEncrypted(item.room) ? "encrypted" : refusalOf(item, this.#limits);
+    const code = item.uploads && this.rooms.isEncrypted(item.room) ? "encrypted" : refusalOf(item, this.#limits);
     if (code !== undefined) this.#fail(item, code);
     else if (this.#mayGo(item)) this.#assign(item);
     else this.#wait(item);
@@ -346,7 +371,7 @@ export class Outbox {
       const queue = this.#queue(writer, item.room);
       queue.push(item);
       // That saves a second write. A message that has to wait is sealed later, with the keys of that time.
-      const sealed = this.#rates && !item.sealed && !queue.live[1] && this.isEncrypted(item.room) && this.trySeal?.(item);
+      const sealed = this.#rates && !item.sealed && !queue.live[1] && this.rooms.isEncrypted(item.room) && this.rooms.trySeal(item);
       if (sealed) item.sealed = sealed;
       this.#commit({ queues: [queue], sends: [item], saved: [item] });
     } else {
@@ -364,23 +389,27 @@ export class Outbox {
   }
 
   #pumpQueue(queue: SendQueue, now: number): void {
+    const isCareful = queue.careful || !queue.isProven;
     for (const item of queue.live) {
       if (item.state === "sent" && now < item.sentAt + ANSWER_MS) {
         this.#out.push({ type: "wake", at: item.sentAt + ANSWER_MS });
-        if (queue.careful) return;
+        if (isCareful) return;
         continue;
       }
       if (item.state === "saving" || (item.state === "queued" && !this.#fits(item))) return;
-      if (item.state === "locating") continue;
+      // The number may turn out to be another message's, and then none may be stored after it.
+      if (item.state === "locating") return;
       if (now < item.notBefore) return void this.#out.push({ type: "wake", at: item.notBefore });
-      if (!item.sealed && (item.code === "encrypted" || this.isEncrypted(item.room) !== false)) return void this.#out.push({ type: "seal", pending: item });
+      if (!item.sealed && (item.code === "encrypted" || this.rooms.isEncrypted(item.room) !== false)) return void this.#out.push({ type: "seal", pending: item });
       const wait = this.#buckets.take("send", this.#rates!, now);
       if (wait) return void this.#out.push({ type: "wake", at: now + wait });
+      if (queue.isProven) delete item.after;
+      else if (!item.wires) item.after = this.rooms.head(item.room);
       item.wires += 1;
       item.sentAt = now;
       this.#set(item, "sent");
       this.#out.push({ type: "send", frame: toFrame(item) }, { type: "wake", at: now + ANSWER_MS });
-      if (queue.careful) return;
+      if (isCareful) return;
     }
   }
 
@@ -390,9 +419,10 @@ export class Outbox {
     return out.length < this.#limits.window_sends && (out.length === 0 || bytes <= this.#limits.window_bytes);
   }
 
-  #done(item: Pending, seq?: Seq): void {
+  #done(item: Pending, seq: Seq): void {
     const queue = this.queue(item.writer!, item.room);
     if (queue) queue.acked = Math.max(queue.acked, item.n!);
+    if (queue && item.after !== undefined) queue.isProven = true;
     this.#detach(item);
     this.#commit({ ...(queue && { queues: [queue] }), forget: [item.local] });
     if (item.uploads) this.#out.push({ type: "drop_files", uploads: item.uploads, isSent: true });
@@ -423,7 +453,7 @@ export class Outbox {
 
   #queue(writer: Id, room: Id): SendQueue {
     const key = `${writer} ${room}`;
-    const queue = this.#queues.get(key) ?? new SendQueue(room, writer);
+    const queue = this.#queues.get(key) ?? new SendQueue(room, writer, !this.#inherited.has(writer));
     this.#queues.set(key, queue);
     return queue;
   }

@@ -1,10 +1,11 @@
 /** Messages from the moment when the user sends them until they are acknowledged. */
 import { defined } from "./defined.js";
 import { byteLength, wellFormed } from "./sendable.js";
+import { isEqual } from "./snapshots.js";
 import type { FileInfo } from "./fileinfo.js";
 import type { SendQueue } from "./sendqueue.js";
 import type { StoredSend } from "./storage/store.js";
-import type { Body, Id, Kind, Millis, SendFrame, Seq } from "./wire.js";
+import type { Body, Entry, Id, Kind, Millis, SendFrame, Seq } from "./wire.js";
 
 /**
  * `waiting`: for its files, or for those of an earlier message · `saving`: not in local storage yet · `queued`: waits to be sent · `sent`: waits for the answer · `locating`: is in the log,
@@ -52,6 +53,8 @@ export interface Pending {
   state: PendingState;
   /** How often it may have been sent under this `n` since it was last definitely refused. */
   wires: number;
+  /** While the counter of its writer may be behind: a position that the log had reached before this page first sent it. */
+  after?: Seq;
   /** Transient failures in a row. */
   attempts: number;
   /** Earliest time to send it. */
@@ -78,14 +81,14 @@ export type OutboxOutput =
   /** Store this, then call `saved`. Nothing of it is sent before. */
   | ({ type: "commit" } & Commit)
   | { type: "send"; frame: SendFrame }
-  /** Encrypt the message, and call `sealed`. Repeated until then. */
+  /** Encrypt the message, or find out that its room is not encrypted, and call `sealed`. Repeated until then. */
   | { type: "seal"; pending: Pending }
   /** Upload the files that the message lacks, and call `uploading`. */
   | { type: "upload"; pending: Pending }
   /** These files are not needed here any more. `isSent`: but on the server. */
   | { type: "drop_files"; uploads: readonly Upload[]; isSent: boolean }
-  /** The message is stored. `seq` is missing if its position could not be read. */
-  | { type: "acked"; pending: Pending; seq: Seq | undefined }
+  /** The message is stored. */
+  | { type: "acked"; pending: Pending; seq: Seq }
   /** Find the message in the log, then call `located`. */
   | { type: "locate"; pending: Pending; seq: Seq | undefined }
   | { type: "changed"; room: Id }
@@ -139,6 +142,10 @@ export function copyOf(pending: Pending): Pending {
 /** Whether a message waits for the user, not for the server. */
 export const isFailed = <T extends { state: string }>(message: T): message is T & { state: "failed" | "unknown" } =>
   message.state === "failed" || message.state === "unknown";
+
+/** Whether an entry with the writer and number of a message is that message, and not an older one. Unreadable content counts as equal. */
+export const isEntryOf = (pending: Pending, { seq, kind, body, sealed }: Entry): boolean =>
+  pending.wires > 0 && seq > (pending.after ?? 0) && kind === pending.kind && (!body || !!sealed || isEqual(body, pending.body));
 
 /** Whether the server has all files of a message. */
 export const isUploaded = ({ uploads = [] }: Pick<Pending, "uploads">): boolean => uploads.every((one) => one.file);

@@ -30,9 +30,9 @@ export class PendingList {
     return item?.local;
   }
 
-  acked(item: Pending, seq: Seq | undefined, timeline: Timeline): void {
+  acked(item: Pending, seq: Seq, timeline: Timeline): void {
     this.#shown.delete(item.local);
-    if (seq && willAppear(seq, timeline)) this.#delivered.push({ ...item, state: "delivered", seq });
+    if (willAppear(seq, timeline)) this.#delivered.push({ ...item, state: "delivered", seq });
   }
 
   /** Drops those that have appeared in the timeline, or no longer will. Returns whether there were any. */

@@ -104,6 +104,12 @@ export class People extends Emitter<PeopleEvents> {
     return this.#typists(room, [...this.#typing.values()].filter((one) => one.room === room).map((one) => one.user));
   }
 
+  /** Forgets all profiles: what they show depends on who has asked. */
+  clear(): void {
+    this.#profiles.clear();
+    this.#askedAt.clear();
+  }
+
   heard(frame: ServerFrame): void {
     if (frame.type === "presence") {
       for (const one of frame.users) if (!isEqual(this.#presence.get(one.user), one)) this.#presence.set(one.user, one);

@@ -1,6 +1,6 @@
 /** The client that applications use. It connects the other parts. */
 import { socketUrl } from "./address.js";
-import { Auth, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
+import { Auth, otherUser, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
 import { Connection, type ConnectionState } from "./connection.js";
 import { Conversations } from "./conversations.js";
 import { defined } from "./defined.js";
@@ -14,6 +14,7 @@ import type { Message, Person } from "./messages.js";
 import { People } from "./people.js";
 import { copyOf, isFailed, type Draft, type Pending } from "./pending.js";
 import { PendingList, type PendingMessage } from "./pendinglist.js";
+import { PlainRooms } from "./plainrooms.js";
 import { detectPlatform, type Platform } from "./platform.js";
 import { Requests } from "./requests.js";
 import { loaded, Refusal, Rest, type MyRoom, type OwnProfile, type Room } from "./rest.js";
@@ -125,6 +126,7 @@ export class Rookery extends Emitter<RookeryEvents> {
   /** Whether `restore` has begun the sender: then it outlasts a `start` that fails. */
   #isRestored = false;
   #rooms: Rooms;
+  #plainRooms: PlainRooms;
   #pending = new PendingList((room) => this.#sender?.outbox.pending(room) ?? []);
   /** The rooms that the application has opened, unlike those that only `entries` reads. */
   #opened = new Set<Id>();
@@ -134,6 +136,9 @@ export class Rookery extends Emitter<RookeryEvents> {
   #connectedBefore = false;
   /** The user whose data is in storage. */
   #user: Id = "";
+  /** The user whose data is in memory. */
+  #signedIn: Id = "";
+  #keysKept = Promise.resolve(false);
 
   constructor(options: RookeryOptions = {}) {
     super();
@@ -142,7 +147,8 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.#options = options;
     this.#platform = detectPlatform(options.platform, server);
     const client = options.client ?? (typeof document === "undefined" ? "sdk" : "web");
-    this.auth = new Auth(this.#platform, { ...options, server, client });
+    const resumable = () => this.#encryption?.then((hooks) => hooks.storedDevices()).catch(() => []);
+    this.auth = new Auth(this.#platform, { ...options, server, client, resumable });
     this.rest = new Rest((method, path, body) => this.#ask(method, path, body));
     const url = socketUrl(server);
     // At once, so that it is there for the first connection. Without it, the client uses `url`.
@@ -165,6 +171,7 @@ export class Rookery extends Emitter<RookeryEvents> {
       // Nothing is made of messages that nobody looks at.
       tell: (room) => { if (this.hasListeners("messages")) this.emit("messages", { room, messages: this.messages(room) }); },
     });
+    this.#plainRooms = new PlainRooms(this, !!options.encryption);
     this.#wire();
     // Last, so that it hears of frames when the timelines have them.
     this.#rooms = new Rooms(this.#platform.clock, this, this.#requests, (name, event) => this.emit(name, event));
@@ -172,6 +179,7 @@ export class Rookery extends Emitter<RookeryEvents> {
   }
 
   register = (account: Registration): Promise<LiveSession> => this.auth.register(account);
+  /** If another user was signed in, the client forgets all of theirs, and a started one goes on with the new user. */
   signIn = (name: string, password: string): Promise<LiveSession> => this.auth.signIn(name, password);
   /** Asks the server who may create an account. */
   registration = (): Promise<RegistrationPolicy> => this.auth.registration();
@@ -233,6 +241,16 @@ export class Rookery extends Emitter<RookeryEvents> {
   /** The keys of this device, and of encrypted rooms. Needs the option `encryption`. */
   async encryption(): Promise<Encryption> {
     return (await this.#neededHooks()).encryption;
+  }
+
+  /** Whether this device has kept its encryption keys when the last session ended: it does unless that was revoked. */
+  keysKept(): Promise<boolean> {
+    return this.#keysKept;
+  }
+
+  /** Whether a room is encrypted. Asks the server if that may have changed unnoticed. Check it before a request contains a user's words. */
+  isEncrypted(room: Id): Promise<boolean> {
+    return this.#plainRooms.lookUp(room);
   }
 
   get me(): Id {
@@ -407,10 +425,14 @@ export class Rookery extends Emitter<RookeryEvents> {
     return this.#hooks(true) ?? Promise.reject(new Refusal("encrypted", "the option `encryption` is missing", 0));
   }
 
-  /** Undefined if the server has to be asked. A client that can't encrypt leaves unknown rooms to the server. */
-  #isEncrypted(room: Id): boolean | undefined {
-    const listed = this.room(room);
-    return listed || !this.#options.encryption ? !!listed?.encrypted : undefined;
+  async #seal(pending: Pending): Promise<Body | string | null> {
+    try {
+      return pending.code === "encrypted" || (await this.isEncrypted(pending.room)) ? await (await this.#neededHooks()).seal(pending) : null;
+    } catch (error) {
+      const { code } = error as Refusal;
+      // To the outbox, a `conflict` would be about the message's number.
+      return ["unreachable", "conflict", "stale_keys"].includes(code) ? "unavailable" : code;
+    }
   }
 
   #enqueue(room: Id, body: Body | string, options: Partial<Draft>, files?: readonly Blob[]): string {
@@ -459,13 +481,17 @@ export class Rookery extends Emitter<RookeryEvents> {
       send: (frame) => void this.connection.send(frame),
       ask: async (method, path, body, options) => {
         await this.auth.token();
-        if (this.me !== user) throw new Refusal("unauthenticated", "another user has signed in", 401);
+        if (this.me !== user) throw otherUser();
+        // This request has the name of a file.
+        const room = /(\w+)\/uploads$/.exec(path)?.[1];
+        if (room && (await this.isEncrypted(room))) throw new Refusal("encrypted", "files can't be sent in encrypted rooms", 422);
         return this.auth.ask(method, path, body, options);
       },
-      isEncrypted: (room) => this.#isEncrypted(room),
+      requests: this.#requests,
+      head: (room) => (this.room(room)?.durability === "durable" ? this.room(room)!.head : 0),
+      isEncrypted: (room) => this.#plainRooms.isEncrypted(room),
       trySeal: (pending) => this.#attached?.trySeal(pending),
-      seal: (pending, done) => this.#neededHooks().then((hooks) => hooks.seal(pending, done), ({ code }: Refusal) => done(code)),
-      read: (room, around) => this.#requests.history(room, around === undefined ? undefined : { around }, around === undefined ? 200 : 1),
+      seal: (pending) => this.#seal(pending),
     });
     sender.on("changed", ({ room }) => this.#pendingChanged(room));
     sender.on("acked", ({ pending, seq }) => this.#acked(pending, seq));
@@ -481,6 +507,8 @@ export class Rookery extends Emitter<RookeryEvents> {
   #wire(): void {
     this.auth.on("session", (session) => {
       if (this.#user && this.#user !== this.me) this.#status = "online";
+      if (this.#signedIn && this.#signedIn !== this.me) this.#changeUser();
+      this.#signedIn = this.me;
       this.#conversations.peopleChanged();
       this.emit("session", session);
     });
@@ -564,11 +592,11 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.#pendingChanged(room);
   }
 
-  #acked(pending: Pending, seq?: Seq): void {
+  #acked(pending: Pending, seq: Seq): void {
     const { room, local } = pending;
     this.#pending.acked(pending, seq, this.timeline(room));
-    if (seq !== undefined) this.#conversations.sentAs(room, local, seq);
-    this.emit("sent", defined({ local, room, seq }));
+    this.#conversations.sentAs(room, local, seq);
+    this.emit("sent", { local, room, seq });
     this.#pendingChanged(room);
   }
 
@@ -579,9 +607,11 @@ export class Rookery extends Emitter<RookeryEvents> {
 
   async #ask<T>(method: string, path: string, body?: unknown): Promise<T> {
     const room = /(\w+)\/entries$/.exec(path)?.[1];
-    if (body && room && this.#isEncrypted(room) !== false) return (await this.#neededHooks()).post<T>(room, body);
+    if (body && room && (await this.isEncrypted(room))) return (await this.#neededHooks()).post<T>(room, body);
     const answer = await this.auth.request<T>(method, path, body);
+    const user = this.me;
     await this.#hooks(showsEncryption(answer))?.then((hooks) => hooks.answered(path, body, answer), () => {});
+    if (this.me && this.me !== user) throw otherUser();
     if (method === "PATCH" && path === "/v1/me") this.auth.profileChanged(answer as OwnProfile);
     return answer;
   }
@@ -592,15 +622,31 @@ export class Rookery extends Emitter<RookeryEvents> {
     return { id, name: profile?.display_name ?? "", colour: profile?.colour ?? UNKNOWN_COLOUR, ...(profile?.avatar && { avatar: profile.avatar }) };
   }
 
+  /** Stops, and forgets what is in memory. Unsent messages stay in storage, under their user. */
+  #forgetAll(): void {
+    this.#halt();
+    this.#signedIn = "";
+    for (const part of [this.timelines, this.#conversations, this.people, this.#rooms, this.#pending, this.#opened]) part.clear();
+  }
+
+  /** Another user has signed in, without a sign-out. */
+  #changeUser(): void {
+    const wasStarted = this.#started;
+    this.#forgetAll();
+    this.#interrupt("signed_out");
+    this.emit("rooms", this.rooms);
+    if (!wasStarted) return;
+    // The sender at once, so that `send` works as soon as `signIn` has returned.
+    Promise.all([this.restore(this.me), this.start()]).catch((detail: unknown) => this.emit("fault", { what: "start", detail }));
+  }
+
   async #signedOut(reason: SignedOutReason): Promise<void> {
     const user = this.#user;
-    this.#halt();
-    for (const { id } of this.rooms) this.#forgetEntries(id);
-    this.#rooms.clear();
-    this.#pending.clear();
+    this.#forgetAll();
+    this.#keysKept = this.#hooks(this.#platform.hasKeys?.())?.then((hooks) => hooks.signedOut(reason)).catch(() => false) ?? Promise.resolve(false);
     // Signing out deletes everything. After an expired sign-in the user may come back, and finds unsent messages.
     if (reason === "asked" && user) await this.forgetUser(user);
-    if (this.#hooks(this.#platform.hasKeys?.())) await this.#encryption!.then((hooks) => hooks.signedOut(reason)).catch(() => {});
+    await this.#keysKept;
     this.emit("signed_out", { reason });
     // Without a user, `start` has only found that nobody is signed in. Later, so that those who wait for `auth` get its event.
     if (user) queueMicrotask(() => this.#interrupt("signed_out"));

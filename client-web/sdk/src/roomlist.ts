@@ -141,6 +141,7 @@ export function applyEntries(rooms: RoomMap, id: Id, entries: readonly Entry[], 
 
 function applyEntry(room: ListedRoom, entry: Entry, me: Id, live: boolean): Partial<ListedRoom> {
   if (isSaid(entry)) return { last: newer(room.last, entry) };
+  if (entry.kind === "commit") return { encrypted: true };
   // Older entries contain earlier names and topics.
   if (live && entry.kind === "room") return named(entry.body as RoomChange | undefined);
   if (live && entry.kind === "membership") return roleOf(entry.body as MembershipChange | undefined, me);

@@ -2,16 +2,17 @@
 import { backoff } from "./backoff.js";
 import { within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
-import { Outbox } from "./outbox.js";
+import { Outbox, type OutboxRooms } from "./outbox.js";
 import { fromStored, toStored, type Commit, type Draft, type OutboxOutput, type Pending } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
+import type { Requests } from "./requests.js";
 import { MemoryStore, type StoredSend } from "./storage/store.js";
 import type { AskServer, UploadPlatform } from "./transfer.js";
 import type { Uploads } from "./uploads.js";
-import type { Ack, Body, Entry, Id, Millis, PageOfLog, Refused, SendFrame, Seq, Welcome } from "./wire.js";
+import type { Ack, Body, Entry, Id, Millis, Refused, SendFrame, Seq, Welcome } from "./wire.js";
 import { WriterPool } from "./writers.js";
 
-/** Longest wait for local storage when a page starts: some browsers never open a damaged database. */
+/** Longest wait for local storage: some browsers never open a damaged database. */
 const STORE_MS = 5_000;
 /** Wait before the part that uploads files is loaded again. */
 const LOAD_AGAIN_MS = 10_000;
@@ -23,22 +24,17 @@ export interface SenderEvents {
   /** The pending messages of a room have changed. */
   changed: { room: Id };
   /** A message is stored. */
-  acked: { pending: Pending; seq: Seq | undefined };
+  acked: { pending: Pending; seq: Seq };
 }
 
 /** The connection to the server. */
-export interface SenderLink {
+export interface SenderLink extends OutboxRooms {
   send(frame: SendFrame): void;
-  /** Reads the page around `seq`, or the newest one. */
-  read(room: Id, around?: Seq): Promise<PageOfLog>;
+  requests: Requests;
   /** Sends a request as the user. */
   ask: AskServer;
-  /** Undefined while that is not known. */
-  isEncrypted(room: Id): boolean | undefined;
-  /** What to send, if it can be sealed at once. */
-  trySeal(pending: Pending): Body | undefined;
-  /** Calls `done` with what to send, or with an error code. */
-  seal(pending: Pending, done: (result: Body | string) => void): void;
+  /** What to send, an error code, or null if the room turns out not to be encrypted. */
+  seal(pending: Pending): Promise<Body | string | null>;
 }
 
 /** See the top of this file. */
@@ -54,13 +50,14 @@ export class Sender extends Emitter<SenderEvents> {
   #uploads: Promise<Uploads> | null = null;
   /** Chosen files, until that part has them. */
   #files = new Map<string, Blob>();
+  #sealing = new Set<Pending>();
   #stopped = false;
   /** Runs writes to storage one after the other, in the order of the changes. */
   #commits: Promise<void> = Promise.resolve();
 
   constructor(platform: Platform, private readonly user: Id, private readonly link: SenderLink) {
     super();
-    this.outbox = new Outbox(link.isEncrypted, link.trySeal);
+    this.outbox = new Outbox(link);
     this.#platform = { ...platform, backoff, timeOfDay };
     this.#pool = new WriterPool(this.#platform, user);
   }
@@ -151,7 +148,7 @@ export class Sender extends Emitter<SenderEvents> {
     switch (output.type) {
       case "commit": return this.#commit(output);
       case "send": return this.link.send(output.frame);
-      case "seal": return this.link.seal(output.pending, (result) => this.#stopped || this.#do(this.outbox.sealed(output.pending, result, this.#now())));
+      case "seal": return void this.#seal(output.pending);
       case "upload": return void this.#upload(output.pending);
       case "drop_files": return void this.#uploader().then((uploads) => uploads.drop(output.uploads, output.isSent), () => {});
       case "acked": return this.#acked(output);
@@ -165,8 +162,8 @@ export class Sender extends Emitter<SenderEvents> {
   #commit({ queues = [], sends = [], forget = [], saved = [] }: Commit): void {
     const whole = { lanes: queues.map((queue) => queue.toStored(this.user)), sends: sends.map((item) => toStored(item, this.user, this.#main)), forget };
     this.#commits = this.#commits
-      .then(() => this.#platform.store.commit(whole))
-      // Storage is full or unavailable. Messages are sent nevertheless; after a reload the client uses a new writer.
+      .then(() => within(this.#platform.clock, STORE_MS, () => this.#platform.store.commit(whole)))
+      // Storage is full or unavailable. Messages are sent nevertheless, and the next page doubts the counters that it finds.
       .catch(() => {})
       .then(() => { if (!this.#stopped) this.#do(this.outbox.saved(saved, this.#now())); });
   }
@@ -186,13 +183,22 @@ export class Sender extends Emitter<SenderEvents> {
     });
   }
 
+  /** The outbox asks again and again until it has the result. */
+  async #seal(pending: Pending): Promise<void> {
+    if (this.#sealing.has(pending)) return;
+    this.#sealing.add(pending);
+    const result = await this.link.seal(pending);
+    this.#sealing.delete(pending);
+    if (!this.#stopped) this.#do(this.outbox.sealed(pending, result, this.#now()));
+  }
+
   async #locate(pending: Pending, seq?: Seq): Promise<void> {
     try {
-      const page = await this.link.read(pending.room, seq);
-      const own = page.entries.find((entry) => entry.writer === pending.writer && entry.n === pending.n);
-      this.#do(this.outbox.located(pending.local, own?.seq ?? seq, this.#now()));
+      const found = await (await import("./locate.js")).locate(this.link.requests, pending, seq);
+      this.#do(this.outbox.located(pending.local, found, this.#now()));
     } catch {
-      // The connection broke: the message is sent again on the next one, and answered with `stored` again.
+      // After a broken connection, the message is queued again, and this changes nothing.
+      this.#do(this.outbox.located(pending.local, null, this.#now()));
     }
   }
 
@@ -220,13 +226,13 @@ export class Sender extends Emitter<SenderEvents> {
     this.#asked = true;
     const writer = await this.#pool.fresh().catch(() => this.#platform.randomId());
     this.#asked = false;
-    this.#do(this.outbox.addWriter(writer, [], [], this.#now()));
+    this.#do(this.outbox.addWriter(writer, false, [], [], this.#now()));
   }
 
   async #add(writer: Id, sends: StoredSend[]): Promise<void> {
     const queues = await this.#platform.store.lanes(writer);
     const queued = sends.filter((send) => send.state === "queued");
-    this.#do(this.outbox.addWriter(writer, queues, queued.filter((send) => send.writer === writer).map(fromStored), this.#now()));
+    this.#do(this.outbox.addWriter(writer, !this.#pool.created.has(writer), queues, queued.filter((send) => send.writer === writer).map(fromStored), this.#now()));
     // From now on, they belong to this tab.
     this.#do(this.outbox.addWaiting(queued.filter((send) => !send.writer && send.owner === writer).map(fromStored)));
   }

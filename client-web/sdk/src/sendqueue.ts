@@ -14,7 +14,11 @@ export class SendQueue {
   careful = false;
   items: Pending[] = [];
 
-  constructor(readonly room: Id, readonly writer: Id) {}
+  /**
+   * `isProven`: the counter is known to be current. That of an earlier page may be behind, if its storage failed, until a new message
+   * is acknowledged. Until then, messages are sent one at a time.
+   */
+  constructor(readonly room: Id, readonly writer: Id, public isProven = true) {}
 
   /** Gives `pending` the next number. */
   push(pending: Pending): void {

@@ -76,6 +76,12 @@ export class Timelines extends Emitter<TimelinesEvents> {
     this.#timelines.delete(room);
   }
 
+  /** Forgets all rooms. */
+  clear(): void {
+    this.#wanted.clear();
+    this.#timelines.clear();
+  }
+
   /** Replaces a timeline, such as by one in which more entries are decrypted. */
   set(room: Id, timeline: Timeline): void {
     this.#timelines.set(room, timeline);

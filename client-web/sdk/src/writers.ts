@@ -8,6 +8,8 @@ import type { Id } from "./wire.js";
 /** See the top of this file. */
 export class WriterPool {
   #held = new Map<Id, Release>();
+  /** The writers that this tab has created. */
+  readonly created = new Set<Id>();
 
   constructor(private readonly platform: Platform, private readonly user: Id) {}
 
@@ -21,7 +23,9 @@ export class WriterPool {
   async fresh(): Promise<Id> {
     const id = this.platform.randomId();
     await this.#hold(id);
-    await this.platform.store.commit({ writers: [{ id, user: this.user }] });
+    this.created.add(id);
+    // If that fails, no later tab takes this writer from the pool.
+    this.platform.store.commit({ writers: [{ id, user: this.user }] }).catch(() => {});
     return id;
   }
 
@@ -36,6 +40,7 @@ export class WriterPool {
   release(id: Id): void {
     this.#held.get(id)?.();
     this.#held.delete(id);
+    this.created.delete(id);
   }
 
   releaseAll(): void {

@@ -61,6 +61,7 @@ describe("rates", () => {
     const rates = (world.server.rates = { frames: rate(20, 30), sends: rate(10, 10), opens: rate(2, 3), history: rate(1, 2), pings: rate(1, 1) });
     const rooms = range(1, 10).map((n) => world.server.room(`room ${n}`).id);
     const alice = await world.tab();
+    await alice.isEncrypted(room.id);
     for (const one of rooms) {
       alice.open(one);
       alice.connection.send({ type: "history", id: alice.connection.nextId(), room: one });

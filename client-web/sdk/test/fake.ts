@@ -3,6 +3,7 @@ import { decodeClient, LocalLocks, MemoryStore, Rookery, type Body, type ClientF
 // Loaded ahead, so that no test moves its clock while they are compiled.
 import "../src/advice.js";
 import "../src/entries.js";
+import "../src/locate.js";
 import "../src/quotes.js";
 import "../src/rarerequests.js";
 import { DEFAULT_LIMITS } from "../src/wire.js";
@@ -96,6 +97,7 @@ class FakeSocket implements Socket {
 
 export class FakeRoom {
   incarnation = 1;
+  encrypted = false;
   durability: "durable" | "ephemeral" = "durable";
   log: (Entry & { writer: string; n: number })[] = [];
   next = new Map<string, number>();
@@ -141,6 +143,8 @@ export class FakeServer {
   /** Hides entries from the live stream. */
   hidden = (_seq: number): boolean => false;
   resumeEntries = 100;
+  /** Whether the room still knows the content of the numbers that are repeated. */
+  compares = true;
   /** Frames of these types get no answer. */
   ignores = new Set<ClientFrame["type"]>();
   answersPings = true;
@@ -233,13 +237,14 @@ export class FakeServer {
       const { ids } = JSON.parse(String(init.body)) as { ids: string[] };
       return json({ items: ids.flatMap((one) => this.profiles.get(one) ?? []) });
     }
-    if (path.startsWith("/v1/rooms?")) {
-      const rooms = [...this.rooms.values()].map((room) => ({
-        id: room.id, name: "room", visibility: "public", durability: room.durability, history: "all", slow_mode_s: 0,
-        created_at: 0, created_by: id("bob"), role: "member", head: room.head, unread: 0, read_seq: room.head, last: null,
-      }));
-      return json({ items: rooms, next: null });
-    }
+    const rooms = [...this.rooms.values()].map((room) => ({
+      id: room.id, name: "room", visibility: "public", durability: room.durability, history: "all", slow_mode_s: 0,
+      created_at: 0, created_by: id("bob"), role: "member", head: room.head, unread: 0, read_seq: room.head, last: null,
+      ...(room.encrypted && { encrypted: true }),
+    }));
+    if (path.startsWith("/v1/rooms?")) return json({ items: rooms, next: null });
+    const room = rooms.find((one) => path === `/v1/rooms/${one.id}`);
+    if (room) return json(room);
     return json({ code: "not_found", detail: `${init.method} ${path}` }, 404);
   };
 
@@ -294,6 +299,7 @@ export class FakeServer {
     const known = room.log.find((entry) => entry.writer === frame.writer && entry.n === frame.n);
     const refuse = (refusal: Partial<Extract<ServerFrame, { type: "refused" }>>) =>
       socket.tell({ type: "refused", room: frame.room, writer: frame.writer, n: frame.n, code: "internal", message: "", definite: true, ...refusal });
+    if (known && !this.compares) return refuse({ code: "stored", definite: false });
     if (known && JSON.stringify(known.body) !== JSON.stringify(frame.body)) return refuse({ code: "conflict" });
     if (known) return socket.tell({ type: "ack", room: room.id, writer: frame.writer, n: frame.n, seq: known.seq, at: known.at });
     const expected = room.next.get(frame.writer) ?? 1;

@@ -170,6 +170,55 @@ test("a message that crosses the switch is sealed, and the room stays encrypted 
   expect(ada.rookery.messages(room).map(({ encryption }) => encryption)).toEqual([undefined, "decrypted", "decrypted"]);
 });
 
+test("what is queued while a room becomes encrypted never reaches the server in the clear", async () => {
+  const { ada, grace, room } = await pair({}, false);
+  await say(grace, room, "before");
+  grace.rookery.connection.stop();
+  grace.rookery.send(room, "secret from a tunnel");
+  await ada.keys.encrypt(room, [grace.rookery.me]);
+  grace.rookery.connection.start();
+  await reads(ada, room, "secret from a tunnel");
+});
+
+test.each(["file", "request"])("nor does a %s", async (way) => {
+  const { ada, grace, room } = await pair({}, false);
+  grace.rookery.connection.stop();
+  await ada.keys.encrypt(room, [grace.rookery.me]);
+  if (way === "file") grace.rookery.files.send(room, Object.assign(new Blob(["secret"]), { name: "plan.txt" }));
+  else await grace.rookery.rest.post(room, { kind: "message", body: { text: "secret" } });
+  expect(await grace.rookery.settled()).toMatchObject(way === "file" ? [{ code: "encrypted" }] : []);
+  expect(sent.filter((text) => text.includes("/uploads"))).toEqual([]);
+});
+
+test("a writer who has left a direct room lets the recipient in", async () => {
+  const [ada, grace] = [await device(), await device()];
+  await Promise.all([registerWithKeys(ada, `ada${++users}`), grace.rookery.register({ name: `grace${users}`, password: PASSWORD })]);
+  const { id: room } = await ada.rookery.rest.direct(grace.rookery.me);
+  await ada.keys.encrypt(room, [grace.rookery.me]);
+  await enter(ada, room);
+  await say(ada, room, "secret farewell");
+  await ada.rookery.rest.leave(room);
+  await until(() => !ada.rookery.room(room), "the leaving");
+  await grace.keys.createKeys();
+  await enter(grace, room);
+  await reads(grace, room, "secret farewell");
+  await say(grace, room, "secret reply");
+});
+
+test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("keys and an unsaved code outlast a restore, also in a new process", async () => {
+  const { ada, grace, room, code } = await pair();
+  await say(ada, room, "secret history");
+  const [restore, { name }, before] = [server.backUp(), grace.rookery.auth.session!.user, deviceId(grace)];
+  await Promise.all([grace.rookery.once("signed_out"), restore()]);
+  expect(await grace.rookery.keysKept()).toBe(true);
+  await expect(grace.keys.loadAccount()).rejects.toMatchObject({ code: "unauthenticated" });
+  const again = await device();
+  await again.rookery.signIn(name, PASSWORD);
+  expect([deviceId(again), await again.keys.loadAccount()]).toMatchObject([before, { state: "ready", recovery_code: code }]);
+  await enter(again, room);
+  await reads(again, room, "secret history");
+});
+
 test("neither a body nor the server can set the marks of an entry", async () => {
   const { ada, grace, room } = await pair();
   ada.rookery.send(room, { text: "honest", encryption: "rejected" });

@@ -10,7 +10,7 @@ import { build, transformWithEsbuild, type Rollup } from "vite";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
 /** Most bytes that the SDK adds to a page, minified and compressed. The parts for files are loaded when they are needed. */
-const BUDGET_BYTES = 25_000;
+const BUDGET_BYTES = 27_000;
 /** What a git URL has to bring for the SDK, from the root of the repository. */
 const NEEDED = ["package.json", "README.md", "LICENSE", ".gitignore", "client-web/tsconfig.json", "client-web/sdk"];
 

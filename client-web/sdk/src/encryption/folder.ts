@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { kill, pid, platform } from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
 import type { Id } from "../wire.js";
-import type { KeyStorage } from "./storage.js";
+import { ACCOUNT, type KeyStorage } from "./storage.js";
 
 /** The holder of a lock touches its file this often. One that has not done so for `ABANDONED_MS` has ended. */
 const TOUCH_MS = 5_000;
@@ -43,6 +43,15 @@ export class FolderKeys implements KeyStorage {
       clearInterval(timer);
       await rm(lock, { force: true });
     }
+  }
+
+  async devices(): Promise<Id[]> {
+    const found: [number, Id][] = [];
+    for (const device of await readdir(this.folder).catch(() => [])) {
+      const account = await stat(join(this.folder, device, ACCOUNT)).catch(() => null);
+      if (account) found.push([account.mtimeMs, device]);
+    }
+    return found.sort(([one], [other]) => other - one).map(([, device]) => device);
   }
 
   async clear(device?: Id): Promise<void> {

@@ -10,6 +10,7 @@ import type { Body, Entry, Id, ServerFrame } from "../wire.js";
 import { Decrypter } from "./decrypter.js";
 import { Encryption, type SignIn } from "./encryption.js";
 import { deviceOf, Keys, type Context } from "./keys.js";
+import { deleteRevoked } from "./revocation.js";
 import { Scheduler } from "./scheduler.js";
 import { Sealer } from "./sealer.js";
 import type { Draft } from "./status.js";
@@ -42,13 +43,12 @@ export class EncryptionHooks {
   #signIn: SignIn | undefined;
   #scheduler: Scheduler;
   #queues = new Map<Id, QueuedFrame[]>();
-  #sealing = new Set<Pending>();
   #report: (error: unknown) => void = () => {};
 
   constructor(private readonly context: Context) {
     const { client } = context;
     this.encryption = new Encryption(client, () => this.#current(), (report) => (this.#report = report));
-    this.#scheduler = new Scheduler(context, this.encryption, (error) => this.#failed(error));
+    this.#scheduler = new Scheduler(context, this.encryption, () => this.#signIn?.keys.rooms ?? [], (error) => this.#failed(error));
     this.encryption.on("account", ({ state }) => state === "ready" && this.#unlocked());
     // Later, so that other listeners get the lists in order.
     client.on("rooms", (rooms) => queueMicrotask(() => rooms.forEach(({ id, last }) => last?.sealed && this.#signIn?.decrypter.showLast(id))));
@@ -83,14 +83,14 @@ export class EncryptionHooks {
     if ((body as Answer | undefined)?.history === "all") await this.encryption.openHistory(room);
   }
 
-  /** For the outbox, which asks again and again until it has the result: a body, or an error code. */
-  seal(pending: Pending, done: (result: Body | string) => void): void {
-    if (this.#sealing.has(pending)) return;
-    this.#sealing.add(pending);
-    void this.#seal(pending).catch((error: Refusal) => this.#whyUnsent(error)).then((result) => {
-      this.#sealing.delete(pending);
-      done(result);
-    });
+  /** What the outbox sends instead of a message's body. */
+  async seal(pending: Pending): Promise<Body> {
+    try {
+      return await this.#current().sealer.seal(pending.room, draftOf(pending), pending.code !== undefined);
+    } catch (error) {
+      this.#failed(error);
+      throw error;
+    }
   }
 
   /** What to send, if it can be sealed at once. */
@@ -98,28 +98,36 @@ export class EncryptionHooks {
     return this.#signIn?.sealer.trySeal(pending.room, draftOf(pending));
   }
 
-  /** `rest.post` for a room that is or may be encrypted. */
+  /** `rest.post` for an encrypted room. */
   async post<T>(room: Id, request: unknown): Promise<T> {
     const { client, platform } = this.context;
     const entry = request as Parameters<Rest["post"]>[1];
     const { kind, target, body, writer, n } = entry;
     const send = (body: Body) => client.auth.request<T>("POST", `/v1/rooms/${room}/entries`, { ...entry, body });
-    if (!client.room(room)?.encrypted && !(await client.rest.room(room)).encrypted) return send(body);
     return this.encryption.sendSealed(room, defined({ id: writer ? `${writer}-${n}` : platform.randomId(), kind, target, body }), send);
   }
 
-  async signedOut(reason: SignedOutReason): Promise<void> {
+  /** The sessions that a sign-in can resume. */
+  async storedDevices(): Promise<Id[]> {
+    return (await this.context.storage.devices?.()) ?? [];
+  }
+
+  /** Returns whether the keys stay for the next sign-in. */
+  async signedOut(reason: SignedOutReason): Promise<boolean> {
+    const { client, storage } = this.context;
     const keys = this.#signIn?.keys;
     this.#signIn = undefined;
-    if (keys) await keys.delete(reason);
-    else if (reason !== "other_user" && !this.context.client.auth.session) await this.context.storage.clear();
+    if (keys) return keys.end(reason);
+    if (!storage.devices && reason !== "other_user" && !client.auth.session) await storage.clear();
+    return deleteRevoked(this.context);
   }
 
   #current(): SignIn {
     const { session } = this.context.client.auth;
     if (!session) throw new Refusal("unauthenticated", "nobody is signed in", 401);
     if (this.#signIn?.keys.device === deviceOf(session)) return this.#signIn;
-    const keys = new Keys(this.context, session.user.id, deviceOf(session));
+    const keys = new Keys(this.context, session.user.id, deviceOf(session), !session.device);
+    deleteRevoked(this.context, keys.device).catch(this.#report);
     const sealer = new Sealer(keys);
     const decrypter = new Decrypter(this.context, keys, sealer, (error) => this.#failed(error));
     return (this.#signIn = { keys, decrypter, sealer, statuses: new Map() });
@@ -166,22 +174,6 @@ export class EncryptionHooks {
       for (const field of ["body", "sealed", "encryption"] as const) delete entry[field];
       Object.assign(entry, shown[at]);
     });
-  }
-
-  async #seal(pending: Pending): Promise<Body | string> {
-    const [{ client }, { room, code }] = [this.context, pending];
-    if (!client.room(room)) client.learnRoom(await client.rest.room(room));
-    const listed = client.room(room);
-    if (!listed) return "not_a_member";
-    // The outbox tries again, and knows the room then.
-    if (!listed.encrypted && code !== "encrypted") return "unavailable";
-    return this.#current().sealer.seal(room, draftOf(pending), code !== undefined);
-  }
-
-  /** To the outbox, a `conflict` would be about the message's number. */
-  #whyUnsent(error: Refusal): string {
-    this.#failed(error);
-    return ["unreachable", "conflict", "stale_keys"].includes(error.code) ? "unavailable" : error.code;
   }
 
   #unlocked(): void {

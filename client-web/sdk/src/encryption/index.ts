@@ -3,10 +3,10 @@
  * Rust crate `encryption/`, and loaded when a key is first needed.
  *
  * In reading order: `encryption` (what applications call) · `hooks` (what the client calls) · `keys` (the library and the storage of one
- * sign-in) · `decrypter` and `sealer` (incoming and outgoing entries) · `scheduler` (when to look for new keys) · `storage`, `indexeddb`
- * and `folder` · `device` and `wasi` (call the library) · `node` (the entry in Node).
+ * sign-in) · `revocation` (when keys are deleted) · `decrypter` and `sealer` (incoming and outgoing entries) · `scheduler` (when to look for
+ * new keys) · `storage`, `indexeddb` and `folder` · `device` and `wasi` (call the library) · `node` (the entry in Node).
  */
-import { namespace } from "../address.js";
+import { namespace, socketUrl } from "../address.js";
 import { Refusal } from "../rest.js";
 import { EncryptionHooks, type EncryptionModule } from "./hooks.js";
 import { IndexedDbKeys } from "./indexeddb.js";
@@ -24,10 +24,10 @@ export const attach: EncryptionModule["attach"] = (client, { server = "", keys, 
   const own = typeof keys === "object" ? keys : undefined;
   const hasCookie = name === "web" && platform.sharesCookies?.(server) !== false;
   // The storage for files exists where tabs share IndexedDB and locks.
-  const shared = platform.files && !token ? new IndexedDbKeys(`${namespace(server)}rookery.keys`, hasCookie) : undefined;
+  const shared = platform.files && !token ? new IndexedDbKeys(`${namespace(server)}rookery.keys`, socketUrl(server)) : undefined;
   // Keys in memory are of no use to a sign-in that outlasts the page.
   const library = own || shared || !(hasCookie || token) ? loadLibrary : refuse;
-  return new EncryptionHooks({ client, platform, conversations, library, storage: own ?? shared ?? new MemoryKeys() });
+  return new EncryptionHooks({ client, platform, conversations, library, server, storage: own ?? shared ?? new MemoryKeys(), isOfOneServer: !own });
 };
 
 async function loadLibrary(): Promise<WebAssembly.Module> {

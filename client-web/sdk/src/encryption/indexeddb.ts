@@ -1,4 +1,4 @@
-/** The keys in browsers: one IndexedDB database for each server, shared by all tabs, as their sign-in is. */
+/** The keys in browsers: an IndexedDB database that all tabs share, as they share their sign-in. */
 import type { Id } from "../wire.js";
 import { REMOVALS, type CachedRecords, type KeyStorage } from "./storage.js";
 
@@ -10,16 +10,16 @@ const LOCK_MS = 120_000;
 const COPIED_RECORDS = 32;
 
 /**
- * See the top of this file. `localStorage` has the device under the same name, which tells the next page to load this code, and the newest
- * revision, which can be read there without waiting.
+ * See the top of this file. `localStorage` has a device under the same name, which tells the next page to load this code; the server of
+ * each device; and the newest revision, which can be read there without waiting.
  */
 export class IndexedDbKeys implements KeyStorage {
   #database: Promise<IDBDatabase> | undefined;
   /** Saves several reads for each message. It is valid until another tab stores something, which changes the revision. */
   #copy: { device: Id; revision: string; records: Map<string, Uint8Array | undefined> } | undefined;
 
-  /** `hasCookie`: a page that finds nobody signed in knows that the last sign-in has ended. */
-  constructor(private readonly name: string, private readonly hasCookie: boolean) {}
+  /** `server`: tells this server's devices from those of others that pages of this origin use. */
+  constructor(private readonly name: string, private readonly server: string) {}
 
   async load(device: Id, name: string): Promise<Uint8Array | undefined> {
     const records = this.#copy?.device === device ? this.#copy.records : undefined;
@@ -32,8 +32,7 @@ export class IndexedDbKeys implements KeyStorage {
 
   async store(device: Id, name: string, value: Uint8Array): Promise<void> {
     if (name === REMOVALS) return void (await this.#within("readwrite", (table) => table.put(value, [device, name])));
-    const before = localStorage.getItem(this.name);
-    if (before && before !== device) await this.clear(before);
+    if (this.#servers[device] !== this.server || localStorage.getItem(this.name) !== device) this.#servers = { ...this.#servers, [device]: this.server };
     localStorage.setItem(this.name, device);
     const revision = crypto.randomUUID();
     // First, so that no tab takes its copy for current after the write.
@@ -60,24 +59,46 @@ export class IndexedDbKeys implements KeyStorage {
     return copy?.device === device && copy.revision === localStorage.getItem(this.#revisionKey) ? copy.records : undefined;
   }
 
-  async clear(device = (this.hasCookie && localStorage.getItem(this.name)) || undefined): Promise<void> {
+  async devices(): Promise<Id[]> {
+    return Object.entries(this.#servers).filter(([, server]) => server === this.server).map(([device]) => device).reverse();
+  }
+
+  async clear(device?: Id): Promise<void> {
     if (!device) return;
     this.#copy = undefined;
     await this.#within("readwrite", (table) => table.delete(IDBKeyRange.bound([device], [device, []])));
-    if (localStorage.getItem(this.name) === device) for (const key of [this.#revisionKey, this.name]) localStorage.removeItem(key);
+    const { [device]: _, ...others } = this.#servers;
+    const last = Object.keys(others).at(-1);
+    this.#servers = others;
+    if (last) localStorage.setItem(this.name, last);
+    else for (const key of [this.#revisionKey, `${this.name}.servers`, this.name]) localStorage.removeItem(key);
+  }
+
+  /** By device, the oldest first. Release `8844b0a6` has stored only its one device. */
+  get #servers(): Record<Id, string> {
+    const [device, known] = [localStorage.getItem(this.name), JSON.parse(localStorage.getItem(`${this.name}.servers`) ?? "{}") as Record<Id, string>];
+    return device && !known[device] ? { ...known, [device]: this.server } : known;
+  }
+
+  set #servers(servers: Record<Id, string>) {
+    localStorage.setItem(`${this.name}.servers`, JSON.stringify(servers));
   }
 
   get #revisionKey(): string {
     return `${this.name}.revision`;
   }
 
-  async #within<T>(mode: IDBTransactionMode, work: (table: IDBObjectStore) => IDBRequest<T>): Promise<T> {
-    const begin = async () => (await (this.#database ??= this.#open())).transaction(TABLE, mode, { durability: "strict" });
-    // Browsers close databases, such as those of a page in the background.
-    const transaction = await begin().catch(() => {
+  /** Tries again with a new connection: browsers end those of background tabs. */
+  #within<T>(mode: IDBTransactionMode, work: (table: IDBObjectStore) => IDBRequest<T>): Promise<T> {
+    return this.#attempt(mode, work).catch(() => {
+      void this.#database?.then((database) => database.close(), () => {});
       this.#database = undefined;
-      return begin();
+      return this.#attempt(mode, work);
     });
+  }
+
+  async #attempt<T>(mode: IDBTransactionMode, work: (table: IDBObjectStore) => IDBRequest<T>): Promise<T> {
+    const transaction = (await (this.#database ??= this.#open())).transaction(TABLE, mode, { durability: "strict" });
     const request = work(transaction.objectStore(TABLE));
     // An automatic commit would wait for the main thread. Only for writes: Chromium completes a committed read before a large value arrives.
     if (mode === "readwrite") transaction.commit?.();

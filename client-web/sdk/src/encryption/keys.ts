@@ -7,6 +7,7 @@ import { Refusal } from "../rest.js";
 import type { Rookery } from "../rookery.js";
 import type { Id } from "../wire.js";
 import { createDevice, type Device } from "./device.js";
+import { isRevoked } from "./revocation.js";
 import { REMOVALS, type KeyStorage } from "./storage.js";
 
 /** The record with the ids of the encrypted rooms. Reading it does not need the library. */
@@ -22,7 +23,11 @@ export interface Context {
   client: Rookery;
   platform: Platform;
   conversations: Conversations;
+  /** Address of the server; empty for the origin of the page. */
+  server: string;
   storage: KeyStorage;
+  /** Whether the storage lists only devices of this server. */
+  isOfOneServer: boolean;
   library(): Promise<WebAssembly.Module>;
 }
 
@@ -35,9 +40,9 @@ export class Keys {
   #loaded: Device | undefined;
   /** The end of the last call: they run in order. */
   #turn: Promise<unknown> = Promise.resolve();
-  #isDeleted = false;
+  #hasEnded = false;
 
-  constructor(private readonly context: Context, readonly user: Id, readonly device: Id) {
+  constructor(private readonly context: Context, readonly user: Id, readonly device: Id, private readonly isBot: boolean) {
     // Other rooms work without the storage. In encrypted ones, each call reports its failure.
     this.restored = within(context.platform.clock, STORAGE_MS, () => this.#loadRooms()).catch(() => {});
   }
@@ -74,15 +79,20 @@ export class Keys {
     if (listed && !listed.encrypted) this.context.client.learnRoom({ ...listed, encrypted: true });
   }
 
-  /** Deletes the keys, and the unsent messages of encrypted rooms. Calls that are running store nothing more. */
-  async delete(reason: SignedOutReason): Promise<void> {
+  /**
+   * The session has ended: calls that are running store nothing more. Unless it can be resumed, deletes the keys and the unsent messages
+   * of encrypted rooms. Returns whether they stay.
+   */
+  async end(reason: SignedOutReason): Promise<boolean> {
     const { storage, platform: { store } } = this.context;
-    this.#isDeleted = true;
+    this.#hasEnded = true;
     await this.restored;
+    if (reason !== "asked" && storage.devices && !this.isBot && !(await isRevoked(this.context, this.device))) return true;
     await storage.clear(this.device);
     if (reason !== "ended") await storage.clear(this.user);
     const unsent = (await store.sends(this.user)).filter(({ room }) => this.rooms.has(room));
     await store.commit({ forget: unsent.map(({ local }) => local) });
+    return false;
   }
 
   async #load(): Promise<Device> {
@@ -146,7 +156,7 @@ export class Keys {
 
   #checkSignedIn(): void {
     const { session } = this.context.client.auth;
-    if (this.#isDeleted || !session || deviceOf(session) !== this.device) throw new Refusal("unauthenticated", "the sign-in has ended", 401);
+    if (this.#hasEnded || !session || deviceOf(session) !== this.device) throw new Refusal("unauthenticated", "the sign-in has ended", 401);
   }
 }
 

@@ -21,7 +21,11 @@ export class Scheduler {
   /** By room; undefined stands for all. */
   #timers = new Map<Id | undefined, { at: number; handle: unknown }>();
 
-  constructor(private readonly context: Context, private readonly encryption: Encryption, private readonly onFailure: (error: unknown) => void) {
+  /** `known`: the rooms that this device has ever known as encrypted. */
+  constructor(
+    private readonly context: Context, private readonly encryption: Encryption, private readonly known: () => Iterable<Id>,
+    private readonly onFailure: (error: unknown) => void,
+  ) {
     const { connection } = context.client;
     connection.on("ready", () => this.soon());
     connection.on("frame", (frame) => this.#heard(frame));
@@ -43,11 +47,17 @@ export class Scheduler {
     const isEncrypted = ({ room }: { room?: Id }) => this.context.client.room(room ?? "")?.encrypted;
     // The server says this also when the user's keys change, and when a device asks for them.
     if (frame.type === "changed" && frame.preferences && this.encryption.account) this.encryption.loadAccount().catch(this.onFailure);
+    if (frame.type === "changed" && frame.preferences && this.#hasLeftRooms()) this.soon();
     if (frame.type === "heads" && frame.rooms.some(isEncrypted)) this.#plan(undefined, CLOSED_MS);
     if ((frame.type === "opened" || frame.type === "reset" || frame.type === "gap") && isEncrypted(frame)) this.soon(frame.room);
     if (frame.type === "entries" && isEncrypted(frame) && frame.entries.some(changesKeys)) {
       this.#plan(frame.room, PER_PERSON_MS * (this.encryption.room(frame.room)?.people.length || 1));
     }
+  }
+
+  /** The user may still have to let the other person into a direct room that they have left. */
+  #hasLeftRooms(): boolean {
+    return [...this.known()].some((room) => !this.context.client.room(room)?.role);
   }
 
   #plan(room: Id | undefined, ms: number): void {
@@ -62,8 +72,8 @@ export class Scheduler {
   async #run(room: Id | undefined): Promise<void> {
     const { encryption, context: { client } } = this;
     this.#timers.delete(room);
-    if (!client.rooms.some(({ id, encrypted, role }) => encrypted && role && id === (room ?? id))) return;
-    this.#plan(undefined, IDLE_MS);
+    if (client.rooms.some(({ id, encrypted, role }) => encrypted && role && id === (room ?? id))) this.#plan(undefined, IDLE_MS);
+    else if (room || !this.#hasLeftRooms()) return;
     try {
       // Another tab or process may have got the keys.
       if (encryption.account?.state !== "ready" && (await encryption.loadAccount()).state !== "ready") return;

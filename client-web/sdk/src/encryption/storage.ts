@@ -2,10 +2,13 @@
 import type { Id } from "../wire.js";
 
 /**
- * The record with hashes of whom the user saw removed from rooms. It outlasts a sign-in that the server ends, as restoring a backup does,
- * which would otherwise bring these people back.
+ * The record with hashes of whom the user saw removed from rooms. It outlasts a session that the server revokes: restoring a backup
+ * would otherwise bring these people back.
  */
 export const REMOVALS = "removals";
+
+/** The record with the keys of a device and its user. */
+export const ACCOUNT = "account";
 
 /** Records by name. `undefined` stands for one that is known to be absent. */
 export type CachedRecords = ReadonlyMap<string, Uint8Array | undefined>;
@@ -23,7 +26,9 @@ export interface KeyStorage {
   exclusively<T>(device: Id, work: () => Promise<T>): Promise<T>;
   /** Records that are in memory, unless another tab or process has changed any since. With them, sending needs no lock and no read. */
   cached?(device: Id): CachedRecords | undefined;
-  /** Deletes the records of a device. Without one, the client has found that nobody is signed in. */
+  /** The devices that have records, the newest first. With this method, keys outlast a session that expires: the next sign-in resumes it. */
+  devices?(): Promise<Id[]>;
+  /** Deletes the records of a device. Without one, the client has found that nobody is signed in, and the storage has no `devices`. */
   clear(device?: Id): Promise<void>;
 }
 
@@ -41,6 +46,10 @@ export class MemoryKeys implements KeyStorage {
 
   exclusively<T>(_: Id, work: () => Promise<T>): Promise<T> {
     return work();
+  }
+
+  async devices(): Promise<Id[]> {
+    return [...this.#records.keys()].filter((key) => key.endsWith(` ${ACCOUNT}`)).map((key) => key.split(" ")[0]!).reverse();
   }
 
   async clear(device?: Id): Promise<void> {

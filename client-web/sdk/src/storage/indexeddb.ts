@@ -30,29 +30,33 @@ export class IndexedDbStore implements Store {
     const request = indexedDB.open(this.name, VERSION);
     request.onupgradeneeded = () => create(request.result);
     const database = await asked(request);
-    database.onclose = () => (this.#database = null);
     // Lets a tab with a newer version upgrade the database; this one opens it again when needed.
-    database.onversionchange = () => {
-      database.close();
-      this.#database = null;
-    };
+    database.onversionchange = () => database.close();
     return database;
   }
 
-  async #all<T>(table: Table, index: string, key: string): Promise<T[]> {
-    const database = await (this.#database ??= this.#open());
-    return asked(database.transaction(table).objectStore(table).index(index).getAll(key) as IDBRequest<T[]>);
+  /** Tries again with a new connection: Safari ends those of background tabs, without an event. */
+  #use<T>(work: (database: IDBDatabase) => Promise<T>): Promise<T> {
+    const used = (this.#database ??= this.#open());
+    return used.then(work).catch(() => {
+      if (this.#database === used) this.#database = this.#open();
+      used.then((database) => database.close(), () => {});
+      return this.#database!.then(work);
+    });
+  }
+
+  #all<T>(table: Table, index: string, key: string): Promise<T[]> {
+    return this.#use((database) => asked(database.transaction(table).objectStore(table).index(index).getAll(key) as IDBRequest<T[]>));
   }
 
   /** Runs `work` for each table, in one transaction. */
-  async #write(work: (store: IDBObjectStore, table: Table) => void, options?: IDBTransactionOptions): Promise<void> {
-    const database = await (this.#database ??= this.#open());
-    const transaction = database.transaction(TABLES, "readwrite", options);
-    return new Promise((resolve, reject) => {
+  #write(work: (store: IDBObjectStore, table: Table) => void, options?: IDBTransactionOptions): Promise<void> {
+    return this.#use((database) => new Promise((resolve, reject) => {
+      const transaction = database.transaction(TABLES, "readwrite", options);
       transaction.oncomplete = () => resolve();
       transaction.onabort = () => reject(transaction.error);
       for (const table of TABLES) work(transaction.objectStore(table), table);
-    });
+    }));
   }
 
   async writers(user: Id): Promise<Id[]> {
