@@ -18,6 +18,8 @@
   }[route.page]);
   let password = $state("");
   let done = $state(false);
+  /** The user has encryption keys, and was told what becomes of them. */
+  let isWarned = $state(false);
   const attempt = new Attempt(() => (done = true));
   const fields = $derived(fieldsOf(attempt.failure));
 
@@ -26,13 +28,24 @@
 
   function why(error: unknown): string {
     if (!(error instanceof Refusal)) return reason(error);
+    if (error.code === "conflict" && isReset) return t.resetDeletesKeys;
     if (error.code === "not_found") return t.linkInvalid;
     return error.code === "taken" ? t.emailTaken : reason(error);
   }
 
+  const { auth } = chat.rookery;
+
+  async function reset() {
+    try {
+      await (isWarned ? auth.resetPassword(route.secret, password) : auth.resetPasswordUnlessKeys(route.secret, password));
+    } catch (error) {
+      isWarned ||= (error as Refusal).code === "conflict";
+      throw error;
+    }
+  }
+
   const submit = attempt.submit(() => {
-    const { auth } = chat.rookery;
-    if (isReset) return auth.resetPassword(route.secret, password);
+    if (isReset) return reset();
     return route.page === "end-digest" ? auth.endDigest(route.secret) : auth.confirmEmail(route.secret);
   });
 </script>
@@ -54,7 +67,7 @@
           </div>
         {/if}
         <Failure error={!fields.length && attempt.failure} {why} />
-        <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : isReset ? t.save : t.confirm}</button>
+        <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : isWarned ? t.resetAnyway : isReset ? t.save : t.confirm}</button>
       </form>
     {/if}
   </div>

@@ -8,7 +8,7 @@
   import { layer } from "./lib/layers.js";
   import { fieldsOf, reason } from "./lib/reasons.js";
   import { roomHref, router } from "./lib/route.svelte.js";
-  import { MessageSearch, searchPanel, type FoundOrder } from "./lib/search.svelte.js";
+  import { MessageSearch, searchIn, searchPanel, type FoundOrder } from "./lib/search.svelte.js";
   import Avatar from "./parts/Avatar.svelte";
   import Icon from "./parts/Icon.svelte";
   import RoomSign from "./parts/RoomSign.svelte";
@@ -29,7 +29,8 @@
 
   const text = $derived(searchPanel.text ?? "");
   const filter = $derived(text === dismissed ? null : openFilter(text, caret?.text === text ? caret.at : text.length));
-  const asked = $derived(askable(text));
+  /** Words that somebody looks for in an encrypted room are probably from there, and the server could find nothing. */
+  const asked = $derived(chat.rooms.some((room) => room.encrypted && ` ${text}`.includes(` ${searchIn(room)}`)) ? "" : askable(text));
   /** Half a name is no mistake. */
   const isChoosing = $derived(choices.all.length > 0 || choices.isAsking);
   const failure = $derived(isChoosing && search.failure instanceof Refusal && search.failure.code === "invalid" ? null : search.failure);

@@ -38,6 +38,7 @@
   });
 
   const changePassword = attempt.submit(async () => {
+    if (chat.encryption && !(await chat.encryption.mayChangePassword())) return;
     await rest.changePassword(oldPassword, newPassword);
     oldPassword = newPassword = "";
     await list();

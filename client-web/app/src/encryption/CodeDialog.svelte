@@ -6,7 +6,7 @@
   import { encryptionTexts as words } from "../texts/encryption.js";
   import { keys } from "./keys.svelte.js";
 
-  /** Closing it keeps the code, and encrypted rooms remind the user of it. */
+  /** Closing it keeps the code, and the user is reminded of it. */
   let { code, onclose }: { code: string; onclose: () => void } = $props();
   const attempt = new Attempt();
 
@@ -24,7 +24,7 @@
   <div class="line end">
     <p class="tiny grow" role="status">{attempt.told}</p>
     <button class="button" type="button" onclick={copy}>{t.copy}</button>
-    <button class="button primary" type="button" disabled={attempt.busy} onclick={() => attempt.run(() => keys.api.forgetRecoveryCode().then(onclose))}>{words.codeSaved}</button>
+    <button class="button primary" type="button" disabled={attempt.busy} onclick={() => attempt.run(() => keys.codeSaved().then(onclose))}>{words.codeSaved}</button>
   </div>
 </Dialog>
 

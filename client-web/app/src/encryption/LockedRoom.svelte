@@ -8,7 +8,7 @@
   import EncryptDialog from "./EncryptDialog.svelte";
   import { nameOf } from "./remarks.js";
 
-  /** Stands in for the messages of a room whose keys this device lacks, and says what to do. */
+  /** Says what to do in a room whose keys this device lacks. It takes the place of the messages, unless some can be read. */
   let { room }: { room: ListedRoom } = $props();
   const attempt = new Attempt();
   let isRestarting = $state(false);
@@ -16,9 +16,11 @@
   const unconfirmed = $derived(status?.people.filter(({ standing }) => standing === "unconfirmed").map(({ user }) => nameOf(user)).join(", ") ?? "");
 </script>
 
-<div class="locked">
-  <Icon name="lock" size={32} />
-  <h2>{words.isEncrypted}</h2>
+<div class="locked" class:brief={!keys.hidesMessages(room)}>
+  {#if keys.hidesMessages(room)}
+    <Icon name="lock" size={32} />
+    <h2>{words.isEncrypted}</h2>
+  {/if}
   {#if keys.account?.state === "no_keys"}
     <p class="soft">{words.needsKeys}</p>
     <button class="button primary" type="button" disabled={attempt.busy} onclick={() => attempt.run(() => keys.create())}>{words.setUp}</button>
@@ -39,5 +41,6 @@
 
 <style>
   .locked { display: grid; flex: 1; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); overflow-y: auto; text-align: center; }
+  .brief { flex: none; gap: var(--s2); border-bottom: 1px solid var(--line); }
   p { max-width: 28rem; }
 </style>

@@ -4,7 +4,7 @@ import { attach as attachToClient } from "@rookery/sdk/encryption";
 import { mount } from "svelte";
 import { chat } from "../lib/chat.svelte.js";
 import { encryptionTexts as words, type Feature } from "../texts/encryption.js";
-import { keys } from "./keys.svelte.js";
+import { keys, type Question } from "./keys.svelte.js";
 import Overlays from "./Overlays.svelte";
 import { remarkOn } from "./remarks.js";
 import { headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote } from "./Snippets.svelte";
@@ -15,6 +15,7 @@ const parts = {
   headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote, remarkOn, whyNot,
   explain: (feature: Feature) => chat.tell(whyNot(feature)),
   isLocked: (room: ListedRoom) => keys.isLocked(room),
+  hidesMessages: (room: ListedRoom) => keys.hidesMessages(room),
 
   /** Asks whether to encrypt a room, as soon as that is shown. */
   offer(room: Id): void {
@@ -26,11 +27,19 @@ const parts = {
   },
 
   async signOut(): Promise<void> {
-    if (!(await isLastWithKeys()) || (await askLastSignOut())) await chat.rookery.signOut();
+    const question = (await isLastWithKeys()) ? words.askLastSignOut : keys.recoveryCode && words.askSignOutWithCode;
+    if (!question || (await askForCode(question))) await chat.rookery.signOut();
   },
 
   async signOutEverywhere(): Promise<void> {
-    if (keys.account?.state === "no_keys" || (await askLastSignOut())) await chat.rookery.rest.signOutEverywhere();
+    if (keys.account?.state === "no_keys" || (await askForCode(words.askLastSignOut))) await chat.rookery.rest.signOutEverywhere();
+  },
+
+  /** A new password signs out the other devices, which may have the only keys, or the recovery code. */
+  async mayChangePassword(): Promise<boolean> {
+    const { state } = await keys.api.loadAccount();
+    if (state === "ready") return !keys.isCodeElsewhere || askForCode(words.askPasswordWithCode);
+    return state === "no_keys" || askForCode(words.askLastPassword);
   },
 
   /** Done when its dialog is closed. */
@@ -51,16 +60,15 @@ async function isLastWithKeys(): Promise<boolean> {
   return !items.some(({ device, current }) => !current && account.devices.includes(device));
 }
 
-function askLastSignOut(): Promise<boolean> {
-  const { text, ...question } = words.askLastSignOut;
-  return keys.ask({ ...question, text: keys.recoveryCode ? `${text} ${words.codeUnsaved}` : text });
+function askForCode({ text, ...question }: Question): Promise<boolean> {
+  return keys.ask({ ...question, text: keys.recoveryCode || keys.isCodeElsewhere ? `${text} ${words.codeUnsaved}` : text });
 }
 
 /** Called by the SDK. */
 export const attach: typeof attachToClient = (...link) => {
   const hooks = attachToClient(...link);
-  // The page before may have been reloaded before it had deleted the keys.
-  if (chat.phase === "signed_out") hooks.signedOut("ended").catch(() => {});
+  // The stored keys may belong to a session that has been revoked since the last visit.
+  if (chat.phase === "signed_out") hooks.signedOut("ended").then((areKept) => (areKept ? undefined : chat.forgetLastUser())).catch(() => {});
   keys.begin(hooks.encryption);
   chat.encryption = parts;
   mount(Overlays, { target: document.body });

@@ -3,6 +3,10 @@ import type { Id, ListedRoom } from "@rookery/sdk";
 import type { AccountStatus, Encryption, RoomStatus } from "@rookery/sdk/encryption";
 import { SvelteMap } from "svelte/reactivity";
 import { chat } from "../lib/chat.svelte.js";
+import { preferences } from "../lib/preferences.svelte.js";
+
+/** The preference that tells the user's other devices that the recovery code is not saved. */
+const CODE_UNSAVED = "recovery_code_unsaved";
 
 export interface Question {
   title: string;
@@ -20,6 +24,8 @@ class Keys {
   readonly isReady = $derived(this.account?.state === "ready");
   /** Until the user has saved it. */
   readonly recoveryCode = $derived(this.account?.state === "ready" ? this.account.recovery_code : null);
+  /** The code is not saved, and only another device has it, if any. */
+  readonly isCodeElsewhere = $derived(!this.recoveryCode && !!preferences.values[CODE_UNSAVED]);
   /** The user's devices that ask for the keys. */
   readonly requests = $derived(this.account?.state === "ready" ? this.account.requests : []);
 
@@ -38,15 +44,26 @@ class Keys {
       // Otherwise a browser that lacks space may delete the keys. Some ask the user, so only when the keys have just come.
       if (this.account && !this.isReady && account.state === "ready") void navigator.storage?.persist?.().catch(() => {});
       this.account = account;
+      if (this.recoveryCode && !preferences.values[CODE_UNSAVED]) preferences.change({ [CODE_UNSAVED]: true });
     });
     api.on("room", (status) => this.rooms.set(status.room, status));
     api.on("decrypted", ({ room }) => void this.#showDecrypted(room).catch(() => {}));
   }
 
-  /** Whether a notice takes the place of the room's messages. */
+  /** Whether this device lacks the room's newest key, so that a notice takes the place of the writing field. */
   isLocked({ id, encrypted }: ListedRoom): boolean {
     const access = this.rooms.get(id)?.access;
     return !!encrypted && !!this.account && (!this.isReady || access === "waiting" || access === "unconfirmed");
+  }
+
+  /** A locked room still shows its messages if the device has earlier keys. */
+  hidesMessages(room: ListedRoom): boolean {
+    return this.isLocked(room) && !chat.timelines.get(room.id)?.entries.some(({ encryption }) => encryption === "decrypted");
+  }
+
+  async codeSaved(): Promise<void> {
+    await this.api.forgetRecoveryCode();
+    preferences.change({ [CODE_UNSAVED]: null });
   }
 
   /** Loads the account now and at an interval, until the returned function is called. */

@@ -67,6 +67,13 @@ class Account {
     this.#onenter.forEach((load) => load());
   }
 
+  /** Deletes what the last user has left, unless somebody is signed in. Returns who that was. */
+  forgetLast(): Id | null {
+    if (this.user) return null;
+    for (const name of browser.names(ALL)) browser.set(name, null);
+    return owner();
+  }
+
   get #prefix(): string {
     return `${ALL}${this.user}.`;
   }

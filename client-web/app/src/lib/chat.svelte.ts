@@ -142,7 +142,7 @@ class Chat {
     });
     // A tab that shows only the copy has no session whose end it could hear of.
     browser.onchange((name, value) => {
-      if (name === SIGNED_IN && value === null && this.phase === "ready" && !rookery.auth.session) void this.#signedOut("ended");
+      if (name === SIGNED_IN && value === null && this.phase === "ready" && !rookery.auth.session) void this.#signedOut("ended", true);
     });
     addEventListener("online", () => void this.again());
     rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));
@@ -404,7 +404,9 @@ class Chat {
     this.wasSignedOut = false;
   }
 
-  async #signedOut(reason: string): Promise<void> {
+  /** `isHandled`: another tab has deleted what must not stay. */
+  async #signedOut(reason: string, isHandled = false): Promise<void> {
+    const keysKept = isHandled || (await this.rookery.keysKept());
     // If another user has signed in in this browser, the page reloads with their session.
     if (reason !== "other_user") browser.set(SIGNED_IN, null);
     const known = this.phase === "ready";
@@ -412,10 +414,10 @@ class Chat {
     if (known) this.phase = "starting";
     this.started = false;
     clearTimeout(this.#copyTimer);
-    // After a session has ended by itself, the same user may come back, and finds what was not sent. But a lost device must keep no
-    // text of encrypted rooms, also of those that its copy of the list lacks.
+    // After a session has ended by itself, the same user may come back, and finds what was not sent. But a device that was revoked
+    // must keep no text of encrypted rooms, also of those that its copy of the list lacks.
     const hadKeys = this.encryption || browser.text(KEYS) || this.rooms.some((room) => room.encrypted);
-    const keepsUnsent = reason === "ended" && !hadKeys;
+    const keepsUnsent = reason === "ended" && (keysKept || !hadKeys);
     const { user } = account;
     const isPlain = (draft: string) => this.rooms.some(({ id, encrypted }) => !encrypted && draft.includes(id));
     for (const draft of account.names(DRAFTS)) if (!keepsUnsent && !isPlain(draft)) account.set(draft, null);
@@ -424,6 +426,12 @@ class Chat {
     if (known && reason === "ended") tab.set(FAREWELL, true);
     if (known) restart();
     else this.phase = "signed_out";
+  }
+
+  /** The last session has turned out to be revoked, while nobody is signed in. */
+  async forgetLastUser(): Promise<void> {
+    const user = account.forgetLast();
+    if (user) await this.#forgetUnsent(user);
   }
 
   #forgetUnsent(user: Id): Promise<unknown> {

@@ -249,7 +249,7 @@
 
 <form class="composer" onsubmit={(event) => { event.preventDefault(); submit(); }}>
   <!-- It would ask the server for the names in the text. -->
-  {#if lastSent.includes("@") && !room.encrypted}<Outsiders {room} {people} text={lastSent} />{/if}
+  {#if lastSent.includes("@")}<Outsiders {room} {people} text={lastSent} />{/if}
   <CommandNotes id="{id}-hint" {room} {place} line={commandLine} {hint} onsend={() => send(said)} ondone={focus} />
   <div class="box">
     {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}

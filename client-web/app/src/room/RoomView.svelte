@@ -134,12 +134,14 @@
       <div class="phone-note"><ConnectionNote /></div>
       {#if listed.durability === "ephemeral"}<p class="note ephemeral">{t.notStored}</p>{/if}
       {@render chat.encryption?.roomNotices(listed)}
-      {#if !chat.encryption?.isLocked(listed)}
+      {#if !chat.encryption?.hidesMessages(listed)}
         <!-- After a copy of the last visit, the list opens anew: there may be unread messages. -->
         {#key chat.started}
           <MessageList bind:this={messages} room={listed} {timeline} {pending} {target} threads={hasThreads} onthread={openThread}
             onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
         {/key}
+      {/if}
+      {#if !chat.encryption?.isLocked(listed)}
         {#if invited.length}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}
         {#if absent}<p class="note absent">{t.cantRead(absent)}</p>{/if}
         <Composer bind:this={composer} room={listed} disabled={!!absent} oneditlast={() => messages?.editLast() ?? false} />

@@ -56,6 +56,8 @@ export const de: Texts = {
   sendLink: "Link senden",
   backToSignIn: "Zurück zur Anmeldung",
   chooseNewPassword: "Neues Passwort wählen",
+  resetDeletesKeys: "Das meldet alle deine Geräte ab und löscht ihre Schlüssel. Du brauchst dann deinen Wiederherstellungscode, um deine verschlüsselten Nachrichten zu lesen. Hast du ihn nicht, erzeuge zuerst einen neuen auf einem Gerät, das noch angemeldet ist.",
+  resetAnyway: "Passwort trotzdem ändern",
   newPasswordSet: "Dein Passwort wurde geändert, und alle deine Geräte wurden abgemeldet.",
   confirmEmail: "E-Mail-Adresse bestätigen",
   emailConfirmed: "Deine E-Mail-Adresse ist bestätigt.",

@@ -58,6 +58,8 @@ export const en = {
   sendLink: "Send a link",
   backToSignIn: "Back to signing in",
   chooseNewPassword: "Choose a new password",
+  resetDeletesKeys: "This signs out all your devices, and deletes their encryption keys. You will need your recovery code to read your encrypted messages. If you don't have it, first make a new one on a device that is still signed in.",
+  resetAnyway: "Change password anyway",
   newPasswordSet: "Your password was changed, and all your devices were signed out.",
   confirmEmail: "Confirm your e-mail address",
   emailConfirmed: "Your e-mail address is confirmed.",

@@ -41,11 +41,12 @@ const en = {
   codeOnce: "Once you have saved it, it is never shown again. Give it to nobody.",
   codeSaved: "I have saved it",
   codeUnsaved: "You have not saved your recovery code yet.",
+  codeElsewhere: "You have not saved your recovery code yet. The device on which you made your keys shows it. If that is gone, make new keys.",
   showCode: "Show recovery code",
   lostCode: "I have lost my recovery code",
   askReset: {
     title: "Make new keys?",
-    text: "You get a new recovery code, and the old one stops working. In each encrypted room somebody has to let you in again, and you have to unlock your other devices again.",
+    text: "You get a new recovery code, and the old one stops working. This device keeps its earlier messages. In each encrypted room somebody has to let you in again, and you have to unlock your other devices again.",
     act: "Make new keys",
   },
   askResetLocked: {
@@ -69,7 +70,7 @@ const en = {
   typeThere: "Type these digits on your other device:",
   askAccepted: "Does your other device say that it has accepted the digits? If not, start over.",
   wasAccepted: "Yes, it has accepted them",
-  withCodeHelp: "The newest messages may wait until another member is online.",
+  withCodeHelp: "It is the code that you saved when you set up encryption.",
   useCode: "Use recovery code",
   haveNeither: "I have neither",
   newDevice: "New device",
@@ -86,6 +87,21 @@ const en = {
     text: "After this, no device has your keys. You will need your recovery code to read your encrypted messages.",
     act: "Sign out",
   },
+  askSignOutWithCode: {
+    title: "Do you have your recovery code?",
+    text: "Only this device can show it, and signing out deletes it.",
+    act: "Sign out",
+  },
+  askLastPassword: {
+    title: "Do you have your recovery code?",
+    text: "A new password signs out your other devices, and this one does not have your keys. Unlock it first, or you will need your recovery code.",
+    act: "Change password",
+  },
+  askPasswordWithCode: {
+    title: "Do you have your recovery code?",
+    text: "A new password signs out your other devices, also the only one that can show the code.",
+    act: "Change password",
+  },
   askSignOutWhileLocked: {
     title: "Sign it out before unlocking this device?",
     text: "It may be the last device with your keys. If it was stolen, unlock this one with your recovery code first: then its keys can be replaced, too.",
@@ -100,7 +116,7 @@ const en = {
 
   // In a room
   cantStart: "Encrypted messages can't be shown right now.",
-  waitsForMember: "The messages appear here once a member is online and has let you in.",
+  waitsForMember: "New messages appear here once a member is online and has let you in.",
   nobodyCan: "Nobody can let me in",
   restart: "Restart encryption",
   restartHelp: "The room gets new keys, and the others may be asked whether they accept them. This does not open earlier messages.",
@@ -198,11 +214,12 @@ const de: typeof en = {
   codeOnce: "Sobald du ihn gesichert hast, wird er nie wieder angezeigt. Gib ihn niemandem.",
   codeSaved: "Ich habe ihn gesichert",
   codeUnsaved: "Du hast deinen Wiederherstellungscode noch nicht gesichert.",
+  codeElsewhere: "Du hast deinen Wiederherstellungscode noch nicht gesichert. Das Gerät, auf dem du deine Schlüssel erzeugt hast, zeigt ihn. Hast du es nicht mehr, erzeuge neue Schlüssel.",
   showCode: "Wiederherstellungscode zeigen",
   lostCode: "Wiederherstellungscode verloren",
   askReset: {
     title: "Neue Schlüssel erzeugen?",
-    text: "Du bekommst einen neuen Wiederherstellungscode, der alte gilt nicht mehr. In jedem verschlüsselten Raum muss dich jemand wieder hereinlassen, und du musst deine anderen Geräte neu entsperren.",
+    text: "Du bekommst einen neuen Wiederherstellungscode, der alte gilt nicht mehr. Dieses Gerät behält seine früheren Nachrichten. In jedem verschlüsselten Raum muss dich jemand wieder hereinlassen, und du musst deine anderen Geräte neu entsperren.",
     act: "Schlüssel erzeugen",
   },
   askResetLocked: {
@@ -225,7 +242,7 @@ const de: typeof en = {
   typeThere: "Tippe diese Ziffern auf deinem anderen Gerät ein:",
   askAccepted: "Zeigt dein anderes Gerät, dass es die Ziffern angenommen hat? Wenn nicht, beginne neu.",
   wasAccepted: "Ja, es hat sie angenommen",
-  withCodeHelp: "Die neuesten Nachrichten erscheinen vielleicht erst, wenn ein anderes Mitglied online ist.",
+  withCodeHelp: "Das ist der Code, den du beim Einrichten der Verschlüsselung gesichert hast.",
   useCode: "Wiederherstellungscode verwenden",
   haveNeither: "Ich habe beides nicht",
   newDevice: "Neues Gerät",
@@ -241,6 +258,21 @@ const de: typeof en = {
     text: "Danach hat kein Gerät mehr deine Schlüssel. Du brauchst dann deinen Wiederherstellungscode, um deine verschlüsselten Nachrichten zu lesen.",
     act: "Abmelden",
   },
+  askSignOutWithCode: {
+    title: "Hast du deinen Wiederherstellungscode?",
+    text: "Nur dieses Gerät kann ihn zeigen, und das Abmelden löscht ihn.",
+    act: "Abmelden",
+  },
+  askLastPassword: {
+    title: "Hast du deinen Wiederherstellungscode?",
+    text: "Ein neues Passwort meldet deine anderen Geräte ab, und dieses hat deine Schlüssel nicht. Entsperre es zuerst, sonst brauchst du deinen Wiederherstellungscode.",
+    act: "Passwort ändern",
+  },
+  askPasswordWithCode: {
+    title: "Hast du deinen Wiederherstellungscode?",
+    text: "Ein neues Passwort meldet deine anderen Geräte ab, auch das einzige, das den Code zeigen kann.",
+    act: "Passwort ändern",
+  },
   askSignOutWhileLocked: {
     title: "Abmelden, bevor dieses Gerät entsperrt ist?",
     text: "Es ist vielleicht das letzte Gerät mit deinen Schlüsseln. Wurde es gestohlen, entsperre zuerst dieses mit deinem Wiederherstellungscode: Dann lassen sich auch seine Schlüssel ersetzen.",
@@ -254,7 +286,7 @@ const de: typeof en = {
   ifStolen: "Wurde das Gerät gestohlen, könnten seine Schlüssel noch andere Geräte bestätigen.",
 
   cantStart: "Verschlüsselte Nachrichten lassen sich gerade nicht anzeigen.",
-  waitsForMember: "Die Nachrichten erscheinen hier, sobald ein Mitglied online ist und dich hereingelassen hat.",
+  waitsForMember: "Neue Nachrichten erscheinen hier, sobald ein Mitglied online ist und dich hereingelassen hat.",
   nobodyCan: "Niemand kann mich hereinlassen",
   restart: "Mit neuen Schlüsseln starten",
   restartHelp: "Der Raum bekommt neue Schlüssel, und die anderen werden vielleicht gefragt, ob sie sie annehmen. Frühere Nachrichten öffnet das nicht.",

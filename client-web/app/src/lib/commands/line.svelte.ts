@@ -44,6 +44,7 @@ export class CommandLine {
     const command = catalogue.find(room, name);
     if (!command) return void (this.remark = { text: failure ? words.cantLookUp(name, reason(failure)) : words.unknown(name), offer: "send" });
     await this.#run(place, name, written, async () => {
+      if (await chat.rookery.isEncrypted(room.id)) throw new Misuse(chat.encryption?.whyNot("commands") ?? words.unknown(name));
       const outcome = await answers.run(room.id, place, command, text).catch((error: unknown) => {
         if (error instanceof Refusal && error.status === 404) catalogue.forget(room.id);
         throw new Misuse(whyNot(name, error));
