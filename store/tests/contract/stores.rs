@@ -28,7 +28,6 @@ pub(crate) async fn memory() -> Home {
     Home { store: Arc::new(MemoryStore::new()), _folder: None, _keyspace: None }
 }
 
-#[expect(clippy::unused_async, reason = "called as the one that is reached over a network")]
 pub(crate) async fn sqlite() -> Home {
     let folder = tempfile::tempdir().expect("a folder");
     let store =
