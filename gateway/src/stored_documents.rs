@@ -25,12 +25,12 @@ fn kind_of(line: &str) -> &str {
 
 /// Returns the kind that it has checked.
 fn assert_unchanged<R: Record>() -> &'static str {
-    for line in DOCUMENTS.lines().filter(|line| kind_of(line) == R::KIND) {
+    for line in DOCUMENTS.lines().filter(|line| kind_of(line) == R::KIND.name()) {
         let record: R = serde_json::from_str(line.splitn(4, ' ').last().unwrap()).unwrap();
         let ((parent, id), content) = (record.key(), serde_json::to_string(&record).unwrap());
-        assert_eq!(format!("{} {parent:032x} {id:032x} {content}", R::KIND), line);
+        assert_eq!(format!("{} {parent:032x} {id:032x} {content}", R::KIND.name()), line);
     }
-    R::KIND
+    R::KIND.name()
 }
 
 #[test]

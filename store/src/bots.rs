@@ -4,7 +4,7 @@
 use protocol::{DeviceId, Millis, RoomId, Seq, UserId, WriterId};
 use serde::{Deserialize, Serialize};
 
-use crate::documents::Record;
+use crate::{documents::Record, kinds::Kind};
 
 /// The first 48 bits of a bot's id.
 const MARK: u128 = 0xb07a_cc00_17ed;
@@ -33,7 +33,7 @@ pub struct Bot {
 }
 
 impl Record for Bot {
-    const KIND: &'static str = "bot";
+    const KIND: Kind = Kind::Bot;
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128(), 0)
@@ -50,7 +50,7 @@ pub struct OwnedBot {
 }
 
 impl Record for OwnedBot {
-    const KIND: &'static str = "owned_bot";
+    const KIND: Kind = Kind::OwnedBot;
 
     fn key(&self) -> (u128, u128) {
         (self.owner.as_u128(), self.bot.as_u128())
@@ -95,7 +95,7 @@ pub struct BotToken {
 }
 
 impl Record for BotToken {
-    const KIND: &'static str = "bot_token";
+    const KIND: Kind = Kind::BotToken;
 
     fn key(&self) -> (u128, u128) {
         (self.bot.as_u128(), self.id.as_u128())
@@ -126,7 +126,7 @@ impl Position {
 }
 
 impl Record for Position {
-    const KIND: &'static str = "position";
+    const KIND: Kind = Kind::Position;
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.room.as_u128())

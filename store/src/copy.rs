@@ -12,14 +12,13 @@ use protocol::{RoomId, Seq};
 
 use crate::{
     Store, StoreError,
-    encryption::{COMMIT, GROUP, KEY_BACKUP, SUMMARY, commit_parent},
     files::FileUse,
-    integrations::OF_ROOMS,
     log::{
         Append, BUCKET_ROWS, BucketHeader, CasOutcome, MAX_APPEND_BYTES, MAX_APPEND_ROWS, Row, newest_bucket,
     },
     members::{DerivedUpdates, RoomRecord},
     owner::derive_again,
+    ownership::Partition,
     paging::Pager,
     pins,
     reader::room_members_for_owner,
@@ -240,26 +239,17 @@ impl RoomCopy<'_> {
             to.set_retention_policy(room, Some(policy)).await?;
         }
         accounts::copy_reports(from, to, room).await?;
-        accounts::copy_documents(from, to, &OF_ROOMS, room.as_u128()).await?;
         let pinned = pins::position(from, room).await?;
         if pinned > 0 {
             pins::set_position(to, room, pinned).await?;
         }
         let record = from.room(room).await?;
-        self.copy_keys(record.as_ref().map_or(0, RoomRecord::commits)).await?;
+        for partition in Partition::of_room(room, record.as_ref().map_or(0, RoomRecord::commits)) {
+            partition.copy(from, to).await?;
+        }
         let openings = from.openings(room).await?;
         to.put_derived(room, &DerivedUpdates { room: record, openings, ..DerivedUpdates::default() }).await?;
         Ok(count)
-    }
-
-    /// Copies the commits of an encrypted room, and its members' sealed keys.
-    async fn copy_keys(&self, commits: u64) -> Result<(), StoreError> {
-        let Self { from, to, room } = *self;
-        for number in 1..=commits {
-            accounts::copy_documents(from, to, &[COMMIT, GROUP, SUMMARY], commit_parent(room, number))
-                .await?;
-        }
-        accounts::copy_documents(from, to, &[KEY_BACKUP], room.as_u128()).await
     }
 
     /// Compares the room in both stores, and returns its number of entries.

@@ -1,5 +1,4 @@
-//! JSON documents that change by compare-and-set. One table holds all kinds: see [`crate::bots`], [`crate::integrations`] and
-//! [`crate::encryption`].
+//! JSON documents that change by compare-and-set. One table holds all their [kinds](crate::kinds).
 
 use std::{
     hash::{BuildHasher, RandomState},
@@ -10,7 +9,7 @@ use async_trait::async_trait;
 use protocol::Millis;
 use serde::{Deserialize, Serialize, de::DeserializeOwned};
 
-use crate::{Store, StoreError, backoff::Backoff};
+use crate::{Store, StoreError, backoff::Backoff, kinds::Kind};
 
 /// Most documents that are listed at once.
 pub const MAX_DOCUMENTS: usize = 5_000;
@@ -67,8 +66,8 @@ pub trait Documents: Send + Sync {
 
 /// A type that is stored as a document. Its JSON is a stored format: fields may only be added, with defaults.
 pub trait Record: Serialize + DeserializeOwned + Clone + Send + Sync {
-    /// The kind in its key.
-    const KIND: &'static str;
+    /// Its kind.
+    const KIND: Kind;
 
     /// The parent and the id in its key.
     fn key(&self) -> (u128, u128);
@@ -103,7 +102,12 @@ impl<'a, R: Record> Records<'a, R> {
 
     /// The same from this id on.
     pub async fn list_from(&self, parent: u128, id: u128) -> Result<Vec<R>, StoreError> {
-        self.store.documents(R::KIND, parent, id).await?.iter().map(|(_, json)| Self::decode(json)).collect()
+        self.store
+            .documents(R::KIND.name(), parent, id)
+            .await?
+            .iter()
+            .map(|(_, json)| Self::decode(json))
+            .collect()
     }
 
     /// Stores a new record; `false` if there is one with its key.
@@ -128,20 +132,12 @@ impl<'a, R: Record> Records<'a, R> {
             }
             backoff.wait().await;
         }
-        Err(StoreError::Unavailable(format!("too many concurrent changes of a {}", R::KIND)))
+        Err(StoreError::Unavailable(format!("too many concurrent changes of a {}", R::KIND.name())))
     }
 
     /// Deletes a record; `false` if there was none.
     pub async fn delete(&self, key: (u128, u128)) -> Result<bool, StoreError> {
         self.store.delete_document(Self::named(key)).await
-    }
-
-    /// Deletes the records of a parent; at most [`MAX_DOCUMENTS`].
-    pub async fn delete_all(&self, parent: u128) -> Result<(), StoreError> {
-        for (id, _) in self.store.documents(R::KIND, parent, 0).await? {
-            self.delete((parent, id)).await?;
-        }
-        Ok(())
     }
 
     async fn replace(&self, old: Option<&str>, new: &R) -> Result<bool, StoreError> {
@@ -150,11 +146,12 @@ impl<'a, R: Record> Records<'a, R> {
     }
 
     fn named((parent, id): (u128, u128)) -> DocumentKey {
-        DocumentKey { kind: R::KIND, parent, id }
+        DocumentKey { kind: R::KIND.name(), parent, id }
     }
 
     fn decode(json: &str) -> Result<R, StoreError> {
         // Without the parser's message, which may quote a secret.
-        serde_json::from_str(json).map_err(|_| StoreError::Corrupt(format!("a {} can't be read", R::KIND)))
+        serde_json::from_str(json)
+            .map_err(|_| StoreError::Corrupt(format!("a {} can't be read", R::KIND.name())))
     }
 }

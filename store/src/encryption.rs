@@ -12,24 +12,10 @@ use crate::{
     Store, StoreError,
     documents::{Record, Records},
     integrations::RecordId,
+    kinds::{Kind, SLOTS},
     members::{MemberRecord, MemberState, RoomRecord},
 };
 
-/// A user's public and sealed keys. Its parent is the user.
-pub const KEY_BOX: &str = "key_box";
-/// The unused key packages of a device. Their parent is the user.
-pub const KEY_PACKAGES: &str = "key_packages";
-/// A user's sealed keys of a room. Its parent is the room.
-pub const KEY_BACKUP: &str = "key_backup";
-/// A commit. Its parent is [`commit_parent`].
-pub const COMMIT: &str = "commit";
-/// The public state of the group after a commit. Its parent is [`commit_parent`].
-pub const GROUP: &str = "commit_group";
-/// The summary of a commit that is in the log. Its parent is [`summary_parent`].
-pub const SUMMARY: &str = "commit_summary";
-
-/// Lists of the whole server are spread over so many parents, from 0.
-pub const SLOTS: u128 = 16;
 /// Summaries with one parent, which are read together.
 const SUMMARIES_PER_PARENT: u64 = 128;
 
@@ -54,7 +40,7 @@ pub struct KeyOwner {
 }
 
 impl Record for KeyOwner {
-    const KIND: &'static str = "key_owner";
+    const KIND: Kind = Kind::KeyOwner;
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128() % SLOTS, self.user.as_u128())
@@ -71,7 +57,7 @@ pub struct OwedKeys {
 }
 
 impl Record for OwedKeys {
-    const KIND: &'static str = "owed_keys";
+    const KIND: Kind = Kind::OwedKeys;
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.room.as_u128())
@@ -98,7 +84,7 @@ pub enum CheckSubject {
 }
 
 impl Record for KeyCheck {
-    const KIND: &'static str = "key_check";
+    const KIND: Kind = Kind::KeyCheck;
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128() % SLOTS, self.id.as_u128())

@@ -4,15 +4,9 @@ use protocol::{Body, Kind, Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    bots::{Bot, BotToken, OwnedBot, Position},
     documents::{Lifetime, Record},
+    kinds,
 };
-
-/// The kinds of lasting records whose parent is an account, a room, or 0. A copy of the store takes these along.
-pub(crate) const OF_ACCOUNTS: [&str; 4] = [Bot::KIND, OwnedBot::KIND, BotToken::KIND, Position::KIND];
-pub(crate) const OF_ROOMS: [&str; 4] =
-    [IncomingHook::KIND, OutgoingHook::KIND, Command::KIND, PreviewSetting::KIND];
-pub(crate) const OF_SERVER: [&str; 1] = [ListedHook::KIND];
 
 /// The random id of a record. It has the form of all ids.
 pub type RecordId = protocol::InviteId;
@@ -35,7 +29,7 @@ pub struct IncomingHook {
 }
 
 impl Record for IncomingHook {
-    const KIND: &'static str = "incoming_hook";
+    const KIND: kinds::Kind = kinds::Kind::IncomingHook;
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.bot.as_u128())
@@ -85,7 +79,7 @@ pub struct OutgoingHook {
 }
 
 impl Record for OutgoingHook {
-    const KIND: &'static str = "outgoing_hook";
+    const KIND: kinds::Kind = kinds::Kind::OutgoingHook;
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.id.as_u128())
@@ -155,7 +149,7 @@ impl ListedHook {
 }
 
 impl Record for ListedHook {
-    const KIND: &'static str = "listed_hook";
+    const KIND: kinds::Kind = kinds::Kind::ListedHook;
 
     fn key(&self) -> (u128, u128) {
         (0, self.id.as_u128())
@@ -191,7 +185,7 @@ impl Command {
 }
 
 impl Record for Command {
-    const KIND: &'static str = "command";
+    const KIND: kinds::Kind = kinds::Kind::Command;
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.room, &self.name)
@@ -224,7 +218,7 @@ pub struct CommandRun {
 }
 
 impl Record for CommandRun {
-    const KIND: &'static str = "command_run";
+    const KIND: kinds::Kind = kinds::Kind::CommandRun;
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128(), self.room.as_u128())
@@ -245,7 +239,7 @@ pub struct PreviewSetting {
 }
 
 impl Record for PreviewSetting {
-    const KIND: &'static str = "preview_setting";
+    const KIND: kinds::Kind = kinds::Kind::PreviewSetting;
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), 0)
@@ -271,7 +265,7 @@ impl CachedPreview {
 }
 
 impl Record for CachedPreview {
-    const KIND: &'static str = "preview";
+    const KIND: kinds::Kind = kinds::Kind::Preview;
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128(), 0)
@@ -319,7 +313,7 @@ pub struct PreviewPicture {
 }
 
 impl Record for PreviewPicture {
-    const KIND: &'static str = "preview_picture";
+    const KIND: kinds::Kind = kinds::Kind::PreviewPicture;
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128(), 0)

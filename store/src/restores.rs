@@ -11,6 +11,7 @@ use crate::{
     Store, StoreError,
     accounts::TokenFamily,
     documents::{Record, Records},
+    kinds::Kind,
     paging::Pager,
 };
 
@@ -27,7 +28,7 @@ pub struct Restore {
 }
 
 impl Record for Restore {
-    const KIND: &'static str = "restore";
+    const KIND: Kind = Kind::Restore;
 
     fn key(&self) -> (u128, u128) {
         (0, self.restored_at.into())
@@ -42,7 +43,7 @@ pub struct ResumedSession {
 }
 
 impl Record for ResumedSession {
-    const KIND: &'static str = "resumed_session";
+    const KIND: Kind = Kind::ResumedSession;
 
     fn key(&self) -> (u128, u128) {
         (0, self.device.as_u128())

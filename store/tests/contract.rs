@@ -3,7 +3,7 @@
 //! * [`stores`]: creates the stores;
 //! * [`check`]: checks a log's invariants from its rows;
 //! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`strangers`], [`threads`], [`files`], [`copying`],
-//!   [`counts`], [`derived`], [`documents`], [`marks`], [`notifications`], [`preferences`]: the tests;
+//!   [`counts`], [`derived`], [`documents`], [`ownership`], [`marks`], [`notifications`], [`preferences`]: the tests;
 //! * [`rivals`]: two owners on a log with [`faults`]; [`lease`]: what only the CQL store has.
 //!
 //! The CQL store runs against a database with ScyllaDB's rules, and each of its prepared statements has to pass these.
@@ -28,6 +28,7 @@ mod marks;
 mod members;
 mod notifications;
 mod owner;
+mod ownership;
 mod people;
 mod preferences;
 mod reader;
@@ -209,6 +210,9 @@ macro_rules! suite {
                 a_document_holds_the_largest_commit,
                 records_are_listed_by_parent_and_deleted,
                 no_concurrent_change_of_a_record_is_lost,
+            }
+            ownership {
+                documents_are_deleted_with_their_user_or_room,
             }
             preferences {
                 preferences_change_by_name_and_go_with_the_account,

@@ -15,8 +15,10 @@ use protocol::{ErrorCode, RoomId, UserId};
 use store::{
     StoreError,
     documents::{MAX_DOCUMENTS, Record},
-    encryption::{CheckSubject, KeyCheck, KeyOwner, OwedKeys, SLOTS},
+    encryption::{CheckSubject, KeyCheck, KeyOwner},
     integrations::RecordId,
+    kinds::SLOTS,
+    ownership,
     paging::Pager,
     reader::current_room,
 };
@@ -24,7 +26,7 @@ use tokio::time::sleep;
 
 use super::{
     CONCURRENT, KeyService,
-    records::{DevicePackages, PendingApproval, RoomBackup, UserKeys},
+    records::{DevicePackages, UserKeys},
 };
 use crate::auth::refusals::store_failed;
 
@@ -50,7 +52,7 @@ impl KeyService {
             let reason = "not all encrypted rooms know of the sign-out yet";
             return Err(Refusal::new(ErrorCode::Unavailable, reason).retry_after(1_000));
         }
-        self.delete_keys(user).await.map_err(store_failed)
+        ownership::delete_of_user(&*self.store, user).await.map_err(store_failed)
     }
 
     /// Carries out the checks that are placed on this server. Never returns.
@@ -146,21 +148,6 @@ impl KeyService {
             self.rooms.command(room, user, RoomCommand::KeysChanged).await?;
         }
         Ok(())
-    }
-
-    async fn delete_keys(&self, user: UserId) -> Result<(), StoreError> {
-        let id = user.as_u128();
-        self.records::<PendingApproval>().delete_all(id).await?;
-        if self.records::<KeyOwner>().get(KeyOwner { user }.key()).await?.is_none() {
-            return Ok(());
-        }
-        for room in self.rooms_ever_of(user).await? {
-            self.records::<RoomBackup>().delete((room.as_u128(), id)).await?;
-        }
-        self.records::<OwedKeys>().delete_all(id).await?;
-        self.records::<DevicePackages>().delete_all(id).await?;
-        self.records::<UserKeys>().delete_all(id).await?;
-        self.records::<KeyOwner>().delete(KeyOwner { user }.key()).await.map(drop)
     }
 
     /// Also those that the user has left: they keep the keys of a direct room.

@@ -12,16 +12,11 @@ use encryption::{
     server::{CheckedCommit, StoredGroup},
 };
 use protocol::{DeviceId, RoomId, Seq, UserId, encryption::CommitEntry};
-use store::{
-    StoreError,
-    encryption::{commit_parent, summary_parent},
-    members::RoomRecord,
-    reader::current_room,
-};
+use store::{StoreError, encryption::summary_parent, members::RoomRecord, reader::current_room};
 
 use super::{
     KeyService,
-    records::{CommitName, CommitRecord, GroupRecord, RoomBackup, SummaryRecord},
+    records::{CommitName, CommitRecord, GroupRecord, SummaryRecord},
 };
 use crate::auth::refusals::store_failed;
 
@@ -124,18 +119,12 @@ impl KeyService {
         Ok(RecoveryKeys { number: summaries.first().map_or(0, |oldest| oldest.name.number), sealed: None })
     }
 
-    /// Removes the commits and backups of a room, if it is deleted.
+    /// Removes the documents of a room, if it is deleted.
     pub(super) async fn clear_if_deleted(&self, room: RoomId) -> Result<(), StoreError> {
         let Some(record) = current_room(&*self.store, room).await?.filter(|room| room.deleted) else {
             return Ok(());
         };
-        for number in 1..=record.commits() + 1 {
-            let parent = commit_parent(room, number);
-            self.records::<CommitRecord>().delete_all(parent).await?;
-            self.records::<GroupRecord>().delete_all(parent).await?;
-            self.records::<SummaryRecord>().delete_all(parent).await?;
-        }
-        self.records::<RoomBackup>().delete_all(room.as_u128()).await
+        store::ownership::delete_of_room(&*self.store, &record).await
     }
 
     async fn summary(&self, room: RoomId, number: u64) -> Result<Option<SummaryRecord>, StoreError> {

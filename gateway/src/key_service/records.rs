@@ -1,4 +1,4 @@
-//! The documents of encryption. [`store::encryption`] names their kinds, so that a copy of the store takes them along.
+//! The documents of encryption.
 
 use std::collections::BTreeSet;
 
@@ -10,7 +10,8 @@ use protocol::{DeviceId, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
     documents::{Lifetime, Record},
-    encryption::{self as kinds, commit_parent, summary_parent},
+    encryption::{commit_parent, summary_parent},
+    kinds::Kind,
 };
 
 /// A user's key box, and what their rooms have yet to be told.
@@ -29,7 +30,7 @@ pub(crate) struct UserKeys {
 }
 
 impl Record for UserKeys {
-    const KIND: &'static str = kinds::KEY_BOX;
+    const KIND: Kind = Kind::KeyBox;
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), 0)
@@ -45,7 +46,7 @@ pub(crate) struct DevicePackages {
 }
 
 impl Record for DevicePackages {
-    const KIND: &'static str = kinds::KEY_PACKAGES;
+    const KIND: Kind = Kind::KeyPackages;
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.device.as_u128())
@@ -61,7 +62,7 @@ pub(crate) struct PendingApproval {
 }
 
 impl Record for PendingApproval {
-    const KIND: &'static str = "key_approval";
+    const KIND: Kind = Kind::KeyApproval;
 
     fn key(&self) -> (u128, u128) {
         (self.user.as_u128(), self.approval.keys.device.as_u128())
@@ -81,7 +82,7 @@ pub(crate) struct RoomBackup {
 }
 
 impl Record for RoomBackup {
-    const KIND: &'static str = kinds::KEY_BACKUP;
+    const KIND: Kind = Kind::KeyBackup;
 
     fn key(&self) -> (u128, u128) {
         (self.room.as_u128(), self.user.as_u128())
@@ -112,7 +113,7 @@ pub(crate) struct CommitRecord {
 }
 
 impl Record for CommitRecord {
-    const KIND: &'static str = kinds::COMMIT;
+    const KIND: Kind = Kind::Commit;
 
     fn key(&self) -> (u128, u128) {
         self.name.key()
@@ -127,7 +128,7 @@ pub(crate) struct GroupRecord {
 }
 
 impl Record for GroupRecord {
-    const KIND: &'static str = kinds::GROUP;
+    const KIND: Kind = Kind::CommitGroup;
 
     fn key(&self) -> (u128, u128) {
         self.name.key()
@@ -151,7 +152,7 @@ impl SummaryRecord {
 }
 
 impl Record for SummaryRecord {
-    const KIND: &'static str = kinds::SUMMARY;
+    const KIND: Kind = Kind::CommitSummary;
 
     fn key(&self) -> (u128, u128) {
         Self::key_of(self.name.room, self.name.number)

@@ -6,15 +6,12 @@ use super::{CopyReport, PAGE_ITEMS, differs, files};
 use crate::{
     Store, StoreError,
     accounts::{NewUser, SERVER_INVITES, UserRecord},
-    documents::{DocumentKey, MAX_DOCUMENTS, Record},
     emails::{EmailConfirmation, confirmed_email},
-    encryption::{KEY_BOX, KEY_PACKAGES, KeyCheck, KeyOwner, SLOTS},
-    integrations::{OF_ACCOUNTS, OF_SERVER},
     members::{DerivedUpdates, Mention},
     notifications::{SERVER_KEYS, UserNotifications},
+    ownership::Partition,
     paging::Pager,
     people::SERVER_REPORTS,
-    restores::{Restore, ResumedSession},
     threads::FollowedThread,
 };
 
@@ -49,8 +46,7 @@ pub(super) async fn copy(
             }
             copy_notifications(from, to, user.user).await?;
             copy_preferences(from, to, user.user).await?;
-            copy_documents(from, to, &OF_ACCOUNTS, user.user.as_u128()).await?;
-            copy_documents(from, to, &[KEY_BOX, KEY_PACKAGES], user.user.as_u128()).await?;
+            Partition::of_user(user.user).copy(from, to).await?;
         }
         let ids: Vec<UserId> = items.iter().map(|user| user.user).collect();
         for (user, status) in ids.iter().zip(from.status_texts(&ids).await?) {
@@ -65,10 +61,8 @@ pub(super) async fn copy(
         }
     }
     copy_reports(from, to, SERVER_REPORTS).await?;
-    copy_documents(from, to, &OF_SERVER, 0).await?;
-    copy_documents(from, to, &[Restore::KIND, ResumedSession::KIND], 0).await?;
-    for slot in 0..SLOTS {
-        copy_documents(from, to, &[KeyOwner::KIND, KeyCheck::KIND], slot).await?;
+    for partition in Partition::of_server() {
+        partition.copy(from, to).await?;
     }
     copied.acts = copy_acts(from, to).await?;
     Ok(())
@@ -85,32 +79,6 @@ pub(super) async fn copy_reports(
         let items = pager.advance(from.reports(recipient, pager.cursor(), PAGE_ITEMS).await?);
         for report in items {
             to.put_report(recipient, &report).await?;
-        }
-    }
-    Ok(())
-}
-
-/// Copies the documents of these kinds that belong to `parent`.
-pub(super) async fn copy_documents(
-    from: &dyn Store,
-    to: &dyn Store,
-    kinds: &[&'static str],
-    parent: u128,
-) -> Result<(), StoreError> {
-    for &kind in kinds {
-        let mut next = Some(0);
-        while let Some(first) = next {
-            let page = from.documents(kind, parent, first).await?;
-            next = page.get(MAX_DOCUMENTS - 1).and_then(|(last, _)| last.checked_add(1));
-            for (id, json) in page {
-                let key = DocumentKey { kind, parent, id };
-                // An earlier attempt may have copied it.
-                if !to.replace_document(key, None, &json, None).await?
-                    && to.document(key).await? != Some(json)
-                {
-                    return Err(differs(format!("{kind} {id:032x}")));
-                }
-            }
         }
     }
     Ok(())

@@ -9,7 +9,6 @@ use rookery_store::{
     accounts::{SERVER_INVITES, SignIn, SigningKey, TokenFamily, UserRecord},
     audit::AuditRecord,
     copy::{CopyReport, Progress, copy},
-    documents::DocumentKey,
     emails::{Digest, DigestChoice},
     files::{FileRecord, FileState},
     log::BUCKET_ROWS,
@@ -25,6 +24,7 @@ use crate::{
     contract::{
         check::all_rows,
         files::{content, file},
+        ownership::{is_copied, one_of_each},
         stores::memory,
     },
     support::{
@@ -32,12 +32,6 @@ use crate::{
     },
 };
 
-/// One of an account, of a room and of the server.
-const DOCUMENTS: [DocumentKey; 3] = [
-    DocumentKey { kind: "position", parent: BOB.as_u128(), id: 1 },
-    DocumentKey { kind: "command", parent: ROOM.as_u128(), id: 2 },
-    DocumentKey { kind: "listed_hook", parent: 0, id: 3 },
-];
 const PICTURE: FileId = FileId::from_u128(77);
 const QUIET: RoomId = RoomId::from_u128(0xb1);
 
@@ -90,7 +84,7 @@ async fn furnish(store: &Arc<dyn Store>) {
     store.replace_stranger_counts(ALICE, None, "{}").await.unwrap();
     store.set_status_text(BOB, Some(&away())).await.unwrap();
     store.change_preferences(BOB, &[("order".to_owned(), Some("[2,1]".to_owned()))].into()).await.unwrap();
-    for key in DOCUMENTS {
+    for (_, key) in one_of_each() {
         store.replace_document(key, None, key.kind, None).await.unwrap();
     }
     store.create_file(&picture(), 90).await.unwrap();
@@ -193,7 +187,7 @@ async fn assert_furnished(store: &Arc<dyn Store>) {
     assert_eq!(store.stranger_counts(ALICE).await.unwrap().as_deref(), Some("{}"));
     assert_eq!(store.status_texts(&[BOB]).await.unwrap(), [Some(away())]);
     assert_eq!(store.preferences(BOB).await.unwrap(), [("order".to_owned(), "[2,1]".to_owned())].into());
-    for key in DOCUMENTS {
+    for (_, key) in one_of_each().into_iter().filter(|(kind, _)| is_copied(*kind)) {
         assert_eq!(store.document(key).await.unwrap().as_deref(), Some(key.kind));
     }
     for recipient in [SERVER_REPORTS, ROOM] {

@@ -6,10 +6,7 @@ use actors::rooms::RoomCommand;
 use futures_util::future::join_all;
 use protocol::RoomId;
 use serde_json::{Value, json};
-use store::{
-    documents::DocumentKey,
-    encryption::{COMMIT, GROUP, commit_parent},
-};
+use store::{documents::DocumentKey, encryption::commit_parent, kinds::Kind};
 use tokio::sync::mpsc;
 
 use super::{ann_and_bob, device, person};
@@ -20,11 +17,11 @@ use crate::support::{
 
 pub(super) async fn stored(
     server: &RestServer,
-    kind: &'static str,
+    kind: Kind,
     room: RoomId,
     number: u64,
 ) -> Vec<(u128, String)> {
-    server.store.documents(kind, commit_parent(room, number), 0).await.unwrap()
+    server.store.documents(kind.name(), commit_parent(room, number), 0).await.unwrap()
 }
 
 async fn outdate_key(server: &RestServer, by: &TestDevice, room: RoomId) {
@@ -61,7 +58,10 @@ async fn one_of_two_commits_wins_and_nothing_is_left_of_the_other() {
     let answers = join_all([ann.call("POST", &path, one), bob.call("POST", &path, other)]).await;
     assert_eq!(answers.into_iter().filter_map(Result::err).collect::<Vec<_>>(), ["conflict"]);
     assert_eq!(
-        (stored(&server, COMMIT, room, 2).await.len(), stored(&server, GROUP, room, 2).await.len()),
+        (
+            stored(&server, Kind::Commit, room, 2).await.len(),
+            stored(&server, Kind::CommitGroup, room, 2).await.len()
+        ),
         (1, 1)
     );
     ann.say(room, "One").await;
@@ -73,10 +73,10 @@ async fn one_of_two_commits_wins_and_nothing_is_left_of_the_other() {
 async fn what_a_crashed_server_has_stored_of_a_commit_is_ignored_and_removed() {
     let server = server().await;
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;
-    for kind in [GROUP, COMMIT] {
+    for kind in [Kind::CommitGroup, Kind::Commit] {
         let mut left: Value = serde_json::from_str(&stored(&server, kind, room, 1).await[0].1).unwrap();
         left["name"] = json!({ "room": room, "number": 2, "id": 0 });
-        let key = DocumentKey { kind, parent: commit_parent(room, 2), id: 0 };
+        let key = DocumentKey { kind: kind.name(), parent: commit_parent(room, 2), id: 0 };
         assert!(server.store.replace_document(key, None, &left.to_string(), None).await.unwrap());
     }
     for text in ["Two", "Three"] {
@@ -85,7 +85,10 @@ async fn what_a_crashed_server_has_stored_of_a_commit_is_ignored_and_removed() {
     }
     assert_eq!(bob.read(room).await, ["Two", "Three"]);
     assert_eq!(
-        (stored(&server, COMMIT, room, 2).await.len(), stored(&server, GROUP, room, 2).await.len()),
+        (
+            stored(&server, Kind::Commit, room, 2).await.len(),
+            stored(&server, Kind::CommitGroup, room, 2).await.len()
+        ),
         (1, 0)
     );
 }

@@ -5,10 +5,7 @@ use std::time::Duration;
 use actors::Clock;
 use rookery_gateway::key_service::KeyService;
 use serde_json::{Value, json};
-use store::{
-    encryption::{COMMIT, GROUP, KEY_BACKUP, KEY_BOX, KEY_PACKAGES, SUMMARY},
-    restores::expire_sessions,
-};
+use store::{kinds::Kind, restores::expire_sessions};
 use tokio::time::sleep;
 
 use super::{ann_and_bob, commits::stored, device, person, transport};
@@ -25,8 +22,8 @@ pub(super) fn keys(server: &RestServer) -> KeyService {
     KeyService::new(server.store.clone(), server.actors.rooms.clone(), server.clock.clone())
 }
 
-async fn ids(server: &RestServer, kind: &'static str, parent: u128) -> Vec<u128> {
-    server.store.documents(kind, parent, 0).await.unwrap().into_iter().map(|(id, _)| id).collect()
+async fn ids(server: &RestServer, kind: Kind, parent: u128) -> Vec<u128> {
+    server.store.documents(kind.name(), parent, 0).await.unwrap().into_iter().map(|(id, _)| id).collect()
 }
 
 #[tokio::test]
@@ -39,7 +36,7 @@ async fn every_end_of_a_sign_in_with_keys_outdates_the_keys_of_its_rooms() {
         let lost = server.sign_in("bob").await;
         device(&server, &lost).recovered(&bob).await;
         let (sealed, other) = (ann.seal(room, way).await, server.sign_in("bob").await);
-        assert!(ids(&server, KEY_PACKAGES, bob.user.as_u128()).await.contains(&lost.device.as_u128()));
+        assert!(ids(&server, Kind::KeyPackages, bob.user.as_u128()).await.contains(&lost.device.as_u128()));
         let refresh = json!({ "refresh_token": lost.refresh });
         let password = json!({ "old_password": PASSWORD, "new_password": PASSWORD });
         let request = match way {
@@ -58,7 +55,7 @@ async fn every_end_of_a_sign_in_with_keys_outdates_the_keys_of_its_rooms() {
         request.send().await;
         assert_eq!(ann.post(room, sealed).await.unwrap_err(), "stale_keys", "{way}");
         assert_eq!(ann.get("/v1/me/keys/rooms").await["rooms"][0]["needs_commit"], true);
-        assert!(!ids(&server, KEY_PACKAGES, bob.user.as_u128()).await.contains(&lost.device.as_u128()));
+        assert!(!ids(&server, Kind::KeyPackages, bob.user.as_u128()).await.contains(&lost.device.as_u128()));
         ann.say(room, way).await;
     }
     let mut back = device(&server, &server.sign_in("bob").await).recovered(&bob).await;
@@ -104,7 +101,7 @@ async fn a_bot_reads_with_its_own_keys_until_its_token_is_revoked() {
         .expect(204);
     assert!(ann.needs_commit(room).await);
     server.delete(&format!("/v1/bots/{}", bot.user)).by(&owner).send().await.expect(204);
-    assert!(ids(&server, KEY_BOX, bot.user.as_u128()).await.is_empty());
+    assert!(ids(&server, Kind::KeyBox, bot.user.as_u128()).await.is_empty());
 }
 
 #[tokio::test]
@@ -134,18 +131,20 @@ async fn keys_go_with_their_user_and_commits_with_their_room() {
     let server = server().await;
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;
     bob.say(room, "Hello").await;
-    assert_eq!(ids(&server, KEY_BACKUP, room.as_u128()).await.len(), 2);
+    assert_eq!(ids(&server, Kind::KeyBackup, room.as_u128()).await.len(), 2);
     server.auth.end_sign_ins(bob.user, None).await.unwrap();
     keys(&server).erase(bob.user).await.unwrap();
-    for kind in [KEY_BOX, KEY_PACKAGES] {
-        assert!(ids(&server, kind, bob.user.as_u128()).await.is_empty(), "{kind}");
+    for kind in [Kind::KeyBox, Kind::KeyPackages] {
+        assert!(ids(&server, kind, bob.user.as_u128()).await.is_empty(), "{kind:?}");
     }
-    assert_eq!(ids(&server, KEY_BACKUP, room.as_u128()).await, [ann.user.as_u128()]);
+    assert_eq!(ids(&server, Kind::KeyBackup, room.as_u128()).await, [ann.user.as_u128()]);
     ann.say(room, "Alone").await;
     ann.call("DELETE", &format!("/v1/rooms/{room}"), Value::Null).await.unwrap();
     let kept = async || {
-        let mut counts = vec![ids(&server, KEY_BACKUP, room.as_u128()).await.len()];
-        for (kind, number) in [(COMMIT, 1), (COMMIT, 2), (GROUP, 2), (SUMMARY, 1)] {
+        let mut counts = vec![ids(&server, Kind::KeyBackup, room.as_u128()).await.len()];
+        for (kind, number) in
+            [(Kind::Commit, 1), (Kind::Commit, 2), (Kind::CommitGroup, 2), (Kind::CommitSummary, 1)]
+        {
             counts.push(stored(&server, kind, room, number).await.len());
         }
         counts

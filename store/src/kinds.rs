@@ -1,0 +1,118 @@
+//! All kinds of [documents](crate::documents), and who owns them. Copying a store, erasing a user and deleting a room follow from
+//! this table: see [`crate::ownership`]. A [`Record`](crate::documents::Record) can't be stored without a line in it.
+
+/// Lists of the whole server are spread over so many parents, from 0.
+pub const SLOTS: u128 = 16;
+
+/// Who owns the documents of a kind, and where their keys name the owner.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Owner {
+    /// The parent is a user.
+    User,
+    /// The parent is a room.
+    Room,
+    /// The parent is a user and the id is a room. The document is deleted with either.
+    UserAndRoom,
+    /// The parent is a room and the id is a user. The document is deleted with either.
+    RoomAndUser,
+    /// The parent is the [`commit_parent`](crate::encryption::commit_parent) of an encrypted room.
+    Commit,
+    /// The id is a user, and the parent is that id modulo [`SLOTS`], so that all users with such a document can be listed.
+    ListedUser,
+    /// The document belongs to the server. Its parent is less than [`SLOTS`].
+    Server,
+    /// The key names no owner. Only for documents that expire.
+    Nobody,
+}
+
+/// How long the documents of a kind are kept, unless their owner is deleted first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Retention {
+    /// Until they are deleted.
+    Permanent,
+    /// Until their [`Lifetime`](crate::documents::Lifetime) is over. A copy of the store leaves them out.
+    Expiring,
+}
+
+macro_rules! kinds {
+    ($($kind:ident = $name:literal, $owner:ident, $retention:ident;)*) => {
+        /// A kind of document.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum Kind {
+            $(#[doc = concat!("Stored as `", $name, "`.")] $kind,)*
+        }
+
+        impl Kind {
+            /// All kinds.
+            pub const ALL: &[Self] = &[$(Self::$kind),*];
+
+            /// The name in the database. It is a stored format.
+            pub const fn name(self) -> &'static str {
+                match self { $(Self::$kind => $name,)* }
+            }
+
+            /// Who owns the documents.
+            pub const fn owner(self) -> Owner {
+                match self { $(Self::$kind => Owner::$owner,)* }
+            }
+
+            /// How long the documents are kept.
+            pub const fn retention(self) -> Retention {
+                match self { $(Self::$kind => Retention::$retention,)* }
+            }
+        }
+    };
+}
+
+kinds! {
+    Bot = "bot", User, Permanent;
+    OwnedBot = "owned_bot", User, Permanent;
+    BotToken = "bot_token", User, Permanent;
+    Position = "position", UserAndRoom, Permanent;
+
+    IncomingHook = "incoming_hook", Room, Permanent;
+    OutgoingHook = "outgoing_hook", Room, Permanent;
+    ListedHook = "listed_hook", Server, Permanent;
+    Command = "command", Room, Permanent;
+    CommandRun = "command_run", Nobody, Expiring;
+    PreviewSetting = "preview_setting", Room, Permanent;
+    Preview = "preview", Nobody, Expiring;
+    PreviewPicture = "preview_picture", Nobody, Expiring;
+
+    KeyBox = "key_box", User, Permanent;
+    KeyOwner = "key_owner", ListedUser, Permanent;
+    KeyPackages = "key_packages", User, Permanent;
+    KeyApproval = "key_approval", User, Expiring;
+    KeyBackup = "key_backup", RoomAndUser, Permanent;
+    KeyCheck = "key_check", Server, Permanent;
+    OwedKeys = "owed_keys", UserAndRoom, Permanent;
+    Commit = "commit", Commit, Permanent;
+    CommitGroup = "commit_group", Commit, Permanent;
+    CommitSummary = "commit_summary", Commit, Permanent;
+
+    Restore = "restore", Server, Permanent;
+    ResumedSession = "resumed_session", Server, Permanent;
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    fn every_stored_kind_is_declared_once() {
+        let names: BTreeSet<_> = Kind::ALL.iter().map(|kind| kind.name()).collect();
+        assert_eq!(names.len(), Kind::ALL.len());
+        for line in include_str!("../fixtures/8844b0a6/documents.txt").lines() {
+            assert!(names.contains(line.split_once(' ').unwrap().0), "{line}");
+        }
+    }
+
+    #[test]
+    fn documents_without_an_owner_expire() {
+        for kind in Kind::ALL.iter().filter(|kind| kind.owner() == Owner::Nobody) {
+            assert_eq!(kind.retention(), Retention::Expiring, "{kind:?}");
+        }
+    }
+}
