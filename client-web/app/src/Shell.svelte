@@ -8,6 +8,7 @@
 
 <script lang="ts">
   import { onMount } from "svelte";
+  import { on } from "svelte/events";
   import BrowseDialog from "./dialogs/BrowseDialog.svelte";
   import NewMessageDialog from "./dialogs/NewMessageDialog.svelte";
   import NewRoomDialog from "./dialogs/NewRoomDialog.svelte";
@@ -79,6 +80,16 @@
       event.preventDefault();
       sidebar.step(event.key === "ArrowDown" ? 1 : -1);
     }
+  }
+
+  // Only while it is needed: Firefox keeps no page with this listener in its back/forward cache.
+  const hasUnsaved = $derived([...chat.pending.values()].some((pending) => pending.some(({ unsaved }) => unsaved)));
+  $effect(() => (hasUnsaved ? on(window, "beforeunload", askBeforeLeaving) : undefined));
+
+  function askBeforeLeaving(event: BeforeUnloadEvent) {
+    event.preventDefault();
+    // For Chromium before version 119.
+    event.returnValue = true;
   }
 </script>
 

@@ -65,6 +65,8 @@ export interface Message {
   state: "stored" | PendingMessage["state"];
   /** For `retry` and `discard`, while it is not stored. */
   local: string | null;
+  /** It is neither on the server nor in local storage, so it is lost if this page or process stops now. Missing otherwise. */
+  unsaved?: boolean;
   /** The user's edits of it, reactions to it and deletions of it that have failed, also for `retry` and `discard`. */
   failed: PendingMessage[];
 }
@@ -111,7 +113,9 @@ export function buildMessages({ me, timeline, pending, quoted, keys, person }: M
   };
 
   const stored = timeline.entries.filter(isMessage).map((entry) => message(entry, keys.get(entry.seq) ?? String(entry.seq), "stored", null));
-  const sending = pending.filter(isMessage).map((item) => message(asSaid(item), item.local, item.state, item.local));
+  const sending = pending.filter(isMessage).map((item) => ({
+    ...message(asSaid(item), item.local, item.state, item.local), ...(item.unsaved && { unsaved: true }),
+  }));
   return { messages: [...stored, ...sending], missing: [...missing] };
 }
 

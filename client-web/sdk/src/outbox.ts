@@ -123,6 +123,16 @@ export class Outbox {
     return this.pump(now);
   }
 
+  /** Updates which messages exist only in memory. */
+  markUnsaved(isUnsaved: (item: Pending) => boolean): OutboxOutput[] {
+    for (const item of this.all()) {
+      if (isUnsaved(item) === !!item.unsaved) continue;
+      item.unsaved = !item.unsaved;
+      this.#changed(item.room);
+    }
+    return this.#take();
+  }
+
   connected(welcome: Welcome, now: number): OutboxOutput[] {
     this.#rates = ratesOf(welcome);
     this.#limits = welcome.limits;

@@ -62,6 +62,8 @@ export interface Pending {
   sentAt: number;
   /** The error code, if it failed. */
   code?: string;
+  /** The message, or one of its files, could not be written to local storage. It is lost if this page or process stops before it is sent. */
+  unsaved?: boolean;
 }
 
 /** A message from the application. */
@@ -135,7 +137,8 @@ const copies = new WeakMap<Pending, Pending>();
 export function copyOf(pending: Pending): Pending {
   const copy = copies.get(pending);
   // The body is replaced whenever the uploads change.
-  if (copy?.state !== pending.state || copy.body !== pending.body || copy.code !== pending.code) copies.set(pending, { ...pending });
+  const isSame = copy && (["state", "body", "code", "unsaved"] as const).every((field) => copy[field] === pending[field]);
+  if (!isSame) copies.set(pending, { ...pending });
   return copies.get(pending)!;
 }
 

@@ -32,7 +32,7 @@ export class PendingList {
 
   acked(item: Pending, seq: Seq, timeline: Timeline): void {
     this.#shown.delete(item.local);
-    if (willAppear(seq, timeline)) this.#delivered.push({ ...item, state: "delivered", seq });
+    if (willAppear(seq, timeline)) this.#delivered.push({ ...item, state: "delivered", seq, unsaved: false });
   }
 
   /** Drops those that have appeared in the timeline, or no longer will. Returns whether there were any. */

@@ -6,7 +6,7 @@ import { namespace } from "./address.js";
 import { sharesCookies } from "./origin.js";
 import type { FileStore } from "./storage/filestore.js";
 import { IndexedDbStore } from "./storage/indexeddb.js";
-import { MemoryStore, type Store } from "./storage/store.js";
+import { FallbackStore, type Store } from "./storage/store.js";
 
 /** Clock and timers. */
 export interface Clock {
@@ -186,7 +186,7 @@ export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): 
     randomId,
     socket: openSocket,
     fetch: (url, init) => fetch(url, init),
-    store: shared ? new IndexedDbStore(`${space}rookery`) : new MemoryStore(),
+    store: shared ? new IndexedDbStore(`${space}rookery`) : new FallbackStore(),
     ...(shared && { files: async () => new (await import("./storage/filestore.js")).IndexedDbFiles(`${space}rookery.files`) }),
     hasKeys: () => keeps && `${space}rookery.keys` in localStorage,
     locks,

@@ -3,17 +3,18 @@ import { backoff } from "./backoff.js";
 import { within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
 import { Outbox, type OutboxRooms } from "./outbox.js";
-import { fromStored, toStored, type Commit, type Draft, type OutboxOutput, type Pending } from "./pending.js";
+import { fromStored, isUploaded, toStored, type Commit, type Draft, type OutboxOutput, type Pending } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
 import type { Requests } from "./requests.js";
-import { MemoryStore, type StoredSend } from "./storage/store.js";
+import { OutboxWriter, STORE_MS } from "./storage/outboxwriter.js";
+import { FallbackStore, type StoredSend } from "./storage/store.js";
 import type { AskServer, UploadPlatform } from "./transfer.js";
 import type { Uploads } from "./uploads.js";
 import type { Ack, Body, Entry, Id, Millis, Refused, SendFrame, Seq, Welcome } from "./wire.js";
 import { WriterPool } from "./writers.js";
 
-/** Longest wait for local storage: some browsers never open a damaged database. */
-const STORE_MS = 5_000;
+/** Wait before changes are written again after storage has failed. */
+const WRITE_AGAIN_MS = 5_000;
 /** Wait before the part that uploads files is loaded again. */
 const LOAD_AGAIN_MS = 10_000;
 /** Interval at which a tab looks for unsent messages of closed tabs. */
@@ -52,13 +53,16 @@ export class Sender extends Emitter<SenderEvents> {
   #files = new Map<string, Blob>();
   #sealing = new Set<Pending>();
   #stopped = false;
-  /** Runs writes to storage one after the other, in the order of the changes. */
-  #commits: Promise<void> = Promise.resolve();
+  #storage: OutboxWriter;
+  #writeAgain: unknown = null;
+  /** Messages whose files could not be stored. */
+  #withUnsavedFiles = new WeakSet<Pending>();
 
   constructor(platform: Platform, private readonly user: Id, private readonly link: SenderLink) {
     super();
     this.outbox = new Outbox(link);
     this.#platform = { ...platform, backoff, timeOfDay };
+    this.#storage = new OutboxWriter(this.#platform);
     this.#pool = new WriterPool(this.#platform, user);
   }
 
@@ -68,11 +72,12 @@ export class Sender extends Emitter<SenderEvents> {
       await within(this.#platform.clock, STORE_MS, () => this.#platform.store.writers(this.user));
     } catch {
       // Without storage, or when it does not answer, pending messages are lost with the page, and the writer is a new one.
-      this.#platform.store = new MemoryStore();
+      this.#platform.store = new FallbackStore();
       delete this.#platform.files;
     }
     this.#main = await this.#pool.take();
     const stored = await this.#platform.store.sends(this.user);
+    this.#storage.loaded(stored);
     this.#do(this.outbox.addSettled(stored.filter((send) => send.state !== "queued").map(fromStored)));
     await this.#add(this.#main, stored);
     await this.#adopt();
@@ -83,6 +88,7 @@ export class Sender extends Emitter<SenderEvents> {
     this.#stopped = true;
     this.#platform.clock.clearTimeout(this.#timer?.handle);
     this.#platform.clock.clearTimeout(this.#adoption);
+    this.#platform.clock.clearTimeout(this.#writeAgain);
     void this.#uploads?.then((uploads) => uploads.stop(), () => {});
     this.#pool.releaseAll();
   }
@@ -161,11 +167,19 @@ export class Sender extends Emitter<SenderEvents> {
 
   #commit({ queues = [], sends = [], forget = [], saved = [] }: Commit): void {
     const whole = { lanes: queues.map((queue) => queue.toStored(this.user)), sends: sends.map((item) => toStored(item, this.user, this.#main)), forget };
-    this.#commits = this.#commits
-      .then(() => within(this.#platform.clock, STORE_MS, () => this.#platform.store.commit(whole)))
-      // Storage is full or unavailable. Messages are sent nevertheless, and the next page doubts the counters that it finds.
-      .catch(() => {})
-      .then(() => { if (!this.#stopped) this.#do(this.outbox.saved(saved, this.#now())); });
+    void this.#storage.write(whole).then(() => {
+      if (this.#stopped) return;
+      const { clock } = this.#platform;
+      clock.clearTimeout(this.#writeAgain);
+      if (this.#storage.hasBacklog) this.#writeAgain = clock.setTimeout(() => this.#commit({}), WRITE_AGAIN_MS);
+      this.#markUnsaved();
+      // Messages are sent even if storage has failed. The next page verifies the counters that it finds.
+      this.#do(this.outbox.saved(saved, this.#now()));
+    });
+  }
+
+  #markUnsaved(): void {
+    this.#do(this.outbox.markUnsaved((item) => this.#storage.isUnsaved(item.local) || (this.#withUnsavedFiles.has(item) && !isUploaded(item))));
   }
 
   #acked(event: SenderEvents["acked"]): void {
@@ -176,8 +190,8 @@ export class Sender extends Emitter<SenderEvents> {
 
   /** Releases the writer of a closed tab once its messages are answered and that is stored. */
   #letGo(writer: Id): void {
-    void this.#commits.then(() => {
-      if (!this.outbox.isIdle(writer)) return;
+    void this.#storage.idle.then(() => {
+      if (!this.outbox.isIdle(writer) || this.#storage.hasBacklog) return;
       this.outbox.dropWriter(writer);
       this.#pool.release(writer);
     });
@@ -204,7 +218,10 @@ export class Sender extends Emitter<SenderEvents> {
 
   async #upload(pending: Pending): Promise<void> {
     try {
-      (await this.#uploader()).begin(pending);
+      const areFilesStored = await (await this.#uploader()).begin(pending);
+      if (areFilesStored) this.#withUnsavedFiles.delete(pending);
+      else this.#withUnsavedFiles.add(pending);
+      this.#markUnsaved();
     } catch {
       // That part could not be loaded. The message stays in storage, and is taken up again.
       this.#platform.clock.setTimeout(() => { if (pending.state === "waiting" && !this.#stopped) void this.#upload(pending); }, LOAD_AGAIN_MS);
@@ -244,6 +261,7 @@ export class Sender extends Emitter<SenderEvents> {
     const adopted = await this.#pool.adopt(queued.flatMap((send) => send.writer ?? send.owner ?? []));
     // Load them again: the closed tab may have sent some before it released its lock.
     const sends = adopted.length ? await this.#platform.store.sends(this.user) : [];
+    this.#storage.loaded(sends.filter((send) => adopted.includes(send.writer ?? send.owner ?? "")));
     for (const writer of adopted) {
       await this.#add(writer, sends);
       if (this.outbox.isIdle(writer)) this.#letGo(writer);

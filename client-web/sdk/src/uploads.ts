@@ -34,12 +34,13 @@ export class Uploads {
     void this.#tidy().catch(() => {});
   }
 
-  /** Uploads what the message lacks. */
-  begin({ local, room, uploads = [] }: Pending): void {
-    void this.#keep(uploads.map(({ id }) => id)).catch(() => {});
+  /** Starts to upload the message's missing files. Resolves with whether these files are in local storage. */
+  begin({ local, room, uploads = [] }: Pending): Promise<boolean> {
+    const kept = this.#keep(uploads.map(({ id }) => id)).catch(() => false);
     const isKnown = ({ id }: Upload) => this.#running.get(id)?.transfer.isStopped === false || this.#queue.some((task) => task.upload.id === id);
     this.#queue.push(...uploads.filter((upload) => !upload.file && !isKnown(upload)).map((upload) => ({ local, room, upload })));
     this.#next();
+    return kept;
   }
 
   /** These files are not needed here any more. `isSent`: others can read them. */
@@ -99,17 +100,18 @@ export class Uploads {
   }
 
   /** Stores files that were just chosen, so that a reload does not lose them. Without room for them, they stay in memory. */
-  async #keep(ids: readonly string[]): Promise<void> {
+  async #keep(ids: readonly string[]): Promise<boolean> {
     const store = await this.#store;
     const at = this.platform.timeOfDay(this.platform.clock);
     const files = ids.flatMap((id) => (this.fresh.has(id) ? [{ id, user: this.user, at, blob: this.fresh.get(id)! }] : []));
-    if (!store || !files.length) return;
+    if (!store || !files.length) return !files.length;
     await store.put(files);
     for (const { id } of files) {
       // Dropped while it was being stored.
       if (this.fresh.delete(id)) continue;
       await store.remove([id]);
     }
+    return true;
   }
 
   async #tidy(): Promise<void> {

@@ -1,7 +1,7 @@
 /** No message vanishes when local storage fails, and a later page finds counters that are behind. */
 import { MemoryStore, type Rookery } from "@rookery/sdk";
 import { beforeEach, expect, test } from "vitest";
-import { World, type FakeRoom } from "./fake.js";
+import { settle, World, type FakeRoom } from "./fake.js";
 
 let world: World;
 let room: FakeRoom;
@@ -60,4 +60,55 @@ test("`stored` for a message that is not found leaves its outcome unknown", asyn
   world.server.decide = () => ({ code: "stored", definite: false });
   await say(page, "nowhere");
   expect(page.pending(room.id)).toMatchObject([{ state: "unknown" }]);
+});
+
+const full = () => Promise.reject(new Error("the quota is full"));
+const unsaved = (page: Rookery) => page.pending(room.id).filter((one) => one.unsaved).map(({ body }) => body["text"]);
+
+test("a message that is not in storage says so, and is stored when storage works again", async () => {
+  const page = await world.tab();
+  world.server.kill();
+  page.send(room.id, "saved");
+  await settle();
+  world.store.commit = full;
+  page.send(room.id, "only here");
+  await page.once("pending", ({ pending }) => pending.some((one) => one.unsaved));
+  expect([unsaved(page), page.messages(room.id).map((one) => one.unsaved)]).toEqual([["only here"], [undefined, true]]);
+  world.store.commit = MemoryStore.prototype.commit;
+  await world.clock.until(() => !unsaved(page).length, "the next commit");
+  page.close();
+  world.server.up = true;
+  await say(await world.tab());
+  expect(room.texts()).toEqual(["saved", "only here"]);
+});
+
+test("deletions and counters that failed are stored with a later commit", async () => {
+  const page = await world.tab();
+  world.server.decide = () => void (world.store.commit = full);
+  await say(page, "first", "second");
+  world.store.commit = MemoryStore.prototype.commit;
+  world.server.kill();
+  page.send(world.server.room("other").id, "elsewhere");
+  await settle();
+  expect(await world.store.sends(page.me)).toMatchObject([{ body: { text: "elsewhere" } }]);
+  expect(await world.store.lanes(room.log[0]!.writer)).toContainEqual(expect.objectContaining({ room: room.id, next: 3, acked: 2 }));
+});
+
+test("a full storage still deletes a discarded message", async () => {
+  const page = await world.tab();
+  world.server.decide = () => ({ code: "muted" });
+  await say(page, "refused");
+  world.store.commit = (change) => (change.sends?.length ? full() : MemoryStore.prototype.commit.call(world.store, change));
+  await say(page, "too much");
+  page.discard(page.pending(room.id)[0]!.local);
+  await settle();
+  expect(await world.store.sends(page.me)).toEqual([]);
+});
+
+test.each(["messages", "files"])("a message is unsaved if the storage for %s is unusable from the start", async (broken) => {
+  if (broken === "messages") world.store.writers = full;
+  const page = await world.tab({ files: full });
+  world.server.kill();
+  page.files.send(room.id, broken === "files" ? [new Blob(["bytes"])] : [], "only here");
+  await world.clock.until(() => unsaved(page).length === 1, "the mark");
 });

@@ -53,6 +53,20 @@ test("messages after a reload arrive although storage has failed before it", asy
   expect(await ada.stored(/\bok\b/).count()).toBe(2);
 });
 
+test("a message that can't be stored says so, and the tab asks before it closes", async () => {
+  await breakStorage(false);
+  await server.kill();
+  await ada.say("only here");
+  await ada.page.getByText("It exists only in this tab").waitFor();
+  const asks = () => ada.page.evaluate(() => !dispatchEvent(new Event("beforeunload", { cancelable: true })));
+  expect(await asks()).toBe(true);
+  await server.start();
+  await ada.hears("only here");
+  await until(async () => !(await asks()), "the end of the question");
+  await ada.page.reload();
+  await ada.ready();
+});
+
 test("storage whose connection has died is opened again, and keeps what is written offline", async () => {
   await breakStorage(true);
   await server.kill();

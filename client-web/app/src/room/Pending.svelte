@@ -16,15 +16,30 @@
   /** `intent`: how to write the message again, if that is possible. */
   let { line, intent, onrewrite }: { line: PendingLine; intent: Intent | null; onrewrite: (intent: Intent) => void } = $props();
   const { local } = $derived(line.pending);
-  const state = $derived(line.pending.state);
+  const stage = $derived(line.pending.state);
   const name = $derived(chat.me?.display_name ?? "");
-  const told = $derived(state === "delivered" ? t.isSent : state === "failed" ? t.notSent : state === "unknown" ? t.maybeNotSent : t.beingSent);
+  const told = $derived(stage === "delivered" ? t.isSent : stage === "failed" ? t.notSent : stage === "unknown" ? t.maybeNotSent : t.beingSent);
+
+  /** A message that is still not sent after this time says so. Most are sent long before. */
+  const SLOW_MS = 3_000;
+  let isSlow = $state(false);
+  $effect(() => {
+    const timer = setTimeout(() => (isSlow = true), SLOW_MS);
+    return () => clearTimeout(timer);
+  });
+  const isFailed = $derived(stage === "failed" || stage === "unknown");
+  const delay = $derived.by(() => {
+    if (stage === "delivered") return "";
+    if (chat.link.state !== "ready") return t.waiting;
+    if (stage === "waiting") return isHeld ? t.waitsForFiles : "";
+    return line.pending.code === "rate_limited" ? t.tooFast : isSlow ? t.stillSending : "";
+  });
 
   const uploads = $derived(line.pending.uploads ?? []);
   /** The code of a file that the server does not take. */
   const refused = $derived(uploads.find((one) => one.code)?.code);
   /** It waits for the files of an earlier message. */
-  const isHeld = $derived(state === "waiting" && uploads.every((one) => one.file));
+  const isHeld = $derived(stage === "waiting" && uploads.every((one) => one.file));
   /** Pictures have a size only when the server has seen them. Until then it is that of their copies here, which are made in a moment. */
   const files = $derived(line.files.map((file): FileInfo => {
     const preview = previews.get(file.id);
@@ -49,7 +64,7 @@
   }
 </script>
 
-<article class="{state}" class:heading={line.heading} data-pending={state} aria-label="{t.yourMessage}, {told}">
+<article class="{stage}" class:heading={line.heading} data-pending={stage} aria-label="{t.yourMessage}, {told}">
   <div class="gutter">{#if line.heading}<Avatar {name} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} />{/if}</div>
   <div>
     {#if line.heading}<p class="head"><strong dir="auto">{name}</strong></p>{/if}
@@ -58,22 +73,23 @@
       <Files {files}>
         {#snippet over(file)}
           {@const upload = uploads.find((one) => one.id === file.id)}
-          {#if upload && !upload.file}<UploadProgress {upload} isWaiting={state === "waiting"} isPicture={kindOf(file) === "picture" || kindOf(file) === "video"} onremove={() => chat.rookery.files.remove(local, upload.id)} />{/if}
+          {#if upload && !upload.file}<UploadProgress {upload} isWaiting={stage === "waiting"} isPicture={kindOf(file) === "picture" || kindOf(file) === "video"} onremove={() => chat.rookery.files.remove(local, upload.id)} />{/if}
         {/snippet}
       </Files>
     {/if}
-    {#if state === "failed" || state === "unknown"}
+    {#if isFailed}
       <!-- The server forgets files that are not sent for a day. Sending again uploads them again. -->
       <div class="ask" role="alert">
         <Icon name="warn" size={16} />
-        <span class="tiny">{state === "failed" ? t.notSentBecause(refused ? fileReasonOf(refused) : reasonOf(line.pending.code)) : t.maybeSent}</span>
-        {#if state === "unknown" || !isFinal(line.pending.code) || (uploads.length && !refused)}<button class="button small" type="button" onclick={() => chat.rookery.retry(local)}>{t.sendAgain}</button>{/if}
-        {#if state === "failed" && intent}<button class="button small" type="button" onclick={() => rewrite(intent)}>{t.edit}</button>{/if}
+        <span class="tiny">{stage === "failed" ? t.notSentBecause(refused ? fileReasonOf(refused) : reasonOf(line.pending.code)) : t.maybeSent}</span>
+        {#if stage === "unknown" || !isFinal(line.pending.code) || (uploads.length && !refused)}<button class="button small" type="button" onclick={() => chat.rookery.retry(local)}>{t.sendAgain}</button>{/if}
+        {#if stage === "failed" && intent}<button class="button small" type="button" onclick={() => rewrite(intent)}>{t.edit}</button>{/if}
         <button class="button small danger" type="button" onclick={() => chat.rookery.discard(local)}>{t.discard}</button>
       </div>
-    {:else if state !== "delivered" && (chat.link.state !== "ready" || isHeld || line.pending.code === "rate_limited")}
-      <p class="soft tiny wait"><Icon name="clock" size={13} />{chat.link.state !== "ready" ? t.waiting : isHeld ? t.waitsForFiles : t.tooFast}</p>
+    {:else if delay}
+      <p class="soft tiny wait"><Icon name="clock" size={13} />{delay}</p>
     {/if}
+    {#if line.pending.unsaved && (isFailed || delay || isSlow)}<p class="tiny unsaved" role="alert">{t.onlyInThisTab}</p>{/if}
   </div>
 </article>
 
@@ -86,5 +102,6 @@
   .text { max-width: var(--measure); }
   .waiting .text, .queued .text, .saving .text, .sent .text, .locating .text { color: var(--soft); }
   .wait { display: flex; align-items: center; gap: var(--s1); }
+  .unsaved { color: var(--warn); }
   .ask { display: flex; align-items: center; flex-wrap: wrap; gap: var(--s2); padding: var(--s1) 0; color: var(--danger); }
 </style>

@@ -194,6 +194,8 @@ export const de: Texts = {
   sendAgain: "Erneut senden",
   discard: "Verwerfen",
   waiting: "Wartet auf die Verbindung",
+  stillSending: "Wird noch gesendet",
+  onlyInThisTab: "Dieser Browser konnte die Nachricht nicht speichern. Sie ist nur in diesem Tab und geht verloren, wenn du ihn schließt oder neu lädst.",
   tooFast: "Zu viele Nachrichten: wird gleich gesendet",
 
   messageTo: (room) => `Nachricht an ${room}`,

@@ -202,6 +202,8 @@ export const en = {
   sendAgain: "Send again",
   discard: "Discard",
   waiting: "Waiting for the connection",
+  stillSending: "Still being sent",
+  onlyInThisTab: "This browser could not save the message. It exists only in this tab, and is lost if you close or reload it.",
   tooFast: "Too many messages: sending in a moment",
 
   // Writing

@@ -57,7 +57,7 @@ export interface Store {
   clear(user: Id): Promise<void>;
 }
 
-/** Storage in memory, for Node and for browsers without IndexedDB. */
+/** Storage in memory. */
 export class MemoryStore implements Store {
   #writers = new Map<Id, Id>();
   #lanes = new Map<string, StoredSendQueue>();
@@ -88,3 +88,6 @@ export class MemoryStore implements Store {
     for (const [key, send] of this.#sends) if (send.user === user) this.#sends.delete(key);
   }
 }
+
+/** What the SDK uses where it has no storage: in Node, and in browsers without a usable IndexedDB. Messages in it count as `unsaved`. */
+export class FallbackStore extends MemoryStore {}
