@@ -205,6 +205,21 @@ test("a writer who has left a direct room lets the recipient in", async () => {
   await say(grace, room, "secret reply");
 });
 
+test("a message fails and says why if the room's new key can't be stored", async () => {
+  const [keys, full] = [new FolderKeys(keyFolder(server)), () => Promise.reject(new Error("the disk is full"))];
+  const { ada, grace, room } = await pair({ keys });
+  await say(grace, room, "secret 1");
+  keys.store = full;
+  await ada.keys.renew(room);
+  const local = grace.rookery.send(room, "secret 2");
+  await until(() => grace.rookery.pending(room)[0]?.state === "failed", "the failure", 10_000);
+  expect(grace.rookery.pending(room)).toMatchObject([{ code: "storage_failed" }]);
+  await expect(grace.keys.syncRoom(room)).rejects.toMatchObject({ code: "unavailable" });
+  keys.store = FolderKeys.prototype.store;
+  grace.rookery.retry(local);
+  await reads(ada, room, "secret 2");
+});
+
 test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("keys and an unsaved code outlast a restore, also in a new process", async () => {
   const { ada, grace, room, code } = await pair();
   await say(ada, room, "secret history");

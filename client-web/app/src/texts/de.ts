@@ -502,6 +502,7 @@ export const de: Texts = {
   messageReasons: {
     invalid: "Der Server kann diese Nachricht nicht lesen.",
     unsupported: "Dieser Server kennt diese Art von Nachricht nicht.",
+    storage_failed: "Dieser Browser konnte die Schlüssel des Raums nicht lesen oder speichern. Gib Speicherplatz frei, oder kopiere den Text und lade die Seite neu.",
   },
   fileReasons: {
     file_gone: "Die Datei ist nicht mehr in diesem Browser. Wähle sie noch einmal aus.",

@@ -526,6 +526,7 @@ export const en = {
   messageReasons: {
     invalid: "The server can't read this message.",
     unsupported: "This server does not support this kind of message.",
+    storage_failed: "This browser could not read or save the room's keys. Free some disk space, or copy the text and reload the page.",
   } as Record<string, string>,
   /** Why a file was refused, after it was uploaded. */
   fileReasons: {

@@ -1,7 +1,7 @@
 /** `Device` of the crate `encryption/`, which documents its methods. `encryption/wasm` is the other side of this file. */
 import type { Body, Entry, Id } from "../wire.js";
 import type { AccountStatus, Draft, Opened, RoomStatus, SignOutProgress } from "./status.js";
-import type { CachedRecords } from "./storage.js";
+import { StorageFailure, type CachedRecords } from "./storage.js";
 import { instantiate, type Message } from "./wasi.js";
 
 /** The server, and the storage of one sign-in. */
@@ -99,11 +99,14 @@ export function createDevice(module: WebAssembly.Module, host: Host, user: Id, d
 
   async function run(method: Method): Promise<unknown> {
     await Promise.all([main.start(), host.cached() && beside.start()]);
+    let hostError: unknown;
     for (let input = begin(method); ;) {
       const [output, bytes] = main.step(input);
       if ("result" in output) return output.result ?? undefined;
+      // The library reports failures of the storage and of the network with the same code.
+      if ("error" in output && output.error.code === "unavailable" && hostError instanceof StorageFailure) throw hostError;
       if ("error" in output) throw new EncryptionError(output.error.code, output.error.message);
-      input = await answer(host, output, bytes).catch(failure);
+      input = await answer(host, output, bytes).catch((error: Error) => failure((hostError = error)));
     }
   }
 

@@ -14,6 +14,7 @@ import { deleteRevoked } from "./revocation.js";
 import { Scheduler } from "./scheduler.js";
 import { Sealer } from "./sealer.js";
 import type { Draft } from "./status.js";
+import { StorageFailure } from "./storage.js";
 
 /** The exports of `@rookery/sdk/encryption`. */
 export interface EncryptionModule {
@@ -89,7 +90,9 @@ export class EncryptionHooks {
       return await this.#current().sealer.seal(pending.room, draftOf(pending), pending.code !== undefined);
     } catch (error) {
       this.#failed(error);
-      throw error;
+      // As `unavailable`, the outbox would retry for ever, and the user would not learn why.
+      const { cause } = error as Refusal;
+      throw cause instanceof StorageFailure ? new Refusal("storage_failed", cause.message, 0) : error;
     }
   }
 

@@ -8,7 +8,7 @@ import type { Rookery } from "../rookery.js";
 import type { Id } from "../wire.js";
 import { createDevice, type Device } from "./device.js";
 import { isRevoked } from "./revocation.js";
-import { REMOVALS, type KeyStorage } from "./storage.js";
+import { REMOVALS, StorageFailure, type KeyStorage } from "./storage.js";
 
 /** The record with the ids of the encrypted rooms. Reading it does not need the library. */
 const ROOMS = "sdk-rooms";
@@ -17,6 +17,8 @@ const STORAGE_MS = 5_000;
 /** Attempts of a request while the server limits the rate, and the longest wait between two. */
 const ATTEMPTS = 10;
 const AGAIN_MS = 5_000;
+
+const storageFailed = (error: unknown): Promise<never> => Promise.reject(new StorageFailure(error));
 
 /** What encryption needs of the client and of its environment. */
 export interface Context {
@@ -55,7 +57,7 @@ export class Keys {
       if (error instanceof Refusal) throw error;
       const { code, message } = error as Refusal;
       // Errors of the system have codes, too: numbers, or capitals.
-      throw new Refusal(/^[a-z_]+$/.test(code ?? "") ? code : "unavailable", message, 0);
+      throw Object.assign(new Refusal(/^[a-z_]+$/.test(code ?? "") ? code : "unavailable", message, 0), { cause: error });
     }
   }
 
@@ -99,7 +101,7 @@ export class Keys {
     try {
       this.#loaded = createDevice(await this.context.library(), {
         request: (method, path, body) => this.#request(method, path, body),
-        load: (name) => this.context.storage.load(name === REMOVALS ? this.user : this.device, name),
+        load: (name) => this.context.storage.load(name === REMOVALS ? this.user : this.device, name).catch(storageFailed),
         store: (name, value) => this.#store(name, value),
         exclusively: (work) => this.#exclusively(work),
         cached: () => this.context.storage.cached?.(this.device),
@@ -125,14 +127,19 @@ export class Keys {
   async #store(name: string, value: Uint8Array): Promise<void> {
     this.#checkSignedIn();
     const { storage } = this.context;
-    if (name === REMOVALS) await storage.exclusively(this.user, () => storage.store(this.user, name, value));
-    else await storage.store(this.device, name, value);
+    if (name === REMOVALS) await storage.exclusively(this.user, () => storage.store(this.user, name, value)).catch(storageFailed);
+    else await storage.store(this.device, name, value).catch(storageFailed);
   }
 
   #exclusively<T>(work: () => Promise<T>): Promise<T> {
     const done = this.#turn.then(() => {
       this.#checkSignedIn();
-      return this.context.storage.exclusively(this.device, work);
+      let hasLock = false;
+      const withLock = () => {
+        hasLock = true;
+        return work();
+      };
+      return this.context.storage.exclusively(this.device, withLock).catch((error: unknown) => (hasLock ? Promise.reject(error) : storageFailed(error)));
     });
     this.#turn = done.catch(() => {});
     return done;

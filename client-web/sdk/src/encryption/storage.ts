@@ -32,6 +32,15 @@ export interface KeyStorage {
   clear(device?: Id): Promise<void>;
 }
 
+/** A {@link KeyStorage} has failed to read or write, for example because the disk or the browser's quota is full. */
+export class StorageFailure extends Error {
+  override name = "StorageFailure";
+
+  constructor(cause: unknown) {
+    super(`the storage for keys has failed: ${String(cause)}`, { cause });
+  }
+}
+
 /** For browsers that block site data, where a sign-in ends with its page, too. */
 export class MemoryKeys implements KeyStorage {
   #records = new Map<string, Uint8Array>();
