@@ -1,5 +1,5 @@
-/** Finds the entry of a message whose number the server calls `stored`. Loaded when that first happens. */
-import type { Pending } from "./pending.js";
+/** Looks up a message in its room's log, to learn whether and where it is stored. */
+import { isNumberUsed, type Pending } from "./pending.js";
 import type { Requests } from "./requests.js";
 import type { Entry, Seq } from "./wire.js";
 
@@ -7,8 +7,9 @@ import type { Entry, Seq } from "./wire.js";
 const PAGES = 10;
 const PAGE_ENTRIES = 200;
 
-/** The entry with the message's writer and number; `absent` if the log has none after `after`; null if that can't be told. */
-export async function locate(requests: Requests, { room, writer, n, after }: Pending, seq: Seq | undefined): Promise<Entry | "absent" | null> {
+/** The entry with the message's writer and number; `absent` if the log has none (after `after`, if that is set); null if that can't be told. */
+export async function locate(requests: Requests, pending: Pending, seq: Seq | undefined): Promise<Entry | "absent" | null> {
+  const { room, writer, n, after } = pending;
   const isOwn = (entry: Entry) => entry.writer === writer && entry.n === n;
   if (seq !== undefined) return seq <= (after ?? 0) ? "absent" : ((await requests.history(room, { around: seq }, 1)).entries.find(isOwn) ?? null);
   let before: Seq | undefined;
@@ -16,7 +17,9 @@ export async function locate(requests: Requests, { room, writer, n, after }: Pen
     const { entries } = await requests.history(room, before === undefined ? undefined : { before }, PAGE_ENTRIES);
     const own = entries.find(isOwn);
     before = entries[0]?.seq;
-    if (own || before === undefined) return own ?? null;
+    if (own) return own;
+    // If the server says that the number is used, the entry may be in a part of the log that can't be read.
+    if (before === undefined) return isNumberUsed(pending) ? null : "absent";
     if (after !== undefined && before <= after + 1) return "absent";
   }
   return null;

@@ -9,7 +9,7 @@ import { isMessage } from "./bodies.js";
 import { defined } from "./defined.js";
 import { Buckets, ratesOf } from "./pacer.js";
 import { SendQueue } from "./sendqueue.js";
-import { fromDraft, isEntryOf, isFailed, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
+import { fromDraft, isEntryOf, isFailed, isNumberUsed, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
 import { refusalOf } from "./sendable.js";
 import type { StoredSendQueue } from "./storage/store.js";
 import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Body, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type Seq, type Welcome } from "./wire.js";
@@ -180,7 +180,12 @@ export class Outbox {
   sealed(item: Pending, result: Body | string | null, now: number): OutboxOutput[] {
     const queue = this.queue(item.writer!, item.room);
     if (!result || !queue?.live.includes(item)) return this.pump(now);
-    if (typeof result === "string") {
+    if (typeof result === "string" && item.wires > 0 && !TRANSIENT_CODES.has(result) && this.rooms.isEncrypted(item.room)) {
+      // An earlier attempt may have been stored before the room was encrypted. None can be stored now, so the log decides.
+      item.code = result;
+      this.#set(item, "locating");
+      this.#out.push({ type: "locate", pending: item, seq: undefined });
+    } else if (typeof result === "string") {
       item.wires += 1;
       this.#answer(queue, item, { code: result, definite: true } as Refused, now);
     } else {
@@ -197,6 +202,7 @@ export class Outbox {
     if (!queue) return [];
     if (!found) this.#retire(queue);
     else if (found !== "absent" && isEntryOf(item, found)) this.#done(item, found.seq);
+    else if (found === "absent" && !isNumberUsed(item)) this.#neverStored(queue, item);
     else this.#taken(queue, item);
     return this.pump(now);
   }
@@ -297,6 +303,12 @@ export class Outbox {
     item.wires = 0;
     if (item.after === undefined) this.#fail(item, "conflict");
     this.#retire(queue);
+  }
+
+  /** The log lacks this message, and therefore all later ones of its writer: a room accepts numbers only in order. */
+  #neverStored(queue: SendQueue, item: Pending): void {
+    for (const other of queue.live) if (other.n! >= item.n!) other.wires = 0;
+    this.#set(item, "queued");
   }
 
   #pause(item: Pending): number {

@@ -8,8 +8,8 @@ import type { StoredSend } from "./storage/store.js";
 import type { Body, Entry, Id, Kind, Millis, SendFrame, Seq } from "./wire.js";
 
 /**
- * `waiting`: for its files, or for those of an earlier message · `saving`: not in local storage yet · `queued`: waits to be sent · `sent`: waits for the answer · `locating`: is in the log,
- * and its position is being read · `failed`: refused for good · `unknown`: nobody can tell; never sent again automatically.
+ * `waiting`: for its files, or for those of an earlier message · `saving`: not in local storage yet · `queued`: waits to be sent · `sent`: waits for the answer · `locating`: is being looked up
+ * in the log · `failed`: refused for good · `unknown`: nobody can tell; never sent again automatically.
  */
 export type PendingState = "waiting" | "saving" | "queued" | "sent" | "locating" | "failed" | "unknown";
 
@@ -149,6 +149,9 @@ export const isFailed = <T extends { state: string }>(message: T): message is T 
 /** Whether an entry with the writer and number of a message is that message, and not an older one. Unreadable content counts as equal. */
 export const isEntryOf = (pending: Pending, { seq, kind, body, sealed }: Entry): boolean =>
   pending.wires > 0 && seq > (pending.after ?? 0) && kind === pending.kind && (!body || !!sealed || isEqual(body, pending.body));
+
+/** Whether the server has responded that it has an entry with this message's writer and number. */
+export const isNumberUsed = ({ code }: Pending): boolean => code === "stored" || code === "conflict";
 
 /** Whether the server has all files of a message. */
 export const isUploaded = ({ uploads = [] }: Pick<Pending, "uploads">): boolean => uploads.every((one) => one.file);

@@ -102,3 +102,16 @@ test("a client that can't encrypt sends nothing to a room that was encrypted whi
   await world.clock.until(() => rookery.pending(room.id)[0]?.state === "failed");
   expect([rookery.pending(room.id)[0]!.code, world.server.of("send")]).toEqual(["encrypted", []]);
 });
+
+test.each([0, 1])("a message from an earlier page that can't be encrypted fails, unless the log has it: %i stored", async (stored) => {
+  const room = world.server.room("vault");
+  const offline = await world.tab();
+  world.server.decide = () => (room.head < stored ? "store_silently" : "ignore");
+  for (const text of ["one", "two", "three"]) offline.send(room.id, text);
+  await world.clock.until(() => world.server.of("send").length === 3);
+  offline.close();
+  room.encrypted = true;
+  const rookery = await world.tab();
+  await world.clock.until(() => rookery.pending(room.id).every(({ state }) => state === "failed" || state === "unknown"));
+  expect(rookery.pending(room.id).map(({ state, code }) => `${state} ${code}`)).toEqual(Array(3 - stored).fill("failed encrypted"));
+});

@@ -502,6 +502,8 @@ export const de: Texts = {
   messageReasons: {
     invalid: "Der Server kann diese Nachricht nicht lesen.",
     unsupported: "Dieser Server kennt diese Art von Nachricht nicht.",
+    locked: "Dieses Gerät hatte deine Schlüssel zu dem Zeitpunkt nicht.",
+    no_access: "Dieses Gerät hatte die Schlüssel des Raums zu dem Zeitpunkt nicht.",
     storage_failed: "Dieser Browser konnte die Schlüssel des Raums nicht lesen oder speichern. Gib Speicherplatz frei, oder kopiere den Text und lade die Seite neu.",
   },
   fileReasons: {

@@ -526,6 +526,8 @@ export const en = {
   messageReasons: {
     invalid: "The server can't read this message.",
     unsupported: "This server does not support this kind of message.",
+    locked: "This device did not have your keys at that time.",
+    no_access: "This device did not have the room's keys at that time.",
     storage_failed: "This browser could not read or save the room's keys. Free some disk space, or copy the text and reload the page.",
   } as Record<string, string>,
   /** Why a file was refused, after it was uploaded. */
