@@ -144,6 +144,8 @@ export class Rooms {
     switch (frame.type) {
       case "opened":
         if (frame.durability === "ephemeral" && frame.head < (this.#rooms.get(frame.room)?.head ?? 0)) this.#reset(frame.room, frame.head);
+        // The server sends no `heads` for an open room, so nothing else would add it to the list.
+        if (!this.#rooms.has(frame.room)) void this.#learnOf(frame.room);
         return this.#set(applyOpened(this.#rooms, frame.room, frame.role));
       case "heads": return this.#heads(frame.rooms);
       case "reset": return this.#reset(frame.room, frame.head);
@@ -206,7 +208,7 @@ export class Rooms {
     }
   }
 
-  /** Adds a room that the user was invited to, or has joined on another device. */
+  /** Adds a room that the list lacks, such as one that the user was invited to, or has joined on another device. */
   async #learnOf(room: Id): Promise<void> {
     const told = await this.client.rest.room(room).catch(() => null);
     // The answer to an earlier request may arrive late.

@@ -220,6 +220,19 @@ test("a message fails and says why if the room's new key can't be stored", async
   await reads(ada, room, "secret 2");
 });
 
+test("a writer who opens a direct room before it is listed lets the recipient in", async () => {
+  const [ada, grace] = [await device(), await device()];
+  await Promise.all([registerWithKeys(ada, `ada${++users}`), grace.rookery.register({ name: `grace${users}`, password: PASSWORD })]);
+  await Promise.all([ada.rookery.start(), ada.rookery.connection.once("ready")]);
+  ada.alter = (text) => (text.includes('"type":"heads"') ? "" : text);
+  const { id: room } = await ada.rookery.rest.direct(grace.rookery.me);
+  await ada.keys.encrypt(room, [grace.rookery.me]);
+  await enter(ada, room);
+  await until(() => ada.rookery.room(room)?.encrypted, "the listed room", 10_000);
+  await grace.keys.createKeys();
+  await until(async () => (await grace.keys.syncRoom(room)).access === "ready", "the keys");
+});
+
 test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("keys and an unsaved code outlast a restore, also in a new process", async () => {
   const { ada, grace, room, code } = await pair();
   await say(ada, room, "secret history");

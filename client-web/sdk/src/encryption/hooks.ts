@@ -49,7 +49,7 @@ export class EncryptionHooks {
   constructor(private readonly context: Context) {
     const { client } = context;
     this.encryption = new Encryption(client, () => this.#current(), (report) => (this.#report = report));
-    this.#scheduler = new Scheduler(context, this.encryption, () => this.#signIn?.keys.rooms ?? [], (error) => this.#failed(error));
+    this.#scheduler = new Scheduler(context, this.encryption, () => this.#signIn?.keys.rooms, (error) => this.#failed(error));
     this.encryption.on("account", ({ state }) => state === "ready" && this.#unlocked());
     // Later, so that other listeners get the lists in order.
     client.on("rooms", (rooms) => queueMicrotask(() => rooms.forEach(({ id, last }) => last?.sealed && this.#signIn?.decrypter.showLast(id))));

@@ -23,7 +23,7 @@ export class Scheduler {
 
   /** `known`: the rooms that this device has ever known as encrypted. */
   constructor(
-    private readonly context: Context, private readonly encryption: Encryption, private readonly known: () => Iterable<Id>,
+    private readonly context: Context, private readonly encryption: Encryption, private readonly known: () => ReadonlySet<Id> | undefined,
     private readonly onFailure: (error: unknown) => void,
   ) {
     const { connection } = context.client;
@@ -44,7 +44,7 @@ export class Scheduler {
   }
 
   #heard(frame: ServerFrame): void {
-    const isEncrypted = ({ room }: { room?: Id }) => this.context.client.room(room ?? "")?.encrypted;
+    const isEncrypted = ({ room }: { room: Id }) => this.context.client.room(room)?.encrypted || this.known()?.has(room);
     // The server says this also when the user's keys change, and when a device asks for them.
     if (frame.type === "changed" && frame.preferences && this.encryption.account) this.encryption.loadAccount().catch(this.onFailure);
     if (frame.type === "changed" && frame.preferences && this.#hasLeftRooms()) this.soon();
@@ -57,7 +57,7 @@ export class Scheduler {
 
   /** The user may still have to let the other person into a direct room that they have left. */
   #hasLeftRooms(): boolean {
-    return [...this.known()].some((room) => !this.context.client.room(room)?.role);
+    return [...(this.known() ?? [])].some((room) => !this.context.client.room(room)?.role);
   }
 
   #plan(room: Id | undefined, ms: number): void {
@@ -72,7 +72,8 @@ export class Scheduler {
   async #run(room: Id | undefined): Promise<void> {
     const { encryption, context: { client } } = this;
     this.#timers.delete(room);
-    if (client.rooms.some(({ id, encrypted, role }) => encrypted && role && id === (room ?? id))) this.#plan(undefined, IDLE_MS);
+    const isUnlisted = !!room && !client.room(room) && client.timelines.isOpen(room);
+    if (isUnlisted || client.rooms.some(({ id, encrypted, role }) => encrypted && role && id === (room ?? id))) this.#plan(undefined, IDLE_MS);
     else if (room || !this.#hasLeftRooms()) return;
     try {
       // Another tab or process may have got the keys.
