@@ -436,6 +436,9 @@ type TabMessage = { server?: string } & (
   | { type: "signed_out"; device: Id; reason: SignedOutReason }
 );
 
+/** The device that a refresh token belongs to: the token begins with that id and a dot. */
+export const deviceOfToken = (refreshToken: string | undefined): Id | undefined => /^([0-9a-f]{32})\./.exec(refreshToken ?? "")?.[1];
+
 export const otherUser = (): Refusal => new Refusal("unauthenticated", "another user has signed in", 401);
 
 /** The lifetime of a token: the difference of two times by the server's clock, which the token contains. */

@@ -144,7 +144,7 @@ export class Rookery extends Emitter<RookeryEvents> {
     super();
     const server = (options.server ?? "").replace(/\/$/, "");
     this.#server = server;
-    this.#options = options;
+    this.#options = { ...options, server };
     this.#platform = detectPlatform(options.platform, server);
     const client = options.client ?? (typeof document === "undefined" ? "sdk" : "web");
     const resumable = () => this.#encryption?.then((hooks) => hooks.storedDevices()).catch(() => []);

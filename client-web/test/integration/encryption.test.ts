@@ -1,6 +1,6 @@
 /** Encrypted rooms with the SDK in Node, against a real server. */
 import { spawnSync } from "node:child_process";
-import { existsSync, readdirSync, statSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, readdirSync, statSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
 import { MemoryStore, Rookery, textOf, withMentions, type Id, type Platform, type RookeryOptions, type Seq, type Socket } from "@rookery/sdk";
@@ -231,6 +231,30 @@ test("a writer who opens a direct room before it is listed lets the recipient in
   await until(() => ada.rookery.room(room)?.encrypted, "the listed room", 10_000);
   await grace.keys.createKeys();
   await until(async () => (await grace.keys.syncRoom(room)).access === "ready", "the keys");
+});
+
+test.each(["refresh token", "password"])("a process that starts with a %s deletes the keys of a session that was revoked meanwhile", async (way) => {
+  const [ada, bystander] = [await device(), await device()];
+  await Promise.all([registerWithKeys(ada, `ada${++users}`), registerWithKeys(bystander, `grace${users}`)]);
+  const other = await anotherDevice(ada);
+  const [revoked, foreign] = [join(keyFolder(server), deviceId(ada)), join(keyFolder(server), "f".repeat(32))];
+  // Unknown to this server, like the devices of bots and of other servers.
+  cpSync(join(keyFolder(server), deviceId(bystander)), foreign, { recursive: true });
+  const later = await restarted(ada);
+  await other.rookery.rest.signOutDevice(deviceId(ada));
+  if (way === "password") await later.rookery.signIn(`ada${users}`, PASSWORD);
+  await later.rookery.start().catch(() => {});
+  await until(() => !existsSync(revoked), "the deletion", 10_000);
+  expect([await later.rookery.keysKept(), existsSync(foreign)]).toEqual([false, true]);
+});
+
+test("a server that gets the refresh token of another server can't delete its keys", async () => {
+  const ada = await device();
+  await registerWithKeys(ada, `ada${++users}`);
+  const fetch = async (url: string) => (url.endsWith("/state") ? Response.json({ state: "revoked" }) : Response.json({}, { status: 401 }));
+  const astray = await restarted(ada, { server: `${server.url}/other`, platform: { fetch } });
+  await Promise.all([astray.rookery.once("signed_out"), astray.rookery.start().catch(() => {})]);
+  expect(existsSync(join(keyFolder(server), deviceId(ada), "account"))).toBe(true);
 });
 
 test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("keys and an unsaved code outlast a restore, also in a new process", async () => {

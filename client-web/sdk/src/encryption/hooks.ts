@@ -1,5 +1,5 @@
 /** Stands between the client and the server, so that the rest of the client has only entries in the clear. */
-import type { SignedOutReason } from "../auth.js";
+import { deviceOfToken, type SignedOutReason } from "../auth.js";
 import type { Conversations } from "../conversations.js";
 import { defined } from "../defined.js";
 import type { Pending } from "../pending.js";
@@ -10,7 +10,7 @@ import type { Body, Entry, Id, ServerFrame } from "../wire.js";
 import { Decrypter } from "./decrypter.js";
 import { Encryption, type SignIn } from "./encryption.js";
 import { deviceOf, Keys, type Context } from "./keys.js";
-import { deleteRevoked } from "./revocation.js";
+import { deleteRevoked, ownerOf } from "./revocation.js";
 import { Scheduler } from "./scheduler.js";
 import { Sealer } from "./sealer.js";
 import type { Draft } from "./status.js";
@@ -121,6 +121,11 @@ export class EncryptionHooks {
     const keys = this.#signIn?.keys;
     this.#signIn = undefined;
     if (keys) return keys.end(reason);
+    // The session may have been revoked while no process was running.
+    const device = deviceOfToken(this.context.refreshToken);
+    const user = device && (await ownerOf(this.context, device));
+    // As `ended`, so that the server is asked: the client may have signed out of another session since it got the token.
+    if (user) return new Keys(this.context, user, device, false).end("ended");
     if (!storage.devices && reason !== "other_user" && !client.auth.session) await storage.clear();
     return deleteRevoked(this.context);
   }
@@ -130,7 +135,7 @@ export class EncryptionHooks {
     if (!session) throw new Refusal("unauthenticated", "nobody is signed in", 401);
     if (this.#signIn?.keys.device === deviceOf(session)) return this.#signIn;
     const keys = new Keys(this.context, session.user.id, deviceOf(session), !session.device);
-    deleteRevoked(this.context, keys.device).catch(this.#report);
+    deleteRevoked(this.context, keys).catch(this.#report);
     const sealer = new Sealer(keys);
     const decrypter = new Decrypter(this.context, keys, sealer, (error) => this.#failed(error));
     return (this.#signIn = { keys, decrypter, sealer, statuses: new Map() });

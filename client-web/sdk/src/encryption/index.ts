@@ -20,14 +20,16 @@ export type { KeyStorage } from "./storage.js";
 const LOAD_MS = 120_000;
 
 /** Called by the client. */
-export const attach: EncryptionModule["attach"] = (client, { server = "", keys, token, client: name = "web" }, platform, conversations) => {
+export const attach: EncryptionModule["attach"] = (client, { server = "", keys, token, refreshToken, client: name = "web" }, platform, conversations) => {
   const own = typeof keys === "object" ? keys : undefined;
   const hasCookie = name === "web" && platform.sharesCookies?.(server) !== false;
   // The storage for files exists where tabs share IndexedDB and locks.
   const shared = platform.files && !token ? new IndexedDbKeys(`${namespace(server)}rookery.keys`, socketUrl(server)) : undefined;
   // Keys in memory are of no use to a sign-in that outlasts the page.
   const library = own || shared || !(hasCookie || token) ? loadLibrary : refuse;
-  return new EncryptionHooks({ client, platform, conversations, library, server, storage: own ?? shared ?? new MemoryKeys(), isOfOneServer: !own });
+  return new EncryptionHooks({
+    client, platform, conversations, library, server, refreshToken, storage: own ?? shared ?? new MemoryKeys(), isOfOneServer: !own,
+  });
 };
 
 async function loadLibrary(): Promise<WebAssembly.Module> {

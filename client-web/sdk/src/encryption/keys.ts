@@ -7,7 +7,7 @@ import { Refusal } from "../rest.js";
 import type { Rookery } from "../rookery.js";
 import type { Id } from "../wire.js";
 import { createDevice, type Device } from "./device.js";
-import { isRevoked } from "./revocation.js";
+import { isRevoked, storeOwner } from "./revocation.js";
 import { REMOVALS, StorageFailure, type KeyStorage } from "./storage.js";
 
 /** The record with the ids of the encrypted rooms. Reading it does not need the library. */
@@ -25,11 +25,13 @@ export interface Context {
   client: Rookery;
   platform: Platform;
   conversations: Conversations;
-  /** Address of the server; empty for the origin of the page. */
+  /** URL of the server without a trailing slash; empty for the origin of the page. */
   server: string;
   storage: KeyStorage;
   /** Whether the storage lists only devices of this server. */
   isOfOneServer: boolean;
+  /** The option `refreshToken` of the client. */
+  refreshToken: string | undefined;
   library(): Promise<WebAssembly.Module>;
 }
 
@@ -43,6 +45,7 @@ export class Keys {
   /** The end of the last call: they run in order. */
   #turn: Promise<unknown> = Promise.resolve();
   #hasEnded = false;
+  #isOwnerStored = false;
 
   constructor(private readonly context: Context, readonly user: Id, readonly device: Id, private readonly isBot: boolean) {
     // Other rooms work without the storage. In encrypted ones, each call reports its failure.
@@ -124,6 +127,13 @@ export class Keys {
     if ((await this.#loadRooms()) < this.rooms.size) await this.#store(ROOMS, new TextEncoder().encode([...this.rooms].join("\n")));
   }
 
+  async #storeOwner(): Promise<void> {
+    if (this.#isOwnerStored || this.isBot || this.context.isOfOneServer) return;
+    this.#checkSignedIn();
+    // The keys can still be read if this fails. The next call tries again.
+    this.#isOwnerStored = await storeOwner(this.context, this.device, this.user).then(() => true, () => false);
+  }
+
   async #store(name: string, value: Uint8Array): Promise<void> {
     this.#checkSignedIn();
     const { storage } = this.context;
@@ -135,8 +145,9 @@ export class Keys {
     const done = this.#turn.then(() => {
       this.#checkSignedIn();
       let hasLock = false;
-      const withLock = () => {
+      const withLock = async () => {
         hasLock = true;
+        await this.#storeOwner();
         return work();
       };
       return this.context.storage.exclusively(this.device, withLock).catch((error: unknown) => (hasLock ? Promise.reject(error) : storageFailed(error)));

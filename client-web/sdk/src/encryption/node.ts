@@ -9,12 +9,14 @@ import { EncryptionHooks, type EncryptionModule } from "./hooks.js";
 let compiled: Promise<WebAssembly.Module> | undefined;
 
 /** Called by the client. */
-export const attach: EncryptionModule["attach"] = (client, { keys, server = "" }, platform, conversations) => {
+export const attach: EncryptionModule["attach"] = (client, { keys, server = "", refreshToken }, platform, conversations) => {
   if (!keys) throw new Refusal("no_storage", "encrypted rooms need the option `keys`: a folder", 0);
   // The library takes its random numbers from there, and Node 18 lacks it.
   globalThis.crypto ??= webcrypto as Crypto;
   const storage = typeof keys === "string" ? new FolderKeys(keys) : keys;
-  return new EncryptionHooks({ client, platform, conversations, server, storage, isOfOneServer: false, library: () => (compiled ??= loadLibrary()) });
+  return new EncryptionHooks({
+    client, platform, conversations, server, refreshToken, storage, isOfOneServer: false, library: () => (compiled ??= loadLibrary()),
+  });
 };
 
 async function loadLibrary(): Promise<WebAssembly.Module> {
