@@ -179,7 +179,10 @@ export class Rookery extends Emitter<RookeryEvents> {
   }
 
   register = (account: Registration): Promise<LiveSession> => this.auth.register(account);
-  /** If another user was signed in, the client forgets all of theirs, and a started one goes on with the new user. */
+  /**
+   * A started client continues with the new user, and forgets the previous user's rooms and messages. The previous session stays valid,
+   * and its encryption keys stay in storage: call `signOut` first to end it, or save its refresh token to return to it.
+   */
   signIn = (name: string, password: string): Promise<LiveSession> => this.auth.signIn(name, password);
   /** Asks the server who may create an account. */
   registration = (): Promise<RegistrationPolicy> => this.auth.registration();
