@@ -115,6 +115,10 @@ export class Auth extends Emitter<AuthEvents> {
   #deviceProof: string | undefined;
   /** Whether the user signs out or has done so, and nobody has signed in since. */
   #leaving = false;
+  /** The user of the last session, also after it has ended. Only `signIn` and `register` change the user. */
+  #user: Id | undefined;
+  /** Whether the session has ended because the cookie now belongs to another user. */
+  #isDisplaced = false;
   #refreshing: Promise<LiveSession> | null = null;
   /** Interrupts the present step of a refresh, if it has taken too long. */
   #hurry: (() => void) | null = null;
@@ -230,7 +234,9 @@ export class Auth extends Emitter<AuthEvents> {
     // The server closes the connection before it answers, which must not look as if somebody else had signed this device out.
     this.#leaving = true;
     try {
-      await this.#call("DELETE", "/v1/sessions/current", { refresh_token: this.#refreshToken || undefined }, this.#session?.access_token);
+      const body = { refresh_token: this.#refreshToken || undefined };
+      // With the cookie of another user, the request would sign that user out.
+      if (!this.#isDisplaced) await this.#call("DELETE", "/v1/sessions/current", body, this.#session?.access_token);
     } catch (error) {
       if (!hasStatus(error, 401)) {
         this.#leaving = false;
@@ -333,19 +339,21 @@ export class Auth extends Emitter<AuthEvents> {
   async #refreshInTurn(stale: string | undefined): Promise<LiveSession> {
     const current = this.#session;
     if (current && current.access_token !== stale && this.platform.clock.now() < this.#renewAt) return current;
-    try {
-      const answer = await this.#askForTokens();
-      // Somebody has signed in meanwhile.
-      if (this.#session && this.#session.device !== (current ?? answer).device) return this.#session;
-      if (current && answer.user.id !== current.user.id) {
-        this.#ended("other_user", false);
-        throw otherUser();
-      }
-      return this.#adopt(answer, true);
-    } catch (error) {
+    const answer = await this.#askForTokens().catch((error: unknown) => {
       if (hasStatus(error, 401, 403) && this.#session === current) this.ended();
       throw error;
-    }
+    });
+    // A sign-in has completed meanwhile.
+    if (this.#session && this.#session.device !== (current ?? answer).device) return this.#session;
+    if (this.#isOwn(answer)) return this.#adopt(answer, true);
+    this.#isDisplaced = true;
+    if (current) this.#ended("other_user", false);
+    throw otherUser();
+  }
+
+  /** Whether a refreshed session is this client's. A cookie is shared by all tabs, and may hold the session of another user. */
+  #isOwn({ user, device }: Session): boolean {
+    return this.#user ? user.id === this.#user : device === (deviceOfToken(this.options.refreshToken) ?? device);
   }
 
   /** Adds the times by the local clock, which may differ from the server's: only the token's lifetime is taken from there. */
@@ -368,6 +376,8 @@ export class Auth extends Emitter<AuthEvents> {
     // Tokens that come while the user signs out change nothing.
     if (!this.#session) this.#leaving = false;
     this.#session = session;
+    this.#user = session.user.id;
+    this.#isDisplaced = false;
     if (tell) this.#tell({ type: "session", session, replaced });
     this.emit("session", session);
     return session;
@@ -376,6 +386,7 @@ export class Auth extends Emitter<AuthEvents> {
   #ended(reason: SignedOutReason, tell: boolean): void {
     const had = this.#session;
     if (reason === "asked") this.#leaving = true; // perhaps in another tab
+    if (reason === "other_user") this.#isDisplaced = true;
     this.#session = null;
     this.#refreshToken = undefined;
     if (tell && had) this.#tell({ type: "signed_out", device: had.device, reason });

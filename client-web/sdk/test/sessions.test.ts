@@ -115,3 +115,26 @@ test.each([0, 1])("a message from an earlier page that can't be encrypted fails,
   await world.clock.until(() => rookery.pending(room.id).every(({ state }) => state === "failed" || state === "unknown"));
   expect(rookery.pending(room.id).map(({ state, code }) => `${state} ${code}`)).toEqual(Array(3 - stored).fill("failed encrypted"));
 });
+
+test("a tab whose cookie now belongs to another user neither becomes that user nor signs them out", async () => {
+  recordTokens(true);
+  const [first, second] = [client({ client: "web" }), client({ client: "web" })];
+  await first.signIn("alice", "password");
+  becomeBob();
+  await Promise.all([first.once("signed_out"), second.signIn("bob", "password")]);
+  await expect(first.auth.refresh()).rejects.toMatchObject({ code: "unauthenticated" });
+  const { fetch } = world.server;
+  world.server.fetch = () => Promise.reject(new Error("this request would have Bob's cookie"));
+  await first.signOut();
+  world.server.fetch = fetch;
+  expect(first.me).toBe("");
+  await first.signIn("bob", "password");
+  expect(first.me).toBe(id("bob"));
+});
+
+test("a client with a refresh token does not continue another session from the cookie", async () => {
+  recordTokens(true);
+  const { auth } = client({ client: "web", refreshToken: `${id("old device")}.secret` });
+  await expect(auth.refresh()).rejects.toMatchObject({ code: "unauthenticated" });
+  expect(auth.session).toBeNull();
+});
