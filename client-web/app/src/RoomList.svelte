@@ -106,6 +106,7 @@
   <button class="find" type="button" onclick={() => onopen("find")}><Icon name="search" size={16} /><span class="grow cut">{t.find}</span><kbd>{isMac ? "⌘K" : `${t.controlKey} K`}</kbd></button>
   <ConnectionNote />
   <div class="storage"><StorageNote /></div>
+  {@render chat.encryption?.codeReminder()}
   {#if notifier.missed && notifications.mayAsk}
     <section class="offer" aria-label={t.notifications}>
       <p>{t.offerNotifications}</p>

@@ -41,6 +41,24 @@ const breakStorage = (reopens: boolean) => ada.page.evaluate((reopens) => {
   };
 }, reopens);
 
+/** With an unsaved recovery code, on the narrowest screen. */
+async function expectNothingCoveredOnPhone(): Promise<void> {
+  const { page } = ada;
+  const size = page.viewportSize()!;
+  await page.setViewportSize({ width: 320, height: 568 });
+  await page.getByRole("button", { name: "Show recovery code" }).waitFor();
+  await page.getByRole("button", { name: /^Find/ }).click({ trial: true, timeout: 5_000 });
+  await ada.shot("code-reminder-phone");
+  await openRoom(ada, room);
+  const isCut = await page.locator("main header").getByText("Encrypted").evaluate((word) => {
+    const [own, line] = [word.getBoundingClientRect(), word.closest("p")!.getBoundingClientRect()];
+    return own.top < line.bottom - 2 && own.right > line.right;
+  });
+  expect(isCut).toBe(false);
+  await ada.shot("encrypted-header-phone");
+  await page.setViewportSize(size);
+}
+
 test("messages after a reload arrive although storage has failed before it", async () => {
   plainRoom = await ada.createRoom("Yard");
   await breakStorage(false);
@@ -91,6 +109,7 @@ test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a device reads on after the 
   await restore();
   await ada.page.getByLabel("Password", { exact: true }).waitFor();
   await signIn(ada);
+  await expectNothingCoveredOnPhone();
   await openRoom(ada, plainRoom);
   await press(ada.page, "Show recovery code");
   expect(await saveCode(ada)).toBe(code);

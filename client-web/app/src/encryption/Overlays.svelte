@@ -4,7 +4,6 @@
   import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { router } from "../lib/route.svelte.js";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import ApproveDialog from "./ApproveDialog.svelte";
   import CodeDialog from "./CodeDialog.svelte";
@@ -16,10 +15,6 @@
   const POLL_MS = 60_000;
   let dismissed = $state.raw<Id[]>([]);
   const request = $derived(keys.requests.find((device) => !dismissed.includes(device)));
-  let isCodePostponed = $state(false);
-  /** An encrypted room has a reminder of its own. */
-  const isInEncryptedRoom = $derived(router.current.page === "room" && !!chat.room(router.current.room)?.encrypted);
-  const remindsOfCode = $derived(keys.isReady && !isCodePostponed && !keys.dialog && (keys.recoveryCode ? !isInEncryptedRoom : keys.isCodeElsewhere));
   const isNeeded = $derived(chat.link.state === "ready" && chat.rooms.some((room) => room.encrypted));
 
   $effect(() => (isNeeded ? keys.poll(POLL_MS) : undefined));
@@ -38,16 +33,6 @@
       <p class="grow" role="alert">{words.deviceAsks}</p>
       <button class="button small primary" type="button" onclick={() => (keys.approving = request)}>{words.confirmDevice}</button>
       <button class="button small" type="button" onclick={() => (dismissed = [...dismissed, request])}>{t.notNow}</button>
-    </aside>
-  {:else if remindsOfCode}
-    <aside class="note line" aria-label={words.recoveryCode}>
-      <p class="grow">{keys.recoveryCode ? words.codeUnsaved : words.codeElsewhere}</p>
-      {#if keys.recoveryCode}<button class="button small primary" type="button" onclick={() => (keys.dialog = "code")}>{words.showCode}</button>
-      {:else}
-        <button class="button small" type="button" onclick={() => keys.reset(words.askReset).catch(chat.tellError)}>{words.askReset.act}</button>
-        <button class="button small" type="button" onclick={() => keys.codeSaved().catch(chat.tellError)}>{words.codeSaved}</button>
-      {/if}
-      <button class="button small" type="button" onclick={() => (isCodePostponed = true)}>{t.notNow}</button>
     </aside>
   {/if}
   {#if keys.approving}<ApproveDialog device={keys.approving} onclose={() => (keys.approving = null)} />{/if}

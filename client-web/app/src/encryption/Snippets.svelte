@@ -5,12 +5,13 @@
   import { t } from "../lib/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";
+  import CodeReminder from "./CodeReminder.svelte";
   import EncryptDialog from "./EncryptDialog.svelte";
   import { keys } from "./keys.svelte.js";
   import KeySettings from "./KeySettings.svelte";
   import RoomNotices from "./RoomNotices.svelte";
 
-  export { headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote };
+  export { codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote };
 </script>
 
 {#snippet listMark(room: ListedRoom)}
@@ -18,13 +19,15 @@
 {/snippet}
 
 {#snippet headerLock(room: ListedRoom)}
-  {#if room.encrypted}<button class="link lock" type="button" title={words.whoHasKeys} onclick={() => (keys.detailed = room.id)}><Icon name="lock" size={13} />{words.encrypted}</button>{/if}
+  {#if room.encrypted}<button class="link lock" type="button" title={words.whoHasKeys} onclick={() => (keys.detailed = room.id)}><span><Icon name="lock" size={13} /></span><span>{words.encrypted}</span></button>{/if}
 {/snippet}
 
 {#snippet roomNotices(room: ListedRoom)}
   {#if room.encrypted}<RoomNotices {room} />{/if}
   {#if keys.offered === room.id}<EncryptDialog {room} onclose={() => (keys.offered = null)} />{/if}
 {/snippet}
+
+{#snippet codeReminder()}<CodeReminder />{/snippet}
 
 {#snippet keySettings()}<KeySettings />{/snippet}
 
@@ -46,6 +49,8 @@
 
 <style>
   .mark { color: var(--accent); }
-  .lock { display: inline-flex; align-items: center; gap: var(--s1); margin-inline-end: var(--s2); font-weight: 550; vertical-align: top; outline-offset: -2px; }
+  /* In a narrow header, the whole word wraps to a hidden second line, and only the icon is left. */
+  .lock { display: inline-flex; flex-wrap: wrap; column-gap: var(--s1); max-width: 100%; height: 1.3em; overflow: hidden; margin-inline-end: var(--s2); font-weight: 550; vertical-align: top; outline-offset: -2px; }
+  .lock span { display: flex; align-items: center; height: 100%; }
   .beside { padding: var(--s2) var(--s4); }
 </style>

@@ -7,12 +7,12 @@ import { encryptionTexts as words, type Feature } from "../texts/encryption.js";
 import { keys, type Question } from "./keys.svelte.js";
 import Overlays from "./Overlays.svelte";
 import { remarkOn } from "./remarks.js";
-import { headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote } from "./Snippets.svelte";
+import { codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote } from "./Snippets.svelte";
 
 const whyNot = (feature: Feature): string => words.limits[feature];
 
 const parts = {
-  headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote, remarkOn, whyNot,
+  codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote, remarkOn, whyNot,
   explain: (feature: Feature) => chat.tell(whyNot(feature)),
   isLocked: (room: ListedRoom) => keys.isLocked(room),
   hidesMessages: (room: ListedRoom) => keys.hidesMessages(room),
