@@ -59,7 +59,8 @@
         {:else}{t.onlyNameAndPassword}{/if}
       </p>
     </header>
-    {#if chat.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
+    {#if chat.areKeysKept}<p class="note" role="status">{t.signedOutWithKeys}</p>
+    {:else if chat.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
     <StorageNote />
     {#if mayRegister}
       <div class="modes" role="group" aria-label={t.signInOrCreate}>

@@ -107,7 +107,7 @@ test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a device reads on after the 
   for (const button of [/profile and settings/, "I have lost my recovery code", "Make new keys"]) await press(ada.page, button);
   const code = await dialog(ada, "Your recovery code").locator("code").innerText();
   await restore();
-  await ada.page.getByLabel("Password", { exact: true }).waitFor();
+  await ada.page.getByText("your keys are still on this device").waitFor();
   await signIn(ada);
   await expectNothingCoveredOnPhone();
   await openRoom(ada, plainRoom);
@@ -130,4 +130,5 @@ test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a new password asks first on
   expect(await stored()).toMatch(/rookery\.keys.*secret draft|secret draft.*rookery\.keys/);
   await press(dialog(phone, "Do you have your recovery code?"), "Change password");
   await until(async () => !/rookery\.keys|secret/.test(await stored()), "the deletion");
+  await ada.page.getByText("You have been signed out.").waitFor();
 });

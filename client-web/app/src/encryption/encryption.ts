@@ -68,7 +68,7 @@ function askForCode({ text, ...question }: Question): Promise<boolean> {
 export const attach: typeof attachToClient = (...link) => {
   const hooks = attachToClient(...link);
   // The stored keys may belong to a session that has been revoked since the last visit.
-  if (chat.phase === "signed_out") hooks.signedOut("ended").then((areKept) => (areKept ? undefined : chat.forgetLastUser())).catch(() => {});
+  if (chat.phase === "signed_out") hooks.signedOut("ended").then((areKept) => chat.keysChecked(areKept)).catch(() => {});
   keys.begin(hooks.encryption);
   chat.encryption = parts;
   mount(Overlays, { target: document.body });

@@ -62,6 +62,8 @@ class Chat {
   phase = $state<"starting" | "signed_out" | "ready">("starting");
   /** The session has ended, though the user did not sign out here. */
   wasSignedOut = $state(tab.get(FAREWELL) === true);
+  /** The last session was not revoked, so its encryption keys are still on this device. */
+  areKeysKept = $state(false);
   startError = $state.raw<unknown>(null);
   me = $state.raw<OwnProfile | null>(null);
   status = $state<PresenceStatus>("online");
@@ -424,13 +426,15 @@ class Chat {
     account.leave(reason === "ended");
     await Promise.all([deleteCopy(), closeNotifications(), forgetSubscription(), !keepsUnsent && user && this.#forgetUnsent(user)]);
     if (known && reason === "ended") tab.set(FAREWELL, true);
-    if (known) restart();
-    else this.phase = "signed_out";
+    if (known) return restart();
+    this.areKeysKept = keysKept;
+    this.phase = "signed_out";
   }
 
-  /** The last session has turned out to be revoked, while nobody is signed in. */
-  async forgetLastUser(): Promise<void> {
-    const user = account.forgetLast();
+  /** Called while nobody is signed in, with whether the last session's keys stay. If not, that session was revoked. */
+  async keysChecked(areKept: boolean): Promise<void> {
+    this.areKeysKept = areKept;
+    const user = !areKept && account.forgetLast();
     if (user) await this.#forgetUnsent(user);
   }
 

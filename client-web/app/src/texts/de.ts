@@ -67,6 +67,7 @@ export const de: Texts = {
   goOn: "Weiter",
   needsInvitation: "Um ein Konto anzulegen, öffne den Einladungslink, den du bekommen hast.",
   signedOut: "Du wurdest abgemeldet.",
+  signedOutWithKeys: "Deine Sitzung ist beendet, aber deine Schlüssel sind noch auf diesem Gerät. Melde dich mit demselben Konto an, um deine verschlüsselten Räume wieder zu lesen.",
 
   rooms: "Räume",
   directMessages: "Direktnachrichten",

@@ -69,6 +69,7 @@ export const en = {
   goOn: "Continue",
   needsInvitation: "To create an account, open the invitation link that you were sent.",
   signedOut: "You have been signed out.",
+  signedOutWithKeys: "Your session has ended, but your keys are still on this device. Sign in with the same account to read your encrypted rooms again.",
 
   // Rooms
   rooms: "Rooms",
