@@ -158,7 +158,7 @@ function withImports(bundle: Rollup.OutputBundle, names: string[]): Set<string> 
 }
 
 /** Scripts that are loaded later than the page, but have to be there without a connection. */
-const OFFLINE = ["Shell", "Viewer", "links", "uploads", "filestore", "rarerequests", "advice", "diagnosis"];
+const OFFLINE = ["Shell", "Viewer"];
 
 /** `extra`: files from the public folder. */
 export function worker(extra: string[]): Plugin {

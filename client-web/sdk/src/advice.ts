@@ -1,4 +1,4 @@
-/** Asks which server of a cluster to connect to. Loaded by clients that do. */
+/** Asks which server of a cluster to connect to. */
 import { parseUrl } from "./address.js";
 import type { Platform } from "./platform.js";
 

@@ -5,9 +5,11 @@
  */
 import { socketUrl } from "./address.js";
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "./deadline.js";
+import { checkOrigin } from "./diagnosis.js";
 import { Emitter } from "./emitter.js";
 import { timeOfDay, type Channel, type Platform } from "./platform.js";
-import { hasStatus, loaded, Refusal, readAnswer, type OwnProfile } from "./rest.js";
+import { hasStatus, Refusal, readAnswer } from "./refusal.js";
+import type { OwnProfile } from "./resources.js";
 import type { Id, Millis } from "./wire.js";
 
 /** An access token is refreshed when less than this share of its lifetime is left. */
@@ -433,9 +435,7 @@ export class Auth extends Emitter<AuthEvents> {
     } catch (error) {
       if (error instanceof Refusal) throw error;
       // With a session, the server has allowed this page.
-      if (globalThis.location && !this.#session && error instanceof TypeError) {
-        await (await loaded(import("./diagnosis.js"))).checkOrigin(this.platform, this.options.server);
-      }
+      if (globalThis.location && !this.#session && error instanceof TypeError) await checkOrigin(this.platform, this.options.server);
       throw new Refusal("unreachable", "the server cannot be reached", 0);
     }
   }

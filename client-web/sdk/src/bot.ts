@@ -6,11 +6,9 @@
 import { backoff, BACKOFF_MAX_MS } from "./backoff.js";
 import { isMessage, textOf } from "./bodies.js";
 import { defined } from "./defined.js";
-// Ahead of its `import()`, which fails in a bundle while the program waits for the bot at its top level.
-import "./entries.js";
 import type { EntriesGap } from "./entries.js";
 import { mentionsOf } from "./mentions.js";
-import { Refusal } from "./rest.js";
+import { Refusal } from "./refusal.js";
 import type { Rookery } from "./rookery.js";
 import { byteLength, refusalOf, wellFormed } from "./sendable.js";
 import { inThread, threadOf } from "./threads.js";

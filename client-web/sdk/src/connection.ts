@@ -8,7 +8,7 @@ import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
 import { Pacer, ratesOf } from "./pacer.js";
 import { timeOfDay, type Platform, type Socket } from "./platform.js";
-import { hasStatus } from "./rest.js";
+import { hasStatus } from "./refusal.js";
 import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type ServerFrame, type Welcome } from "./wire.js";
 
 /** Longest time from connecting to `welcome`. */

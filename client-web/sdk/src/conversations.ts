@@ -1,5 +1,6 @@
 /** Keeps the messages of all rooms up to date, and loads the entries that replies are about. */
 import { buildMessages, keepSame, type Message, type Person } from "./messages.js";
+import { loadQuotes } from "./quotes.js";
 import type { Requests } from "./requests.js";
 import type { Rest } from "./rest.js";
 import type { PendingMessage } from "./pendinglist.js";
@@ -98,7 +99,7 @@ export class Conversations {
     this.#loading.add(room);
     try {
       const { quoted } = this.#of(room);
-      await (await import("./quotes.js")).loadQuotes(this.sources, room, missing, quoted);
+      await loadQuotes(this.sources, room, missing, quoted);
       this.changed(room);
     } catch {
       // Asked again with the next change of the room, which a new connection brings.

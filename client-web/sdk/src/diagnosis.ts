@@ -1,7 +1,7 @@
-/** Tells a refused origin from a server that is down: to a page, both are a failed `fetch`. Loaded after such a failure. */
+/** Tells a refused origin from a server that is down: to a page, both are a failed `fetch`. */
 import { parseUrl } from "./address.js";
 import type { Platform } from "./platform.js";
-import { Refusal } from "./rest.js";
+import { Refusal } from "./refusal.js";
 
 /** Longest wait for both answers. */
 const PROBE_MS = 3_000;

@@ -1,7 +1,7 @@
 /** The loop of `Rookery.entries`: reads from the timeline what is there, and from the history what is before it. */
 import type { Clock } from "./platform.js";
 import type { Requests } from "./requests.js";
-import { Refusal } from "./rest.js";
+import { Refusal } from "./refusal.js";
 import type { Rookery } from "./rookery.js";
 import type { Timeline } from "./timeline.js";
 import { TRANSIENT_CODES, type Entry, type Id, type PageOfLog, type Seq } from "./wire.js";

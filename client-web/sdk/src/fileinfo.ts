@@ -31,6 +31,11 @@ export interface FileLink {
   expires_at: Millis;
 }
 
+/** The response to a request for links. It omits the files that the user can't read now. */
+export interface FileLinkList {
+  links: (FileLink & { seq: Seq; file: string })[];
+}
+
 /** What may be uploaded to a room. */
 export interface UploadLimits {
   /** Largest file. */

@@ -1,10 +1,10 @@
 /** Pictures and other files of messages: sends them, and knows where they can be loaded. */
 import type { Connection } from "./connection.js";
 import type { FileLink, FilePlace } from "./fileinfo.js";
-import type { FileLinks } from "./links.js";
+import { FileLinks } from "./links.js";
 import type { Draft } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
-import { loaded, type Rest } from "./rest.js";
+import type { Rest } from "./rest.js";
 import type { Sender } from "./sender.js";
 import type { Body, Id, Kind, Seq } from "./wire.js";
 
@@ -25,14 +25,14 @@ export interface Files {
 
 /** See the top of this file. */
 export class Files {
-  /** The part that asks for addresses, loaded when the first one is needed. */
-  #links: FileLinks | null = null;
+  #links: FileLinks;
   /** The server's time minus that of the clock for durations. */
   #ahead: number;
 
   constructor(private readonly platform: Platform, private readonly sources: FilesSources) {
     const { clock } = platform;
     this.#ahead = timeOfDay(clock) - clock.now();
+    this.#links = new FileLinks(clock, sources, () => clock.now() + this.#ahead);
     sources.connection.on("ready", ({ server_time }) => (this.#ahead = server_time - clock.now()));
   }
 
@@ -63,9 +63,7 @@ export class Files {
    * Where a file can be loaded now. Its addresses end after some minutes: ask again for each use. Null if the user can't read the
    * file; rejects without a connection.
    */
-  async link(place: FilePlace): Promise<FileLink | null> {
-    const { FileLinks } = await loaded(import("./links.js"));
-    const { clock } = this.platform;
-    return (this.#links ??= new FileLinks(clock, this.sources, () => clock.now() + this.#ahead)).get(place);
+  link(place: FilePlace): Promise<FileLink | null> {
+    return this.#links.get(place);
   }
 }

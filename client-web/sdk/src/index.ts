@@ -7,9 +7,6 @@
  * `files`, `uploads` and `links` (pictures and other files) · `connection` and `auth` (stay connected, stay signed in) ·
  * `rooms` (their list) · `entries` (the loop for bots) · `rookery` (puts all together) · `node` (the entry in Node) ·
  * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`).
- *
- * Parts that are loaded by `import()` use only what this file exports, and get the rest as arguments: otherwise a bundler adds a
- * file that only passes the exports on.
  */
 export * from "./wire.js";
 export { decodeServer, decodeClient, DecodeError } from "./decode.js";
@@ -30,12 +27,13 @@ export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, ty
 export type { Message, Person, Quote, Reaction } from "./messages.js";
 export { Timelines } from "./timelines.js";
 export { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type Hole } from "./timeline.js";
-export { Refusal, Rest } from "./rest.js";
+export { Refusal } from "./refusal.js";
+export { Rest } from "./rest.js";
 export type {
   Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
   NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom, RoomNotifications, StatusText,
   TextPart, ThreadPage, ThreadSummary,
-} from "./rest.js";
+} from "./resources.js";
 export type { ListedRoom } from "./roomlist.js";
 export { LocalLocks, steadyClock, type Channel, type Clock, type Locks, type Platform, type Socket } from "./platform.js";
 export { MemoryStore, type Store } from "./storage/store.js";

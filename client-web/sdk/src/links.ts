@@ -2,7 +2,7 @@
 import type { FileLink, FilePlace } from "./fileinfo.js";
 import type { FilesSources } from "./files.js";
 import type { Clock } from "./platform.js";
-import type { Id, Millis, Seq } from "./wire.js";
+import type { Id, Millis } from "./wire.js";
 
 /** Links of one request. */
 const AT_ONCE = 100;
@@ -12,11 +12,6 @@ const TOGETHER_MS = 10;
 const LEFT_MS = 45_000;
 /** Links that are remembered. The oldest ones have ended. */
 const MOST = 2_000;
-
-/** The answer of the server: without the files that the user can't read now. */
-export interface FileLinkList {
-  links: (FileLink & { seq: Seq; file: string })[];
-}
 
 /** An address from an answer of this server, which may be only a path there. */
 export const absoluteUrl = (server: string, url: string): string => new URL(url, server || globalThis.location?.href).href;

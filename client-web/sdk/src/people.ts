@@ -3,7 +3,8 @@ import type { Connection } from "./connection.js";
 import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
 import type { Platform } from "./platform.js";
-import type { Profile, Rest } from "./rest.js";
+import type { Profile } from "./resources.js";
+import type { Rest } from "./rest.js";
 import { isEqual, snapshots } from "./snapshots.js";
 import type { Id, ServerFrame, UserPresence } from "./wire.js";
 

@@ -4,7 +4,7 @@
  */
 import { namespace } from "./address.js";
 import { sharesCookies } from "./origin.js";
-import type { FileStore } from "./storage/filestore.js";
+import { IndexedDbFiles, type FileStore } from "./storage/filestore.js";
 import { IndexedDbStore } from "./storage/indexeddb.js";
 import { FallbackStore, type Store } from "./storage/store.js";
 
@@ -187,7 +187,7 @@ export function detectPlatform(overrides: Partial<Platform> = {}, server = ""): 
     socket: openSocket,
     fetch: (url, init) => fetch(url, init),
     store: shared ? new IndexedDbStore(`${space}rookery`) : new FallbackStore(),
-    ...(shared && { files: async () => new (await import("./storage/filestore.js")).IndexedDbFiles(`${space}rookery.files`) }),
+    ...(shared && { files: async () => new IndexedDbFiles(`${space}rookery.files`) }),
     hasKeys: () => keeps && `${space}rookery.keys` in localStorage,
     locks,
     channel: keeps && typeof BroadcastChannel !== "undefined" ? (name) => browserChannel(space + name) : noChannel,

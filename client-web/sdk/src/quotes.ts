@@ -1,6 +1,6 @@
-/** Reads the messages that replies are about, where they are older than the timeline. Loaded for the first one. */
+/** Reads the messages that replies are about, where they are older than the timeline. */
 import type { ConversationsSources } from "./conversations.js";
-import { Refusal } from "./rest.js";
+import { Refusal } from "./refusal.js";
 import type { Entry, Id, Seq } from "./wire.js";
 
 /** Most messages of one request. */

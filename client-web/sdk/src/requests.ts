@@ -2,7 +2,7 @@
 import type { Connection } from "./connection.js";
 import { defined } from "./defined.js";
 import type { Clock } from "./platform.js";
-import { Refusal } from "./rest.js";
+import { Refusal } from "./refusal.js";
 import { TRANSIENT_CODES, type ClientFrame, type HistoryFrom, type Id, type PageOfLog, type ServerFrame } from "./wire.js";
 
 /** Attempts to read a page when the server is overloaded. */

@@ -1,5 +1,6 @@
 /** The client that applications use. It connects the other parts. */
 import { socketUrl } from "./address.js";
+import { askWhere } from "./advice.js";
 import { Auth, otherUser, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
 import { Connection, type ConnectionState } from "./connection.js";
 import { Conversations } from "./conversations.js";
@@ -8,7 +9,7 @@ import { Emitter } from "./emitter.js";
 import type { Encryption } from "./encryption/encryption.js";
 import type { EncryptionHooks, EncryptionModule } from "./encryption/hooks.js";
 import type { KeyStorage } from "./encryption/storage.js";
-import type { EntriesOptions } from "./entries.js";
+import { readEntries, type EntriesOptions } from "./entries.js";
 import { Files } from "./files.js";
 import type { Message, Person } from "./messages.js";
 import { People } from "./people.js";
@@ -17,7 +18,9 @@ import { PendingList, type PendingMessage } from "./pendinglist.js";
 import { PlainRooms } from "./plainrooms.js";
 import { detectPlatform, type Platform } from "./platform.js";
 import { Requests } from "./requests.js";
-import { loaded, Refusal, Rest, type MyRoom, type OwnProfile, type Room } from "./rest.js";
+import { Refusal } from "./refusal.js";
+import type { MyRoom, OwnProfile, Room } from "./resources.js";
+import { Rest } from "./rest.js";
 import type { ListedRoom } from "./roomlist.js";
 import { Rooms } from "./rooms.js";
 import { Sender } from "./sender.js";
@@ -151,12 +154,10 @@ export class Rookery extends Emitter<RookeryEvents> {
     this.auth = new Auth(this.#platform, { ...options, server, client, resumable });
     this.rest = new Rest((method, path, body) => this.#ask(method, path, body));
     const url = socketUrl(server);
-    // At once, so that it is there for the first connection. Without it, the client uses `url`.
-    const advice = options.spread ? import("./advice.js").catch(() => null) : undefined;
     this.connection = new Connection(this.#platform, this.auth, {
       url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
       receive: (frame, pass) => this.#hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
-      ask: advice && (async (signal) => (await advice)?.askWhere(this.#platform, server, url, signal) ?? null),
+      ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });
     this.#requests = new Requests(this.#platform.clock, this.connection);
     this.timelines = new Timelines(this.#platform, this.connection, this.#requests);
@@ -315,7 +316,6 @@ export class Rookery extends Emitter<RookeryEvents> {
    * if the user may not read the room, or if entries are gone.
    */
   async *entries(room: Id, after: Seq | undefined = this.room(room)?.head, options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
-    const { readEntries } = await loaded(import("./entries.js"));
     yield* readEntries({ client: this, clock: this.#platform.clock, requests: this.#requests, opened: this.#opened }, room, after, options);
   }
 
@@ -419,7 +419,10 @@ export class Rookery extends Emitter<RookeryEvents> {
   #hooks(isNeeded?: unknown): Promise<EncryptionHooks> | undefined {
     const options = this.#options;
     if (isNeeded && options.encryption) {
-      this.#encryption ??= loaded(options.encryption()).then(({ attach }) => (this.#attached = attach(this, options, this.#platform, this.#conversations)));
+      this.#encryption ??= options.encryption().then(
+        ({ attach }) => (this.#attached = attach(this, options, this.#platform, this.#conversations)),
+        () => Promise.reject(new Refusal("unreachable", "the code for encrypted rooms cannot be loaded", 0)),
+      );
     }
     return this.#encryption;
   }

@@ -3,7 +3,7 @@ import { isMessage } from "./bodies.js";
 import { defined } from "./defined.js";
 import { applyChange } from "./fold.js";
 import { isMentioned } from "./mentions.js";
-import type { MyRoom, Profile, Room } from "./rest.js";
+import type { MyRoom, Profile, Room } from "./resources.js";
 import { isOnlyInThread } from "./threads.js";
 import type { Timeline } from "./timeline.js";
 import type { Entry, Head, Id, MembershipChange, PageOfLog, ReadMark, Role, RoomChange, Seq } from "./wire.js";

@@ -3,7 +3,8 @@ import { bodyOf } from "./bodies.js";
 import { News } from "./news.js";
 import type { Clock } from "./platform.js";
 import type { Requests } from "./requests.js";
-import { withStatus, type MyRoom, type Profile, type Room } from "./rest.js";
+import type { MyRoom, Profile, Room } from "./resources.js";
+import { withStatus } from "./rest.js";
 import type { Rookery, RookeryEvents } from "./rookery.js";
 import {
   applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, deletesUnread, dropRoom, inOrder, isLineBefore,

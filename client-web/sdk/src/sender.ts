@@ -1,22 +1,20 @@
 /** Runs the outbox: stores and sends its messages, sets its timers, and provides its writers. */
-import { backoff } from "./backoff.js";
 import { within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
+import { locate } from "./locate.js";
 import { Outbox, type OutboxRooms } from "./outbox.js";
-import { fromStored, isUploaded, toStored, type Commit, type Draft, type OutboxOutput, type Pending } from "./pending.js";
+import { fromStored, isUploaded, toStored, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
 import type { Requests } from "./requests.js";
 import { OutboxWriter, STORE_MS } from "./storage/outboxwriter.js";
 import { FallbackStore, type StoredSend } from "./storage/store.js";
-import type { AskServer, UploadPlatform } from "./transfer.js";
-import type { Uploads } from "./uploads.js";
+import type { AskServer } from "./transfer.js";
+import { Uploads } from "./uploads.js";
 import type { Ack, Body, Entry, Id, Millis, Refused, SendFrame, Seq, Welcome } from "./wire.js";
 import { WriterPool } from "./writers.js";
 
 /** Wait before changes are written again after storage has failed. */
 const WRITE_AGAIN_MS = 5_000;
-/** Wait before the part that uploads files is loaded again. */
-const LOAD_AGAIN_MS = 10_000;
 /** Interval at which a tab looks for unsent messages of closed tabs. */
 const ADOPT_EVERY_MS = 30_000;
 
@@ -42,14 +40,14 @@ export interface SenderLink extends OutboxRooms {
 export class Sender extends Emitter<SenderEvents> {
   readonly outbox: Outbox;
   #pool: WriterPool;
-  #platform: UploadPlatform;
+  #platform: Platform;
   #main: Id | null = null;
   #timer: { at: number; handle: unknown } | null = null;
   #adoption: unknown = null;
   #asked = false;
-  /** The part that uploads files, loaded when the first one is sent. */
-  #uploads: Promise<Uploads> | null = null;
-  /** Chosen files, until that part has them. */
+  /** Created for the first file, because it opens a database. */
+  #uploads: Uploads | null = null;
+  /** Chosen files, until they are in storage. */
   #files = new Map<string, Blob>();
   #sealing = new Set<Pending>();
   #stopped = false;
@@ -61,7 +59,8 @@ export class Sender extends Emitter<SenderEvents> {
   constructor(platform: Platform, private readonly user: Id, private readonly link: SenderLink) {
     super();
     this.outbox = new Outbox(link);
-    this.#platform = { ...platform, backoff, timeOfDay };
+    // A copy, because `start` may replace its storage.
+    this.#platform = { ...platform };
     this.#storage = new OutboxWriter(this.#platform);
     this.#pool = new WriterPool(this.#platform, user);
   }
@@ -89,7 +88,7 @@ export class Sender extends Emitter<SenderEvents> {
     this.#platform.clock.clearTimeout(this.#timer?.handle);
     this.#platform.clock.clearTimeout(this.#adoption);
     this.#platform.clock.clearTimeout(this.#writeAgain);
-    void this.#uploads?.then((uploads) => uploads.stop(), () => {});
+    this.#uploads?.stop();
     this.#pool.releaseAll();
   }
 
@@ -112,12 +111,12 @@ export class Sender extends Emitter<SenderEvents> {
   }
 
   /** A file of a message that is being sent; null if it is not here. */
-  async file(id: string): Promise<Blob | null> {
-    return this.#files.get(id) ?? (await this.#uploader()).file(id);
+  file(id: string): Promise<Blob | null> {
+    return this.#uploader().file(id);
   }
 
   connected(welcome: Welcome): void {
-    void this.#uploads?.then((uploads) => uploads.wake(), () => {});
+    this.#uploads?.wake();
     this.#do(this.outbox.connected(welcome, this.#now()));
   }
 
@@ -156,7 +155,7 @@ export class Sender extends Emitter<SenderEvents> {
       case "send": return this.link.send(output.frame);
       case "seal": return void this.#seal(output.pending);
       case "upload": return void this.#upload(output.pending);
-      case "drop_files": return void this.#uploader().then((uploads) => uploads.drop(output.uploads, output.isSent), () => {});
+      case "drop_files": return this.#uploader().drop(output.uploads, output.isSent);
       case "acked": return this.#acked(output);
       case "locate": return void this.#locate(output.pending, output.seq);
       case "changed": return this.emit("changed", { room: output.room });
@@ -208,7 +207,7 @@ export class Sender extends Emitter<SenderEvents> {
 
   async #locate(pending: Pending, seq?: Seq): Promise<void> {
     try {
-      const found = await (await import("./locate.js")).locate(this.link.requests, pending, seq);
+      const found = await locate(this.link.requests, pending, seq);
       this.#do(this.outbox.located(pending.local, found, this.#now()));
     } catch {
       // After a broken connection, the message is queued again, and this changes nothing.
@@ -217,25 +216,15 @@ export class Sender extends Emitter<SenderEvents> {
   }
 
   async #upload(pending: Pending): Promise<void> {
-    try {
-      const areFilesStored = await (await this.#uploader()).begin(pending);
-      if (areFilesStored) this.#withUnsavedFiles.delete(pending);
-      else this.#withUnsavedFiles.add(pending);
-      this.#markUnsaved();
-    } catch {
-      // That part could not be loaded. The message stays in storage, and is taken up again.
-      this.#platform.clock.setTimeout(() => { if (pending.state === "waiting" && !this.#stopped) void this.#upload(pending); }, LOAD_AGAIN_MS);
-    }
+    const areFilesStored = await this.#uploader().begin(pending);
+    if (areFilesStored) this.#withUnsavedFiles.delete(pending);
+    else this.#withUnsavedFiles.add(pending);
+    this.#markUnsaved();
   }
 
-  #uploader(): Promise<Uploads> {
-    this.#uploads ??= import("./uploads.js").then(
-      ({ Uploads }) => new Uploads(this.#platform, this.user, this.#files, this.link.ask, (local, id, change) => this.#do(this.outbox.uploading(local, id, change))),
-    ).catch((error: unknown) => {
-      this.#uploads = null;
-      throw error;
-    });
-    return this.#uploads;
+  #uploader(): Uploads {
+    const changed = (local: string, id: string, change: Partial<Upload>) => this.#do(this.outbox.uploading(local, id, change));
+    return (this.#uploads ??= new Uploads(this.#platform, this.user, this.#files, this.link.ask, changed));
   }
 
   async #freshWriter(): Promise<void> {

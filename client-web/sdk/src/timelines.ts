@@ -3,7 +3,7 @@ import type { Connection } from "./connection.js";
 import { Emitter } from "./emitter.js";
 import type { Platform } from "./platform.js";
 import type { Requests } from "./requests.js";
-import { Refusal } from "./rest.js";
+import { Refusal } from "./refusal.js";
 import { snapshots } from "./snapshots.js";
 import { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type TimelineInput, type TimelineOutput } from "./timeline.js";
 import { TRANSIENT_CODES, type Entry, type ErrorCode, type Id, type PageOfLog, type Resume, type Seq, type ServerFrame } from "./wire.js";

@@ -3,11 +3,12 @@
  * whichever server. Then it waits until the server has looked at the file.
  */
 import type { RequestOptions } from "./auth.js";
+import { backoff } from "./backoff.js";
 import type { FileInfo } from "./fileinfo.js";
 import type { Upload } from "./pending.js";
-import type { Clock, Platform } from "./platform.js";
-import { Refusal } from "./rest.js";
-import { TRANSIENT_CODES, type Id, type Millis } from "./wire.js";
+import type { Platform } from "./platform.js";
+import { Refusal } from "./refusal.js";
+import { TRANSIENT_CODES, type Id } from "./wire.js";
 
 const TUS = { "tus-resumable": "1.0.0" };
 const FIRST_PART = 256 * 1024;
@@ -29,12 +30,6 @@ const READY_MS = 15 * 60_000;
 /** Sends a request as the user. */
 export type AskServer = <T>(method: string, path: string, body?: unknown, options?: RequestOptions<T>) => Promise<T>;
 
-/** The environment, with the helpers of the main part that uploads need. */
-export interface UploadPlatform extends Platform {
-  backoff(attempt: number, random: () => number): number;
-  timeOfDay(clock: Clock): Millis;
-}
-
 /** What the server knows of an upload. */
 interface UploadState {
   state: "receiving" | "processing" | "ready" | "refused";
@@ -54,7 +49,7 @@ export class Transfer {
 
   /** `tell` hears of the server's id and of progress. */
   constructor(
-    private readonly platform: UploadPlatform, private readonly ask: AskServer, private readonly room: Id, private readonly upload: Upload,
+    private readonly platform: Platform, private readonly ask: AskServer, private readonly room: Id, private readonly upload: Upload,
     private readonly tell: (change: Partial<Upload>) => void,
   ) {}
 
@@ -97,7 +92,7 @@ export class Transfer {
         if (this.isStopped || !(error instanceof Refusal)) throw error;
         if (error.status === 404 && serverId && restarts++ < RESTARTS) serverId = undefined;
         else if (this.#isFinal(error)) throw error;
-        else await this.#pause(Math.max(error.retryAfterMs ?? 0, this.platform.backoff(this.#failures++, this.platform.random)));
+        else await this.#pause(Math.max(error.retryAfterMs ?? 0, backoff(this.#failures++, this.platform.random)));
       }
     }
   }

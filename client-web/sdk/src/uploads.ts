@@ -1,8 +1,9 @@
-/** Uploads the files of messages that wait for them, and keeps these files until then. Loaded when the first one is sent. */
+/** Uploads the files of messages that wait for them, and keeps these files until then. */
 import type { Pending, Upload } from "./pending.js";
-import { Refusal } from "./rest.js";
+import { timeOfDay, type Platform } from "./platform.js";
+import { Refusal } from "./refusal.js";
 import type { FileStore } from "./storage/filestore.js";
-import { Transfer, type AskServer, type UploadPlatform } from "./transfer.js";
+import { Transfer, type AskServer } from "./transfer.js";
 import type { Id } from "./wire.js";
 
 /** Files that are uploaded at once; the others wait. */
@@ -27,7 +28,7 @@ export class Uploads {
 
   /** `fresh`: files that were just chosen. `tell` hears what becomes of each file. */
   constructor(
-    private readonly platform: UploadPlatform, private readonly user: Id, private readonly fresh: Map<string, Blob>, private readonly ask: AskServer,
+    private readonly platform: Platform, private readonly user: Id, private readonly fresh: Map<string, Blob>, private readonly ask: AskServer,
     private readonly tell: (local: string, id: string, change: Partial<Upload>) => void,
   ) {
     this.#store = Promise.resolve(platform.files?.() ?? null).catch(() => null);
@@ -102,7 +103,7 @@ export class Uploads {
   /** Stores files that were just chosen, so that a reload does not lose them. Without room for them, they stay in memory. */
   async #keep(ids: readonly string[]): Promise<boolean> {
     const store = await this.#store;
-    const at = this.platform.timeOfDay(this.platform.clock);
+    const at = timeOfDay(this.platform.clock);
     const files = ids.flatMap((id) => (this.fresh.has(id) ? [{ id, user: this.user, at, blob: this.fresh.get(id)! }] : []));
     if (!store || !files.length) return !files.length;
     await store.put(files);
@@ -118,6 +119,6 @@ export class Uploads {
     const store = await this.#store;
     const sends = await this.platform.store.sends(this.user);
     const needed = new Set(sends.flatMap(({ uploads = [] }) => uploads.map(({ id }) => id)));
-    await store?.clear(this.user, this.platform.timeOfDay(this.platform.clock) - LEFTOVER_MS, needed);
+    await store?.clear(this.user, timeOfDay(this.platform.clock) - LEFTOVER_MS, needed);
   }
 }

@@ -1,11 +1,5 @@
 /** A world that tests decide: a clock that stands still, and a small server that obeys the protocol's rules for rooms. */
 import { decodeClient, LocalLocks, MemoryStore, Rookery, type Body, type ClientFrame, type Entry, type Platform, type Profile, type Rates, type SendFrame, type ServerFrame, type Socket } from "@rookery/sdk";
-// Loaded ahead, so that no test moves its clock while they are compiled.
-import "../src/advice.js";
-import "../src/entries.js";
-import "../src/locate.js";
-import "../src/quotes.js";
-import "../src/rarerequests.js";
 import { DEFAULT_LIMITS } from "../src/wire.js";
 
 export const id = (name: string): string => Array.from(name, (c) => c.charCodeAt(0).toString(16)).join("").padStart(32, "0").slice(-32);

@@ -1,8 +1,5 @@
 /** The part of a server that takes files, and storage for them in memory, for the world of `fake.ts`. */
 import type { FileStore, Platform, StoredFile } from "@rookery/sdk";
-// Loaded before the tests begin: the clock of their world does not wait for modules.
-import "../src/links.js";
-import "../src/uploads.js";
 import { settle, type World } from "./fake.js";
 
 interface FakeUpload {

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, inOrder, listRoom, withoutLine, type RoomMap } from "../src/roomlist.js";
-import type { MyRoom } from "../src/rest.js";
+import type { MyRoom } from "../src/resources.js";
 import type { Entry } from "../src/wire.js";
 
 const [me, bob, id, other] = ["a", "b", "c", "d"].map((letter) => letter.repeat(32)) as [string, string, string, string];

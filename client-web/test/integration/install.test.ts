@@ -9,8 +9,8 @@ import { gzipSync } from "node:zlib";
 import { build, transformWithEsbuild, type Rollup } from "vite";
 import { afterAll, beforeAll, expect, test } from "vitest";
 
-/** Most bytes that the SDK adds to a page, minified and compressed. The parts for files are loaded when they are needed. */
-const BUDGET_BYTES = 27_000;
+/** Most bytes that the SDK adds to a page, minified and compressed. */
+const BUDGET_BYTES = 40_000;
 /** What a git URL has to bring for the SDK, from the root of the repository. */
 const NEEDED = ["package.json", "README.md", "LICENSE", ".gitignore", "client-web/tsconfig.json", "client-web/sdk"];
 
@@ -63,11 +63,11 @@ test.each(ways)("Vite bundles it within its size budget (%s)", async (way) => {
     root: project, configFile: false, logLevel: "error", build: { target, write: false, lib: { entry: `${way}.js`, formats: ["es"] } },
   }) as Rollup.RollupOutput[];
   const [entry, ...others] = library!.output;
-  const needed = [entry, ...others.flatMap((one) => (one.type === "chunk" && entry.imports.includes(one.fileName) ? [one] : []))];
+  expect(others).toEqual([]);
   // Vite leaves libraries readable; in a page they are minified.
-  const parts = await Promise.all(needed.map(({ code }) => transformWithEsbuild(code, `${way}.js`, { target, minify: true })));
-  expect(parts.map(({ code }) => code).join()).toContain("/v1/socket");
-  expect(parts.reduce((sum, { code }) => sum + gzipSync(code).length, 0)).toBeLessThan(BUDGET_BYTES);
+  const { code } = await transformWithEsbuild(entry.code, `${way}.js`, { target, minify: true });
+  expect(code).toContain("/v1/socket");
+  expect(gzipSync(code).length).toBeLessThan(BUDGET_BYTES);
 });
 
 test("the packages have types, source maps with their sources, a licence and a manual", () => {

@@ -1,6 +1,6 @@
 /** What applications do with keys. Sending and reading need none of this: the client encrypts and decrypts by itself. */
 import { Emitter } from "../emitter.js";
-import type { Refusal } from "../rest.js";
+import type { Refusal } from "../refusal.js";
 import type { Rookery } from "../rookery.js";
 import { isEqual } from "../snapshots.js";
 import type { Body, Entry, Id } from "../wire.js";

@@ -7,7 +7,7 @@
  * new keys) · `storage`, `indexeddb` and `folder` · `device` and `wasi` (call the library) · `node` (the entry in Node).
  */
 import { namespace, socketUrl } from "../address.js";
-import { Refusal } from "../rest.js";
+import { Refusal } from "../refusal.js";
 import { EncryptionHooks, type EncryptionModule } from "./hooks.js";
 import { IndexedDbKeys } from "./indexeddb.js";
 import { MemoryKeys } from "./storage.js";

@@ -3,7 +3,7 @@ import type { LiveSession, SignedOutReason } from "../auth.js";
 import type { Conversations } from "../conversations.js";
 import { within } from "../deadline.js";
 import type { Platform } from "../platform.js";
-import { Refusal } from "../rest.js";
+import { Refusal } from "../refusal.js";
 import type { Rookery } from "../rookery.js";
 import type { Id } from "../wire.js";
 import { createDevice, type Device } from "./device.js";

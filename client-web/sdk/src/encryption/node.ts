@@ -1,7 +1,7 @@
 /** The entry `@rookery/sdk/encryption` in Node. */
 import { webcrypto } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { Refusal } from "../rest.js";
+import { Refusal } from "../refusal.js";
 import { FolderKeys } from "./folder.js";
 import { EncryptionHooks, type EncryptionModule } from "./hooks.js";
 

@@ -1,5 +1,5 @@
 /** Encrypts what the user sends. */
-import { Refusal } from "../rest.js";
+import { Refusal } from "../refusal.js";
 import { isEqual } from "../snapshots.js";
 import type { Body, Entry, Id } from "../wire.js";
 import { hasContent } from "./decrypter.js";

@@ -1,0 +1,32 @@
+/** The error with which requests fail. */
+import type { ErrorCode } from "./wire.js";
+
+/** The server has refused a request, or could not be reached: then `code` is `unreachable`. */
+export class Refusal extends Error {
+  override name = "Refusal";
+  constructor(
+    readonly code: ErrorCode,
+    message: string,
+    readonly status: number,
+    readonly retryAfterMs?: number,
+    readonly fields: { field: string; message: string }[] = [],
+  ) {
+    super(message);
+  }
+}
+
+/** Whether an error is a refusal with one of these HTTP statuses. */
+export const hasStatus = (error: unknown, ...statuses: number[]): boolean => error instanceof Refusal && statuses.includes(error.status);
+
+/** Returns the JSON of a response, or throws its error. */
+export async function readAnswer<T>(response: Response): Promise<T> {
+  if (response.ok) return (response.status === 204 ? undefined : await response.json()) as T;
+  const problem = (await response.json().catch(() => ({}))) as Record<string, unknown>;
+  throw new Refusal(
+    (problem["code"] as ErrorCode | undefined) ?? (response.status === 401 ? "unauthenticated" : "other"),
+    String(problem["detail"] ?? problem["title"] ?? `HTTP ${response.status}`),
+    response.status,
+    problem["retry_after_ms"] as number | undefined,
+    (problem["fields"] as { field: string; message: string }[] | undefined) ?? [],
+  );
+}

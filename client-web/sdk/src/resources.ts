@@ -1,0 +1,214 @@
+/** The JSON objects of the REST API for users, rooms and messages. */
+import type { Durability, Entry, HistoryAccess, Id, Millis, Role, Seq, Visibility } from "./wire.js";
+
+/** What a user wants others to know now. */
+export interface StatusText {
+  text: string;
+  /** When it ends. Missing: when the user changes it. */
+  until?: Millis;
+}
+/** The public profile of a user. */
+export interface Profile {
+  id: Id;
+  name: string;
+  display_name: string;
+  colour: string;
+  /** Their picture: `rookery.avatarUrl(avatar)` is its address. */
+  avatar?: string;
+  /** The account is disabled: the user can't sign in, and reads nothing. */
+  disabled?: boolean;
+  /** The account is a program. Missing for people. */
+  bot?: true;
+  /** Who has made this bot. Only `rest.user` says it. */
+  owner?: Id;
+  /** Null for none. Missing in answers that don't say it, such as lists of members. */
+  status?: StatusText | null;
+}
+/** The user's own profile. */
+export interface OwnProfile extends Profile {
+  full_name?: string;
+  email?: string;
+  created_at: Millis;
+}
+/** The user's e-mail address. It counts once it is confirmed by the link in a mail. */
+export interface EmailState {
+  email?: string;
+  confirmed: boolean;
+  /** The mails about unread messages that the user has chosen. Missing if the server sends none. */
+  digest?: DigestChoice;
+}
+/** What mails about unread mentions and direct messages have: nothing is sent, the names of rooms, or the messages, too. */
+export type DigestChoice = "off" | "rooms" | "messages";
+/** A signed-in device. */
+export interface Device {
+  device: Id;
+  label: string;
+  created_at: Millis;
+  last_used_at: Millis;
+  current: boolean;
+}
+export interface Room {
+  id: Id;
+  name?: string | null;
+  topic?: string | null;
+  visibility: Visibility;
+  durability: Durability;
+  history: HistoryAccess;
+  slow_mode_s: number;
+  created_at: Millis;
+  created_by: Id;
+  member_count?: number | null;
+  /** Its picture, as that of people. */
+  avatar?: string;
+  /** It is encrypted end to end, for good. Missing otherwise. */
+  encrypted?: boolean;
+}
+/** A room, with the user's membership. `role` is null without one. */
+export interface MyRoom extends Room {
+  role: Role | null;
+  /** `invited`: the user may join; the room is in the list until then. Missing in answers that are not about a membership. */
+  state?: "joined" | "invited" | "banned" | "none";
+  head?: Seq;
+  unread?: number;
+  /** How many of the unread messages mention the user. Missing if none does. */
+  mentions?: number;
+  read_seq?: Seq;
+  last?: Entry | null;
+  /** The other user of a direct room. */
+  peer?: Profile | null;
+  /** The other people in a group conversation. Only such rooms have this field. */
+  people?: Profile[];
+  /** Who has invited the user, until they join. */
+  invited_by?: Profile;
+}
+export interface Member {
+  user: Profile;
+  role: Role;
+  state: "joined" | "invited" | "banned";
+  /** Only visible to administrators and to the member. */
+  muted_until?: Millis | null;
+  /** The entry that led to this state. */
+  since_seq: Seq;
+}
+export interface Invite {
+  id: Id;
+  created_by: Id;
+  created_at: Millis;
+  expires_at: Millis;
+  max_uses?: number | null;
+  uses: number;
+}
+/** A new invitation. Its secret is in no other answer. */
+export interface NewInvite extends Invite {
+  secret: string;
+  url: string;
+}
+export interface InvitePreview {
+  room: { id: Id; name?: string | null; topic?: string | null; member_count?: number | null };
+  expires_at: Millis;
+  /** Who has created the link. */
+  invited_by?: Profile;
+}
+/** A message that somebody has reported. */
+export interface MessageReport {
+  room: Id;
+  seq: Seq;
+  /** What it said then, whatever happened to it since. */
+  text: string;
+  author: Profile;
+  reporter: Profile;
+  at: Millis;
+  /** In the reporter's words; may be empty. */
+  reason: string;
+  /** When it is deleted. Older servers don't say it. */
+  expires_at?: Millis;
+}
+/** How many replies a thread has. */
+export interface ThreadSummary {
+  /** Its first message. */
+  root: Seq;
+  replies: number;
+  last_seq: Seq;
+}
+/** A thread with a page of its replies, oldest first. */
+export interface ThreadPage {
+  root: Entry;
+  entries: Entry[];
+  replies: number;
+  /** Whether the user hears of new replies. */
+  following: boolean;
+  read_seq: Seq;
+  /** The `after` of the next page. */
+  next?: Seq | null;
+}
+/** A thread that the user follows. */
+export interface FollowedThread {
+  room: Id;
+  root: Entry;
+  replies: number;
+  unread: number;
+  last: Entry;
+  read_seq: Seq;
+}
+/** Hours without notifications, every day. */
+export interface QuietHours {
+  /** Such as `22:00`, in the user's time. */
+  from: string;
+  /** If this is earlier than `from`, they end on the next day. */
+  until: string;
+  /** The user's time minus UTC, in minutes. It changes with the clocks. */
+  utc_offset: number;
+}
+/** What the user wants to be notified of in a room. */
+export interface RoomNotifications {
+  /** Null for the default: `all` in direct rooms and group conversations, `mentions` in other rooms. */
+  level: "all" | "mentions" | "nothing" | null;
+  /** No notifications before this time. Null: the room is not muted. */
+  muted_until: Millis | null;
+}
+/** What the user wants to be notified of, on all devices. */
+export interface NotificationSettings {
+  /** Null for none. */
+  quiet_hours: QuietHours | null;
+  /** Whether notifications contain the text of the message. */
+  show_text: boolean;
+  /** The rooms for which the user has chosen something. */
+  rooms: (RoomNotifications & { room: Id })[];
+}
+/** A browser that gets notifications by Web Push. */
+export interface PushTarget {
+  id: string;
+  endpoint: string;
+  created_at: Millis;
+}
+/** A part of a text; `hit`: it is what the user looks for. */
+export interface TextPart {
+  text: string;
+  hit?: boolean;
+}
+/** A message that a search has found. */
+export interface FoundMessage {
+  room: Id;
+  seq: Seq;
+  at: Millis;
+  from: Id;
+  /** The message that began the thread, if this is a reply in one. */
+  thread?: Seq;
+  edited?: boolean;
+  /** Its text, or a part of it around the first hit. */
+  text: TextPart[];
+  /** The names of its files. */
+  files: TextPart[][];
+}
+export interface FoundMessages extends List<FoundMessage> {
+  /** Whether all messages are indexed. If not, some may be missing. */
+  complete: boolean;
+}
+/** What applications keep for a user on the server, by name. */
+export interface Preferences {
+  values: Record<string, unknown>;
+}
+export interface List<T> {
+  items: T[];
+  next?: string | null;
+}
