@@ -1,8 +1,15 @@
 /** What the entries of each kind contain. Applications may add fields, and anybody may send anything: so bodies are checked. */
 import { defined } from "./defined.js";
 import type { FileInfo } from "./fileinfo.js";
-import type { Mentions } from "./mentions.js";
-import type { Body, Entry, MembershipChange, RoomChange } from "./wire.js";
+import type { Body, Entry, Id, MembershipChange, RoomChange } from "./wire.js";
+
+/** The users that a message mentions. */
+export interface Mentions {
+  /** At most 50 users. */
+  users: Id[];
+  /** Everybody in the room, as `@room`. In rooms of more than 20 members only administrators may send it. */
+  room: boolean;
+}
 
 export interface TextBody {
   /** May be empty if there are files. */

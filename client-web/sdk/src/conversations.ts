@@ -1,17 +1,13 @@
 /** Keeps the messages of all rooms up to date, and loads the entries that replies are about. */
 import { buildMessages, keepSame, type Message, type Person } from "./messages.js";
-import { loadQuotes } from "./quotes.js";
-import type { Requests } from "./requests.js";
-import type { Rest } from "./rest.js";
+import { loadQuotes, type QuoteSources } from "./quotes.js";
 import type { PendingMessage } from "./pendinglist.js";
 import type { Timelines } from "./timelines.js";
 import type { Entry, Id, Seq } from "./wire.js";
 
 /** Where the parts of a message come from, and who hears of changes. */
-export interface ConversationsSources {
+export interface ConversationsSources extends QuoteSources {
   timelines: Timelines;
-  requests: Requests;
-  rest: Rest;
   me(): Id;
   pending(room: Id): PendingMessage[];
   person(user: Id): Person;

@@ -1,8 +1,8 @@
 /** The loop of `Rookery.entries`: reads from the timeline what is there, and from the history what is before it. */
+import type { Client } from "./client.js";
 import type { Clock } from "./platform.js";
 import type { Requests } from "./requests.js";
 import { Refusal } from "./refusal.js";
-import type { Rookery } from "./rookery.js";
 import type { Timeline } from "./timeline.js";
 import { TRANSIENT_CODES, type Entry, type Id, type PageOfLog, type Seq } from "./wire.js";
 
@@ -32,15 +32,17 @@ export interface EntriesOptions {
 
 /** What a loop needs of the client. */
 export interface EntriesSources {
-  client: Rookery;
+  client: Client;
   clock: Clock;
   requests: Requests;
   /** The rooms that the application has opened. */
   opened: ReadonlySet<Id>;
+  /** Decrypts entries of the loop's room whose keys were missing. */
+  decryptAgain(entries: Entry[]): Promise<Entry[]>;
 }
 
 /** The loops of each client. */
-const running = new WeakMap<Rookery, Set<Reader>>();
+const running = new WeakMap<Client, Set<Reader>>();
 
 /** See `Rookery.entries`. */
 export async function* readEntries(sources: EntriesSources, room: Id, after: Seq | undefined, options: EntriesOptions): AsyncGenerator<Entry, void> {
@@ -127,7 +129,7 @@ class Reader {
 
   /** Tries once more to decrypt the next entry. Later ones wait for it. */
   async #awaitKey(entry: Entry): Promise<void> {
-    const [now] = await (await this.sources.client.encryption()).decryptAgain(this.room, [entry]);
+    const [now] = await this.sources.decryptAgain([entry]);
     this.#page.unshift(now!);
     if (now!.encryption === "waiting") await this.#pause(KEY_AGAIN_MS);
   }

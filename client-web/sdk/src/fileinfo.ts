@@ -18,6 +18,24 @@ export interface FileInfo {
   duration_ms?: number;
 }
 
+/** A file that is being uploaded for a pending message. */
+export interface Upload {
+  /** The client's id for the file. The message's body uses it until the server has assigned an id. */
+  readonly id: string;
+  readonly name: string;
+  readonly type: string;
+  /** In bytes. */
+  readonly size: number;
+  /** Bytes that the server has received. */
+  readonly sent: number;
+  /** The server's id for the upload, once it has begun. */
+  readonly serverId?: string;
+  /** The stored file, once the upload is complete. */
+  readonly file?: FileInfo;
+  /** The error code, if the file was refused. */
+  readonly code?: string;
+}
+
 /** Where the bytes of a file are, for some minutes. */
 export interface FileLink {
   /** The file as it was sent. */

@@ -5,23 +5,23 @@
  * side effects: entries that were received, messages that are to be sent) · `timelines` and `sender` (connect these to the
  * server and to storage) · `fold` (applies edits, reactions and deletions) · `messages` (what people see of all that) ·
  * `files`, `uploads` and `links` (pictures and other files) · `connection` and `auth` (stay connected, stay signed in) ·
- * `rooms` (their list) · `entries` (the loop for bots) · `rookery` (puts all together) · `node` (the entry in Node) ·
+ * `rooms` (their list) · `entries` (the loop for bots) · `client` and `rookery` (put all together) · `node` (the entry in Node) ·
  * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`).
  */
 export * from "./wire.js";
 export { decodeServer, decodeClient, DecodeError } from "./decode.js";
-export { Rookery, type RookeryOptions, type RookeryEvents } from "./rookery.js";
+export { Rookery, type RookeryOptions } from "./rookery.js";
+export type { RookeryEvents } from "./client.js";
 export type { PendingMessage } from "./pendinglist.js";
 export { Auth, type AccountOptions, type Session, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
 export { Connection, type ConnectionState } from "./connection.js";
 export { People } from "./people.js";
-export { bodyOf, editedBody, isMessage, reactionKey, textOf, type Bodies, type ReactionBody, type TextBody } from "./bodies.js";
+export { bodyOf, editedBody, isMessage, reactionKey, textOf, type Bodies, type Mentions, type ReactionBody, type TextBody } from "./bodies.js";
 export type { EntriesOptions, EntriesGap } from "./entries.js";
 export { Files } from "./files.js";
-export { filesOf, type FileInfo, type FileLink, type FilePlace, type UploadLimits } from "./fileinfo.js";
-export type { Upload } from "./pending.js";
+export { filesOf, type FileInfo, type FileLink, type FilePlace, type Upload, type UploadLimits } from "./fileinfo.js";
 export type { FileStore, StoredFile } from "./storage/filestore.js";
-export { isMentioned, mentionsOf, withMentions, type Mentions } from "./mentions.js";
+export { isMentioned, mentionsOf, withMentions } from "./mentions.js";
 export { inThread, isOnlyInThread, threadOf } from "./threads.js";
 export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, type FoldedReaction } from "./fold.js";
 export type { Message, Person, Quote, Reaction } from "./messages.js";

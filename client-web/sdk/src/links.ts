@@ -1,7 +1,7 @@
 /** The addresses of files. They end after some minutes, so that this asks for them when they are needed: for many at once. */
 import type { FileLink, FilePlace } from "./fileinfo.js";
-import type { FilesSources } from "./files.js";
 import type { Clock } from "./platform.js";
+import type { Rest } from "./rest.js";
 import type { Id, Millis } from "./wire.js";
 
 /** Links of one request. */
@@ -34,7 +34,7 @@ export class FileLinks {
   #wishes: Wish[] = [];
 
   /** `serverTime`: the present time by the server's clock. */
-  constructor(private readonly clock: Clock, private readonly sources: FilesSources, private readonly serverTime: () => Millis) {}
+  constructor(private readonly clock: Clock, private readonly sources: { server: string; rest: Rest }, private readonly serverTime: () => Millis) {}
 
   /** The addresses of a file that work for a while. Null if the user can't read it now; rejects if the server can't be asked. */
   get(place: FilePlace): Promise<FileLink | null> {

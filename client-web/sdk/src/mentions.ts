@@ -1,13 +1,6 @@
 /** Whom a message mentions. Its text has `@name`, and its body the ids: so names in a text that mention nobody stay text. */
-import { isMessage } from "./bodies.js";
+import { isMessage, type Mentions } from "./bodies.js";
 import type { Body, Entry, Id } from "./wire.js";
-
-export interface Mentions {
-  /** At most 50 users. */
-  users: Id[];
-  /** Everybody in the room, as `@room`. In rooms of more than 20 members only administrators may send it. */
-  room: boolean;
-}
 
 const NOBODY: Mentions = { users: [], room: false };
 

@@ -2,10 +2,10 @@
  * Messages as people see them: with their edits, reactions and deletions, names instead of ids, and the messages that they
  * answer. Made from the log and from what is being sent. Functions without side effects.
  */
-import { bodyOf, isMessage } from "./bodies.js";
+import { bodyOf, isMessage, type Mentions } from "./bodies.js";
 import type { FileInfo } from "./fileinfo.js";
 import { MessageFold, type Said } from "./fold.js";
-import { mentionsOf, type Mentions } from "./mentions.js";
+import { mentionsOf } from "./mentions.js";
 import { isFailed } from "./pending.js";
 import type { PendingMessage } from "./pendinglist.js";
 import { isEqual } from "./snapshots.js";

@@ -7,12 +7,13 @@
  */
 import { isMessage } from "./bodies.js";
 import { defined } from "./defined.js";
+import type { Upload } from "./fileinfo.js";
 import { Buckets, ratesOf } from "./pacer.js";
 import { SendQueue } from "./sendqueue.js";
-import { fromDraft, isEntryOf, isFailed, isNumberUsed, isUploaded, setUploads, toFrame, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
+import { fromDraft, isEntryOf, isFailed, isNumberUsed, isUploaded, setUploads, toFrame, type Draft, type Pending } from "./pending.js";
 import { refusalOf } from "./sendable.js";
 import type { StoredSendQueue } from "./storage/store.js";
-import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Body, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type Seq, type Welcome } from "./wire.js";
+import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Body, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type SendFrame, type Seq, type Welcome } from "./wire.js";
 
 /** An unanswered message is sent again after this time; the server's own retries take five seconds each. */
 export const ANSWER_MS = 30_000;
@@ -33,6 +34,37 @@ export interface OutboxRooms {
   trySeal(pending: Pending): Body | undefined;
   /** A position that the log has reached; 0 for a room that reuses positions. */
   head(room: Id): Seq;
+}
+
+/** What `sender.ts` has to do for the outbox. */
+export type OutboxOutput =
+  /** Store the change, then call `saved`. Its messages are not sent before that. */
+  | ({ type: "commit" } & Commit)
+  | { type: "send"; frame: SendFrame }
+  /** Encrypt the message, or find out that its room is not encrypted, and call `sealed`. Repeated until then. */
+  | { type: "seal"; pending: Pending }
+  /** Upload the files that the message lacks, and call `uploading`. */
+  | { type: "upload"; pending: Pending }
+  /** Delete the local copies of these files. Unless `isSent`, delete their uploads on the server, too. */
+  | { type: "drop_files"; uploads: readonly Upload[]; isSent: boolean }
+  /** The message is stored. */
+  | { type: "acked"; pending: Pending; seq: Seq }
+  /** Find the message in the log, then call `located`. */
+  | { type: "locate"; pending: Pending; seq: Seq | undefined }
+  | { type: "changed"; room: Id }
+  /** No writer can be used in this room any more: take a new one and call `addWriter`. */
+  | { type: "writer_needed"; room: Id }
+  /** Call `pump` at this time. */
+  | { type: "wake"; at: number };
+
+/** What has to be stored together. */
+export interface Commit {
+  queues?: SendQueue[];
+  sends?: Pending[];
+  /** The `local` ids of messages to delete. */
+  forget?: string[];
+  /** The messages that are sent only after this change is stored. */
+  saved?: Pending[];
 }
 
 export class Outbox {

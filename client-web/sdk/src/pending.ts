@@ -2,8 +2,7 @@
 import { defined } from "./defined.js";
 import { byteLength, wellFormed } from "./sendable.js";
 import { isEqual } from "./snapshots.js";
-import type { FileInfo } from "./fileinfo.js";
-import type { SendQueue } from "./sendqueue.js";
+import type { Upload } from "./fileinfo.js";
 import type { StoredSend } from "./storage/store.js";
 import type { Body, Entry, Id, Kind, Millis, SendFrame, Seq } from "./wire.js";
 
@@ -12,24 +11,6 @@ import type { Body, Entry, Id, Kind, Millis, SendFrame, Seq } from "./wire.js";
  * in the log · `failed`: refused for good · `unknown`: nobody can tell; never sent again automatically.
  */
 export type PendingState = "waiting" | "saving" | "queued" | "sent" | "locating" | "failed" | "unknown";
-
-/** A file on its way to the server, for a message that waits for it. */
-export interface Upload {
-  /** The client's own id for it. The body has the same until the server has named the file. */
-  readonly id: string;
-  readonly name: string;
-  readonly type: string;
-  /** In bytes. */
-  readonly size: number;
-  /** Bytes that have arrived. */
-  readonly sent: number;
-  /** The server's id for the upload, once it has begun. */
-  readonly serverId?: string;
-  /** What the server has made of it, once it is there. */
-  readonly file?: FileInfo;
-  /** The error code, if it was refused. */
-  readonly code?: string;
-}
 
 /** See {@link PendingState}. */
 export interface Pending {
@@ -76,37 +57,6 @@ export interface Draft {
   /** Its files; then the body needs no `files`. */
   uploads?: readonly Upload[];
   traceparent?: string;
-}
-
-/** What `sender.ts` has to do for the outbox. */
-export type OutboxOutput =
-  /** Store this, then call `saved`. Nothing of it is sent before. */
-  | ({ type: "commit" } & Commit)
-  | { type: "send"; frame: SendFrame }
-  /** Encrypt the message, or find out that its room is not encrypted, and call `sealed`. Repeated until then. */
-  | { type: "seal"; pending: Pending }
-  /** Upload the files that the message lacks, and call `uploading`. */
-  | { type: "upload"; pending: Pending }
-  /** These files are not needed here any more. `isSent`: but on the server. */
-  | { type: "drop_files"; uploads: readonly Upload[]; isSent: boolean }
-  /** The message is stored. */
-  | { type: "acked"; pending: Pending; seq: Seq }
-  /** Find the message in the log, then call `located`. */
-  | { type: "locate"; pending: Pending; seq: Seq | undefined }
-  | { type: "changed"; room: Id }
-  /** No writer can be used in this room any more: take a new one and call `addWriter`. */
-  | { type: "writer_needed"; room: Id }
-  /** Call `pump` at this time. */
-  | { type: "wake"; at: number };
-
-/** What has to be stored together. */
-export interface Commit {
-  queues?: SendQueue[];
-  sends?: Pending[];
-  /** The `local` ids of messages to delete. */
-  forget?: string[];
-  /** The messages that wait for it. */
-  saved?: Pending[];
 }
 
 /** Longest trace context that is sent; one of the present version has 55 characters. */

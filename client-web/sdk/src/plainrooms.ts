@@ -1,5 +1,5 @@
 /** Finds out whether a room is still not encrypted before anything is sent there: that may have changed while the client was offline. */
-import type { Rookery } from "./rookery.js";
+import type { Client } from "./client.js";
 import { lastSeq } from "./timeline.js";
 import type { Id } from "./wire.js";
 
@@ -9,7 +9,7 @@ export class PlainRooms {
   #confirmed: Set<Id> | null = null;
 
   /** A client that can't encrypt leaves rooms outside its list to the server. */
-  constructor(private readonly client: Rookery, private readonly canEncrypt: boolean) {
+  constructor(private readonly client: Client, private readonly canEncrypt: boolean) {
     client.connection.on("state", ({ state }) => (this.#confirmed = state === "ready" ? new Set() : null));
   }
 

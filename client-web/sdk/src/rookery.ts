@@ -2,12 +2,13 @@
 import { socketUrl } from "./address.js";
 import { askWhere } from "./advice.js";
 import { Auth, otherUser, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
-import { Connection, type ConnectionState } from "./connection.js";
+import type { Client, RookeryEvents } from "./client.js";
+import { Connection } from "./connection.js";
 import { Conversations } from "./conversations.js";
 import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
 import type { Encryption } from "./encryption/encryption.js";
-import type { EncryptionHooks, EncryptionModule } from "./encryption/hooks.js";
+import type { EncryptionHooks } from "./encryption/hooks.js";
 import type { KeyStorage } from "./encryption/storage.js";
 import { readEntries, type EntriesOptions } from "./entries.js";
 import { Files } from "./files.js";
@@ -27,7 +28,7 @@ import { Sender } from "./sender.js";
 import type { Timeline } from "./timeline.js";
 import { inThread } from "./threads.js";
 import { Timelines } from "./timelines.js";
-import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, Seq, ServerFrame, ThreadHead, Welcome } from "./wire.js";
+import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, Seq, ServerFrame, Welcome } from "./wire.js";
 
 /** Interval between `typing` frames. Other clients stop showing it after five seconds. */
 const TYPING_EVERY_MS = 3_000;
@@ -66,35 +67,9 @@ export interface RookeryOptions {
   platform?: Partial<Platform>;
 }
 
-export interface RookeryEvents {
-  /** `retryAt`: the time of day of the next attempt, by the local clock. */
-  state: { state: ConnectionState; retryAt?: number; reason?: string };
-  session: LiveSession;
-  signed_out: { reason: SignedOutReason };
-  /** The list of rooms has changed. */
-  rooms: ListedRoom[];
-  /** The messages of a room as people see them: stored ones, then those that are being sent. */
-  messages: { room: Id; messages: readonly Message[] };
-  /**
-   * New messages of others, whether their room is open or not. Of many at once in a room that is not open, only the last ones.
-   */
-  news: { room: Id; entries: Entry[] };
-  /** The log of a room. */
-  timeline: { room: Id; timeline: Timeline };
-  /** The messages of a room that are not in its timeline yet. */
-  pending: { room: Id; pending: PendingMessage[] };
-  sent: { local: string; room: Id; seq?: Seq };
-  closed: { room: Id; code: ErrorCode };
-  reset: { room: Id };
-  /** Too many entries were missed to load them all. Read them with `loadOlder`. */
-  skipped: { room: Id; after: Seq; upto: Seq };
-  /** What is new in threads that the user follows. */
-  threads: ThreadHead[];
-  status: { status: PresenceStatus };
-  /** The user's preferences have changed on some device: `rest.preferences` has them. */
-  preferences: void;
-  /** An error in the server or in this client, for logs. */
-  fault: { what: string; detail: unknown };
+/** The exports of `@rookery/sdk/encryption`. */
+export interface EncryptionModule {
+  attach(client: Rookery, options: RookeryOptions, platform: Platform, conversations: Conversations): EncryptionHooks;
 }
 
 /** The error of waits when the client ends. */
@@ -107,7 +82,7 @@ function showsEncryption(value: unknown): boolean {
 }
 
 /** See the top of this file. */
-export class Rookery extends Emitter<RookeryEvents> {
+export class Rookery extends Emitter<RookeryEvents> implements Client {
   readonly auth: Auth;
   readonly rest: Rest;
   readonly people: People;
@@ -316,7 +291,8 @@ export class Rookery extends Emitter<RookeryEvents> {
    * if the user may not read the room, or if entries are gone.
    */
   async *entries(room: Id, after: Seq | undefined = this.room(room)?.head, options: EntriesOptions = {}): AsyncGenerator<Entry, void> {
-    yield* readEntries({ client: this, clock: this.#platform.clock, requests: this.#requests, opened: this.#opened }, room, after, options);
+    const decryptAgain = async (entries: Entry[]) => (await this.encryption()).decryptAgain(room, entries);
+    yield* readEntries({ client: this, clock: this.#platform.clock, requests: this.#requests, opened: this.#opened, decryptAgain }, room, after, options);
   }
 
   /** Loads older entries into the timeline. Returns whether there may be more. */

@@ -1,11 +1,11 @@
 /** Keeps the list of rooms up to date: loads it, follows frames and entries, requests last messages, and sends read marks. */
 import { bodyOf } from "./bodies.js";
+import type { Client, RookeryEvents } from "./client.js";
 import { News } from "./news.js";
 import type { Clock } from "./platform.js";
 import type { Requests } from "./requests.js";
 import type { MyRoom, Profile, Room } from "./resources.js";
 import { withStatus } from "./rest.js";
-import type { Rookery, RookeryEvents } from "./rookery.js";
 import {
   applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, deletesUnread, dropRoom, inOrder, isLineBefore,
   isLineOutdated, listRoom, unreadIn, withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
@@ -28,8 +28,6 @@ const LAST_LINE_ENTRIES = 10;
 /** The other people whom the list of rooms names. */
 const othersIn = ({ peer, people = [] }: MyRoom): Profile[] => (peer ? [withStatus(peer), ...people] : people);
 
-/** What the list needs of the client. */
-type Client = Pick<Rookery, "me" | "rest" | "people" | "timelines" | "connection" | "forgetRoom">;
 type Emit = <Name extends "rooms" | "news">(name: Name, event: RookeryEvents[Name]) => void;
 
 /** See the top of this file. */

@@ -3,8 +3,7 @@
  * message never gets a number.
  */
 import { isCount, isId, isObject } from "./decode.js";
-import type { Pending } from "./pending.js";
-import type { Body, ErrorCode, Limits } from "./wire.js";
+import type { Body, ErrorCode, Limits, SendFrame } from "./wire.js";
 
 /** Half of a character: a text that was cut inside an emoji ends with one. JSON can carry it, UTF-8 can't. */
 const LONE_SURROGATE = /\p{Surrogate}/gu;
@@ -33,7 +32,7 @@ function repaired(value: unknown): unknown {
 }
 
 /** The code with which every server refuses the message; undefined if it may be accepted. */
-export function refusalOf(message: Pick<Pending, "room" | "kind" | "target" | "body" | "bytes">, limits: Limits): ErrorCode | undefined {
+export function refusalOf(message: Pick<SendFrame, "room" | "kind" | "target" | "body"> & { bytes: number }, limits: Limits): ErrorCode | undefined {
   const { room, kind, target, body, bytes } = message;
   if (bytes > limits.body_bytes) return "too_large";
   const isValid =

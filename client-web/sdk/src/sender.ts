@@ -1,9 +1,10 @@
 /** Runs the outbox: stores and sends its messages, sets its timers, and provides its writers. */
 import { within } from "./deadline.js";
 import { Emitter } from "./emitter.js";
+import type { Upload } from "./fileinfo.js";
 import { locate } from "./locate.js";
-import { Outbox, type OutboxRooms } from "./outbox.js";
-import { fromStored, isUploaded, toStored, type Commit, type Draft, type OutboxOutput, type Pending, type Upload } from "./pending.js";
+import { Outbox, type Commit, type OutboxOutput, type OutboxRooms } from "./outbox.js";
+import { fromStored, isUploaded, toStored, type Draft, type Pending } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
 import type { Requests } from "./requests.js";
 import { OutboxWriter, STORE_MS } from "./storage/outboxwriter.js";

@@ -4,8 +4,7 @@
  */
 import type { RequestOptions } from "./auth.js";
 import { backoff } from "./backoff.js";
-import type { FileInfo } from "./fileinfo.js";
-import type { Upload } from "./pending.js";
+import type { FileInfo, Upload } from "./fileinfo.js";
 import type { Platform } from "./platform.js";
 import { Refusal } from "./refusal.js";
 import { TRANSIENT_CODES, type Id } from "./wire.js";

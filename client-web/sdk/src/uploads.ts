@@ -1,5 +1,6 @@
 /** Uploads the files of messages that wait for them, and keeps these files until then. */
-import type { Pending, Upload } from "./pending.js";
+import type { Upload } from "./fileinfo.js";
+import type { Pending } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
 import { Refusal } from "./refusal.js";
 import type { FileStore } from "./storage/filestore.js";

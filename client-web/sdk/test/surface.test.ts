@@ -7,6 +7,12 @@ const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 /** The public surface of all releases; `make surface` adds new lines. */
 const RELEASED = here("../../../tests/surface/released/sdk.txt");
 
+/** Released signatures that now accept more, and therefore have another text. A `Rookery` implements the unexported interface `Client`. */
+const WIDENED: Record<string, string> = {
+  "new Encryption(Rookery, () => _, (report: (error: unknown) => void) => void) => Encryption":
+    "new Encryption(_, () => _, (report: (error: unknown) => void) => void) => Encryption",
+};
+
 /** Lists the SDK's exports with their members and types, one per line. */
 function surface(): Set<string> {
   const config = ts.readConfigFile(here("../tsconfig.build.json"), ts.sys.readFile);
@@ -105,7 +111,7 @@ it("exports what applications need to send and show files", () => {
 
 it("exports everything that a release did", () => {
   const released = readFileSync(RELEASED, "utf8").split("\n").filter(Boolean);
-  expect(released.filter((line) => !present.has(line))).toEqual([]);
+  expect(released.filter((line) => !present.has(WIDENED[line] ?? line))).toEqual([]);
   if (process.env.ROOKERY_SURFACE === "add") {
     writeFileSync(RELEASED, [...new Set([...released, ...present])].sort().join("\n") + "\n");
   }

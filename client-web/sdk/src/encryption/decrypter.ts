@@ -4,9 +4,10 @@ import { within } from "../deadline.js";
 import { defined } from "../defined.js";
 import { isEqual } from "../snapshots.js";
 import type { Entry, Id } from "../wire.js";
+import type { Context } from "./context.js";
 import type { Device } from "./device.js";
-import type { Context, Keys } from "./keys.js";
-import type { Sealer } from "./sealer.js";
+import type { Keys } from "./keys.js";
+import { hasContent, type Sealer } from "./sealer.js";
 import type { Opened } from "./status.js";
 
 /** The text of messages that this device can't read, for places that show only that. */
@@ -20,9 +21,6 @@ const WATCHED_KEYS = 200;
 /** Decrypted entries that are kept: a few pages. The oldest are decrypted again. */
 const RECENT_ENTRIES = 300;
 const WAITING: Opened = { state: "waiting" };
-
-/** Whether a user has written the body of an entry. Only such bodies are encrypted. */
-export const hasContent = ({ kind, body }: Pick<Entry, "kind" | "body">): boolean => !!body && ["message", "reply", "edit", "reaction"].includes(kind);
 
 const lacksKey = ({ encryption, masked }: Entry): boolean => !masked && (encryption === "waiting" || encryption === "withheld");
 const asReceived = ({ encryption: _, sealed, ...entry }: Entry): Entry => ({ ...entry, body: sealed! });

@@ -1,7 +1,7 @@
 /** What applications do with keys. Sending and reading need none of this: the client encrypts and decrypts by itself. */
+import type { Client } from "../client.js";
 import { Emitter } from "../emitter.js";
 import type { Refusal } from "../refusal.js";
-import type { Rookery } from "../rookery.js";
 import { isEqual } from "../snapshots.js";
 import type { Body, Entry, Id } from "../wire.js";
 import type { Decrypter } from "./decrypter.js";
@@ -33,7 +33,7 @@ export interface SignIn {
  * a decision of the user, never a list or an entry from the server.
  */
 export class Encryption extends Emitter<EncryptionEvents> {
-  constructor(private readonly client: Rookery, private readonly signIn: () => SignIn, faults: (report: (error: unknown) => void) => void) {
+  constructor(private readonly client: Client, private readonly signIn: () => SignIn, faults: (report: (error: unknown) => void) => void) {
     super();
     faults((error) => this.emit("fault", { error }));
   }

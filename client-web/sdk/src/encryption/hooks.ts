@@ -1,27 +1,20 @@
 /** Stands between the client and the server, so that the rest of the client has only entries in the clear. */
 import { deviceOfToken, type SignedOutReason } from "../auth.js";
-import type { Conversations } from "../conversations.js";
 import { defined } from "../defined.js";
 import type { Pending } from "../pending.js";
-import type { Platform } from "../platform.js";
 import { Refusal } from "../refusal.js";
 import type { MyRoom } from "../resources.js";
 import type { Rest } from "../rest.js";
-import type { Rookery, RookeryOptions } from "../rookery.js";
 import type { Body, Entry, Id, ServerFrame } from "../wire.js";
+import type { Context } from "./context.js";
 import { Decrypter } from "./decrypter.js";
 import { Encryption, type SignIn } from "./encryption.js";
-import { deviceOf, Keys, type Context } from "./keys.js";
+import { deviceOf, Keys } from "./keys.js";
 import { deleteRevoked, ownerOf } from "./revocation.js";
 import { Scheduler } from "./scheduler.js";
 import { Sealer } from "./sealer.js";
 import type { Draft } from "./status.js";
 import { StorageFailure } from "./storage.js";
-
-/** The exports of `@rookery/sdk/encryption`. */
-export interface EncryptionModule {
-  attach(client: Rookery, options: RookeryOptions, platform: Platform, conversations: Conversations): EncryptionHooks;
-}
 
 /** Frames of one room that wait to be decrypted: far more than the server sends in that time. Beyond it, the client reconnects. */
 const QUEUED_FRAMES = 10_000;

@@ -8,7 +8,8 @@
  */
 import { namespace, socketUrl } from "../address.js";
 import { Refusal } from "../refusal.js";
-import { EncryptionHooks, type EncryptionModule } from "./hooks.js";
+import type { EncryptionModule } from "../rookery.js";
+import { EncryptionHooks } from "./hooks.js";
 import { IndexedDbKeys } from "./indexeddb.js";
 import { MemoryKeys } from "./storage.js";
 

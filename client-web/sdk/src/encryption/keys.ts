@@ -1,14 +1,12 @@
 /** The library and the storage of one sign-in, and the rooms that it has ever known as encrypted. */
 import type { LiveSession, SignedOutReason } from "../auth.js";
-import type { Conversations } from "../conversations.js";
 import { within } from "../deadline.js";
-import type { Platform } from "../platform.js";
 import { Refusal } from "../refusal.js";
-import type { Rookery } from "../rookery.js";
 import type { Id } from "../wire.js";
+import type { Context } from "./context.js";
 import { createDevice, type Device } from "./device.js";
 import { isRevoked, storeOwner } from "./revocation.js";
-import { REMOVALS, StorageFailure, type KeyStorage } from "./storage.js";
+import { REMOVALS, StorageFailure } from "./storage.js";
 
 /** The record with the ids of the encrypted rooms. Reading it does not need the library. */
 const ROOMS = "sdk-rooms";
@@ -19,21 +17,6 @@ const ATTEMPTS = 10;
 const AGAIN_MS = 5_000;
 
 const storageFailed = (error: unknown): Promise<never> => Promise.reject(new StorageFailure(error));
-
-/** What encryption needs of the client and of its environment. */
-export interface Context {
-  client: Rookery;
-  platform: Platform;
-  conversations: Conversations;
-  /** URL of the server without a trailing slash; empty for the origin of the page. */
-  server: string;
-  storage: KeyStorage;
-  /** Whether the storage lists only devices of this server. */
-  isOfOneServer: boolean;
-  /** The option `refreshToken` of the client. */
-  refreshToken: string | undefined;
-  library(): Promise<WebAssembly.Module>;
-}
 
 /** See the top of this file. */
 export class Keys {

@@ -2,8 +2,9 @@
 import { webcrypto } from "node:crypto";
 import { readFile } from "node:fs/promises";
 import { Refusal } from "../refusal.js";
+import type { EncryptionModule } from "../rookery.js";
 import { FolderKeys } from "./folder.js";
-import { EncryptionHooks, type EncryptionModule } from "./hooks.js";
+import { EncryptionHooks } from "./hooks.js";
 
 /** Shared by all clients of this process. */
 let compiled: Promise<WebAssembly.Module> | undefined;

@@ -2,7 +2,7 @@
 import { socketUrl } from "../address.js";
 import { REFRESH_MS, within } from "../deadline.js";
 import type { Id } from "../wire.js";
-import type { Context } from "./keys.js";
+import type { Context } from "./context.js";
 
 /**
  * The record with the server and the user of a device, in storage that may also hold devices of bots and of other servers. A server

@@ -1,7 +1,7 @@
 /** Decides when to look for new keys. Without a connection it has no timers, so that a process can end. */
 import type { Entry, Id, ServerFrame } from "../wire.js";
+import type { Context } from "./context.js";
 import type { Encryption } from "./encryption.js";
-import type { Context } from "./keys.js";
 
 /** After connecting, and after opening a room: its messages are shown first. */
 const SOON_MS = 500;

@@ -2,7 +2,6 @@
 import { Refusal } from "../refusal.js";
 import { isEqual } from "../snapshots.js";
 import type { Body, Entry, Id } from "../wire.js";
-import { hasContent } from "./decrypter.js";
 import type { Keys } from "./keys.js";
 import type { Draft } from "./status.js";
 
@@ -10,6 +9,9 @@ import type { Draft } from "./status.js";
 const ATTEMPTS = 5;
 /** Requests that can be repeated with the same bytes. An older one is sealed anew, which the server refuses as a `conflict` if it has it. */
 const REPEATABLE = 200;
+
+/** Whether a user has written the body of an entry. Only such bodies are encrypted. */
+export const hasContent = ({ kind, body }: Pick<Entry, "kind" | "body">): boolean => !!body && ["message", "reply", "edit", "reaction"].includes(kind);
 
 const hasFiles = ({ body }: Draft): boolean => !!(body["files"] as unknown[] | undefined)?.length;
 

@@ -1,5 +1,5 @@
 /** Local storage: writers, their counters, and messages that are not acknowledged. */
-import type { Upload } from "../pending.js";
+import type { Upload } from "../fileinfo.js";
 import type { Body, Id, Kind, Seq } from "../wire.js";
 
 /** A message in storage. */

@@ -1,0 +1,59 @@
+/** The client as its own parts see it. They depend on this interface instead of the class in `rookery.ts`, which imports them. */
+import type { Auth, LiveSession, SignedOutReason } from "./auth.js";
+import type { Connection, ConnectionState } from "./connection.js";
+import type { Emitter } from "./emitter.js";
+import type { Message } from "./messages.js";
+import type { PendingMessage } from "./pendinglist.js";
+import type { People } from "./people.js";
+import type { MyRoom } from "./resources.js";
+import type { Rest } from "./rest.js";
+import type { ListedRoom } from "./roomlist.js";
+import type { Timeline } from "./timeline.js";
+import type { Timelines } from "./timelines.js";
+import type { Entry, ErrorCode, Id, PresenceStatus, Seq, ThreadHead } from "./wire.js";
+
+export interface RookeryEvents {
+  /** `retryAt`: the time of day of the next attempt, by the local clock. */
+  state: { state: ConnectionState; retryAt?: number; reason?: string };
+  session: LiveSession;
+  signed_out: { reason: SignedOutReason };
+  /** The list of rooms has changed. */
+  rooms: ListedRoom[];
+  /** The messages of a room as users see them: stored ones, then those that are being sent. */
+  messages: { room: Id; messages: readonly Message[] };
+  /**
+   * New messages of other users in any room. If many arrive at once in a room that is not open, the event has only the last ones.
+   */
+  news: { room: Id; entries: Entry[] };
+  /** The log of a room. */
+  timeline: { room: Id; timeline: Timeline };
+  /** The messages of a room that are not in its timeline yet. */
+  pending: { room: Id; pending: PendingMessage[] };
+  sent: { local: string; room: Id; seq?: Seq };
+  closed: { room: Id; code: ErrorCode };
+  reset: { room: Id };
+  /** Too many entries were missed to load them all. Read them with `loadOlder`. */
+  skipped: { room: Id; after: Seq; upto: Seq };
+  /** What is new in threads that the user follows. */
+  threads: ThreadHead[];
+  status: { status: PresenceStatus };
+  /** The user's preferences have changed on some device: `rest.preferences` has them. */
+  preferences: void;
+  /** An error in the server or in this client, for logs. */
+  fault: { what: string; detail: unknown };
+}
+
+/** `Rookery` documents these members. */
+export interface Client extends Pick<Emitter<RookeryEvents>, "on" | "once"> {
+  readonly auth: Auth;
+  readonly rest: Rest;
+  readonly people: People;
+  readonly connection: Connection;
+  readonly timelines: Timelines;
+  readonly me: Id;
+  readonly rooms: ListedRoom[];
+  room(room: Id): ListedRoom | undefined;
+  learnRoom(room: MyRoom): void;
+  forgetRoom(room: Id): void;
+  timeline(room: Id): Timeline;
+}
