@@ -5,6 +5,7 @@
  * side effects: entries that were received, messages that are to be sent) · `timelines` and `sender` (connect these to the
  * server and to storage) · `fold` (applies edits, reactions and deletions) · `messages` (what people see of all that) ·
  * `files`, `uploads` and `links` (pictures and other files) · `connection` and `auth` (stay connected, stay signed in) ·
+ * `rest`, `resources` and `integrations` (the REST API and its types) ·
  * `rooms` (their list) · `entries` (the loop for bots) · `client` and `rookery` (put all together) · `node` (the entry in Node) ·
  * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`).
  */
@@ -34,6 +35,8 @@ export type {
   NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom, RoomNotifications, StatusText,
   TextPart, ThreadPage, ThreadSummary,
 } from "./resources.js";
+export { BOT_SCOPES, HOOK_EVENTS } from "./integrations.js";
+export type { Bot, BotScope, BotToken, CommandRun, HookDelivery, HookEvent, HookFormat, IncomingHook, OutgoingHook, RoomCommand } from "./integrations.js";
 export type { ListedRoom } from "./roomlist.js";
 export { LocalLocks, steadyClock, type Channel, type Clock, type Locks, type Platform, type Socket } from "./platform.js";
 export { MemoryStore, type Store } from "./storage/store.js";

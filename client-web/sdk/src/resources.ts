@@ -212,3 +212,6 @@ export interface List<T> {
   items: T[];
   next?: string | null;
 }
+
+/** Sends a request and returns the JSON of the response. */
+export type Ask = <T>(method: string, path: string, body?: unknown) => Promise<T>;

@@ -2,14 +2,12 @@
 import { dayOffsets } from "./days.js";
 import { checkPage } from "./decode.js";
 import type { FileInfo, FileLinkList, FilePlace, UploadLimits } from "./fileinfo.js";
+import { botRequests, botTokenRequests, commandRequests, incomingHookRequests, outgoingHookRequests } from "./integrations.js";
 import type {
-  Device, DigestChoice, EmailState, FollowedThread, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
+  Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
   NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage, ThreadSummary,
 } from "./resources.js";
 import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Role, Seq } from "./wire.js";
-
-/** Sends a request and returns the JSON of the response. */
-export type Ask = <T>(method: string, path: string, body?: unknown) => Promise<T>;
 
 type Query = Record<string, string | number | undefined | null>;
 
@@ -23,7 +21,19 @@ export const withStatus = (profile: Profile): Profile => ({ status: null, ...pro
 
 /** See the top of this file. */
 export class Rest {
-  constructor(private readonly ask: Ask) {}
+  readonly bots;
+  readonly botTokens;
+  readonly incomingHooks;
+  readonly outgoingHooks;
+  readonly commands;
+
+  constructor(private readonly ask: Ask) {
+    this.bots = botRequests(ask);
+    this.botTokens = botTokenRequests(ask);
+    this.incomingHooks = incomingHookRequests(ask);
+    this.outgoingHooks = outgoingHookRequests(ask);
+    this.commands = commandRequests(ask);
+  }
 
   me = () => this.ask<OwnProfile>("GET", "/v1/me");
   changeMe = (change: { display_name?: string; full_name?: string; colour?: string }) =>
@@ -170,7 +180,7 @@ export class Rest {
   revokeInvite = (room: Id, invite: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/invites/${invite}`);
   previewInvite = (room: Id, secret: string) => this.ask<InvitePreview>("POST", "/v1/invites/preview", { room, secret });
 
-  #member(room: Id, user: Id, act: string, body: object = {}): Promise<void> {
+  #member(room: Id, user: Id, act: "invite" | "kick" | "ban" | "unban" | "mute" | "unmute", body: object = {}): Promise<void> {
     return this.ask<void>("POST", `/v1/rooms/${room}/members/${user}/${act}`, body);
   }
 }

@@ -10,9 +10,9 @@ export interface TestBot {
 let bots = 0;
 
 /** Makes a bot in a room. `grant` replaces fields of the request for its token, which may read and write. */
-export async function createBot({ auth }: Rookery, room: Id, grant: object = {}): Promise<TestBot> {
-  const { id } = await auth.request<{ id: Id }>("POST", "/v1/bots", { name: `bot-${++bots}` });
-  await auth.request("PUT", `/v1/bots/${id}/rooms/${room}`);
-  const made = await auth.request<{ id: Id; token: string }>("POST", `/v1/bots/${id}/tokens`, { scopes: ["read", "write"], ...grant });
-  return { id, token: made.token, withdraw: () => auth.request("DELETE", `/v1/bots/${id}/tokens/${made.id}`) };
+export async function createBot({ rest }: Rookery, room: Id, grant: object = {}): Promise<TestBot> {
+  const { id } = await rest.bots.create({ name: `bot-${++bots}` });
+  await rest.bots.addTo(id, room);
+  const made = await rest.botTokens.create(id, { scopes: ["read", "write"], ...grant });
+  return { id, token: made.token, withdraw: () => rest.botTokens.revoke(id, made.id) };
 }

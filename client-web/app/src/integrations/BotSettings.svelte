@@ -1,5 +1,5 @@
 <script lang="ts">
-  import type { Id } from "@rookery/sdk";
+  import type { Bot, Id } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
@@ -7,11 +7,12 @@
   import { t } from "../lib/language.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import { integrationTexts as words } from "../texts/integrations.js";
-  import { bots, type Bot } from "./api.js";
   import BotPicture from "./BotPicture.svelte";
   import Field from "./Field.svelte";
   import { whyRefused } from "./listing.svelte.js";
   import Tokens from "./Tokens.svelte";
+
+  const { bots } = chat.rookery.rest;
 
   let { bot, onchange, ondelete }: { bot: Bot; onchange: (bot: Bot) => void; ondelete: () => void } = $props();
   const id = $props.id();
@@ -26,7 +27,7 @@
   onMount(() => void chat.rookery.rest.sharedRooms(bot.id).then(({ items }) => (joined = [...joined, ...items.map(({ id }) => id)]), () => {}));
 
   const rename = attempt.submit(async () => {
-    onchange(await bots.rename(bot.id, name.trim()));
+    onchange(await bots.change(bot.id, { display_name: name.trim() }));
     await chat.rookery.people.refresh(bot.id);
     attempt.told = t.saved;
   });

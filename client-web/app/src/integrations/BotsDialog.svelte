@@ -1,15 +1,17 @@
 <script lang="ts">
-  import { Refusal, type Id } from "@rookery/sdk";
+  import { Refusal, type Bot, type Id } from "@rookery/sdk";
   import { SvelteMap } from "svelte/reactivity";
+  import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import { integrationTexts as words } from "../texts/integrations.js";
-  import { bots, type Bot } from "./api.js";
   import BotFace from "./BotFace.svelte";
   import BotSettings from "./BotSettings.svelte";
   import Field from "./Field.svelte";
   import { Listing, whyRefused } from "./listing.svelte.js";
   import Section from "./Section.svelte";
+
+  const { bots } = chat.rookery.rest;
 
   let { onclose }: { onclose: () => void } = $props();
   const listing = new Listing(bots.list, ({ id }) => id);

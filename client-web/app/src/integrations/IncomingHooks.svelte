@@ -1,16 +1,17 @@
 <script lang="ts">
-  import type { Id } from "@rookery/sdk";
+  import type { Id, IncomingHook } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/direction.js";
   import { moment, t } from "../lib/language.svelte.js";
   import { integrationTexts as words } from "../texts/integrations.js";
-  import { incomingHooks, type IncomingHook } from "./api.js";
   import BotFace from "./BotFace.svelte";
   import BotPicture from "./BotPicture.svelte";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
   import Secret from "./Secret.svelte";
   import Section from "./Section.svelte";
+
+  const { incomingHooks } = chat.rookery.rest;
 
   let { room }: { room: Id } = $props();
   const listing = new Listing(() => incomingHooks.list(room), ({ id }) => id);

@@ -1,15 +1,16 @@
 <script lang="ts">
-  import type { Id } from "@rookery/sdk";
+  import { HOOK_EVENTS, type HookEvent, type HookFormat, type Id, type OutgoingHook } from "@rookery/sdk";
   import { onMount } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/direction.js";
   import { moment, t, wholeMoment } from "../lib/language.svelte.js";
   import { integrationTexts as words } from "../texts/integrations.js";
-  import { EVENTS, outgoingHooks, type EventKind, type Format, type OutgoingHook } from "./api.js";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
   import Secret from "./Secret.svelte";
   import Section from "./Section.svelte";
+
+  const { outgoingHooks } = chat.rookery.rest;
 
   let { room }: { room: Id } = $props();
   /** The server does not announce deliveries. */
@@ -19,10 +20,10 @@
   /** Of the webhooks that were made in this dialog. */
   let secrets = $state.raw<Record<Id, string>>({});
   let url = $state("");
-  let events = $state<EventKind[]>(["message", "reply"]);
-  let format = $state<Format>("rookery");
+  let events = $state<HookEvent[]>(["message", "reply"]);
+  let format = $state<HookFormat>("rookery");
   /** Slack's format has only messages. */
-  const offered: readonly EventKind[] = $derived(format === "slack" ? EVENTS.filter((kind) => kind === "message" || kind === "reply") : EVENTS);
+  const offered: readonly HookEvent[] = $derived(format === "slack" ? HOOK_EVENTS.filter((kind) => kind === "message" || kind === "reply") : HOOK_EVENTS);
   const chosen = $derived(events.filter((kind) => offered.includes(kind)));
 
   onMount(() => {
@@ -57,7 +58,7 @@
     {@const isWell = hook.state === "active" && !hook.failures}
     <div>
       <strong dir="ltr">{hook.url ?? hook.host}</strong>
-      <p class="soft tiny">{hook.events.map((kind) => words.events[kind] ?? kind).join(", ")} · {words.format}: {words.formats[hook.format] ?? hook.format}</p>
+      <p class="soft tiny">{hook.events.map((kind) => words.events[kind as HookEvent] ?? kind).join(", ")} · {words.format}: {words.formats[hook.format] ?? hook.format}</p>
       <p class="soft tiny">{words.madeBy(isolated(chat.name(hook.created_by)), moment(hook.created_at))}</p>
     </div>
     <p class="state" class:well={isWell} class:ended={hook.state !== "active"}>{hook.state === "active" && hook.failures ? words.failing(hook.failures) : (words.states[hook.state] ?? hook.state)}</p>

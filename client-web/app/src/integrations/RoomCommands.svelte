@@ -1,16 +1,18 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
+  import { chat } from "../lib/chat.svelte.js";
   import { catalogue, type Command } from "../lib/commands/catalogue.svelte.js";
   import { isBuiltIn } from "../lib/commands/syntax.js";
   import { t } from "../lib/language.svelte.js";
   import { integrationTexts as words } from "../texts/integrations.js";
-  import { commands } from "./api.js";
   import BotFace from "./BotFace.svelte";
   import BotPicture from "./BotPicture.svelte";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
   import Secret from "./Secret.svelte";
   import Section from "./Section.svelte";
+
+  const { commands } = chat.rookery.rest;
 
   let { room }: { room: Id } = $props();
   const EMPTY = { name: "", url: "", description: "", usage: "" };

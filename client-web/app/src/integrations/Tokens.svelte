@@ -1,15 +1,16 @@
 <script lang="ts">
-  import type { Id } from "@rookery/sdk";
+  import { BOT_SCOPES, type BotScope, type BotToken, type Id } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { clock } from "../lib/clock.svelte.js";
   import { isConversation } from "../lib/conversations.js";
   import { moment, t } from "../lib/language.svelte.js";
   import { integrationTexts as words } from "../texts/integrations.js";
-  import { SCOPES, tokens, type Scope, type Token } from "./api.js";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
   import Secret from "./Secret.svelte";
   import Section from "./Section.svelte";
+
+  const { botTokens: tokens } = chat.rookery.rest;
 
   let { bot }: { bot: Id } = $props();
   const LIFETIMES_S = [3_600, ...[1, 30, 90, 365].map((days) => days * 86_400)];
@@ -19,7 +20,7 @@
   /** Of the tokens that were made in this dialog. */
   let secrets = $state.raw<Record<Id, string>>({});
   let name = $state("");
-  let scopes = $state<Scope[]>(["read", "write"]);
+  let scopes = $state<BotScope[]>(["read", "write"]);
   let room = $state("");
   let lifetime = $state(0);
 
@@ -30,11 +31,11 @@
     name = "";
   }
 
-  const nameOf = (token: Token): string => token.name || words.tokenOf(moment(token.created_at));
-  const revoke = (token: Token) =>
+  const nameOf = (token: BotToken): string => token.name || words.tokenOf(moment(token.created_at));
+  const revoke = (token: BotToken) =>
     (listing.question = { title: words.askRevoke(nameOf(token)), text: words.askRevokeWhy, act: words.revoke, work: () => tokens.revoke(bot, token.id) });
 
-  function about({ scopes, room, expires_at: end }: Token): string {
+  function about({ scopes, room, expires_at: end }: BotToken): string {
     const listed = room && chat.room(room);
     const where = listed ? chat.title(listed) : room ? words.oneRoom : words.allRooms;
     const until = !end ? words.noEnd : end > clock.now ? t.validUntil(moment(end)) : words.expired(moment(end));
@@ -55,7 +56,7 @@
     <Field label={t.name} help={words.tokenNameHelp} bind:value={name} maxlength={64} />
     <fieldset>
       <legend>{words.allowedTo}</legend>
-      {#each SCOPES as scope (scope)}
+      {#each BOT_SCOPES as scope (scope)}
         <label class="check"><input type="checkbox" value={scope} bind:group={scopes} /><span>{words.scopes[scope].name} <span class="soft">· {words.scopes[scope].help}</span></span></label>
       {/each}
     </fieldset>

@@ -1,5 +1,5 @@
 /** Runs the commands of rooms, and has the answers that only the user sees. They are kept in memory, for one account. */
-import { Refusal, type Body, type Id } from "@rookery/sdk";
+import { Refusal, type Body, type CommandRun, type Id } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import { account } from "../account.js";
 import { objectOf } from "../cards.js";
@@ -14,12 +14,6 @@ export interface Answer {
   command: string;
   /** A message as bots write it, or the list of commands. */
   body: Body | "help";
-}
-
-interface Run {
-  id: string;
-  is_open: boolean;
-  answers: unknown[];
 }
 
 /** Answers above one writing field. A further one replaces the oldest. */
@@ -64,7 +58,7 @@ class Answers {
   async run(room: Id, place: string, { name }: Command, text: string): Promise<"private" | "done" | "working"> {
     const [path, { user }] = [`/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs`, account];
     let isWorking = false;
-    const run = await chat.rookery.auth.ask<Run>("POST", path, { text }, {
+    const run = await chat.rookery.auth.ask<CommandRun>("POST", path, { text }, {
       read: (response, read) => {
         isWorking = response.status === 202;
         return read(response);
@@ -84,7 +78,7 @@ class Answers {
       await new Promise((resolve) => setTimeout(resolve, pollPause(asked)));
       if (!this.#open.has(path)) return;
       try {
-        const { answers, is_open } = await chat.rookery.auth.request<Run>("GET", path);
+        const { answers, is_open } = await chat.rookery.auth.request<CommandRun>("GET", path);
         if (!this.#open.has(path)) return;
         for (const body of answers.slice(seen)) show(objectOf(body));
         seen = Math.max(seen, answers.length);

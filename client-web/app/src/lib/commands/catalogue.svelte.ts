@@ -1,5 +1,5 @@
 /** The commands of each room: the built-in ones, and those that its administrators have added. */
-import type { Id, List, ListedRoom } from "@rookery/sdk";
+import type { Id, ListedRoom, RoomCommand } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
@@ -7,16 +7,8 @@ import { isConversation } from "../conversations.js";
 import { steadyNow } from "../steady.js";
 import { BUILT_IN, isBuiltIn, type BuiltIn } from "./syntax.js";
 
-export interface Command {
-  name: string;
-  description?: string;
-  /** What follows the name, such as `[branch]`. */
-  usage?: string;
-  /** The account that answers. Built-in commands have none. */
-  bot?: Id;
-  /** Where the server sends it. */
-  host?: string;
-}
+/** A built-in command has no `bot` and no `host`. */
+export type Command = Pick<RoomCommand, "name"> & Partial<RoomCommand>;
 
 /** The server does not announce new commands. */
 const FRESH_MS = 30_000;
@@ -58,7 +50,7 @@ class Catalogue {
 
   async #ask(room: Id): Promise<void> {
     try {
-      const { items } = await chat.rookery.auth.request<List<Command>>("GET", `/v1/rooms/${room}/commands`);
+      const { items } = await chat.rookery.rest.commands.list(room);
       this.#own.set(room, items.filter(({ name }) => !isBuiltIn(name)));
     } catch (error) {
       this.#loading.delete(room);
