@@ -1,10 +1,10 @@
 /** The JSON objects of the REST API for users, rooms and messages. */
 import type { Durability, Entry, HistoryAccess, Id, Millis, Role, Seq, Visibility } from "./wire.js";
 
-/** What a user wants others to know now. */
+/** A user's status text. */
 export interface StatusText {
   text: string;
-  /** When it ends. Missing: when the user changes it. */
+  /** When it expires. Missing: it stays until the user changes it. */
   until?: Millis;
 }
 /** The public profile of a user. */
@@ -13,15 +13,15 @@ export interface Profile {
   name: string;
   display_name: string;
   colour: string;
-  /** Their picture: `rookery.avatarUrl(avatar)` is its address. */
+  /** The id of the user's picture; `rookery.avatarUrl(avatar)` is its URL. */
   avatar?: string;
   /** The account is disabled: the user can't sign in, and reads nothing. */
   disabled?: boolean;
-  /** The account is a program. Missing for people. */
+  /** The account is a program. Missing for human users. */
   bot?: true;
-  /** Who has made this bot. Only `rest.user` says it. */
+  /** The bot's owner. Only `rest.user` returns this field. */
   owner?: Id;
-  /** Null for none. Missing in answers that don't say it, such as lists of members. */
+  /** Null for none. Some responses omit this field, such as lists of members. */
   status?: StatusText | null;
 }
 /** The user's own profile. */
@@ -30,14 +30,14 @@ export interface OwnProfile extends Profile {
   email?: string;
   created_at: Millis;
 }
-/** The user's e-mail address. It counts once it is confirmed by the link in a mail. */
+/** The user's e-mail address. It is used only after the user has confirmed it by the link in a mail. */
 export interface EmailState {
   email?: string;
   confirmed: boolean;
   /** The mails about unread messages that the user has chosen. Missing if the server sends none. */
   digest?: DigestChoice;
 }
-/** What mails about unread mentions and direct messages have: nothing is sent, the names of rooms, or the messages, too. */
+/** Mails about unread mentions and direct messages: none, with the names of the rooms, or also with the messages. */
 export type DigestChoice = "off" | "rooms" | "messages";
 /** A signed-in device. */
 export interface Device {
@@ -58,15 +58,15 @@ export interface Room {
   created_at: Millis;
   created_by: Id;
   member_count?: number | null;
-  /** Its picture, as that of people. */
+  /** The id of the room's picture; `rookery.avatarUrl(avatar)` is its URL. */
   avatar?: string;
-  /** It is encrypted end to end, for good. Missing otherwise. */
+  /** It is encrypted end to end, permanently. Missing otherwise. */
   encrypted?: boolean;
 }
 /** A room, with the user's membership. `role` is null without one. */
 export interface MyRoom extends Room {
   role: Role | null;
-  /** `invited`: the user may join; the room is in the list until then. Missing in answers that are not about a membership. */
+  /** `invited`: the user may join; the room is in the list until then. Missing in responses that are not about a membership. */
   state?: "joined" | "invited" | "banned" | "none";
   head?: Seq;
   unread?: number;
@@ -98,7 +98,7 @@ export interface Invite {
   max_uses?: number | null;
   uses: number;
 }
-/** A new invitation. Its secret is in no other answer. */
+/** A new invitation. No other response contains its secret. */
 export interface NewInvite extends Invite {
   secret: string;
   url: string;
@@ -113,14 +113,14 @@ export interface InvitePreview {
 export interface MessageReport {
   room: Id;
   seq: Seq;
-  /** What it said then, whatever happened to it since. */
+  /** Its text at the time of the report, even if it was edited or deleted since. */
   text: string;
   author: Profile;
   reporter: Profile;
   at: Millis;
   /** In the reporter's words; may be empty. */
   reason: string;
-  /** When it is deleted. Older servers don't say it. */
+  /** When it is deleted. Older servers omit this field. */
   expires_at?: Millis;
 }
 /** How many replies a thread has. */
@@ -135,7 +135,7 @@ export interface ThreadPage {
   root: Entry;
   entries: Entry[];
   replies: number;
-  /** Whether the user hears of new replies. */
+  /** Whether the user is notified of new replies. */
   following: boolean;
   read_seq: Seq;
   /** The `after` of the next page. */
@@ -156,7 +156,7 @@ export interface QuietHours {
   from: string;
   /** If this is earlier than `from`, they end on the next day. */
   until: string;
-  /** The user's time minus UTC, in minutes. It changes with the clocks. */
+  /** The user's time minus UTC, in minutes. It changes with daylight saving time. */
   utc_offset: number;
 }
 /** What the user wants to be notified of in a room. */
@@ -181,7 +181,7 @@ export interface PushTarget {
   endpoint: string;
   created_at: Millis;
 }
-/** A part of a text; `hit`: it is what the user looks for. */
+/** A part of a text; `hit`: this part matches the search. */
 export interface TextPart {
   text: string;
   hit?: boolean;
@@ -204,7 +204,7 @@ export interface FoundMessages extends List<FoundMessage> {
   /** Whether all messages are indexed. If not, some may be missing. */
   complete: boolean;
 }
-/** What applications keep for a user on the server, by name. */
+/** Values that applications store for a user on the server, by name. */
 export interface Preferences {
   values: Record<string, unknown>;
 }

@@ -16,7 +16,7 @@ function query(values: Query): string {
   return given.length ? `?${new URLSearchParams(given as string[][])}` : "";
 }
 
-/** A profile from an answer that leaves out the status if there is none. */
+/** Sets `status` to null in a profile whose response omits an empty status. */
 export const withStatus = (profile: Profile): Profile => ({ status: null, ...profile });
 
 /** See the top of this file. */
@@ -40,13 +40,13 @@ export class Rest {
     this.ask<OwnProfile>("PATCH", "/v1/me", change);
   changePassword = (old_password: string, new_password: string) =>
     this.ask<void>("PUT", "/v1/me/password", { old_password, new_password });
-  /** An empty text ends it. */
+  /** An empty text clears the status. */
   setStatusText = (status: StatusText) => this.ask<void>("PUT", "/v1/me/status", status);
   /** Refused with `not_found` by servers that send no mail. */
   email = () => this.ask<EmailState>("GET", "/v1/me/email");
   /**
-   * Sends a link to the address, which replaces the present one when the link is opened. An empty text removes the present one.
-   * Without a password it only sends another link to the present address.
+   * Mails a link to the address. Opening the link replaces the current address; an empty text removes it.
+   * Without a password it only sends another link to the current address.
    */
   changeEmail = (email: string, password?: string) => this.ask<EmailState>("PUT", "/v1/me/email", { email, ...(password && { password }) });
   /** Chooses mails about unread messages. Needs a confirmed address. */
@@ -60,17 +60,17 @@ export class Rest {
   ticket = () => this.ask<{ ticket: string; expires_at: Millis }>("POST", "/v1/tickets", {});
 
   preferences = () => this.ask<Preferences>("GET", "/v1/me/preferences");
-  /** Sets some preferences, and removes those whose value is null. Answers with all. */
+  /** Sets some preferences, and removes those whose value is null. Returns all preferences. */
   changePreferences = (values: Preferences["values"]) => this.ask<Preferences>("PATCH", "/v1/me/preferences", { values });
   notifications = () => this.ask<NotificationSettings>("GET", "/v1/me/notifications");
-  /** Replaces what counts in all rooms. */
+  /** Replaces the settings that apply to all rooms. */
   setNotifications = (settings: { quiet_hours: QuietHours | null; show_text: boolean }) =>
     this.ask<void>("PUT", "/v1/me/notifications", settings);
   setRoomNotifications = (room: Id, settings: RoomNotifications) =>
     this.ask<void>("PUT", `/v1/rooms/${room}/notifications`, settings);
   /** The key with which a browser subscribes, null if the server sends no notifications; and the subscriptions of this device. */
   push = () => this.ask<{ public_key: string | null; items: PushTarget[] }>("GET", "/v1/me/push");
-  /** Takes the result of `PushSubscription.toJSON()`. */
+  /** Accepts the result of `PushSubscription.toJSON()`. */
   subscribePush = (subscription: { endpoint?: string; keys?: Record<string, string> }) =>
     this.ask<PushTarget>("PUT", "/v1/me/push", subscription);
   unsubscribePush = (id: string) => this.ask<void>("DELETE", `/v1/me/push/${id}`);
@@ -84,7 +84,7 @@ export class Rest {
   block = (user: Id) => this.ask<void>("PUT", `/v1/me/blocks/${user}`);
   unblock = (user: Id) => this.ask<void>("DELETE", `/v1/me/blocks/${user}`);
   findUsers = (prefix: string, limit = 10) => this.ask<List<Profile>>("GET", `/v1/users${query({ prefix, limit })}`);
-  /** The rooms that both the user and this one are members of, without direct rooms. */
+  /** The rooms that the signed-in user shares with `user`, except direct rooms. */
   sharedRooms = (user: Id) => this.ask<List<Room>>("GET", `/v1/users/${user}/rooms`);
 
   rooms = (cursor?: string | null, limit = 100) => this.ask<List<MyRoom>>("GET", `/v1/rooms${query({ limit, cursor })}`);
@@ -93,7 +93,7 @@ export class Rest {
     name: string; topic?: string; visibility: "public" | "private"; durability?: Durability; history?: HistoryAccess;
   }) => this.ask<Room>("POST", "/v1/rooms", room);
   direct = (user: Id) => this.ask<MyRoom>("PUT", `/v1/direct/${user}`);
-  /** The group conversation with 2 to 19 others. The same people always get the same one. */
+  /** The group conversation with 2 to 19 others. The same users always get the same conversation. */
   group = (users: Id[]) => this.ask<MyRoom>("PUT", "/v1/groups", { users });
   publicRooms = (q = "", cursor?: string | null, limit = 30) =>
     this.ask<List<Room>>("GET", `/v1/rooms/public${query({ q: q || undefined, limit, cursor })}`);
@@ -134,11 +134,11 @@ export class Rest {
     this.ask<{ seq: Seq; at: Millis }>("POST", `/v1/rooms/${room}/entries`, entry);
   markRead = (room: Id, seq: Seq) => this.ask<void>("PUT", `/v1/rooms/${room}/read`, { seq });
 
-  /** The addresses of at most 100 files. `rookery.files.link` asks for many together, and only when it has to. */
+  /** The URLs of at most 100 files. `rookery.files.link` batches and caches these requests. */
   fileLinks = (room: Id, files: { seq: Seq; file: string }[]) => this.ask<FileLinkList>("POST", `/v1/rooms/${room}/links`, { files });
-  /** What may be uploaded to a room. Refused with `not_found` by servers that take no files. */
+  /** What may be uploaded to a room. Refused with `not_found` by servers that accept no files. */
   uploadLimits = (room: Id) => this.ask<UploadLimits>("GET", `/v1/rooms/${room}/uploads`);
-  /** Makes a file of a message available for one in another room, without sending its bytes again. Its answer goes into `files` there. */
+  /** Makes a message's file available in another room, without uploading it again. Put the result into `files` of a message there. */
   shareFile = (room: Id, from: FilePlace) => this.ask<FileInfo>("POST", `/v1/rooms/${room}/files`, from);
 
   /** The threads whose first messages are in this part of the log: at most 1,000 entries. */
@@ -150,7 +150,7 @@ export class Rest {
     this.ask<void>("PUT", `/v1/rooms/${room}/threads/${root}`, change);
   /** The threads that the user follows, the latest reply first: at most 100 on a page. */
   followedThreads = () => this.ask<List<FollowedThread>>("GET", "/v1/threads");
-  /** The page behind one whose `next` is `cursor`. */
+  /** The next page. `cursor` is the previous page's `next`. */
   moreFollowedThreads = (cursor: string) => this.ask<List<FollowedThread>>("GET", `/v1/threads${query({ cursor })}`);
 
   /**
@@ -169,7 +169,7 @@ export class Rest {
   report = (room: Id, seq: Seq, reason = "") => this.ask<void>("POST", `/v1/rooms/${room}/entries/${seq}/report`, { reason });
   /** The reported messages of a room, for its administrators. */
   reports = (room: Id) => this.ask<List<MessageReport>>("GET", `/v1/rooms/${room}/reports`);
-  /** The page behind one whose `next` is `cursor`. */
+  /** The next page. `cursor` is the previous page's `next`. */
   moreReports = (room: Id, cursor: string) => this.ask<List<MessageReport>>("GET", `/v1/rooms/${room}/reports${query({ cursor })}`);
   /** Closes all reports of a message. */
   closeReports = (room: Id, seq: Seq) => this.ask<void>("DELETE", `/v1/rooms/${room}/reports/${seq}`);
