@@ -51,7 +51,7 @@ BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(
 .PHONY: program run cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
 .PHONY: test-encryption image-test package-test install-test readme-test surface bench bench-peers clean
-.PHONY: tools rust node chromium firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
+.PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
 
 program: rust web
 	$(BUILD_PROGRAM) --bin rookery
@@ -105,7 +105,7 @@ BUILD_TESTS := $(BUILD) --bin rookery-test-runner $(if $(filter-out client-web%,
 RUN_TESTS := $(BUILT)/rookery-test-runner $(if $(CI),--repeat) $(ONLY:%=--only %) $(NAME:%=--name %)
 
 # Other crates need neither the web client nor a browser.
-test: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium)
+test: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools)
 	$(BUILD_TESTS)
 	$(RUN_TESTS)
 
@@ -288,6 +288,11 @@ node:
 
 chromium:
 	@scripts/need chromium chromium
+
+# For the first message in the README.
+shell-tools:
+	@scripts/need curl curl
+	@scripts/need jq jq
 
 firefox:
 	@scripts/need firefox-esr firefox-esr

@@ -53,10 +53,13 @@ const read = (path: string) => readFileSync(join(root, path), "utf8");
 const commandsOf = ({ code }: Block) =>
   code.split("\n").flatMap((line) => line.replace(/\s+#.*/, "").split(" && ")).filter((command) => !/^(|cd client-web|cd \.\.)$/.test(command));
 
+/** The README's first message with `curl`. */
+const isFirstMessage = ({ readme, code }: Block) => readme === "README.md" && code.startsWith(`api=${ADDRESS}/v1\n`);
+
 /** What no test runs of a block. */
 function notRun(block: Block): string[] {
   const { readme, language, code } = block;
-  if (isScript(block) || language === "rust") return [];
+  if (isScript(block) || isFirstMessage(block) || language === "rust" || language === "mermaid") return [];
   // The form of a record: prose.
   if (readme === "docs/decisions/README.md" && language === "") return [];
   // The test of the Rust examples builds them with the first manifest of their README.
@@ -102,6 +105,14 @@ test("no README has a code block that no test runs", () => {
   expect(blocks().flatMap((block) => notRun(block).map((what) => `${block.readme}: ${what}`))).toEqual([]);
   const unknown = blocksOf("README.md", "* A list\n  ```sh\n  make run && curl localhost\n  ```\n\n~~~python\nprint()\n~~~\n");
   expect(unknown.flatMap(notRun)).toEqual(["curl localhost", "print()\n"]);
+});
+
+test("the first message with curl prints what it says", async () => {
+  const { code } = blocks().find(isFirstMessage)!;
+  const prints = [...code.matchAll(/# prints: (.*)/g)].map(([, line]) => `${line}\n`);
+  // The other examples register "ada" on the same server.
+  const script = code.replace(ADDRESS, server.url).replace('"ada"', '"ada-curl"');
+  expect(await run(project, "sh", "-ec", script)).toEqual({ stdout: prints.join(""), stderr: "" });
 });
 
 test("the examples have strict types", async () => {
