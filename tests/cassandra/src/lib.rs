@@ -9,7 +9,7 @@
 //! * [`keeper`]: the thread that starts the processes, and why they end with it;
 //! * [`proxy`]: a relay in front of a node that loses, delays and holds what it is told to;
 //! * [`faults`]: what it does to which frame;
-//! * [`scylla`]: a proxy that makes a node as strict as ScyllaDB;
+//! * [`scylla`]: a proxy that makes a node as strict as ScyllaDB; [`scylla_database`]: that proxy, or ScyllaDB itself;
 //! * [`cql`]: the few bytes of the native protocol that are needed here;
 //! * [`error`]: what can go wrong.
 //!
@@ -63,9 +63,11 @@ mod keeper;
 mod process;
 mod proxy;
 mod scylla;
+mod scylla_database;
 
 pub use cluster::{Cluster, ClusterOptions, Node, shared};
 pub use error::HarnessError;
 pub use faults::{Counts, Fault, Request, Rule};
 pub use proxy::Proxy;
-pub use scylla::{Scylla, ScyllaSettings};
+pub use scylla::ScyllaSettings;
+pub use scylla_database::Scylla;

@@ -1,0 +1,74 @@
+//! A database that is as strict as ScyllaDB: the shared Cassandra node behind a proxy, or ScyllaDB itself.
+
+use std::{collections::BTreeMap, net::SocketAddr, sync::OnceLock};
+
+use crate::{
+    Proxy,
+    scylla::{Emulation, ScyllaSettings},
+    shared,
+};
+
+/// A database with ScyllaDB's rules.
+#[derive(Debug)]
+pub enum Scylla {
+    /// The [`shared`] node behind a proxy.
+    Emulated(Proxy),
+    /// The one that `make test-scylla` has started.
+    Real(SocketAddr),
+}
+
+impl Scylla {
+    /// The real ScyllaDB at the address in `ROOKERY_TEST_SCYLLA`. Without that variable, a new proxy with the default settings.
+    ///
+    /// # Panics
+    /// If the variable is no IP address with a port, or as [`Self::emulate`].
+    #[expect(clippy::disallowed_methods, reason = "tests have no configuration")]
+    pub fn start() -> Self {
+        match std::env::var("ROOKERY_TEST_SCYLLA") {
+            Ok(address) => {
+                Self::Real(address.parse().expect("ROOKERY_TEST_SCYLLA is an IP address with a port"))
+            }
+            Err(_) => Self::emulate(ScyllaSettings::default()),
+        }
+    }
+
+    /// The one that all tests of a process share. None of them may send a statement that it refuses.
+    pub fn shared() -> &'static Self {
+        static SHARED: OnceLock<Scylla> = OnceLock::new();
+        SHARED.get_or_init(Self::start)
+    }
+
+    /// A new proxy with these settings.
+    ///
+    /// # Panics
+    /// If the node or the proxy can't be started.
+    pub fn emulate(settings: ScyllaSettings) -> Self {
+        let node = shared().expect("a database").node(0).address();
+        Self::Emulated(Proxy::start_with(node, Some(Emulation::new(settings))).expect("a proxy"))
+    }
+
+    /// Where it accepts clients.
+    pub fn address(&self) -> SocketAddr {
+        match self {
+            Self::Emulated(proxy) => proxy.address(),
+            Self::Real(address) => *address,
+        }
+    }
+
+    /// The statements that the proxy has refused, each with its error. They include those of background tasks, which no caller sees.
+    pub fn refusals(&self) -> Vec<String> {
+        self.inspect(|emulation| emulation.refusals.clone()).unwrap_or_default()
+    }
+
+    /// Each statement that was prepared, and whether it was run; `None` without a proxy.
+    pub fn prepared_statements(&self) -> Option<BTreeMap<String, bool>> {
+        self.inspect(Emulation::prepared_statements)
+    }
+
+    fn inspect<T>(&self, read: impl FnOnce(&Emulation) -> T) -> Option<T> {
+        match self {
+            Self::Emulated(proxy) => proxy.inspect_emulation(read),
+            Self::Real(_) => None,
+        }
+    }
+}
