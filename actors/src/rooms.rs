@@ -29,11 +29,6 @@ use tokio::{
     time::Instant,
 };
 
-pub use crate::groups::{GROUP_MEMBERS, group_room, is_group};
-pub use crate::messages::{
-    CommittedMessage, CommittedMessages, NewEntry, NewRoom, OpenRequest, ReadPosition, RetentionOutcome,
-    RoomCommand,
-};
 use crate::{
     admission::{Admission, AdmissionPermit},
     audience::AudienceMessage,
@@ -49,6 +44,13 @@ use crate::{
     },
     room::{CommittedQueue, Mailbox, RoomActor, RoomContext, RoomMessage},
     session::{Refusal, Session},
+};
+pub use crate::{
+    groups::{GROUP_MEMBERS, group_room, is_group},
+    messages::{
+        CommittedMessage, CommittedMessages, NewEntry, NewRoom, OpenRequest, ReadPosition, RetentionOutcome,
+        RoomCommand,
+    },
 };
 
 /// The size of a request without a body, for the limit of the room's mailbox.
@@ -375,6 +377,11 @@ impl Rooms {
     pub fn is_home(&self, key: u128) -> bool {
         let Some(peers) = self.context.remote.peers() else { return true };
         peers.home(key) == Some(peers.me())
+    }
+
+    /// The other nodes that are alive; none outside a cluster.
+    pub fn other_nodes(&self) -> Arc<[crate::peers::PeerId]> {
+        self.context.remote.peers().map(|peers| peers.others()).unwrap_or_default()
     }
 
     /// Which rooms change on this node from now on.

@@ -4,15 +4,17 @@ use std::{io, net::SocketAddr, sync::Arc, time::Duration};
 
 use actors::{Clock, Rooms, SecureRandom, Users};
 use axum::Router;
+use operations::auth::Identifier;
 use telemetry::Tracer;
 use tokio::sync::Semaphore;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
-    Counters, Identifier, SocketSettings,
+    Counters, SocketSettings,
     heartbeat::TimerWheel,
     limits::AddressLimiter,
-    listener::{self, Listener},
+    listener,
+    listener::Listener,
     send_tracer::SendTracer,
     session::{GatewayContext, Meter, SessionRegistry, StartQueue},
     tls::{Certificates, TlsError},

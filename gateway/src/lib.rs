@@ -10,9 +10,7 @@
 //! * [`outbox`]: the write half of a socket, which the actors write to directly; [`stream`]: the read half, under [`web_socket`];
 //! * [`send_window`]: the sends that no room has answered yet;
 //! * [`frames`]: encodes frames for sockets;
-//! * [`auth`]: passwords, sign-ins and tokens; [`mail`]: mails to users, and [`digest`]: those about unread messages;
-//! * [`file_service`]: files and pictures that users upload; [`key_service`]: public keys and commits of encrypted rooms;
-//! * [`rest`]: the REST API, and [`web`]: the web client;
+//! * [`rest`]: the REST API, which translates requests into calls of [`operations`], and [`web`]: the web client;
 //! * [`settings`], [`limits`], [`counters`], [`uptime`], [`heartbeat`] (timers), [`send_tracer`] (tracing): what all
 //!   sockets share.
 //!
@@ -26,19 +24,15 @@
 //!                                       socket ◀──────────────── outbox
 //! ```
 
-pub mod auth;
 pub mod counters;
-pub mod digest;
 #[cfg(test)]
+#[path = "../../operations/src/fakes.rs"]
 mod fakes;
-pub mod file_service;
 pub mod frames;
 pub mod gateway;
 mod heartbeat;
-pub mod key_service;
 pub mod limits;
 pub mod listener;
-pub mod mail;
 pub mod outbox;
 mod request;
 pub mod rest;
@@ -48,15 +42,12 @@ pub mod session;
 pub mod settings;
 #[cfg(test)]
 mod simulation;
-#[cfg(test)]
-mod stored_documents;
 mod stream;
 pub mod tls;
 mod uptime;
 mod web;
 mod web_socket;
 
-pub use auth::Identifier;
 pub use counters::Counters;
 pub use frames::Frames;
 pub use gateway::{Gateway, GatewayParts, GatewayStartError};

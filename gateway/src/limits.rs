@@ -1,6 +1,4 @@
-//! Rate limits of a session and by key, and limits on connections by address.
-
-mod keyed;
+//! Rate limits of a session, and limits on connections by address.
 
 use std::{
     collections::{HashMap, hash_map},
@@ -10,10 +8,8 @@ use std::{
     time::Duration,
 };
 
+use operations::rate_limits::network_of;
 pub use protocol::limits::Rate;
-
-pub(crate) use self::keyed::KeyedRateLimiter;
-pub use self::keyed::RateLimited;
 
 /// Most refused frames whose retries are spread; the ones after that are told the same time as the last of them. More
 /// than a client has waiting that keeps to the window of sends.
@@ -160,14 +156,6 @@ impl Drop for AddressPermit {
                 count.remove();
             }
         }
-    }
-}
-
-/// The key of limits by address: an IPv4 address, or the /64 network that an IPv6 host has to itself.
-pub(crate) fn network_of(address: IpAddr) -> u128 {
-    match address.to_canonical() {
-        IpAddr::V4(address) => u128::from(address.to_bits()),
-        IpAddr::V6(address) => address.to_bits() & !u128::from(u64::MAX),
     }
 }
 

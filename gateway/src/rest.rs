@@ -43,20 +43,14 @@ use self::{
     problem::Problem,
     rates::RateLimiters,
 };
-use crate::{
-    key_service::KeyService,
-    web::{self, Sources},
-};
+use crate::web::{self, Sources};
 
-mod access;
 mod accounts;
 mod activity;
 pub mod advice;
 mod answers;
-mod audit;
 mod avatars;
 mod bans;
-mod bot_accounts;
 mod bot_tokens;
 mod bots;
 mod command_runs;
@@ -80,7 +74,6 @@ mod hooks;
 mod invites;
 mod key_schema;
 mod keys;
-mod mail_links;
 mod members;
 mod messages;
 mod notifications;
@@ -93,7 +86,7 @@ mod preferences;
 mod previews;
 pub(crate) mod problem;
 mod rates;
-pub mod registration;
+mod registration;
 mod reports;
 mod room_keys;
 mod rooms;
@@ -110,32 +103,22 @@ mod threads;
 mod unread;
 mod uploads;
 mod users;
-mod validate;
 mod views;
 
 pub use advice::{Advice, ConnectAdvice, Sockets};
 pub use context::{MessageSearch, RestParts};
 pub use health::Health;
-pub use settings::{Registration, RestSettings, split_url};
-
-/// Commits that are checked at the same time. Each takes a thread, for some 100 ms in the largest rooms; others wait.
-const COMMIT_CHECKS: usize = 2;
-/// Commits that wait or are being checked, of up to 2 MiB each. Further ones are refused as `overloaded`.
-const WAITING_COMMITS: usize = 128;
+pub use settings::{RestSettings, split_url};
 
 /// The REST API and the web client, for the listener.
 pub fn router(parts: RestParts) -> Router {
     let prefix = parts.settings.path_prefix().to_owned();
     let openapi = LazyLock::new(Box::new(move || openapi_document(&prefix)) as _);
     let cors = cors(&parts);
-    let rest: Rest = Arc::new(RestContext {
+    let rest = Rest::new(RestContext {
         rates: RateLimiters::new(&parts.settings, &parts.clock),
         stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
-        keys: KeyService::new(Arc::clone(&parts.store), parts.rooms.clone(), Arc::clone(&parts.clock)),
-        commit_checks: Arc::new(tokio::sync::Semaphore::new(COMMIT_CHECKS)),
-        waiting_commits: tokio::sync::Semaphore::new(WAITING_COMMITS),
         parts,
-        server_invites: tokio::sync::Mutex::default(),
         pins: tokio::sync::RwLock::default(),
         reporting: tokio::sync::Mutex::default(),
         conversions: Arc::default(),
@@ -143,21 +126,21 @@ pub fn router(parts: RestParts) -> Router {
         openapi,
     });
     let routes = Router::from(all_routes())
-        .route_layer(from_fn_with_state(Arc::clone(&rest), guard::authenticate))
-        .route_layer(from_fn_with_state(Arc::clone(&rest), guard::observe))
+        .route_layer(from_fn_with_state(rest.clone(), guard::authenticate))
+        .route_layer(from_fn_with_state(rest.clone(), guard::observe))
         .method_not_allowed_fallback(method_not_allowed)
         .layer(DefaultBodyLimit::max(limits::FRAME_BYTES))
-        .layer(from_fn_with_state(Arc::clone(&rest), guard::limit_time))
-        .layer(from_fn_with_state(Arc::clone(&rest), guard::throttle))
+        .layer(from_fn_with_state(rest.clone(), guard::limit_time))
+        .layer(from_fn_with_state(rest.clone(), guard::throttle))
         .fallback(web_client);
     let routes = match cors {
         Some(cors) => routes.layer(cors),
         None => routes,
     };
     routes
-        .layer(from_fn_with_state(Arc::clone(&rest), uploads::describe))
+        .layer(from_fn_with_state(rest.clone(), uploads::describe))
         .layer(axum::middleware::map_response(add_security_headers))
-        .layer(from_fn_with_state(Arc::clone(&rest), guard::release_connection))
+        .layer(from_fn_with_state(rest.clone(), guard::release_connection))
         .with_state(rest)
 }
 

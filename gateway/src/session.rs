@@ -40,6 +40,7 @@ use std::{
 use actors::{Notice, Session, rooms::OpenRequest, session::Refusal};
 use bytes::Bytes;
 use futures_util::{FutureExt, future::FusedFuture};
+use operations::auth::{Identity, refusals::refusal_text};
 use protocol::{
     CloseCode, Encoding, Millis, PROTOCOL_VERSION, RoomId, ServerFrame, SessionId,
     client::{Identify, Resume},
@@ -60,13 +61,7 @@ use self::{
     state::SessionState,
 };
 pub(crate) use self::{gateway_context::GatewayContext, registry::SessionRegistry, start_queue::StartQueue};
-use crate::{
-    Frames,
-    auth::{Identity, refusals::refusal_text},
-    limits::AddressPermit,
-    outbox::SocketOutbox,
-    stream::Transport,
-};
+use crate::{Frames, limits::AddressPermit, outbox::SocketOutbox, stream::Transport};
 
 /// How often a new session lets other tasks run before it is welcomed, so that the answers of its rooms leave in the
 /// same write. One turn is not always enough: the first ends early if a room has answered, while others are still at

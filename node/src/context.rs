@@ -4,7 +4,8 @@ use std::sync::Arc;
 
 use actors::{Actors, Environment, Peers, SecureRandom};
 use anyhow::{Context, Result};
-use gateway::{Frames, auth::Auth};
+use gateway::{Frames, rest::MessageSearch};
+use operations::{OperationParts, Operations, auth::Auth, mail::Mailer};
 use store::Store;
 use telemetry::Tracer;
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
@@ -74,5 +75,31 @@ impl NodeContext {
         Ok(Arc::new(
             Auth::start(self.store.clone(), self.clock.clone(), self.random.clone(), settings).await?,
         ))
+    }
+
+    /// Puts the operations together from the parts that are running.
+    pub(crate) fn operations(
+        &self,
+        actors: &Actors,
+        auth: Arc<Auth>,
+        mailer: Option<Mailer>,
+        search: Option<&MessageSearch>,
+    ) -> Arc<Operations> {
+        let Self { config, store, clock, random, tasks, .. } = self.clone();
+        let (rooms, users, indexer) =
+            (actors.rooms.clone(), actors.users.clone(), search.map(|search| search.indexer.clone()));
+        let policy = settings::policy(&config);
+        Operations::new(OperationParts {
+            store,
+            rooms,
+            users,
+            auth,
+            mailer,
+            indexer,
+            clock,
+            random,
+            tasks,
+            policy,
+        })
     }
 }

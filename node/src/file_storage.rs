@@ -5,7 +5,7 @@ use std::{path::PathBuf, sync::Arc, time::Duration};
 use actors::Rooms;
 use anyhow::{Context, Result};
 use files::{FileStorage, ProcessingOptions, S3Options, ScannerAddress, StorageOptions};
-use gateway::{
+use operations::{
     auth::{Auth, ServerKeyError},
     file_service::{FileAccess, FileParts, FileService, FileSettings},
 };

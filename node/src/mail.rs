@@ -14,8 +14,8 @@ use std::{
 
 use actors::{Clock, SecureRandom};
 use anyhow::Result;
-use gateway::mail::{Mail, MailAddress, MailCounters, Mailer};
 use lettre::{Address, address::Envelope};
+use operations::mail::{Mail, MailAddress, MailCounters, Mailer};
 use tokio::{
     sync::mpsc,
     time::{Instant, sleep, sleep_until, timeout},

@@ -25,7 +25,6 @@ mod cluster_view;
 mod config;
 mod context;
 mod environment;
-mod erased_names;
 mod file_storage;
 mod integrations;
 mod mail;

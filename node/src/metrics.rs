@@ -8,6 +8,7 @@ mod cluster;
 mod disks;
 mod files;
 mod gateway;
+mod jobs;
 mod mail;
 mod memory;
 mod notifications;
@@ -21,9 +22,10 @@ mod webhooks;
 
 use std::{sync::Arc, time::Duration};
 
-use ::gateway::{Meter, auth::Auth, file_service::FileAccess, mail::MailCounters};
+use ::gateway::Meter;
 use actors::Clock;
 use integrations::HookCounters;
+use operations::{Operations, file_service::FileAccess};
 use push::Notifier;
 use telemetry::{
     LogThrottle,
@@ -44,8 +46,7 @@ const LAST_EXPORT: Duration = Duration::from_secs(1);
 pub(crate) struct Metrics {
     pub(crate) node: NodeContext,
     pub(crate) meter: Meter,
-    pub(crate) auth: Arc<Auth>,
-    pub(crate) mail: Arc<MailCounters>,
+    pub(crate) operations: Arc<Operations>,
     pub(crate) files: FileAccess,
     pub(crate) notifier: Option<Arc<Notifier>>,
     pub(crate) hooks: Arc<HookCounters>,
@@ -67,8 +68,11 @@ impl Metrics {
         let subjects = [
             vec![process::build(), process::clock(node.clock.trusted_now().is_some())],
             gateway::read(&meter.counters, meter.unsent()),
-            vec![gateway::proofs(self.auth.events())],
-            mail::read(&self.mail),
+            vec![gateway::proofs(self.operations.auth.events())],
+            mail::read(
+                &self.operations.mailer.as_ref().map(|mailer| mailer.counters().clone()).unwrap_or_default(),
+            ),
+            jobs::read(&self.operations.jobs),
             self.files.get().map_or_else(Vec::new, |files| files::read(files.counters())),
             rooms::read(rooms.counters(), rooms.waiting()),
             notifier

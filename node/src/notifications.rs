@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::Actors;
 use anyhow::{Context, Result};
-use gateway::auth::{Auth, ServerKeyError};
+use operations::auth::{Auth, ServerKeyError};
 use outbound::{GuardedClient, OutboundSettings};
 use push::{Notifier, NotifierSettings, VapidKey, WebPush};
 use store::notifications::PUSH_KEY;

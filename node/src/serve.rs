@@ -11,14 +11,10 @@ use anyhow::{Context, Result};
 use cluster::Cluster;
 use gateway::{
     Gateway, GatewayParts,
-    auth::Auth,
-    digest::Digests,
-    file_service::FileAccess,
-    key_service::KeyService,
-    mail::Mailer,
     rest::{Health, MessageSearch, RestParts, RestSettings, router},
 };
 use integrations::Integrations;
+use operations::{Operations, digest::Digests, file_service::FileAccess};
 use telemetry::{LogThrottle, Tracer, metrics::Exporter, output};
 use tokio::{
     runtime::Handle,
@@ -36,7 +32,7 @@ use crate::{
     cluster_view::ClusterView,
     config::{Config, Registration},
     context::NodeContext,
-    erased_names, file_storage, mail, message_search,
+    file_storage, mail, message_search,
     metrics::{Disks, Metrics},
     notifications::Notifications,
     open_files,
@@ -59,6 +55,8 @@ const ROOMS_STOP_TIMEOUT: Duration = Duration::from_secs(5);
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The part of it for closing connections and finishing requests.
 const CLIENTS_STOP_TIMEOUT: Duration = Duration::from_secs(8);
+/// How long a server waits for the removal of erased names before it is ready. That is enough for a small one to show none at all.
+const ERASURE_HEAD_START: Duration = Duration::from_millis(250);
 
 /// Runs the server until a signal stops it.
 ///
@@ -117,11 +115,10 @@ async fn start_clock_check(node: &NodeContext) -> Result<Arc<ClockCheck>> {
 struct Server {
     node: NodeContext,
     actors: Actors,
-    auth: Arc<Auth>,
+    operations: Arc<Operations>,
     notifications: Notifications,
     integrations: Integrations,
     files: FileAccess,
-    mailer: Option<Mailer>,
     search: Option<MessageSearch>,
     advisor: Arc<ConnectAdvisor>,
     health: Health,
@@ -141,13 +138,12 @@ impl Server {
         let search = message_search::start(&node, &actors.rooms)?;
         let (advisor, health) = (ConnectAdvisor::new(&node), Health::default());
         Ok(Self {
+            operations: node.operations(&actors, auth, mailer, search.as_ref()),
             node,
             actors,
-            auth,
             notifications,
             integrations,
             files,
-            mailer,
             search,
             advisor,
             health,
@@ -157,28 +153,21 @@ impl Server {
 
     /// Listens for clients.
     async fn start_gateway(&self) -> Result<Gateway> {
-        let NodeContext { config, store, clock, random, tracer, tasks, .. } = self.node.clone();
+        let NodeContext { config, clock, random, tracer, .. } = self.node.clone();
         let (rooms, users) = (self.actors.rooms.clone(), self.actors.users.clone());
         let push_key = self.notifications.public_key.clone();
         let router = router(RestParts {
-            store,
-            rooms: rooms.clone(),
-            users: users.clone(),
-            auth: self.auth.clone(),
-            mailer: self.mailer.clone(),
+            operations: self.operations.clone(),
             files: self.files.clone(),
             search: self.search.clone(),
             integrations: self.integrations.clone(),
-            clock: clock.clone(),
-            random: random.clone(),
             health: self.health.clone(),
             advise: self.advisor.advise(),
             sockets: self.advisor.sockets(),
             tracer: tracer.clone(),
-            tasks,
             settings: RestSettings { push_key, ..settings::rest(&config) },
         });
-        let (identifier, settings) = (self.auth.clone(), settings::sockets(&config)?);
+        let (identifier, settings) = (self.operations.auth.clone(), settings::sockets(&config)?);
         let parts = GatewayParts { rooms, users, identifier, router, clock, random, tracer, settings };
         Ok(Gateway::start(parts).await?)
     }
@@ -197,7 +186,11 @@ impl Server {
             None => None,
         };
         let (cluster, link_tls) = joined.unzip();
-        node.spawn_until_stop(reload.run(gateway.reload_certificate(), link_tls, self.auth.clone()));
+        node.spawn_until_stop(reload.run(
+            gateway.reload_certificate(),
+            link_tls,
+            self.operations.auth.clone(),
+        ));
         cluster.iter().for_each(|cluster| self.advisor.open(cluster));
         if let (Some(cluster), OpenStore::Scylla(store)) = (&cluster, &node.opened) {
             node.spawn_until_stop(cluster_database::watch(
@@ -214,7 +207,7 @@ impl Server {
     fn start_digests(&self) {
         let NodeContext { config, store, clock, tasks, stop, .. } = self.node.clone();
         let RestSettings { public_url, digest_interval: interval, .. } = settings::rest(&config);
-        if let Some(mailer) = self.mailer.clone().filter(|_| interval > 0) {
+        if let Some(mailer) = self.operations.mailer.clone().filter(|_| interval > 0) {
             tasks.spawn(Digests { store, clock, mailer, public_url, interval }.run(stop));
         }
     }
@@ -238,8 +231,7 @@ impl Server {
         let metrics = Arc::new(Metrics {
             node: self.node.clone(),
             meter: gateway.meter(),
-            auth: self.auth.clone(),
-            mail: self.mailer.as_ref().map(|mailer| mailer.counters().clone()).unwrap_or_default(),
+            operations: self.operations.clone(),
             files: self.files.clone(),
             notifier: self.notifications.notifier.clone(),
             hooks: self.integrations.counters.clone(),
@@ -261,11 +253,10 @@ impl Server {
     /// Listens for operators.
     async fn open_admin(&self, metrics: Arc<Metrics>, clock_check: Arc<ClockCheck>) -> Result<()> {
         let NodeContext { config, tasks, stop, .. } = self.node.clone();
-        let (auth, rooms, files) = (self.auth.clone(), self.actors.rooms.clone(), self.files.clone());
         let service = AdminService {
             cluster: Some(metrics.cluster.clone()),
             metrics: Some(metrics.clone()),
-            ..AdminService::new(&self.node, clock_check, auth, rooms, files, self.search.clone())
+            ..AdminService::new(&self.node, clock_check, self.operations.clone(), self.files.clone())
         };
         let admin = AdminServer { service, metrics, health: self.health.clone(), tasks, stop };
         if let Some(path) = config.admin_socket() {
@@ -278,17 +269,17 @@ impl Server {
         Ok(())
     }
 
-    /// Starts the summaries in the log, the deletion of old records, the checks of keys, and the removal of erased names.
+    /// Starts the summaries in the log, the deletion of old records, the job queue, and the removal of erased names.
     async fn start_maintenance(&self, repeats: &LogThrottle) {
         let node = &self.node;
         node.spawn_until_stop(log_repeats(repeats.clone()));
         node.spawn_until_stop(cleanup::run(node.clone()));
-        let keys = KeyService::new(node.store.clone(), self.actors.rooms.clone(), node.clock.clone());
-        node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(keys.run_checks()));
-        let erasing = erased_names::run(node.store.clone(), self.actors.rooms.clone());
+        node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(self.operations.clone().run_jobs()));
+        let operations = self.operations.clone();
+        let erasing = async move { operations.erase_leftover_names_once().await };
         let erasing = node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(erasing));
         // It goes on in the background if it takes longer.
-        let _ = timeout(erased_names::HEAD_START, erasing).await;
+        let _ = timeout(ERASURE_HEAD_START, erasing).await;
     }
 
     /// Gets ready, and serves until a signal or `rookery admin drain`. Returns how long load balancers need to notice the stop.

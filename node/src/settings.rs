@@ -6,17 +6,19 @@ use anyhow::{Context, Result, anyhow};
 use credentials::SharedSecret;
 use gateway::{
     ProxyHeader, SocketSettings, TlsFiles,
-    auth::{AuthSettings, Seal},
     limits::Rate,
-    rest::{Registration, RestSettings, split_url},
+    rest::{RestSettings, split_url},
 };
 use hyper::Uri;
+use operations::{
+    Policy, Registration,
+    auth::{AuthSettings, Seal},
+};
 use store::{
     retention::RetentionPolicy,
     scylla::{Credentials, ScyllaOptions, TlsOptions},
     sqlite::{SqliteOptions, Synchronous},
 };
-
 use telemetry::{Collector, Protocol, SamplingConfig, names};
 
 use crate::{
@@ -204,12 +206,6 @@ pub(crate) fn rest(config: &Config) -> RestSettings {
         files_url: Some(config.files.public_url.trim_end_matches('/').to_owned())
             .filter(|url| !url.is_empty()),
         secure_cookies: uses_https(listen),
-        registration: match config.auth.registration {
-            config::Registration::Open => Registration::Open,
-            config::Registration::Invited => Registration::Invited,
-            config::Registration::Closed => Registration::Closed,
-        },
-        administrators: config.admin.accounts.clone(),
         digest_interval: u64::from(config.mail.digest_hours) * 60 * 60_000,
         per_address: Rate {
             per_second: limits.requests_per_address_per_second,
@@ -227,8 +223,22 @@ pub(crate) fn rest(config: &Config) -> RestSettings {
             per_second: config.webhooks.incoming_per_second,
             burst: config.webhooks.incoming_burst,
         },
-        people_make_bots: config.bots.creators == config::BotCreators::Everybody,
         ..RestSettings::default()
+    }
+}
+
+/// What operations allow.
+pub(crate) fn policy(config: &Config) -> Policy {
+    Policy {
+        public_url: public_url(&config.listen),
+        registration: match config.auth.registration {
+            config::Registration::Open => Registration::Open,
+            config::Registration::Invited => Registration::Invited,
+            config::Registration::Closed => Registration::Closed,
+        },
+        administrators: config.admin.accounts.clone(),
+        users_create_bots: config.bots.creators == config::BotCreators::Everybody,
+        retention: actors(config).retention,
     }
 }
 

@@ -32,9 +32,9 @@ pub struct UserRecord {
 }
 
 impl UserRecord {
-    /// Whether the profile was erased.
+    /// Whether the profile was erased. The display name alone does not say so: releases up to `8844b0a6` let users choose it.
     pub fn is_erased(&self) -> bool {
-        self.display_name == ERASED_NAME
+        self.disabled && self.display_name == ERASED_NAME
     }
 }
 

@@ -9,8 +9,8 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    Store, StoreError,
-    documents::{Record, Records},
+    StoreError,
+    documents::Record,
     integrations::RecordId,
     kinds::{Kind, SLOTS},
     members::{MemberRecord, MemberState, RoomRecord},
@@ -64,7 +64,7 @@ impl Record for OwedKeys {
     }
 }
 
-/// Work that has to be done even if the server that has begun it crashes.
+/// A job of release `8844b0a6`. Later versions only read it, and move it into their job queue.
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct KeyCheck {
     /// Random.
@@ -89,19 +89,6 @@ impl Record for KeyCheck {
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128() % SLOTS, self.id.as_u128())
     }
-}
-
-/// Stores a check, unless it is of a user without keys. Call it before the change that needs it.
-///
-/// # Errors
-/// Those of the store.
-pub async fn request_check(store: &dyn Store, random: u128, subject: CheckSubject) -> Result<(), StoreError> {
-    if let CheckSubject::User(user) = subject
-        && Records::<KeyOwner>::new(store).get(KeyOwner { user }.key()).await?.is_none()
-    {
-        return Ok(());
-    }
-    Records::new(store).create(&KeyCheck { id: RecordId::from_u128(random), subject }).await.map(drop)
 }
 
 /// The newest commit of a room. Its JSON is a stored format.

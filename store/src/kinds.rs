@@ -90,6 +90,7 @@ kinds! {
     CommitGroup = "commit_group", Commit, Permanent;
     CommitSummary = "commit_summary", Commit, Permanent;
 
+    Job = "job", Server, Permanent;
     Restore = "restore", Server, Permanent;
     ResumedSession = "resumed_session", Server, Permanent;
 }

@@ -38,7 +38,8 @@ pub struct RetentionPolicy {
 }
 
 impl RetentionPolicy {
-    fn is_unlimited(&self) -> bool {
+    /// Whether it keeps everything.
+    pub fn is_unlimited(&self) -> bool {
         self.max_age_days.is_none() && self.max_entries.is_none()
     }
 

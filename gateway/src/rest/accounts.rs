@@ -1,29 +1,21 @@
 //! Creating an account, and changing one's own.
 
-use actors::users::SignOutScope;
 use axum::{Json as Answer, extract::State, response::Response};
 use http::{HeaderMap, StatusCode};
-use protocol::{UserId, input, limits};
+use operations::{SignedIn, validate::Validator};
+use protocol::input;
 use serde::Deserialize;
-use store::{
-    accounts::{ProfileChange, UserRecord},
-    people::StatusText,
-};
+use store::{accounts::ProfileChange, people::StatusText};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
-    audit::AuditEntry,
     context::Rest,
-    emails,
-    extract::{AnonymousClient, Json, SignedIn, unless_empty},
+    extract::{AnonymousClient, Json, unless_empty},
     invites::InviteLink,
     problem::Problem,
-    registration::{create_account, needed_invite},
     sessions::{SignInResponse, sign_in_response, wants_cookie},
-    users::account_deleted,
-    validate::Validator,
-    views::{OwnProfile, StatusView, colour_of},
+    views::{OwnProfile, StatusView},
 };
 
 /// The routes.
@@ -83,40 +75,19 @@ async fn create(
     State(rest): State<Rest>,
     AnonymousClient(address): AnonymousClient,
     headers: HeaderMap,
-    Json(mut request): Json<NewAccount>,
+    Json(request): Json<NewAccount>,
 ) -> Result<Response, Problem> {
     let web = wants_cookie(&rest, &headers, request.client.as_deref())?;
     let label = Validator::label(request.device_label.as_deref(), request.client.as_deref());
-    let invite = needed_invite(&rest, request.invite.take()).await?;
-    let user = new_user(&rest, &request).await?;
-    create_account(&rest, &user, invite).await?;
-    rest.audit(AuditEntry::new(Some(user.user), address, "account.created", user.user)).await;
-    emails::welcome(&rest, &user);
-    let tokens = rest.auth.create_sign_in(user, &label).await?;
+    let account = operations::accounts::NewAccount {
+        name: &request.name,
+        password: &request.password,
+        email: request.email.as_deref(),
+        full_name: request.full_name.as_deref(),
+        invite: request.invite.as_ref().map(|link| (link.room, &*link.secret)),
+    };
+    let tokens = rest.operations.register(address, account, &label).await?;
     Ok(sign_in_response(&rest, &headers, StatusCode::CREATED, tokens, web))
-}
-
-async fn new_user(rest: &Rest, request: &NewAccount) -> Result<UserRecord, Problem> {
-    let mut rules = Validator::default();
-    let name = rules.user_name(&request.name);
-    rules.password("password", &request.password);
-    let email = request.email.as_deref().map(|email| rules.email(email, rest.mailer.as_ref()));
-    let full_name = request.full_name.as_deref().map(|name| rules.full_name(name));
-    rules.finish()?;
-    let password_hash = rest.auth.hash_password(&request.password).await?;
-    let user = UserId::from_u128(rest.random.bits());
-    Ok(UserRecord {
-        user,
-        display_name: name.clone(),
-        name,
-        full_name: full_name.filter(|name| !name.is_empty()),
-        email,
-        colour: colour_of(user),
-        password_hash,
-        disabled: false,
-        created_at: rest.clock.now(),
-        avatar: None,
-    })
 }
 
 /// Get your own profile.
@@ -132,18 +103,10 @@ async fn me(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<OwnProf
 async fn change(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Json(request): Json<ProfileUpdate>,
+    Json(ProfileUpdate { display_name, full_name, colour }): Json<ProfileUpdate>,
 ) -> Result<Answer<OwnProfile>, Problem> {
-    let mut rules = Validator::default();
-    let change = ProfileChange {
-        display_name: request.display_name.map(|name| rules.display_name(&name)),
-        full_name: request.full_name.map(|name| rules.full_name(&name)),
-        colour: request.colour.map(|colour| rules.colour(&colour)),
-    };
-    rules.finish()?;
-    let user = rest.store.update_profile(caller.user, &change).await?;
-    rest.users.profile_changed(caller.user);
-    Ok(Answer(rest.own_profile(user.ok_or_else(account_deleted)?).await?))
+    let account = rest.update_profile(caller, ProfileChange { display_name, full_name, colour }).await?;
+    Ok(Answer(rest.own_profile(account).await?))
 }
 
 /// Tell others what you are doing. An empty text ends it.
@@ -153,15 +116,7 @@ async fn set_status(
     caller: SignedIn,
     Json(request): Json<StatusView>,
 ) -> Result<StatusCode, Problem> {
-    let mut rules = Validator::default();
-    let text = rules.status_text(&request.text);
-    let is_later = request.until.is_none_or(|until| until > rest.clock.now() && until <= limits::MAX_COUNTER);
-    rules.require(is_later, "until", "must be in the future");
-    rules.finish()?;
-    let status = StatusText { text, until: request.until };
-    let status = Some(&status).filter(|status| !status.text.is_empty());
-    rest.store.set_status_text(caller.user, status).await?;
-    rest.users.profile_changed(caller.user);
+    rest.set_status_text(caller, StatusText { text: request.text, until: request.until }).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -173,15 +128,6 @@ async fn change_password(
     caller: SignedIn,
     Json(request): Json<NewPassword>,
 ) -> Result<StatusCode, Problem> {
-    Validator::check(|rules| rules.password("new_password", &request.new_password))?;
-    let user = rest.own_record(caller.user).await?;
-    rest.auth.check_password(&user, &request.old_password, caller.device).await?;
-    let hash = rest.auth.hash_password(&request.new_password).await?;
-    if !rest.store.set_password(caller.user, &hash).await? {
-        return Err(account_deleted());
-    }
-    rest.auth.end_sign_ins(caller.user, Some(caller.device)).await?;
-    rest.finish_sign_out(caller.user, SignOutScope::AllExcept(Some(caller.device))).await;
-    rest.audit(caller.action("account.password_changed", caller.user)).await;
+    rest.change_password(caller, &request.old_password, &request.new_password).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -5,6 +5,7 @@
 
 use actors::rooms::NewEntry;
 use axum::{Json as Answer, extract::State};
+use operations::SignedIn;
 use protocol::{
     Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
     entry::{BodyError, Durability},
@@ -22,7 +23,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::rest::{
     context::Rest,
     entries::sendable_body,
-    extract::{Json, Path, SignedIn},
+    extract::{Json, Path},
     problem::Problem,
     schema,
 };

@@ -13,6 +13,7 @@ use bytes::{Bytes, BytesMut};
 use files::Variant;
 use futures_util::{StreamExt, TryStreamExt};
 use http::{StatusCode, header};
+use operations::{SignedIn, audit::Action, file_service::key_of};
 use protocol::{ErrorCode, FileId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::files::{FilePurpose, FileState};
@@ -21,14 +22,11 @@ use tracing::Instrument;
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    file_service::key_of,
-    rest::{
-        context::{Rest, RestContext},
-        extract::{Path, Query, SignedIn},
-        problem::Problem,
-        schema,
-    },
+use crate::rest::{
+    context::{Rest, RestContext},
+    extract::{Path, Query},
+    problem::Problem,
+    schema,
 };
 
 /// Most bytes of a picture.
@@ -84,7 +82,7 @@ async fn set_of_bot(
     Path(bot): Path<UserId>,
     body: Body,
 ) -> Result<Answer<Avatar>, Problem> {
-    rest.managed_bot(bot, caller.user).await?;
+    rest.managed_bot(caller, bot).await?;
     set_of_account(rest, bot, body).await
 }
 
@@ -117,7 +115,7 @@ async fn remove_of_bot(
     caller: SignedIn,
     Path(bot): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.managed_bot(bot, caller.user).await?;
+    rest.managed_bot(caller, bot).await?;
     remove_of_account(&rest, bot).await
 }
 
@@ -149,7 +147,7 @@ async fn set_of_room(
         let changed = changing.rooms.command(room, caller.user, RoomCommand::SetAvatar(Some(avatar))).await;
         changing.drop_picture(if changed.is_ok() { before } else { Some(avatar) }).await?;
         changed?;
-        changing.audit(caller.action("room.changed", room)).await;
+        changing.audit(caller.action(Action::RoomChanged, room)).await;
         Ok(Answer(Avatar { avatar }))
     };
     rest.finish(change).await
@@ -168,7 +166,7 @@ async fn remove_of_room(
         return Ok(StatusCode::NO_CONTENT);
     }
     rest.rooms.command(room, caller.user, RoomCommand::SetAvatar(None)).await?;
-    rest.audit(caller.action("room.changed", room)).await;
+    rest.audit(caller.action(Action::RoomChanged, room)).await;
     rest.drop_picture(access.room.avatar).await?;
     Ok(StatusCode::NO_CONTENT)
 }

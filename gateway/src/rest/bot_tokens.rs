@@ -1,35 +1,21 @@
 //! The tokens of bots.
 
-use std::collections::HashSet;
-
-use actors::users::SignOutScope;
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use protocol::{DeviceId, ErrorCode, Millis, RoomId, UserId};
+use operations::{SignedIn, auth::bot_tokens::TokenWish};
+use protocol::{DeviceId, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::{
-    bots::{BotToken, Scope},
-    documents::Record,
-};
+use store::bots::{BotToken, Scope};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    auth::bot_tokens::TokenWish,
-    rest::{
-        context::Rest,
-        extract::{Json, Path, SignedIn},
-        problem::Problem,
-        schema,
-        validate::Validator,
-        views::All,
-    },
+use crate::rest::{
+    context::Rest,
+    extract::{Json, Path},
+    problem::Problem,
+    schema,
+    views::All,
 };
-
-/// Most valid tokens of one bot.
-const MAX_TOKENS: usize = 20;
-/// The longest lifetime that can be chosen: ten years.
-const MAX_LIFETIME_S: u64 = 3_653 * 24 * 60 * 60;
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
@@ -90,32 +76,11 @@ async fn create(
     State(rest): State<Rest>,
     caller: SignedIn,
     Path(bot): Path<UserId>,
-    Json(BotTokenRequest { name, mut scopes, room, expires_in_s }): Json<BotTokenRequest>,
+    Json(BotTokenRequest { name, scopes, room, expires_in_s }): Json<BotTokenRequest>,
 ) -> Result<(StatusCode, Answer<BotTokenView>), Problem> {
-    let owner = rest.own_bot(bot, caller.user).await?.owner;
-    if owner != caller.user {
-        // With one, an administrator of the server could read the bot's rooms.
-        return Err(Problem::new(ErrorCode::Forbidden, "only its owner may create a token for a bot"));
-    }
-    let mut rules = Validator::default();
-    let name = rules.line("name", &name.unwrap_or_default(), protocol::limits::DISPLAY_NAME_CHARS);
-    rules.require(!scopes.is_empty(), "scopes", "must have at least one of read, write, join and files");
-    let is_lifetime = expires_in_s.is_none_or(|seconds| (1..=MAX_LIFETIME_S).contains(&seconds));
-    rules.require(is_lifetime, "expires_in_s", "must be between a second and ten years");
-    rules.finish()?;
-    scopes.sort_unstable();
-    scopes.dedup();
-    let (valid, ended) = tokens(&rest, bot).await?;
-    if valid.len() >= MAX_TOKENS {
-        return Err(Problem::new(ErrorCode::TooMany, format!("a bot can have at most {MAX_TOKENS} tokens")));
-    }
-    for token in ended {
-        rest.auth.end_sign_in(bot, token.id).await?;
-        rest.records::<BotToken>().delete(token.key()).await?;
-    }
-    let wish = TokenWish { name, scopes, room, lifetime: expires_in_s.map(|seconds| seconds * 1_000) };
-    let (token, text) = rest.auth.create_bot_token(bot, owner, wish).await?;
-    rest.audit(caller.action("bot.token_created", bot).with_detail(token.id)).await;
+    let lifetime = expires_in_s.map(|seconds| seconds.saturating_mul(1_000));
+    let wish = TokenWish { name: name.unwrap_or_default(), scopes, room, lifetime };
+    let (token, text) = rest.create_bot_token(caller, bot, wish).await?;
     Ok((StatusCode::CREATED, Answer(BotTokenView { token: Some(text), ..token.into() })))
 }
 
@@ -127,10 +92,9 @@ async fn list(
     caller: SignedIn,
     Path(bot): Path<UserId>,
 ) -> Result<Answer<All<BotTokenView>>, Problem> {
-    rest.own_bot(bot, caller.user).await?;
-    let (mut valid, _) = tokens(&rest, bot).await?;
-    valid.sort_by_key(|token| token.created_at);
-    Ok(Answer(All { items: valid.into_iter().map(BotTokenView::from).collect() }))
+    Ok(Answer(All {
+        items: rest.bot_tokens(caller, bot).await?.into_iter().map(BotTokenView::from).collect(),
+    }))
 }
 
 /// Withdraw a token. Its sockets close on all servers.
@@ -141,22 +105,6 @@ async fn revoke(
     caller: SignedIn,
     Path((bot, id)): Path<(UserId, DeviceId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.own_bot(bot, caller.user).await?;
-    let found = rest.records::<BotToken>().get((bot.as_u128(), id.as_u128())).await?;
-    let token = found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such token"))?;
-    rest.auth.end_sign_in(bot, id).await?;
-    rest.finish_sign_out(bot, SignOutScope::Device(id)).await;
-    rest.audit(caller.action("bot.token_revoked", bot).with_detail(id)).await;
-    rest.records::<BotToken>().delete(token.key()).await?;
+    rest.revoke_bot_token(caller, bot, id).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// The tokens of a bot that are valid, and the others.
-async fn tokens(rest: &Rest, bot: UserId) -> Result<(Vec<BotToken>, Vec<BotToken>), Problem> {
-    // In this order, because a new token gets its sign-in first.
-    let all = rest.records::<BotToken>().list(bot.as_u128()).await?;
-    let (sign_ins, now) = (rest.store.sign_ins(bot).await?, rest.clock.now());
-    let valid: HashSet<DeviceId> =
-        sign_ins.iter().filter(|one| one.expires_at > now).map(|one| one.device).collect();
-    Ok(all.into_iter().partition(|token| valid.contains(&token.id)))
 }

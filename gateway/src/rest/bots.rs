@@ -3,29 +3,19 @@
 use actors::rooms::{RoomCommand, is_group};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use protocol::{ErrorCode, Millis, RoomId, UserId, entry::Visibility};
+use operations::SignedIn;
+use protocol::{Millis, RoomId, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
-use store::{
-    accounts::{ProfileChange, UserRecord},
-    bots::{Bot, BotToken, OwnedBot},
-    documents::Record,
-    paging::Pager,
-};
+use store::accounts::UserRecord;
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::Rest,
-    extract::{Json, Path, SignedIn},
+    extract::{Json, Path},
     problem::Problem,
-    validate::Validator,
     views::{All, Profile},
 };
-
-/// Most bots of one person.
-const MAX_BOTS: usize = 20;
-/// Rooms of a bot that are read at once.
-const ROOMS_AT_ONCE: usize = 100;
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
@@ -75,30 +65,15 @@ async fn create(
     caller: SignedIn,
     Json(request): Json<BotRequest>,
 ) -> Result<(StatusCode, Answer<BotView>), Problem> {
-    let owner = caller.user;
-    if !rest.settings.people_make_bots && !rest.settings.administrators.contains(&owner) {
-        return Err(Problem::new(ErrorCode::Forbidden, "only administrators of this server may create bots"));
-    }
-    let mut rules = Validator::default();
-    let name = rules.user_name(&request.name);
-    let display_name = request.display_name.map_or_else(|| name.clone(), |name| rules.display_name(&name));
-    rules.finish()?;
-    if rest.records::<OwnedBot>().list(owner.as_u128()).await?.len() >= MAX_BOTS {
-        return Err(Problem::new(ErrorCode::TooMany, format!("you can have at most {MAX_BOTS} bots")));
-    }
-    rest.rates.integrations.take(&owner)?;
-    let account = rest.create_bot(owner, None, name, display_name).await?;
-    rest.records().create(&OwnedBot { owner, bot: account.user }).await?;
-    rest.audit(caller.action("bot.created", account.user)).await;
-    Ok((StatusCode::CREATED, Answer(BotView::new(account, owner))))
+    let account = rest.create_bot(caller, &request.name, request.display_name.as_deref()).await?;
+    Ok((StatusCode::CREATED, Answer(BotView::new(account, caller.user))))
 }
 
 /// List your bots, the oldest first.
 #[utoipa::path(get, path = "/v1/bots", tag = "bots", operation_id = "list_bots",
     responses((status = 200, body = All<BotView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BotView>>, Problem> {
-    let owned = rest.records::<OwnedBot>().list(caller.user.as_u128()).await?;
-    let mut accounts = rest.store.users(&owned.iter().map(|owned| owned.bot).collect::<Vec<_>>()).await?;
+    let mut accounts = rest.store.users(&rest.bots_of(caller.user).await?).await?;
     accounts.sort_by_key(|account| account.created_at);
     Ok(Answer(All {
         items: accounts.into_iter().map(|account| BotView::new(account, caller.user)).collect(),
@@ -114,11 +89,8 @@ async fn update(
     Path(bot): Path<UserId>,
     Json(request): Json<BotUpdate>,
 ) -> Result<Answer<BotView>, Problem> {
-    let owner = rest.own_bot(bot, caller.user).await?.owner;
-    let display_name = Validator::check(|rules| request.display_name.map(|name| rules.display_name(&name)))?;
-    rest.store.update_profile(bot, &ProfileChange { display_name, ..ProfileChange::default() }).await?;
-    rest.users.profile_changed(bot);
-    Ok(Answer(BotView::new(rest.existing_user(bot).await?, owner)))
+    let (account, owner) = rest.update_bot(caller, bot, request.display_name.as_deref()).await?;
+    Ok(Answer(BotView::new(account, owner)))
 }
 
 /// Delete a bot. Its tokens end and it leaves its rooms; its messages stay, and so does its name.
@@ -129,22 +101,7 @@ async fn delete(
     caller: SignedIn,
     Path(bot): Path<UserId>,
 ) -> Result<StatusCode, Problem> {
-    let found = rest.own_bot(bot, caller.user).await?;
-    rest.disable_bot(bot).await?;
-    rest.audit(caller.action("bot.deleted", bot)).await;
-    let mut pager = Pager::default();
-    while pager.has_more() {
-        for one in pager.advance(rest.store.rooms_of(bot, pager.cursor(), ROOMS_AT_ONCE).await?) {
-            rest.remove_bot_from(one.room.room, bot).await?;
-        }
-    }
-    for token in rest.records::<BotToken>().list(bot.as_u128()).await? {
-        rest.records::<BotToken>().delete(token.key()).await?;
-    }
-    rest.keys.erase(bot).await?;
-    // Last, so that the request can be repeated after a failure.
-    rest.records::<OwnedBot>().delete(OwnedBot { owner: found.owner, bot }.key()).await?;
-    rest.records::<Bot>().delete(found.key()).await?;
+    rest.delete_bot(caller, bot).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -156,7 +113,7 @@ async fn add_to_room(
     caller: SignedIn,
     Path((bot, room)): Path<(UserId, RoomId)>,
 ) -> Result<StatusCode, Problem> {
-    rest.own_bot(bot, caller.user).await?;
+    rest.own_bot(caller, bot).await?;
     let access = rest.access(room, caller.user).await?.may_read()?;
     if is_group(room) {
         access.may_administer()?;

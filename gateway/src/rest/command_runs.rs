@@ -12,6 +12,10 @@ use cards::{
 };
 use http::{HeaderMap, Response, StatusCode};
 use integrations::commands::{CommandCall, CommandError};
+use operations::{
+    SignedIn,
+    auth::{refusals::store_failed, secret::KeyedSecret},
+};
 use protocol::{Body, ErrorCode, Millis, RoomId, cards::AnsweredCommand, limits};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -21,15 +25,12 @@ use store::{
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    auth::{refusals::store_failed, secret::KeyedSecret},
-    rest::{
-        context::Rest,
-        extract::{MaybeJson, Path, SignedIn},
-        problem::Problem,
-        schema,
-        senders::{OK, SenderError, header_text, payload},
-    },
+use crate::rest::{
+    context::Rest,
+    extract::{MaybeJson, Path},
+    problem::Problem,
+    schema,
+    senders::{OK, SenderError, header_text, payload},
 };
 
 /// How many later answers a program may send, and for how long: as at Slack.

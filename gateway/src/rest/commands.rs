@@ -3,6 +3,7 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use integrations::receivers::host_of;
+use operations::{SignedIn, audit::Action, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{documents::Record, integrations::Command};
@@ -11,9 +12,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{Json, Path, SignedIn},
+    extract::{Json, Path},
     problem::Problem,
-    validate::Validator,
     views::All,
 };
 
@@ -117,7 +117,7 @@ async fn create(
         return Err(taken());
     }
     let detail = format!("{room} {}", host_of(&command.receiver));
-    rest.audit(caller.action("command.created", bot).with_detail(detail)).await;
+    rest.audit(caller.action(Action::CommandCreated, bot).with_detail(detail)).await;
     Ok((
         StatusCode::CREATED,
         Answer(CommandView { secret: Some(command.receiver.secret.clone()), ..command.into() }),
@@ -150,7 +150,7 @@ async fn delete(
     let command = rest.command(room, &name).await?;
     rest.remove_bot_from(room, command.bot).await?;
     rest.records::<Command>().delete(command.key()).await?;
-    rest.audit(caller.action("command.deleted", command.bot).with_detail(room)).await;
+    rest.audit(caller.action(Action::CommandDeleted, command.bot).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -12,9 +12,10 @@
 //! cookie, whose name has that port, and which no other server replaces.
 
 use http::{HeaderMap, HeaderValue, header};
+use operations::auth::sign_ins::SignInTokens;
 use protocol::Millis;
 
-use crate::{auth::sign_ins::SignInTokens, rest::settings::RestSettings};
+use crate::rest::settings::RestSettings;
 
 /// The name of the cookie with the refresh token.
 pub(crate) const REFRESH: &str = "rookery_refresh";

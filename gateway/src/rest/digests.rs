@@ -2,20 +2,18 @@
 
 use axum::extract::State;
 use http::{HeaderValue, StatusCode, header};
+use operations::{SignedIn, auth::secret::EndSecret};
 use protocol::{ErrorCode, UserId};
 use serde::Deserialize;
 use store::emails::{DIGEST_NEVER, Digest, DigestChoice, confirmed_email};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    auth::secret::EndSecret,
-    rest::{
-        context::{Rest, RestContext},
-        extract::{Json, Path, SignedIn},
-        problem::Problem,
-        schema,
-    },
+use crate::rest::{
+    context::{Rest, RestContext},
+    extract::{Json, Path},
+    problem::Problem,
+    schema,
 };
 
 /// The routes.

@@ -1,6 +1,6 @@
 //! Sends files to whoever has their address.
 
-use std::{ops::Range, sync::Arc, time::Duration};
+use std::ops::Range;
 
 use axum::{
     Extension,
@@ -8,19 +8,15 @@ use axum::{
     extract::{RawQuery, State},
     response::{IntoResponse, Response},
 };
-use bytes::Bytes;
-use files::{FileError, OpenFile, Variant, is_shown_in_place};
-use futures_util::{StreamExt, stream};
+use files::{Variant, is_shown_in_place};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode, header};
+use operations::file_service::{addresses::Size, key_of};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use protocol::ErrorCode;
 use store::files::FileState;
-use tokio::{sync::mpsc, time::timeout};
-use tokio_util::sync::CancellationToken;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
-    file_service::{FileService, addresses::Size, key_of, transfers::TransferPermit},
     request::ConnectionAbort,
     rest::{context::Rest, extract::Path, problem::Problem, schema},
     web,
@@ -28,10 +24,6 @@ use crate::{
 
 /// The type of thumbnails.
 const THUMBNAIL_TYPE: &str = "image/webp";
-/// Chunks that wait for a slow client, each of 64 KiB at most.
-const CHUNKS: usize = 2;
-/// A client that takes nothing for this long is disconnected.
-const IDLE: Duration = Duration::from_secs(60);
 /// The longest name under which a file is saved, in bytes. File systems take 255, of which browsers need some for a number and an
 /// ending of their own; and proxies limit the headers of a response.
 const SAVED_NAME_BYTES: usize = 200;
@@ -113,7 +105,7 @@ async fn download(
         status = StatusCode::PARTIAL_CONTENT;
     }
     let abort = abort.map(|Extension(ConnectionAbort(abort))| abort);
-    Ok((status, answer.0, files.send(opened, permit, abort)).into_response())
+    Ok((status, answer.0, Body::from_stream(files.send(opened, permit, abort))).into_response())
 }
 
 /// Headers of a response.
@@ -163,32 +155,6 @@ fn disposition(shown: &str, name: &str) -> String {
     let is_plain = |c: char| c == ' ' || c.is_ascii_graphic() && !matches!(c, '"' | '\\' | '%');
     let plain: String = name.chars().map(|c| if is_plain(c) { c } else { '_' }).collect();
     format!("{shown}; filename=\"{plain}\"; filename*=UTF-8''{}", utf8_percent_encode(name, NON_ALPHANUMERIC))
-}
-
-impl FileService {
-    /// A body with the bytes of a file. Ends the connection of a client that takes nothing for too long.
-    pub(super) fn send(
-        &self,
-        mut opened: OpenFile,
-        permit: TransferPermit,
-        abort: Option<CancellationToken>,
-    ) -> Body {
-        let (sender, mut chunks) = mpsc::channel::<Result<Bytes, FileError>>(CHUNKS);
-        let counters = Arc::clone(self.counters());
-        self.tasks.spawn(async move {
-            let _permit = permit;
-            while let Some(chunk) = opened.bytes.next().await {
-                let length = chunk.as_ref().map_or(0, |chunk| chunk.len() as u64);
-                match timeout(IDLE, sender.send(chunk)).await {
-                    Ok(Ok(())) => counters.bytes_out.add(length),
-                    // The client has gone.
-                    Ok(Err(_)) => return,
-                    Err(_) => return abort.iter().for_each(CancellationToken::cancel),
-                }
-            }
-        });
-        Body::from_stream(stream::poll_fn(move |context| chunks.poll_recv(context)))
-    }
 }
 
 #[cfg(test)]

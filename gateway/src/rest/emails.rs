@@ -3,27 +3,18 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use protocol::{ErrorCode, UserId};
+use operations::SignedIn;
+use protocol::UserId;
 use serde::{Deserialize, Serialize};
-use store::{
-    accounts::UserRecord,
-    emails::{DigestChoice, EmailConfirmation, LinkPurpose, confirmed_email},
-};
-use tracing::Instrument;
+use store::emails::{DigestChoice, confirmed_email};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    mail,
-    rest::{
-        audit::AuditEntry,
-        context::Rest,
-        extract::{AnonymousClient, Json, SignedIn},
-        mail_links::valid_link,
-        problem::Problem,
-        schema,
-        validate::Validator,
-    },
+use crate::rest::{
+    context::Rest,
+    extract::{AnonymousClient, Json},
+    problem::Problem,
+    schema,
 };
 
 /// The routes.
@@ -82,29 +73,7 @@ async fn change_email(
     caller: SignedIn,
     Json(request): Json<NewEmail>,
 ) -> Result<Answer<EmailState>, Problem> {
-    rest.mailer()?;
-    let is_removal = request.email.trim().is_empty();
-    let mut rules = Validator::default();
-    let email = if is_removal { String::new() } else { rules.email(&request.email, rest.mailer.as_ref()) };
-    rules.finish()?;
-    let user = rest.own_record(caller.user).await?;
-    let is_known = user.email.as_ref() == Some(&email);
-    if !is_known {
-        let Some(password) = &request.password else {
-            return Err(Problem::field("password", "is needed for another address"));
-        };
-        rest.auth.check_password(&user, password, caller.device).await?;
-    }
-    if is_removal {
-        let old = confirmed_email(&*rest.store, &user).await?;
-        rest.store.remove_email(caller.user).await?;
-        tell_old_address(&rest, &user, old)?;
-        rest.audit(caller.action("account.email_removed", caller.user)).await;
-    } else if !is_known || confirmed_email(&*rest.store, &user).await?.is_none() {
-        rest.rates.mails_by_user.take(&caller.user)?;
-        rest.rates.mails_to_address.take(&email.to_lowercase())?;
-        send_confirmation(&rest, &user, &email).await?;
-    }
+    rest.change_email(caller, &request.email, request.password.as_deref()).await?;
     state_of(&rest, caller.user).await
 }
 
@@ -116,53 +85,8 @@ async fn confirm(
     AnonymousClient(address): AnonymousClient,
     Json(request): Json<EmailConfirmationRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.mailer()?;
-    let link = valid_link(&rest, &request.token, LinkPurpose::ConfirmEmail).await?;
-    let user = &link.user;
-    let old = confirmed_email(&*rest.store, user).await?.filter(|old| !old.eq_ignore_ascii_case(&link.email));
-    // The link is used up last, so that an interrupted request can be repeated with it.
-    match rest.store.confirm_email(user.user, &link.email).await? {
-        EmailConfirmation::Confirmed => {}
-        EmailConfirmation::Taken => {
-            return Err(Problem::new(ErrorCode::Taken, "another account has confirmed this address"));
-        }
-        EmailConfirmation::NoAccount => {
-            return Err(Problem::new(ErrorCode::NotFound, "this account no longer exists"));
-        }
-    }
-    link.take(&rest).await?;
-    tell_old_address(&rest, user, old)?;
-    rest.audit(AuditEntry::new(Some(user.user), address, "account.email_confirmed", user.user)).await;
+    rest.confirm_email(address, &request.token).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-/// Asks a new user to confirm their address, in the background: the account exists also if that fails.
-pub(crate) fn welcome(rest: &Rest, user: &UserRecord) {
-    let Some(email) = user.email.clone().filter(|_| rest.mailer.is_some()) else { return };
-    // Otherwise somebody could fill a stranger's mailbox by creating accounts.
-    if rest.rates.mails_to_address.take(&email.to_lowercase()).is_err() {
-        return;
-    }
-    let (work, user) = (rest.clone(), user.clone());
-    let send = async move {
-        if send_confirmation(&work, &user, &email).await.is_err() {
-            tracing::warn!("a new user was not asked to confirm an e-mail address");
-        }
-    };
-    rest.tasks.spawn(send.in_current_span());
-}
-
-async fn send_confirmation(rest: &Rest, user: &UserRecord, email: &str) -> Result<(), Problem> {
-    let link = rest.create_mail_link(LinkPurpose::ConfirmEmail, user, email).await?;
-    rest.mailer()?.send(mail::confirm_email(email, &user.name, &rest.settings.public_url, &link));
-    Ok(())
-}
-
-fn tell_old_address(rest: &Rest, user: &UserRecord, old: Option<String>) -> Result<(), Problem> {
-    if let Some(old) = old {
-        rest.mailer()?.send(mail::email_changed(&old, &user.name, &rest.settings.public_url));
-    }
-    Ok(())
 }
 
 async fn state_of(rest: &Rest, user: UserId) -> Result<Answer<EmailState>, Problem> {

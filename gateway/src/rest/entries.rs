@@ -3,6 +3,7 @@
 use actors::rooms::NewEntry;
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
+use operations::SignedIn;
 use protocol::{
     Body, ErrorCode, Kind, Millis, RoomId, Seq, WriterId, client::HistoryFrom, entry::BodyError, limits,
     server::Page,
@@ -14,7 +15,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::Rest,
-    extract::{Json, Path, Query, SignedIn},
+    extract::{Json, Path, Query},
     problem::Problem,
     schema,
 };

@@ -7,7 +7,8 @@ use axum::{
     extract::{DefaultBodyLimit, FromRequest, FromRequestParts, Request, rejection::BytesRejection},
 };
 use http::{HeaderMap, StatusCode, Uri, header, request::Parts};
-use protocol::{DeviceId, ErrorCode, UserId, input, limits};
+use operations::{SignedIn, auth::Identity, rate_limits::network_of};
+use protocol::{ErrorCode, input, limits};
 use serde::{
     Deserializer,
     de::{DeserializeOwned, Error as _},
@@ -17,8 +18,6 @@ use tokio::time::timeout;
 
 use crate::{
     ClientAddress,
-    auth::{Identity, Rights},
-    limits::network_of,
     rest::{context::Rest, problem::Problem},
 };
 
@@ -137,17 +136,7 @@ impl<T: DeserializeOwned> FromRequestParts<Rest> for Query<T> {
     }
 }
 
-/// The signed-in caller. [`crate::rest::guard`] provides it for every route that needs one.
-#[derive(Clone, Copy)]
-pub(crate) struct SignedIn {
-    pub(crate) user: UserId,
-    pub(crate) device: DeviceId,
-    /// What the token allows. The guard has checked that for the route and the room in its path.
-    pub(crate) rights: Rights,
-    /// The client's IP address.
-    pub(crate) address: IpAddr,
-}
-
+/// [`crate::rest::guard`] provides the caller for every route that needs one.
 impl FromRequestParts<Rest> for SignedIn {
     type Rejection = Problem;
 

@@ -3,18 +3,14 @@
 use std::collections::BTreeMap;
 
 use axum::{Json as Answer, extract::State};
+use operations::SignedIn;
 use protocol::{Entry, ErrorCode, RoomId, Seq, entry::Durability, input, limits};
 use serde::{Deserialize, Serialize};
 use store::paging::{MAX_JOINED, joined_rooms};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::rest::{
-    context::Rest,
-    extract::{MaybeJson, SignedIn},
-    problem::Problem,
-    schema,
-};
+use crate::rest::{context::Rest, extract::MaybeJson, problem::Problem, schema};
 
 /// An answer ends after so many rooms, or after the room that passes so many bytes of bodies.
 const MAX_ROOMS: usize = 20;

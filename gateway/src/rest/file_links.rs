@@ -5,6 +5,10 @@ use std::collections::{BTreeSet, HashMap};
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
+use operations::{
+    SignedIn,
+    file_service::{FileService, addresses::Size, key_of},
+};
 use protocol::{
     Entry, ErrorCode, FileId, Kind, Millis, RoomId, Seq, UserId, client::HistoryFrom, files::files_of, limits,
 };
@@ -13,14 +17,11 @@ use store::files::{FileContent, FileRecord, FileState};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    file_service::{FileService, addresses::Size, key_of},
-    rest::{
-        context::{Rest, RestContext},
-        extract::{Json, Path, SignedIn},
-        file_descriptor::FileDescriptor,
-        problem::Problem,
-    },
+use crate::rest::{
+    context::{Rest, RestContext},
+    extract::{Json, Path},
+    file_descriptor::FileDescriptor,
+    problem::Problem,
 };
 
 /// Most files whose addresses are asked for at once.

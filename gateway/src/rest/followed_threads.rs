@@ -4,6 +4,7 @@ use std::{cmp::Reverse, collections::HashMap};
 
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use operations::SignedIn;
 use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage, entry::Durability};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -15,14 +16,7 @@ use store::{
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::rest::{
-    context::Rest,
-    extract::{Query, SignedIn},
-    problem::Problem,
-    schema,
-    threads::COUNTED,
-    views::Items,
-};
+use crate::rest::{context::Rest, extract::Query, problem::Problem, schema, threads::COUNTED, views::Items};
 
 /// The maximum number of threads in a page.
 const LISTED: usize = 100;

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use actors::rooms::{GROUP_MEMBERS, NewRoom, RoomCommand, group_room, is_group};
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
+use operations::SignedIn;
 use protocol::{
     ErrorCode, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
@@ -19,7 +20,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{Json, SignedIn},
+    extract::Json,
     problem::Problem,
     rooms::show_room,
     strangers::Admission,

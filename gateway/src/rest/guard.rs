@@ -8,22 +8,23 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::{HeaderValue, Method, header};
+use operations::{
+    Principal,
+    auth::{Credential, refusals::refusal_text},
+    rate_limits::network_of,
+};
 use protocol::ErrorCode;
 use store::bots::is_bot;
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument;
 
-use crate::{
-    auth::{Credential, refusals::refusal_text},
-    limits::network_of,
-    rest::{
-        context::Rest,
-        extract::{address, bearer},
-        problem::Problem,
-        routes::{Permission, is_transfer, permission_of},
-        scopes, senders,
-    },
+use crate::rest::{
+    context::Rest,
+    extract::{address, bearer},
+    problem::Problem,
+    routes::{Permission, is_transfer, permission_of},
+    scopes, senders,
 };
 
 /// Authenticates the caller, unless the route is open to everybody. Routes that the list does not name are refused.
@@ -45,8 +46,8 @@ pub(crate) async fn authenticate(
         if is_bot(identity.user) {
             scopes::check(identity.rights, request.method(), matched.as_str(), request.uri().path())?;
         }
-        if permission == Permission::Administrator && !rest.settings.administrators.contains(&identity.user) {
-            return Err(Problem::new(ErrorCode::Forbidden, "only administrators of this server may do this"));
+        if permission == Permission::Administrator {
+            rest.require_administrator(Principal::User(identity.user, address(request.extensions())))?;
         }
         request.extensions_mut().insert(identity);
     }

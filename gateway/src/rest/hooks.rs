@@ -7,22 +7,19 @@ use axum::{
 };
 use cards::{PayloadError, Post, github, slack};
 use http::{HeaderMap, StatusCode};
+use operations::{SignedIn, audit::Action, auth::secret::KeyedSecret, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{documents::Record, integrations::IncomingHook};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    auth::secret::KeyedSecret,
-    rest::{
-        context::Rest,
-        extract::{Json, Path, SignedIn},
-        problem::Problem,
-        senders::{OK, SenderError, header_text, payload},
-        validate::Validator,
-        views::All,
-    },
+use crate::rest::{
+    context::Rest,
+    extract::{Json, Path},
+    problem::Problem,
+    senders::{OK, SenderError, header_text, payload},
+    views::All,
 };
 
 /// The routes.
@@ -98,7 +95,7 @@ async fn create(
         created_at: rest.clock.now(),
     };
     rest.records().create(&hook).await?;
-    rest.audit(caller.action("hook.created", bot).with_detail(room)).await;
+    rest.audit(caller.action(Action::HookCreated, bot).with_detail(room)).await;
     Ok((StatusCode::CREATED, with_url(&rest, hook, token)))
 }
 
@@ -128,7 +125,7 @@ async fn renew(
     let token = KeyedSecret::new((room.as_u128(), id.as_u128()), &*rest.random);
     let renewed = |hook: Option<IncomingHook>| hook.map(|hook| IncomingHook { hash: token.hash(), ..hook });
     let hook = rest.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;
-    rest.audit(caller.action("hook.renewed", id).with_detail(room)).await;
+    rest.audit(caller.action(Action::HookRenewed, id).with_detail(room)).await;
     Ok(with_url(&rest, hook, token))
 }
 
@@ -145,7 +142,7 @@ async fn delete(
     let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
     rest.remove_bot_from(room, hook.bot).await?;
     hooks.delete(hook.key()).await?;
-    rest.audit(caller.action("hook.deleted", id).with_detail(room)).await;
+    rest.audit(caller.action(Action::HookDeleted, id).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -1,31 +1,27 @@
 //! Invitation links. The store has only the hash of a link's secret. The room counts the uses, in its log.
 
-use std::{collections::HashMap, ops::Range};
+use std::collections::HashMap;
 
-use actors::{SecureRandom, rooms::is_group};
+use actors::rooms::is_group;
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use protocol::{
-    ErrorCode, InviteId, Millis, RoomId, UserId,
-    entry::{Role, Visibility},
+use operations::{
+    SignedIn,
+    audit::Action,
+    invitations::{invalid_invite, link, new_invite},
+    validate::Validator,
 };
+use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
-use store::{
-    accounts::SERVER_INVITES,
-    members::{InviteRecord, MAX_INVITES, MemberState, UserRoom, revoke_invites_of},
-};
+use store::members::{InviteRecord, MAX_INVITES, MemberState, UserRoom, revoke_invites_of};
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::{
-    auth::secret::InviteSecret,
-    rest::{
-        context::{Rest, RestContext},
-        extract::{Json, MaybeJson, Path, SignedIn},
-        problem::Problem,
-        validate::Validator,
-        views::{All, InviteView, Profile},
-    },
+use crate::rest::{
+    context::{Rest, RestContext},
+    extract::{Json, MaybeJson, Path},
+    problem::Problem,
+    views::{All, InviteView, Profile},
 };
 
 const DAY_S: u64 = 24 * 60 * 60;
@@ -149,37 +145,9 @@ async fn create(
     let valid = now..now + seconds * 1000;
     let (invite, secret) = new_invite(&*rest.random, room, caller.user, valid, request.max_uses);
     rest.store.create_invite(&invite).await?;
-    rest.audit(caller.action("invite.created", invite.invite).with_detail(room)).await;
+    rest.audit(caller.action(Action::InviteCreated, invite.invite).with_detail(room)).await;
     let url = link(&rest.settings.public_url, room, &secret);
     Ok((StatusCode::CREATED, Answer(CreatedInvite { invite: InviteView::from(&invite), secret, url })))
-}
-
-/// A new invitation, and its secret.
-pub(crate) fn new_invite(
-    random: &dyn SecureRandom,
-    room: RoomId,
-    by: UserId,
-    valid: Range<Millis>,
-    max_uses: Option<u32>,
-) -> (InviteRecord, String) {
-    let secret = InviteSecret::random(random);
-    let invite = InviteRecord {
-        invite: InviteId::from_u128(random.bits()),
-        room,
-        secret_hash: secret.hash(),
-        created_by: by,
-        created_at: valid.start,
-        expires_at: valid.end,
-        max_uses,
-        uses: 0,
-        revoked: false,
-    };
-    (invite, secret.text())
-}
-
-/// The link that the web client opens; people keep them in mails.
-pub(crate) fn link(public_url: &str, room: RoomId, secret: &str) -> String {
-    format!("{}/#/invite/{room}/{secret}", public_url.trim_end_matches('/'))
 }
 
 /// Revoke an invitation link.
@@ -194,7 +162,7 @@ async fn revoke(
     if !rest.store.revoke_invite(room, invite).await? {
         return Err(Problem::new(ErrorCode::NotFound, "no such invitation"));
     }
-    rest.audit(caller.action("invite.revoked", invite).with_detail(room)).await;
+    rest.audit(caller.action(Action::InviteRevoked, invite).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -205,24 +173,11 @@ async fn preview(
     State(rest): State<Rest>,
     Json(link): Json<InviteLink>,
 ) -> Result<Answer<InvitePreview>, Problem> {
-    let invite = valid_invite(&rest, link.room, &link.secret).await?;
+    let invite = rest.valid_invite(link.room, &link.secret).await?;
     let room = rest.store.room(link.room).await?.filter(|room| !room.deleted).ok_or_else(invalid_invite)?;
     let room = RoomPreview { id: room.room, name: room.name, topic: room.topic, member_count: room.joined };
     let invited_by = rest.store.user(invite.created_by).await?.map(Profile::from);
     Ok(Answer(InvitePreview { room, expires_at: invite.expires_at, invited_by }))
-}
-
-/// The invitation with this secret, if it is valid. The room checks it again, because only the room counts the uses
-/// exactly.
-pub(crate) async fn valid_invite(rest: &Rest, room: RoomId, secret: &str) -> Result<InviteRecord, Problem> {
-    let secret = InviteSecret::parse(secret).ok_or_else(invalid_invite)?;
-    let invite = rest.store.invite_by_secret(room, secret.hash()).await?.ok_or_else(invalid_invite)?;
-    let used_up = invite.max_uses.is_some_and(|most| invite.uses >= most);
-    let is_over = invite.revoked || used_up || invite.expires_at <= rest.clock.now();
-    if is_over || (room != SERVER_INVITES && !rest.may_invite(room, invite.created_by).await?) {
-        return Err(invalid_invite());
-    }
-    Ok(invite)
 }
 
 /// As [`valid_invite`], for a user who wants to join. Somebody who was kicked or banned needs an invitation that was made
@@ -233,7 +188,7 @@ pub(crate) async fn invite_for(
     user: UserId,
     secret: &str,
 ) -> Result<InviteRecord, Problem> {
-    let invite = valid_invite(rest, room, secret).await?;
+    let invite = rest.valid_invite(room, secret).await?;
     let Some(member) = rest.store.member(room, user).await? else { return Ok(invite) };
     let is_public = rest.store.room(room).await?.is_some_and(|room| room.visibility == Visibility::Public);
     if member.state != MemberState::Kicked || is_public {
@@ -243,7 +198,7 @@ pub(crate) async fn invite_for(
     let head = rest.store.heads(&[room]).await?.first().copied().unwrap_or(0).max(member.changed_seq);
     let since = rest.store.rows_after(room, member.changed_seq - 1, head, 1).await?;
     if since.first().is_some_and(|entry| invite.created_at <= entry.at) {
-        return Err(invalid_invite());
+        return Err(invalid_invite().into());
     }
     Ok(invite)
 }
@@ -263,40 +218,11 @@ impl RestContext {
         Ok(self.store.user(invitation.from).await?.map(Profile::from))
     }
 
-    /// Whether the invitation links of this user are valid: only those of administrators whose account is not disabled are.
-    async fn may_invite(&self, room: RoomId, user: UserId) -> Result<bool, Problem> {
-        let (member, account) = tokio::try_join!(self.store.member(room, user), self.store.user(user))?;
-        let administers = member.is_some_and(|member| member.is_joined() && member.role >= Role::Admin);
-        Ok(administers && account.is_some_and(|account| !account.disabled))
-    }
-
     /// Withdraws the invitation links of somebody who is no administrator any more. They are invalid already, but would
     /// be valid again if the user became one again.
     pub(crate) async fn end_invites_of(&self, room: RoomId, user: UserId) {
         if let Err(error) = revoke_invites_of(&*self.store, room, user, self.clock.now()).await {
             tracing::warn!(room.id = %room, %error, "can't withdraw the invitation links of a former administrator");
         }
-    }
-}
-
-pub(crate) fn invalid_invite() -> Problem {
-    Problem::new(ErrorCode::InviteInvalid, "the invitation does not exist, has expired or is used up")
-}
-
-#[cfg(test)]
-mod tests {
-    use data_encoding::HEXLOWER;
-
-    use super::*;
-
-    #[test]
-    fn invitation_links_keep_the_format_that_released_versions_read_and_write() {
-        let fixture: serde_json::Value =
-            serde_json::from_str(include_str!("../../fixtures/invitation.json")).unwrap();
-        let url = fixture["url"].as_str().unwrap();
-        let mut parts = url.rsplit('/');
-        let (secret, room) = (parts.next().unwrap(), parts.next().unwrap());
-        assert_eq!(link("https://chat.example/", room.parse().unwrap(), secret), url);
-        assert_eq!(HEXLOWER.encode(&InviteSecret::parse(secret).unwrap().hash()), fixture["hash"]);
     }
 }

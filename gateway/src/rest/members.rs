@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use actors::rooms::{RoomCommand, is_group};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
+use operations::{SignedIn, audit::Action, validate::Validator};
 use protocol::{
     Millis, RoomId, UserId, WriterId,
     entry::{Durability, Role},
@@ -18,12 +19,11 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 use crate::rest::{
     bans::BanRequest,
     context::Rest,
-    extract::{Json, MaybeJson, Path, Query, SignedIn},
+    extract::{Json, MaybeJson, Path, Query},
     invites::invite_for,
     problem::Problem,
     rooms::show_room,
     schema,
-    validate::Validator,
     views::{Items, MemberView, MembershipState, MyRoom, Profile, page_size},
 };
 
@@ -198,7 +198,7 @@ async fn kick(
 ) -> Result<StatusCode, Problem> {
     rest.rooms.command(room, caller.user, RoomCommand::Kick(user)).await?;
     rest.end_invites_of(room, user).await;
-    rest.audit(caller.action("member.kicked", user).with_detail(room)).await;
+    rest.audit(caller.action(Action::MemberKicked, user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -222,7 +222,7 @@ async fn ban(
         rest.post_for_administrator(caller.user, room, writer, BAN_REASON, &body).await?;
     }
     rest.end_invites_of(room, user).await;
-    rest.audit(caller.action("member.banned", user).with_detail(room)).await;
+    rest.audit(caller.action(Action::MemberBanned, user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -235,7 +235,7 @@ async fn unban(
     Path((room, user)): Path<(RoomId, UserId)>,
 ) -> Result<StatusCode, Problem> {
     rest.rooms.command(room, caller.user, RoomCommand::Unban(user)).await?;
-    rest.audit(caller.action("member.unbanned", user).with_detail(room)).await;
+    rest.audit(caller.action(Action::MemberUnbanned, user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -253,7 +253,7 @@ async fn mute(
         return Err(Problem::field("until", "must be in the future"));
     }
     rest.rooms.command(room, caller.user, RoomCommand::Mute { user, until: request.until }).await?;
-    rest.audit(caller.action("member.muted", user).with_detail(room)).await;
+    rest.audit(caller.action(Action::MemberMuted, user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -266,7 +266,7 @@ async fn unmute(
     Path((room, user)): Path<(RoomId, UserId)>,
 ) -> Result<StatusCode, Problem> {
     rest.rooms.command(room, caller.user, RoomCommand::Unmute(user)).await?;
-    rest.audit(caller.action("member.unmuted", user).with_detail(room)).await;
+    rest.audit(caller.action(Action::MemberUnmuted, user).with_detail(room)).await;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -284,6 +284,6 @@ async fn set_role(
         rest.end_invites_of(room, user).await;
     }
     let detail = format!("{role:?} in {room}").to_lowercase();
-    rest.audit(caller.action("member.role", user).with_detail(detail)).await;
+    rest.audit(caller.action(Action::MemberRole, user).with_detail(detail)).await;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,6 +1,7 @@
 //! Messages as they are now, for clients that show them apart from their room.
 
 use axum::{Json as Answer, extract::State};
+use operations::SignedIn;
 use protocol::{
     ErrorCode, RoomId, Seq, UserId,
     current::{CurrentMessage, MAX_MESSAGES},
@@ -11,7 +12,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{Path, Query, SignedIn},
+    extract::{Path, Query},
     problem::Problem,
     schema,
 };

@@ -5,6 +5,7 @@ use std::collections::HashSet;
 use axum::{Json as Answer, extract::State};
 use data_encoding::{BASE64URL_NOPAD, HEXLOWER};
 use http::{StatusCode, Uri};
+use operations::{SignedIn, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId, input, limits};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -19,9 +20,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{Json, Path, SignedIn, unless_empty},
+    extract::{Json, Path, unless_empty},
     problem::Problem,
-    validate::Validator,
 };
 
 /// The maximum length of a push service's URL.

@@ -3,6 +3,7 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use integrations::{receivers::host_of, signature};
+use operations::{SignedIn, audit::Action, validate::Validator};
 use protocol::{ErrorCode, Kind, Millis, RoomId, Seq, UserId, entry::Durability, moderation};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -14,11 +15,10 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{Json, Path, SignedIn},
+    extract::{Json, Path},
     hooks::no_such_hook,
     problem::Problem,
     schema,
-    validate::Validator,
     views::All,
 };
 
@@ -176,7 +176,7 @@ async fn create(
     rest.records().create(&hook).await?;
     start(&rest, &hook).await?;
     let detail = format!("{room} {}", host_of(&hook.receiver));
-    rest.audit(caller.action("outgoing_hook.created", hook.id).with_detail(detail)).await;
+    rest.audit(caller.action(Action::OutgoingHookCreated, hook.id).with_detail(detail)).await;
     let secret = Some(hook.receiver.secret.clone());
     Ok((StatusCode::CREATED, Answer(OutgoingHookView { secret, ..OutgoingHookView::new(hook, caller.user) })))
 }
@@ -240,7 +240,7 @@ async fn delete(
     let hooks = rest.records::<OutgoingHook>();
     let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
     hooks.delete(hook.key()).await?;
-    rest.audit(caller.action("outgoing_hook.deleted", id).with_detail(room)).await;
+    rest.audit(caller.action(Action::OutgoingHookDeleted, id).with_detail(room)).await;
     rest.records::<ListedHook>().delete(ListedHook::of(&hook, 0).key()).await?;
     rest.integrations.outgoing.list_changed();
     Ok(StatusCode::NO_CONTENT)

@@ -3,6 +3,7 @@
 use actors::{rooms::NewEntry, session::Refusal};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
+use operations::SignedIn;
 use protocol::{
     Body, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
     current::CurrentMessage,
@@ -17,7 +18,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{Path, SignedIn},
+    extract::Path,
     problem::Problem,
     schema,
 };

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use axum::{Json as Answer, extract::State};
+use operations::SignedIn;
 use protocol::ErrorCode;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -13,11 +14,7 @@ use store::{
 use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::rest::{
-    context::Rest,
-    extract::{Json, SignedIn},
-    problem::Problem,
-};
+use crate::rest::{context::Rest, extract::Json, problem::Problem};
 
 /// The maximum length of a name, in bytes.
 const NAME_BYTES: usize = 100;

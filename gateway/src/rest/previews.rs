@@ -10,6 +10,7 @@ use axum::{
 use futures_util::future::try_join_all;
 use http::header;
 use integrations::previews::PreviewRequest;
+use operations::{SignedIn, audit::Action};
 use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, cards::CardMessage, current::CurrentMessage, markup};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -23,7 +24,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::Rest,
-    extract::{Json, Path, SignedIn},
+    extract::{Json, Path},
     problem::Problem,
     schema,
     views::All,
@@ -177,7 +178,7 @@ async fn set_settings(
     rest.access(room, caller.user).await?.may_administer()?.not_encrypted("previews of links")?;
     let setting = PreviewSetting { room, enabled };
     rest.records().change(setting.key(), |_| Some(setting.clone())).await?;
-    rest.audit(caller.action("room.changed", room)).await;
+    rest.audit(caller.action(Action::RoomChanged, room)).await;
     Ok(Answer(PreviewSettings { enabled, on_server: rest.integrations.previews.is_some() }))
 }
 

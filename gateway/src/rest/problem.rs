@@ -9,13 +9,14 @@ use axum::{
 };
 use files::FileError;
 use http::{HeaderValue, StatusCode, header};
+use operations::{
+    FieldError, auth::refusals::store_failed, file_service::FileServiceError, rate_limits::RateLimited,
+};
 use protocol::{ErrorCode, Seq};
 use serde::Serialize;
 use store::StoreError;
 use tokio::task::JoinError;
 use utoipa::ToSchema;
-
-use crate::{auth::refusals::store_failed, file_service::FileServiceError, limits::RateLimited};
 
 /// An error response.
 #[derive(Debug, Clone)]
@@ -118,10 +119,23 @@ impl From<Refusal> for Problem {
     }
 }
 
+impl From<operations::Error> for Problem {
+    fn from(error: operations::Error) -> Self {
+        match error {
+            operations::Error::Refused(refusal) => refusal.into(),
+            operations::Error::Fields { refusal, fields } => {
+                let fields =
+                    fields.into_iter().map(|FieldError { field, message }| FieldProblem { field, message });
+                Self::from(refusal).with_fields(fields.collect())
+            }
+            operations::Error::Store(error) => error.into(),
+        }
+    }
+}
+
 impl From<JoinError> for Problem {
     fn from(panic: JoinError) -> Self {
-        tracing::error!(%panic, "a request handler panicked");
-        Self::new(ErrorCode::Internal, "internal server error")
+        operations::Error::from(panic).into()
     }
 }
 
@@ -131,18 +145,9 @@ impl From<StoreError> for Problem {
     }
 }
 
-impl From<encryption::Error> for Problem {
-    fn from(error: encryption::Error) -> Self {
-        match error {
-            encryption::Error::Refused { code, message } => Self::new(code, message),
-            error => Self::new(ErrorCode::Invalid, error.to_string()),
-        }
-    }
-}
-
 impl From<RateLimited> for Problem {
     fn from(limited: RateLimited) -> Self {
-        Self::new(ErrorCode::RateLimited, limited.to_string()).retry_after(limited.retry_after_ms)
+        operations::Error::from(limited).into()
     }
 }
 

@@ -5,6 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use actors::rooms::is_group;
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
+use operations::{SignedIn, audit::Action, validate::Validator};
 use protocol::{
     Entry, ErrorCode, Millis, RoomId, Seq, UserId,
     encryption::is_sealed,
@@ -24,9 +25,8 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{MaybeJson, Path, Query, SignedIn},
+    extract::{MaybeJson, Path, Query},
     problem::Problem,
-    validate::Validator,
     views::{Items, Profile},
 };
 
@@ -135,7 +135,8 @@ async fn report(
     if !is_taken {
         return Err(Problem::new(ErrorCode::TooMany, format!("you have {PER_REPORTER} open reports")));
     }
-    rest.audit(caller.action("message.reported", message.from).with_detail(format!("{seq} in {room}"))).await;
+    rest.audit(caller.action(Action::MessageReported, message.from).with_detail(format!("{seq} in {room}")))
+        .await;
     Ok(StatusCode::NO_CONTENT)
 }
 

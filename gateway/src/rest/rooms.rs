@@ -4,35 +4,30 @@ use actors::rooms::{NewRoom, ReadPosition, RoomCommand, direct_room};
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
+use operations::{SignedIn, access::RoomAccess, audit::Action, validate::Validator};
 use protocol::{
-    ErrorCode, Millis, RoomId, UserId,
-    entry::{Durability, HistoryAccess, Role, Visibility},
+    ErrorCode, RoomId, UserId,
+    entry::{Durability, HistoryAccess, Visibility},
     input,
 };
 use serde::Deserialize;
 use store::{
     Listing,
-    encryption::{CheckSubject, request_check},
     members::{MemberState, RoomRecord, UserRoom},
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
-    access::RoomAccess,
     context::{Rest, RestContext},
-    extract::{Json, Path, Query, SignedIn},
+    extract::{Json, Path, Query},
     problem::Problem,
     schema,
-    validate::Validator,
     views::{Items, MembershipState, MyRoom, PageQuery, Profile, RoomView, page_size},
 };
 
 /// Rooms of a list that are read from the store at the same time.
 const CONCURRENT: usize = 8;
-
-/// After this time, in milliseconds, it is certain whether a room was deleted.
-const LATE_CHECK: Millis = 10 * 60_000;
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
@@ -116,7 +111,7 @@ async fn create(
         history: request.history.unwrap_or(HistoryAccess::All),
     };
     let room = rest.rooms.create(new).await?;
-    rest.audit(caller.action("room.created", room.room)).await;
+    rest.audit(caller.action(Action::RoomCreated, room.room)).await;
     Ok((StatusCode::CREATED, Answer(room.into())))
 }
 
@@ -245,7 +240,7 @@ async fn update(
     // The answers of other servers have neither.
     (changed.avatar, changed.encryption) =
         rest.store.room(room).await?.map(|room| (room.avatar, room.encryption)).unwrap_or_default();
-    rest.audit(caller.action("room.changed", room)).await;
+    rest.audit(caller.action(Action::RoomChanged, room)).await;
     Ok(Answer(changed.into()))
 }
 
@@ -257,14 +252,7 @@ async fn delete(
     caller: SignedIn,
     Path(room): Path<RoomId>,
 ) -> Result<StatusCode, Problem> {
-    // The first check is for the case that this server fails before it asks for the second.
-    rest.store.put_file_checks(&[room.as_u128()], rest.clock.now() + LATE_CHECK).await?;
-    if rest.store.member(room, caller.user).await?.is_some_and(|member| member.role == Role::Owner) {
-        request_check(&*rest.store, rest.random.bits(), CheckSubject::Room(room)).await?;
-    }
-    rest.rooms.command(room, caller.user, RoomCommand::Delete).await?;
-    rest.audit(caller.action("room.deleted", room)).await;
-    rest.store.put_file_checks(&[room.as_u128()], rest.clock.now()).await?;
+    rest.delete_room(caller, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

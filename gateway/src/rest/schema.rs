@@ -5,6 +5,26 @@ use utoipa::ToSchema;
 
 use crate::rest::file_descriptor::FileDescriptor;
 
+/// Who may create an account.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum RegistrationMode {
+    Open,
+    Invited,
+    Closed,
+}
+
+/// Whether a login session is valid, or why it has ended. `expired`: it was not used for too long. `restored`: the server was
+/// restored from a backup. `revoked`: it was signed out, or never existed.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum SessionState {
+    Active,
+    Expired,
+    Restored,
+    Revoked,
+}
+
 /// Who can find and join a room. `public`: every user. `private`: invited users. `direct`: its two members alone.
 #[derive(ToSchema)]
 #[schema(rename_all = "snake_case")]

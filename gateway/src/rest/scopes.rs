@@ -2,10 +2,9 @@
 
 use actors::session::Refusal;
 use http::Method;
+use operations::auth::Rights;
 use protocol::ErrorCode;
 use store::bots::Scope::{self, Files, Join, Read, Write};
-
-use crate::auth::Rights;
 
 /// Which rooms a route touches.
 enum Reach {

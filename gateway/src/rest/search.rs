@@ -3,6 +3,7 @@
 mod names;
 
 use axum::{Json as Answer, extract::State};
+use operations::SignedIn;
 use protocol::{ErrorCode, Millis, RoomId, Seq, UserId};
 use search::{
     Query as SearchQuery, Search, SearchError, Sort,
@@ -14,12 +15,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
-use crate::rest::{
-    context::Rest,
-    extract::{Query, SignedIn},
-    problem::Problem,
-    views::page_size,
-};
+use crate::rest::{context::Rest, extract::Query, problem::Problem, views::page_size};
 
 /// When to try again if the index is not available, in milliseconds.
 const RETRY_MS: u64 = 5_000;

@@ -12,16 +12,14 @@ use axum::{
 };
 use cards::PayloadError;
 use http::{HeaderMap, StatusCode, Uri, header};
+use operations::rate_limits::{RateLimited, network_of};
 use protocol::{Body, ErrorCode, Kind, RoomId, UserId, WriterId};
 use serde_json::Value;
 use store::StoreError;
 use telemetry::TraceContext;
 use tokio::{sync::SemaphorePermit, task::spawn_blocking, time::timeout};
 
-use crate::{
-    limits::{RateLimited, network_of},
-    rest::{context::RestContext, extract::address, problem::Problem},
-};
+use crate::rest::{context::RestContext, extract::address, problem::Problem};
 
 /// The body of a success. Some senders compare it exactly.
 pub(crate) const OK: &str = "ok";

@@ -1,43 +1,37 @@
 //! Signing in and out, refreshing tokens, devices and tickets.
 
-use actors::users::SignOutScope;
 use axum::{
     Json as Answer,
     extract::State,
     response::{IntoResponse, Response},
 };
 use http::{HeaderMap, StatusCode};
-use protocol::{DeviceId, ErrorCode, Millis, UserId};
-use serde::{Deserialize, Serialize};
-use store::StoreError;
-use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
-
-use crate::{
+use operations::{
+    SignedIn,
     auth::{
         Credential, Identity,
         resumption::{Resumable, SessionState},
         secret::RefreshToken,
-        sign_ins::{RefreshError, SignInTokens},
+        sign_ins::SignInTokens,
     },
-    rest::{
-        audit::AuditEntry,
-        context::Rest,
-        cookies,
-        extract::{Address, AnonymousClient, Json, MaybeJson, Path, SignedIn, bearer},
-        origin,
-        problem::Problem,
-        validate::Validator,
-        views::{All, DeviceView, OwnProfile},
-    },
+    validate::Validator,
+};
+use protocol::{DeviceId, ErrorCode, Millis};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa_axum::{router::OpenApiRouter, routes};
+
+use crate::rest::{
+    context::Rest,
+    cookies,
+    extract::{Address, AnonymousClient, Json, MaybeJson, Path, bearer},
+    origin,
+    problem::Problem,
+    views::{All, DeviceView, OwnProfile},
 };
 
 /// The `client` whose refresh token is set as a cookie.
 const WEB: &str = "web";
-/// Devices of one user. A further one signs out the least used: a refusal would lock out programs that never sign out.
-const MAX_DEVICES: usize = 500;
-/// Devices that remain then, so that not every sign-in has to read them all.
-const KEPT_DEVICES: usize = 450;
 
 /// The routes.
 pub(crate) fn routes() -> OpenApiRouter<Rest> {
@@ -74,7 +68,7 @@ struct SignInRequest {
 #[derive(Serialize, ToSchema)]
 struct SessionStateResponse {
     /// With `revoked`, the device deletes its encryption keys. Otherwise it keeps them for the next sign-in of the same user.
-    #[schema(inline)]
+    #[schema(value_type = crate::rest::schema::SessionState)]
     state: SessionState,
 }
 
@@ -127,36 +121,18 @@ async fn sign_in(
     headers: HeaderMap,
     Json(request): Json<SignInRequest>,
 ) -> Result<Response, Problem> {
-    let label = Validator::label(request.device_label.as_deref(), request.client.as_deref());
     let web = wants_cookie(&rest, &headers, request.client.as_deref())?;
-    // Users sometimes type their password into the wrong field: only valid names go into the activity log.
-    let mut rules = Validator::default();
-    let name = rules.user_name(&request.name);
-    let noted = if rules.finish().is_ok() { name.clone() } else { "?".into() };
-    let device_proof =
-        request.device_proof.as_deref().or_else(|| cookies::device_proof(&headers, &rest.settings));
-    let resumable = Resumable { devices: request.resume.as_deref().unwrap_or_default(), has_cookie: web };
-    match rest.auth.sign_in(&name, &request.password, &label, address, device_proof, resumable).await {
-        Ok(tokens) => {
-            if resumable.devices.contains(&tokens.device) {
-                rest.keys.announce_changes(tokens.user.user).await;
-            }
-            let entry = AuditEntry::new(Some(tokens.user.user), address, "session.created", tokens.device);
-            rest.audit(entry.with_detail(label)).await;
-            if let Err(error) = end_surplus_devices(&rest, tokens.user.user, tokens.device).await {
-                tracing::warn!(%error, "can't sign out the oldest devices of a user who has too many");
-            }
-            Ok(sign_in_response(&rest, &headers, StatusCode::OK, tokens, web))
-        }
-        Err(refusal) => {
-            // Attempts that were refused unchecked are not logged: there may be thousands.
-            if matches!(refusal.code, ErrorCode::Unauthenticated | ErrorCode::Disabled) {
-                let entry = AuditEntry::new(None, address, "session.refused", noted);
-                rest.audit(entry.with_detail(format!("{:?}", refusal.code))).await;
-            }
-            Err(refusal.into())
-        }
-    }
+    let request = operations::sessions::SignInRequest {
+        login: &request.name,
+        password: &request.password,
+        label: &Validator::label(request.device_label.as_deref(), request.client.as_deref()),
+        device_proof: request
+            .device_proof
+            .as_deref()
+            .or_else(|| cookies::device_proof(&headers, &rest.settings)),
+        resumable: Resumable { devices: request.resume.as_deref().unwrap_or_default(), has_cookie: web },
+    };
+    Ok(sign_in_response(&rest, &headers, StatusCode::OK, rest.sign_in(address, request).await?, web))
 }
 
 /// Get new tokens for a refresh token.
@@ -176,10 +152,10 @@ async fn refresh(
     let (token, by_cookie) = refresh_token(&rest, &headers, request.refresh_token).await?;
     // A token that came in a cookie stays in one: scripts must not read it.
     let web = by_cookie || wants_cookie(&rest, &headers, request.client.as_deref())?;
-    match rest.auth.refresh(&token, address).await {
+    match rest.refresh(address, &token).await {
         Ok(tokens) => Ok(sign_in_response(&rest, &headers, StatusCode::OK, tokens, web)),
         Err(error) => {
-            let problem = refresh_refused(&rest, error, address).await;
+            let problem = Problem::from(error);
             let is_useless = by_cookie && problem.code() == ErrorCode::Unauthenticated;
             let mut response = problem.into_response();
             if is_useless {
@@ -206,21 +182,15 @@ async fn sign_out_current(
         Some(token) => rest.auth.identify(Credential::Token(token)).await.ok(),
         None => None,
     };
-    let (user, device) = match identified {
-        Some(Identity { user, device, .. }) => {
-            rest.auth.end_sign_in(user, device).await?;
-            (user, device)
+    match identified {
+        Some(Identity { user, device, rights, .. }) => {
+            rest.sign_out_device(SignedIn { user, device, rights, address }, device).await?
         }
         None => {
             let (token, _) = refresh_token(&rest, &headers, request.refresh_token).await?;
-            match rest.auth.end_by_token(&token, address).await {
-                Ok(ended) => ended,
-                Err(error) => return Err(refresh_refused(&rest, error, address).await),
-            }
+            rest.sign_out_by_token(address, &token).await?;
         }
-    };
-    rest.finish_sign_out(user, SignOutScope::Device(device)).await;
-    rest.audit(AuditEntry::new(Some(user), address, "session.ended", device)).await;
+    }
     Ok(signed_out(&rest, &headers))
 }
 
@@ -231,9 +201,7 @@ async fn sign_out_everywhere(
     caller: SignedIn,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    rest.auth.end_sign_ins(caller.user, None).await?;
-    rest.finish_sign_out(caller.user, SignOutScope::AllExcept(None)).await;
-    rest.audit(caller.action("session.all_ended", caller.user)).await;
+    rest.sign_out_everywhere(caller).await?;
     Ok(signed_out(&rest, &headers))
 }
 
@@ -255,12 +223,7 @@ async fn sign_out_device(
     caller: SignedIn,
     Path(device): Path<DeviceId>,
 ) -> Result<StatusCode, Problem> {
-    let own = rest.store.sign_in(device).await?.is_some_and(|sign_in| sign_in.user == caller.user);
-    if !own || !rest.auth.end_sign_in(caller.user, device).await? {
-        return Err(Problem::new(ErrorCode::NotFound, "no such device"));
-    }
-    rest.finish_sign_out(caller.user, SignOutScope::Device(device)).await;
-    rest.audit(caller.action("session.ended", device)).await;
+    rest.sign_out_device(caller, device).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -354,34 +317,4 @@ async fn refresh_token(
     origin::require_own_page(headers, &rest.settings)?;
     let token = if tokens.len() > 1 { rest.auth.first_accepted(&tokens).await? } else { None };
     Ok((token.unwrap_or(first).to_owned(), true))
-}
-
-/// The response to a refused refresh token. If it was used again after its replacement, also closes the device's
-/// sockets.
-async fn refresh_refused(rest: &Rest, error: RefreshError, address: std::net::IpAddr) -> Problem {
-    match error {
-        RefreshError::Refused(refusal) => refusal.into(),
-        RefreshError::Reused { user, device } => {
-            tracing::warn!(%user, %device, "an old refresh token was used again: the device is signed out");
-            rest.finish_sign_out(user, SignOutScope::Device(device)).await;
-            let entry = AuditEntry::new(None, address, "session.token_reused", device);
-            rest.audit(entry.with_detail(user)).await;
-            Problem::new(ErrorCode::Unauthenticated, "this refresh token was already used: sign in again")
-        }
-    }
-}
-
-/// Keeps a user to [`MAX_DEVICES`]. Those that have never refreshed their token go first, then those unused for longest.
-async fn end_surplus_devices(rest: &Rest, user: UserId, new: DeviceId) -> Result<(), StoreError> {
-    if rest.store.count_sign_ins(user).await? <= MAX_DEVICES {
-        return Ok(());
-    }
-    let mut devices = rest.store.sign_ins(user).await?;
-    devices.sort_by_key(|one| (one.device == new, one.tokens.previous.is_some(), one.last_used_at));
-    devices.truncate(devices.len().saturating_sub(KEPT_DEVICES));
-    for sign_in in devices {
-        rest.auth.end_sign_in(user, sign_in.device).await?;
-        rest.finish_sign_out(user, SignOutScope::Device(sign_in.device)).await;
-    }
-    Ok(())
 }

@@ -2,9 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::{Millis, UserId, limits::Rate};
-use serde::Serialize;
-use utoipa::ToSchema;
+use protocol::{Millis, limits::Rate};
 
 /// Settings of the REST API.
 #[derive(Debug, Clone)]
@@ -20,10 +18,6 @@ pub struct RestSettings {
     /// Whether browsers send the refresh cookie over HTTPS only. Without HTTPS they ignore such cookies; some make an
     /// exception for loopback, others don't. Default no.
     pub secure_cookies: bool,
-    /// Who may create an account. Default everybody.
-    pub registration: Registration,
-    /// Accounts that may read the activity log, and manage all bots. Default none.
-    pub administrators: Vec<UserId>,
     /// The public key with which browsers subscribe to notifications, in base64url. Default none: the server sends no
     /// notifications.
     pub push_key: Option<String>,
@@ -39,8 +33,6 @@ pub struct RestSettings {
     pub per_user: Rate,
     /// Requests to one incoming webhook. Default 10 a second, 100 at once.
     pub per_hook: Rate,
-    /// Whether everybody may create bots, and not only the administrators. Default yes.
-    pub people_make_bots: bool,
 }
 
 impl RestSettings {
@@ -57,8 +49,6 @@ impl Default for RestSettings {
             allowed_origins: Vec::new(),
             files_url: None,
             secure_cookies: false,
-            registration: Registration::Open,
-            administrators: Vec::new(),
             push_key: None,
             digest_interval: 0,
             request_timeout: Duration::from_secs(30),
@@ -66,23 +56,8 @@ impl Default for RestSettings {
             per_stranger: Rate { per_second: 2, burst: 60 },
             per_user: Rate { per_second: 20, burst: 100 },
             per_hook: Rate { per_second: 10, burst: 100 },
-            people_make_bots: true,
         }
     }
-}
-
-/// Who may create an account.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, ToSchema)]
-#[serde(rename_all = "snake_case")]
-#[schema(as = RegistrationMode)]
-pub enum Registration {
-    /// Everybody.
-    #[default]
-    Open,
-    /// Everybody with an invitation link.
-    Invited,
-    /// Nobody. Administrators create accounts.
-    Closed,
 }
 
 /// The origin and the path of a URL without a slash at its end, such as `https://chat.example` and `/team`. Most have no path.

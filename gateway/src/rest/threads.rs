@@ -2,6 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
+use operations::SignedIn;
 use protocol::{ErrorCode, RoomId, Seq, current::CurrentMessage, limits};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -14,7 +15,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::Rest,
-    extract::{Json, Path, Query, SignedIn},
+    extract::{Json, Path, Query},
     problem::Problem,
     schema,
     views::{All, page_size},

@@ -1,6 +1,7 @@
 //! Unread messages behind any entry.
 
 use axum::{Json as Answer, extract::State};
+use operations::SignedIn;
 use protocol::{RoomId, Seq, limits};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
@@ -8,7 +9,7 @@ use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::Rest,
-    extract::{Path, Query, SignedIn},
+    extract::{Path, Query},
     problem::Problem,
 };
 

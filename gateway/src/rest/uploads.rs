@@ -11,6 +11,7 @@ use axum::{
 };
 use data_encoding::BASE64;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
+use operations::{SignedIn, file_service::FileService, validate::Validator};
 use protocol::{ErrorCode, FileId, RoomId, UserId, entry::Durability, files::MAX_FILES};
 use serde::Serialize;
 use store::files::{FilePurpose, FileRecord, FileState};
@@ -18,15 +19,13 @@ use utoipa::ToSchema;
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::{
-    file_service::FileService,
     request::METHOD_OVERRIDE,
     rest::{
         context::{Rest, RestContext},
-        extract::{Path, SignedIn},
+        extract::Path,
         file_descriptor::FileDescriptor,
         problem::Problem,
         schema,
-        validate::Validator,
     },
 };
 
@@ -251,7 +250,7 @@ async fn append(
         return Err(Problem::new(ErrorCode::Conflict, format!("continue at {received}, not at {offset}")));
     }
     let offset = if upload.state == FileState::Receiving && received < upload.size {
-        files.receive(&upload, offset, body).await?
+        files.receive(&upload, offset, body.into_data_stream()).await?
     } else {
         received
     };

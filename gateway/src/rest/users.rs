@@ -5,18 +5,16 @@ use std::collections::HashSet;
 use actors::rooms::{RoomCommand, direct_room};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
+use operations::SignedIn;
 use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Deserialize;
-use store::{
-    accounts::{MAX_BLOCKS, UserRecord},
-    paging::joined_rooms,
-};
+use store::{accounts::MAX_BLOCKS, paging::joined_rooms};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::{router::OpenApiRouter, routes};
 
 use crate::rest::{
     context::{Rest, RestContext},
-    extract::{Json, Path, Query, SignedIn},
+    extract::{Json, Path, Query},
     problem::Problem,
     views::{All, Items, Profile, RoomView, page_size},
 };
@@ -150,17 +148,6 @@ async fn unblock(
 }
 
 impl RestContext {
-    /// The account of a user, or `not_found`.
-    pub(crate) async fn existing_user(&self, user: UserId) -> Result<UserRecord, Problem> {
-        let found = self.store.user(user).await?;
-        found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such user"))
-    }
-
-    /// The account of a signed-in user.
-    pub(crate) async fn own_record(&self, user: UserId) -> Result<UserRecord, Problem> {
-        self.store.user(user).await?.ok_or_else(account_deleted)
-    }
-
     /// Whether `user` has blocked `other`.
     pub(crate) async fn blocks(&self, user: UserId, other: UserId) -> Result<bool, Problem> {
         Ok(self.store.blocked_by(user).await?.contains(&other))
@@ -185,9 +172,4 @@ impl RestContext {
         }
         Ok(())
     }
-}
-
-/// The refusal for a signed-in user whose account is gone.
-pub(crate) fn account_deleted() -> Problem {
-    Problem::new(ErrorCode::Unauthenticated, "this account no longer exists")
 }

@@ -1,5 +1,6 @@
 //! The JSON of users, rooms and members in responses.
 
+use operations::SignedIn;
 use protocol::{
     DeviceId, ErrorCode, FileId, InviteId, Millis, RoomId, Seq, UserId,
     current::CurrentMessage,
@@ -9,25 +10,16 @@ use serde::{Deserialize, Serialize};
 use store::{
     accounts::{SignIn, UserRecord},
     bots::{Bot, Scope, is_bot},
-    members::{InviteRecord, RoomRecord},
+    members::{InviteRecord, MemberState, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
 
-use crate::rest::{context::RestContext, extract::SignedIn, problem::Problem, schema};
+use crate::rest::{context::RestContext, problem::Problem, schema};
 
 /// The default number of items in a page.
 const PAGE_DEFAULT: usize = 50;
 /// The maximum number of items in a page.
 const PAGE_MOST: usize = 100;
-
-/// Avatar colours of new accounts; the account's id picks one. Dark enough for white text.
-const COLOURS: [&str; 8] =
-    ["#b3261e", "#8c4a00", "#5d6200", "#1f6b2c", "#006a6a", "#0061a4", "#4f4cb0", "#8a3d93"];
-
-/// The colour of a new account.
-pub(crate) fn colour_of(user: UserId) -> String {
-    COLOURS[user.as_u128() as usize % COLOURS.len()].to_owned()
-}
 
 /// Which page of a list.
 #[derive(Debug, Default, Deserialize, IntoParams)]
@@ -382,6 +374,18 @@ impl From<&InviteRecord> for InviteView {
             expires_at: invite.expires_at,
             max_uses: invite.max_uses,
             uses: invite.uses,
+        }
+    }
+}
+
+impl MembershipState {
+    /// The state as the API shows it.
+    pub(crate) fn of(state: MemberState) -> Self {
+        match state {
+            MemberState::Joined => Self::Joined,
+            MemberState::Invited => Self::Invited,
+            MemberState::Banned => Self::Banned,
+            MemberState::Left | MemberState::Kicked => Self::None,
         }
     }
 }

@@ -3,12 +3,10 @@
 use std::sync::Arc;
 
 use actors::{Clock, FlushScheduler, Rooms, SecureRandom, Users};
+use operations::auth::Identifier;
 
 use super::{messages::Now, registry::SessionRegistry, start_queue::StartQueue};
-use crate::{
-    Counters, SocketSettings, auth::Identifier, heartbeat::TimerWheel, send_tracer::SendTracer,
-    uptime::Uptime,
-};
+use crate::{Counters, SocketSettings, heartbeat::TimerWheel, send_tracer::SendTracer, uptime::Uptime};
 
 pub(crate) struct GatewayContext {
     pub(crate) rooms: Rooms,

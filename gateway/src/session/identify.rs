@@ -1,6 +1,7 @@
 //! Identifies the client of a new socket. Until then the socket accepts no other frame and costs almost nothing.
 
 use actors::session::Refusal;
+use operations::auth::{Credential, Identifier, Identity, refusals::refusal_text};
 use protocol::{ClientFrame, CloseCode, ErrorCode, client::Identify, limits};
 use store::bots::Scope;
 
@@ -8,10 +9,7 @@ use super::{
     messages::{SocketEnd, error_frame},
     socket::{SessionSocket, SocketEvent},
 };
-use crate::{
-    auth::{Credential, Identifier, Identity, refusals::refusal_text},
-    limits::AddressPermit,
-};
+use crate::limits::AddressPermit;
 
 /// Control frames that a client may send before it identifies.
 const EARLY_CONTROLS: usize = 8;

@@ -3,6 +3,7 @@
 use std::{future::Future, pin::Pin, time::Duration};
 
 use actors::session::Refusal;
+use operations::auth::Credential;
 use protocol::{ErrorCode, client::History, limits};
 
 use super::{
@@ -10,7 +11,6 @@ use super::{
     one_room,
     session_context::SessionContext,
 };
-use crate::auth::Credential;
 
 impl SessionContext {
     pub(super) fn start(&self, work: Work) -> Pin<Box<dyn Future<Output = WorkResult> + Send>> {

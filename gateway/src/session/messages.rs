@@ -4,13 +4,12 @@ use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
 pub(super) use actors::Now;
 use actors::{Notice, session::Refusal, users::Allowance};
+use operations::auth::Identity;
 use protocol::{
     ClientFrame, CloseCode, DecodeError, ErrorCode, Incarnation, RoomId, Seq, ServerFrame, UserId, WriterId,
     client::{History, PresenceStatus, Read, Refresh, RequestId, Resume, Send},
     server::{self, Closed, Goodbye, Page, Refused},
 };
-
-use crate::auth::Identity;
 
 /// What happens to a session.
 #[derive(Debug)]

@@ -16,6 +16,7 @@ mod tests;
 use std::{sync::Arc, time::Duration};
 
 use actors::{Notice, session::Refusal};
+use operations::auth::{Identity, Rights};
 use protocol::{
     ClientFrame, CloseCode, DecodeError, DeviceId, ErrorCode, Millis, RoomId, Seq, ServerFrame, SessionId,
     UserId,
@@ -27,11 +28,7 @@ use self::{open_rooms::OpenRooms, pending_work::PendingWork};
 use super::messages::{
     Now, SessionAction, SessionInput, SocketEnd, Work, WriteProgress, goodbye_frame, refused_frame,
 };
-use crate::{
-    SocketSettings,
-    auth::{Identity, Rights},
-    limits::TokenBucket,
-};
+use crate::{SocketSettings, limits::TokenBucket};
 
 /// Characters of a decoder's message that are sent to the client, which may have caused a long one.
 const DECODE_ERROR_CHARS: usize = 200;

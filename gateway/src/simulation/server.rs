@@ -10,6 +10,7 @@ use actors::{Actors, ClusterHandler, Environment, Rooms, environment::ActorSetti
 use async_trait::async_trait;
 use bytes::Bytes;
 use cluster::NodeName;
+use operations::auth::{Credential, Identifier, Identity};
 use protocol::{DeviceId, Encoding, ErrorCode, Millis, UserId};
 use tokio::time::Instant;
 use tokio_tungstenite::{
@@ -27,13 +28,13 @@ use super::{
     random::{Ids, Random, WallClock},
 };
 use crate::{
-    Counters, Frames, Identifier, SocketSettings,
-    auth::{Credential, Identity},
+    Counters, Frames, SocketSettings,
     fakes::START,
     heartbeat::TimerWheel,
     limits::{AddressLimiter, Rate},
     send_tracer::SendTracer,
-    session::{self, GatewayContext, SessionRegistry, StartQueue, UpgradedSocket},
+    session,
+    session::{GatewayContext, SessionRegistry, StartQueue, UpgradedSocket},
     stream::Transport,
 };
 
@@ -60,7 +61,7 @@ impl Identifier for Tokens {
             user,
             device,
             expires_at: START + Millis::from(u32::MAX),
-            rights: crate::auth::Rights::default(),
+            rights: operations::auth::Rights::default(),
         })
     }
 

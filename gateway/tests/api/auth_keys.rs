@@ -8,10 +8,10 @@ use std::{
 
 use actors::Clock;
 use data_encoding::BASE64;
-use protocol::{ErrorCode, Millis, UserId};
-use rookery_gateway::auth::{
+use operations::auth::{
     Auth, AuthSettings, Credential, KeyFileError, KeyLoadError, Seal, passwords::PasswordSettings,
 };
+use protocol::{ErrorCode, Millis, UserId};
 use store::{
     accounts::{Accounts, SigningKey, UserRecord},
     memory::MemoryStore,

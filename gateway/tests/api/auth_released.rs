@@ -10,8 +10,8 @@ use std::{
 };
 
 use actors::{Clock, SecureRandom};
+use operations::auth::{Auth, AuthSettings, Credential};
 use protocol::Millis;
-use rookery_gateway::auth::{Auth, AuthSettings, Credential};
 use serde_json::Value;
 use store::sqlite::{SqliteOptions, SqliteStore};
 

@@ -4,6 +4,7 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod administration;
 mod auth_keys;
 mod auth_released;
 mod rest_accounts;

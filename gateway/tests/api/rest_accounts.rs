@@ -2,14 +2,17 @@
 
 use actors::Notice;
 use http::header;
+use operations::{
+    Policy,
+    auth::{Credential, Identity, throttle::ThrottlePolicy},
+};
 use protocol::{CloseCode, ErrorCode};
-use rookery_gateway::auth::{Credential, Identity, throttle::ThrottlePolicy};
 use serde_json::json;
 use store::accounts::ProfileChange;
 
 use crate::support::{
     eventually,
-    rest::{ORIGIN, PASSWORD, lenient, server, server_on, server_with, signed_in},
+    rest::{ORIGIN, PASSWORD, lenient, server, server_on, server_with, server_with_policy, signed_in},
 };
 
 const MINUTE: u64 = 60_000;
@@ -447,9 +450,8 @@ async fn administrators_see_who_did_what() {
     first.join(&ann, room).await;
     let role = format!("/v1/rooms/{room}/members/{}/role", ann.id);
     first.put(&role).by(&bob).json(json!({ "role": "admin" })).send().await.expect(204);
-    let (auth, mut rest) = lenient();
-    rest.administrators = vec![ann.id];
-    let server = server_on(first.store.clone(), auth, rest).await;
+    let policy = Policy { administrators: vec![ann.id], ..Policy::default() };
+    let server = server_with_policy(first.store.clone(), policy).await;
     server.get("/v1/activity").by(&bob).send().await.expect(403).refused("forbidden");
     let seen = async |query: &str| {
         let (mut seen, mut cursor) = (Vec::new(), String::new());

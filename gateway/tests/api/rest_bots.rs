@@ -1,15 +1,15 @@
 //! Bots and their tokens.
 
-use http::Method;
-use protocol::RoomId;
-use rookery_gateway::rest::{
-    RestSettings,
-    routes::{Permission, ROUTES},
-};
-use serde_json::json;
-use store::{bots::Bot, documents::Records};
+use std::sync::Arc;
 
-use crate::support::rest::{PASSWORD, RestServer, SignedInUser, lenient, server, server_with};
+use http::Method;
+use operations::Policy;
+use protocol::RoomId;
+use rookery_gateway::rest::routes::{Permission, ROUTES};
+use serde_json::json;
+use store::{bots::Bot, documents::Records, memory::MemoryStore};
+
+use crate::support::rest::{PASSWORD, RestServer, SignedInUser, server, server_with_policy};
 
 /// The routes that refuse this token because of its rights, or those that don't.
 async fn routes(server: &RestServer, bot: &SignedInUser, room: RoomId, are_refused: bool) -> Vec<String> {
@@ -162,10 +162,8 @@ async fn nobody_brings_a_bot_where_they_have_no_say() {
 async fn an_operator_can_leave_bots_to_administrators_who_can_end_every_bot() {
     let first = server().await;
     let (ann, bob) = (first.sign_up("ann").await, first.sign_up("bob").await);
-    let (auth, rest) = lenient();
-    let server =
-        server_with(auth, RestSettings { people_make_bots: false, administrators: vec![ann.id], ..rest })
-            .await;
+    let policy = Policy { users_create_bots: false, administrators: vec![ann.id], ..Policy::default() };
+    let server = server_with_policy(Arc::new(MemoryStore::new()), policy).await;
     // Test servers give the same ids in the same order.
     let (admin, other) = (server.sign_up("ann").await, server.sign_up("bob").await);
     assert_eq!((admin.id, other.id), (ann.id, bob.id));

@@ -1,7 +1,8 @@
 //! Mails about unread messages.
 
 use actors::Clock;
-use rookery_gateway::{digest::Digests, mail::Mail, rest::settings::RestSettings};
+use operations::{digest::Digests, mail::Mail};
+use rookery_gateway::rest::settings::RestSettings;
 use serde_json::{Value, json};
 use store::notifications::RoomNotifications;
 

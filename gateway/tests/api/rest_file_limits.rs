@@ -1,8 +1,8 @@
 //! Every byte and every file counts for somebody.
 
 use http::header;
+use operations::file_service::FileSettings;
 use protocol::{FileId, RoomId};
-use rookery_gateway::file_service::FileSettings;
 use serde_json::json;
 use store::files::{FileOwner, FileRecord};
 

@@ -1,8 +1,8 @@
 //! Confirming an e-mail address and resetting a password, with the links of the mails that wait to be sent.
 
 use actors::Notice;
+use operations::mail::Mail;
 use protocol::CloseCode;
-use rookery_gateway::mail::Mail;
 use serde_json::{Value, json};
 
 use crate::support::{

@@ -1,27 +1,26 @@
 //! Who can create an account, as the operator has decided.
 
-use actors::Clock;
+use std::sync::Arc;
+
+use operations::{Policy, Principal, Registration};
 use protocol::{InviteId, RoomId};
-use rookery_gateway::rest::{Registration, RestSettings, registration::create_server_invite};
 use serde_json::{Value, json};
-use store::accounts::SERVER_INVITES;
+use store::{accounts::SERVER_INVITES, memory::MemoryStore};
 
 use crate::support::rest::{
-    ORIGIN, PASSWORD, RestServer, SignedInUser, TestResponse, lenient, server_on, server_with, signed_in,
+    ORIGIN, PASSWORD, RestServer, SignedInUser, TestResponse, server_with_policy, signed_in,
 };
 
 async fn server(registration: Registration) -> RestServer {
-    let (auth, rest) = lenient();
-    server_with(auth, RestSettings { registration, ..rest }).await
+    server_with_policy(Arc::new(MemoryStore::new()), Policy { registration, ..Policy::default() }).await
 }
 
 /// A server that needs invitations, and a user from before that.
 async fn server_with_ann() -> (RestServer, SignedInUser) {
     let before = server(Registration::Open).await;
     before.sign_up("ann").await;
-    let (auth, rest) = lenient();
-    let rest = RestSettings { registration: Registration::Invited, ..rest };
-    let server = server_on(before.store.clone(), auth, rest).await;
+    let policy = Policy { registration: Registration::Invited, ..Policy::default() };
+    let server = server_with_policy(before.store.clone(), policy).await;
     let ann = server.sign_in("ann").await;
     (server, ann)
 }
@@ -33,9 +32,7 @@ async fn register(server: &RestServer, name: &str, invite: Option<&Value>) -> Te
 
 /// A link to the server itself, as an account is created with it.
 async fn server_invite(server: &RestServer, max_uses: u32) -> (InviteId, Value) {
-    let now = server.clock.now();
-    let made =
-        create_server_invite(&*server.store, &*server.random, ORIGIN, now, now + 60_000, max_uses).await;
+    let made = server.operations.create_server_invite(Principal::Operator, 60_000, max_uses).await;
     let (invite, url) = made.unwrap();
     let path = url.strip_prefix(ORIGIN).unwrap().strip_prefix("/#/invite/").unwrap();
     let (room, secret) = path.split_once('/').unwrap();
@@ -61,8 +58,10 @@ async fn everybody_can_ask_who_may_create_an_account() {
 
 #[tokio::test]
 async fn a_closed_server_creates_no_accounts_whatever_is_shown() {
-    let server = server(Registration::Closed).await;
-    let (_, invite) = server_invite(&server, 1).await;
+    let before = server(Registration::Invited).await;
+    let (_, invite) = server_invite(&before, 1).await;
+    let policy = Policy { registration: Registration::Closed, ..Policy::default() };
+    let server = server_with_policy(before.store.clone(), policy).await;
     for shown in [None, Some(&invite)] {
         register(&server, "bob", shown).await.expect(403).refused("forbidden");
     }

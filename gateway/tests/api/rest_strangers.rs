@@ -1,8 +1,9 @@
 //! What strangers can do to the accounts of others: nothing.
 
 use http::header;
+use operations::auth::throttle::ThrottlePolicy;
 use protocol::DeviceId;
-use rookery_gateway::{auth::throttle::ThrottlePolicy, rest::RestSettings};
+use rookery_gateway::rest::RestSettings;
 use serde_json::{Value, json};
 
 use crate::support::rest::{

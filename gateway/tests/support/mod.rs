@@ -1,6 +1,6 @@
 //! What the tests of this crate share.
 //!
-//! * [`fakes`]: a clock and a source of randomness, also for the unit tests in `src`;
+//! * [`fakes`]: a clock and a source of randomness, shared with the unit tests of `operations`;
 //! * [`devices`]: devices with keys; [`leaks`]: finds their secrets;
 //! * [`empty_index`]: for servers on which nobody searches;
 //! * [`other_servers`]: receivers and pages on loopback, and the clients that may reach them;
@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 pub mod devices;
 pub mod empty_index;
-#[path = "../../src/fakes.rs"]
+#[path = "../../../operations/src/fakes.rs"]
 pub mod fakes;
 pub mod leaks;
 pub mod other_servers;

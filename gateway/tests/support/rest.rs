@@ -8,13 +8,16 @@ use actors::{
 };
 use axum::Router;
 use files::{FileStorage, ProcessingOptions, ScannerAddress, StorageOptions};
+use operations::{
+    OperationParts, Operations, Policy,
+    auth::{Auth, AuthSettings, passwords::PasswordSettings},
+    file_service::{FileAccess, FileParts, FileService, FileSettings},
+    mail::{Mail, Mailer},
+};
 use protocol::{DeviceId, Encoding, RoomId, Seq, SessionId, UserId, WriterId, server::Changed};
 use rookery_gateway::{
     Frames,
-    auth::{Auth, AuthSettings, passwords::PasswordSettings},
-    file_service::{FileAccess, FileParts, FileService, FileSettings},
     limits::Rate,
-    mail::{Mail, Mailer},
     rest::{Advice, Health, MessageSearch, RestParts, RestSettings, router},
 };
 use search::{EmbeddedIndex, Finder, Indexer, IndexerHandle, MessageIndex};
@@ -78,6 +81,8 @@ pub struct RestServer {
     pub random: Arc<FakeRandom>,
     pub store: Arc<dyn Store>,
     pub auth: Arc<Auth>,
+    /// Jobs are carried out only if a test runs them.
+    pub operations: Arc<Operations>,
     pub actors: Actors,
     pub health: Health,
     /// What `GET /v1/gateway` answers.
@@ -146,6 +151,11 @@ pub async fn server_on(store: Arc<dyn Store>, auth: AuthSettings, settings: Rest
     start(store, auth, settings, Surroundings::default()).await
 }
 
+pub async fn server_with_policy(store: Arc<dyn Store>, policy: Policy) -> RestServer {
+    let (auth, rest) = lenient();
+    start(store, auth, rest, Surroundings { policy, ..Surroundings::default() }).await
+}
+
 /// A server in a cluster, whose other members are as `peers` says and use this store.
 pub async fn server_sharing(store: Arc<dyn Store>, peers: Arc<dyn Peers>) -> RestServer {
     let (auth, rest) = lenient();
@@ -186,6 +196,7 @@ pub async fn server_without_mail() -> RestServer {
 
 /// What a server works with besides its store.
 struct Surroundings {
+    policy: Policy,
     sends_mail: bool,
     index: Arc<dyn MessageIndex>,
     peers: Option<Arc<dyn Peers>>,
@@ -200,6 +211,7 @@ impl Default for Surroundings {
         let files =
             FileSettings { file_bytes: 3_000_000, user_bytes: Some(5_000_000), ..FileSettings::default() };
         Self {
+            policy: Policy::default(),
             sends_mail: true,
             index: Arc::new(EmptyIndex),
             peers: None,
@@ -214,7 +226,7 @@ async fn start(
     store: Arc<dyn Store>,
     auth: AuthSettings,
     settings: RestSettings,
-    Surroundings { sends_mail, index, peers, scanner, files, fetches_previews }: Surroundings,
+    Surroundings { policy, sends_mail, index, peers, scanner, files, fetches_previews }: Surroundings,
 ) -> RestServer {
     let (mailer, mails) = Mailer::new();
     let (mails, tasks) = (tokio::sync::Mutex::new(mails), TaskTracker::new());
@@ -258,22 +270,27 @@ async fn start(
     let access = FileAccess::pending();
     access.open(Arc::clone(&files));
     let integrations = integrations(&store, &actors.rooms, &clock, &random, fetches_previews);
-    let router = router(RestParts {
+    let operations = Operations::new(OperationParts {
         store: Arc::clone(&store),
         rooms: actors.rooms.clone(),
         users: actors.users.clone(),
         auth: Arc::clone(&auth),
         mailer: sends_mail.then(|| mailer.clone()),
+        indexer: Some(handle.clone()),
+        clock: Arc::clone(&clock) as _,
+        random: Arc::clone(&random) as _,
+        tasks: tasks.clone(),
+        policy: Policy { public_url: settings.public_url.clone(), ..policy },
+    });
+    let router = router(RestParts {
+        operations: Arc::clone(&operations),
         files: access,
         search,
         integrations: integrations.clone(),
-        clock: Arc::clone(&clock) as _,
-        random: Arc::clone(&random) as _,
         health: health.clone(),
         advise: Arc::new(move || advised.lock().unwrap().clone()),
         sockets: Arc::new(Vec::new),
         tracer: telemetry::Tracer::off(),
-        tasks: tasks.clone(),
         settings,
     });
     RestServer {
@@ -284,6 +301,7 @@ async fn start(
         random,
         store,
         auth,
+        operations,
         actors,
         health,
         advice,
@@ -297,6 +315,10 @@ async fn start(
 }
 
 impl RestServer {
+    pub fn run_jobs(&self) {
+        tokio::spawn(Arc::clone(&self.operations).run_jobs());
+    }
+
     pub async fn sign_up(&self, name: &str) -> SignedInUser {
         let body = json!({ "name": name, "password": PASSWORD, "client": "test" });
         signed_in(&self.post("/v1/accounts").json(body).send().await.expect(201))

@@ -10,15 +10,12 @@ use actors::{
 use async_trait::async_trait;
 use axum::{Extension, Router, routing::get};
 use futures_util::{SinkExt, StreamExt};
+use operations::auth::{Credential, Identifier, Identity};
 use protocol::{
     DeviceId, ErrorCode, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
 };
-use rookery_gateway::{
-    ClientAddress, Frames, Gateway, GatewayParts, Identifier, SocketSettings,
-    auth::{Credential, Identity},
-    limits::Rate,
-};
+use rookery_gateway::{ClientAddress, Frames, Gateway, GatewayParts, SocketSettings, limits::Rate};
 use serde_json::{Value, json};
 use store::{Store, memory::MemoryStore};
 use tokio::{
@@ -67,7 +64,7 @@ impl Identifier for FakeIdentifier {
             user,
             device,
             expires_at,
-            rights: rookery_gateway::auth::Rights::default(),
+            rights: operations::auth::Rights::default(),
             refresh_mark: None,
         })
     }

@@ -10,7 +10,7 @@ use std::{
 use actors::Clock;
 use anyhow::{Context, Result, bail, ensure};
 use files::{FileStorage, ProcessingOptions, StorageOptions};
-use gateway::file_service::key_of;
+use operations::file_service::key_of;
 use serde_json::json;
 use store::sqlite::backup::{self, CopyProgress, UsedContents};
 

@@ -92,7 +92,8 @@ async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(Adm
         AdminRequest::EraseUser { .. } => message_search::start(&node, &actors.rooms)?,
         _ => None,
     };
-    Ok((AdminService::new(&node, clock_check, auth, actors.rooms.clone(), files, search), actors))
+    let operations = node.operations(&actors, auth, None, search.as_ref());
+    Ok((AdminService::new(&node, clock_check, operations, files), actors))
 }
 
 impl AdminService {

@@ -8,7 +8,7 @@ use std::{
 use anyhow::{Context, Result, ensure};
 use files::{ContentKey, FileStorage, StoredContent};
 use futures_util::{StreamExt, TryStreamExt, stream};
-use gateway::file_service::key_of;
+use operations::{Principal::Operator, audit::Action, file_service::key_of};
 use serde_json::json;
 use store::{
     accounts::UserRecord,
@@ -73,7 +73,7 @@ impl AdminService {
             storage.delete(content.key).await?;
             (removed, bytes) = (removed + 1, bytes + content.size);
         }
-        self.note("files.cleaned", removed).await?;
+        self.try_audit(Operator.action(Action::FilesCleaned, removed)).await?;
         send_item(output, json!({ "stored": stored.len(), "removed": removed, "removed_bytes": bytes })).await
     }
 

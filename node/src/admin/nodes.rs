@@ -1,8 +1,8 @@
 //! Commands about the cluster: its nodes, where rooms and users are placed, and draining this node.
 
-use actors::Users;
 use anyhow::{Context, Result, bail};
 use cluster::NodeName;
+use operations::{Principal::Operator, audit::Action};
 use protocol::RoomId;
 use serde_json::{Value, json};
 
@@ -69,8 +69,11 @@ impl AdminService {
             only_me(node, snapshot.me())?;
         }
         let name = snapshot.me().map(NodeName::to_string);
-        self.note("node.drained", name.as_deref().unwrap_or("this server, which belongs to no cluster"))
-            .await?;
+        self.try_audit(Operator.action(
+            Action::NodeDrained,
+            name.as_deref().unwrap_or("this server, which belongs to no cluster"),
+        ))
+        .await?;
         send_item(output, json!({ "node": name, "state": "draining" })).await?;
         cluster.stop.cancel();
         Ok(())
@@ -79,11 +82,6 @@ impl AdminService {
     /// Fails for commands without a server.
     pub(super) fn cluster(&self) -> Result<&ClusterView> {
         self.cluster.as_ref().context("this command needs a running server: run it without --offline")
-    }
-
-    /// The connected users; `None` for commands without a server.
-    pub(super) fn connected(&self) -> Option<&Users> {
-        self.cluster.as_ref().map(|cluster| &cluster.users)
     }
 }
 

@@ -1,21 +1,14 @@
-//! Carries out admin commands. Commands that change something are recorded in the activity log.
+//! Translates admin commands into [`operations`] and queries, and their results into lines of JSON.
 
-use std::sync::Arc;
+use std::{ops::Deref, sync::Arc};
 
-use actors::{Clock, Rooms, SecureRandom, users::SignOutScope};
 use anyhow::{Context, Result, bail};
-use gateway::{auth::Auth, file_service::FileAccess, key_service::KeyService, rest::MessageSearch};
-use protocol::{CloseCode, RoomId, UserId, limits};
-use search::IndexerHandle;
+use async_trait::async_trait;
+use operations::{Operations, Principal::Operator, Progress, audit::Action, file_service::FileAccess};
+use protocol::RoomId;
+use serde::Serialize;
 use serde_json::{Value, json};
-use store::{
-    Store,
-    accounts::{NewUser, UserRecord},
-    audit::AuditRecord,
-    bots::OwnedBot,
-    documents::Records,
-    paging::Pager,
-};
+use store::{accounts::UserRecord, paging::Pager, retention::RetentionPolicy};
 use tokio::sync::mpsc;
 
 use super::request::{AdminRequest, OutputLine};
@@ -28,29 +21,27 @@ use crate::{
 pub(crate) const OUTPUT_QUEUE: usize = 64;
 /// Items read from the database at once.
 pub(super) const PAGE: usize = 200;
-/// Minimum length of a user name, the same as in the REST API.
-const NAME_CHARS_LEAST: usize = 3;
-const COLOUR: &str = "#0061a4";
 
 /// Runs admin commands. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct AdminService {
     pub(crate) config: Arc<Config>,
-    pub(crate) store: Arc<dyn Store>,
-    pub(crate) auth: Arc<Auth>,
-    pub(crate) clock: Arc<dyn Clock>,
+    pub(crate) operations: Arc<Operations>,
     pub(crate) clock_check: Arc<ClockCheck>,
-    pub(crate) random: Arc<dyn SecureRandom>,
-    /// Only the owner of a room may change its log, so such commands go through it.
-    pub(crate) rooms: Rooms,
     /// People's files.
     pub(crate) files: FileAccess,
-    /// Has to forget what is erased. `None` without search.
-    pub(crate) search: Option<IndexerHandle>,
     /// `None` for commands without a server.
     pub(crate) cluster: Option<ClusterView>,
     /// `None` for commands without a server.
     pub(crate) metrics: Option<Arc<Metrics>>,
+}
+
+impl Deref for AdminService {
+    type Target = Operations;
+
+    fn deref(&self) -> &Operations {
+        &self.operations
+    }
 }
 
 /// Takes the output of a command.
@@ -61,26 +52,10 @@ impl AdminService {
     pub(crate) fn new(
         node: &NodeContext,
         clock_check: Arc<ClockCheck>,
-        auth: Arc<Auth>,
-        rooms: Rooms,
+        operations: Arc<Operations>,
         files: FileAccess,
-        search: Option<MessageSearch>,
     ) -> Self {
-        let NodeContext { config, store, clock, random, .. } = node.clone();
-        let search = search.map(|search| search.indexer);
-        Self {
-            config,
-            store,
-            auth,
-            clock,
-            clock_check,
-            random,
-            rooms,
-            files,
-            search,
-            cluster: None,
-            metrics: None,
-        }
+        Self { config: node.config.clone(), operations, clock_check, files, cluster: None, metrics: None }
     }
 
     /// Carries out a command; sends its output, and at last whether it succeeded.
@@ -95,30 +70,42 @@ impl AdminService {
 
     async fn carry_out(&self, request: AdminRequest, output: &OutputSender) -> Result<()> {
         match request {
-            AdminRequest::CreateUser { name, password } => self.create_user(&name, &password.0, output).await,
-            AdminRequest::ResetPassword { user, password } => self.reset_password(&user, &password.0).await,
-            AdminRequest::Disable { user } => self.set_disabled(&user, true).await,
-            AdminRequest::Enable { user } => self.set_disabled(&user, false).await,
-            AdminRequest::Revoke { user } => self.revoke(&user).await,
+            AdminRequest::CreateUser { name, password } => {
+                send_item(output, shown(&self.create_account(Operator, &name, &password.0).await?)).await
+            }
+            AdminRequest::ResetPassword { user, password } => {
+                Ok(self.set_password(Operator, self.find(&user).await?.user, &password.0).await?)
+            }
+            AdminRequest::Disable { user } => {
+                Ok(self.disable_account(Operator, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::Enable { user } => {
+                Ok(self.enable_account(Operator, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::Revoke { user } => {
+                Ok(self.revoke_account(Operator, self.find(&user).await?.user).await?)
+            }
             AdminRequest::ListUsers { prefix } => self.list_users(&prefix, output).await,
             AdminRequest::CreateInvite { max_uses, days } => self.create_invite(max_uses, days, output).await,
             AdminRequest::ListInvites => self.list_invites(output).await,
-            AdminRequest::RevokeInvite { invite } => self.revoke_invite(invite).await,
+            AdminRequest::RevokeInvite { invite } => Ok(self.revoke_server_invite(Operator, invite).await?),
             AdminRequest::ListRooms => self.list_rooms(output).await,
             AdminRequest::ExportRoom { room } => self.export(room, output).await,
             AdminRequest::SetOwner { room, user } => self.set_owner(room, &user, output).await,
             AdminRequest::SetRetention { room, max_age_days, max_entries, default } => {
                 let policy = (!default).then(|| settings::retention(max_age_days, max_entries));
-                self.set_retention(room, policy, output).await
+                self.change_retention(room, policy, output).await
             }
-            AdminRequest::Retain { room } => self.retain(room, output).await,
+            AdminRequest::Retain { room } => {
+                Ok(self.apply_retention(Operator, room, &Printed(output)).await?)
+            }
             AdminRequest::ConfirmTime { today } => self.confirm_time(&today, output).await,
-            AdminRequest::EraseUser { user, yes } => self.erase_user(&user, yes, output).await,
+            AdminRequest::EraseUser { user, yes } => self.erase(&user, yes, output).await,
             AdminRequest::CopyStore { .. } | AdminRequest::Backup { .. } | AdminRequest::Restore { .. } => {
                 bail!("this command opens the database itself: run it with `rookery admin`")
             }
             AdminRequest::Files { limit } => self.files(limit, output).await,
-            AdminRequest::ExpireSessions => self.expire_sessions(output).await,
+            AdminRequest::ExpireSessions => self.expire_all_sessions(output).await,
             AdminRequest::CleanFiles => self.clean_files(output).await,
             AdminRequest::Audit(filter) => self.audit(filter, output).await,
             AdminRequest::Activity { room, filter } => self.activity(room.as_deref(), filter, output).await,
@@ -133,100 +120,44 @@ impl AdminService {
         }
     }
 
-    async fn create_user(&self, name: &str, password: &str, output: &OutputSender) -> Result<()> {
-        let name = name.to_ascii_lowercase();
-        let allowed = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '_' | '.' | '-');
-        if !(NAME_CHARS_LEAST..=limits::USER_NAME_CHARS).contains(&name.len()) || !name.chars().all(allowed) {
-            bail!(
-                "{name:?} is not a valid user name: expected {NAME_CHARS_LEAST} to {} characters of a to z, 0 to 9, _ . and -",
-                limits::USER_NAME_CHARS
-            );
-        }
-        let user = UserRecord {
-            user: UserId::from_u128(self.random.bits()),
-            display_name: name.clone(),
-            name,
-            full_name: None,
-            email: None,
-            colour: COLOUR.to_owned(),
-            password_hash: self.hash(password).await?,
-            disabled: false,
-            created_at: self.clock.now(),
-            avatar: None,
-        };
-        if self.store.create_user(&user).await? != NewUser::Created {
-            bail!("the name {:?} is in use", user.name);
-        }
-        self.note("account.created", user.user).await?;
-        send_item(output, shown(&user)).await
-    }
-
-    async fn reset_password(&self, user: &str, password: &str) -> Result<()> {
-        let user = self.find(user).await?;
-        let hash = self.hash(password).await?;
-        self.store.set_password(user.user, &hash).await?;
-        self.sign_out(user.user, CloseCode::SignedOut).await?;
-        self.note("account.password_reset", user.user).await
-    }
-
-    async fn set_disabled(&self, user: &str, disabled: bool) -> Result<()> {
-        let user = self.find(user).await?;
-        if disabled {
-            self.disable(user.user).await?;
-        } else {
-            if user.disabled {
-                // An earlier release may have disabled the account, and left them.
-                self.end_invites_of(user.user).await?;
-            }
-            self.store.set_disabled(user.user, false).await?;
-        }
-        self.note(if disabled { "account.disabled" } else { "account.enabled" }, user.user).await
-    }
-
-    /// Disables an account, and ends its sign-ins, its invitation links and the tokens of its bots.
-    pub(super) async fn disable(&self, user: UserId) -> Result<()> {
-        self.store.set_disabled(user, true).await?;
-        self.sign_out(user, CloseCode::Disabled).await?;
-        self.end_bot_tokens(user).await?;
-        self.end_invites_of(user).await
-    }
-
-    async fn revoke(&self, user: &str) -> Result<()> {
-        let user = self.find(user).await?;
-        self.sign_out(user.user, CloseCode::SignedOut).await?;
-        self.end_bot_tokens(user.user).await?;
-        self.note("session.all_ended", user.user).await
-    }
-
-    async fn expire_sessions(&self, output: &OutputSender) -> Result<()> {
-        if self.connected().is_some() {
+    async fn expire_all_sessions(&self, output: &OutputSender) -> Result<()> {
+        if self.cluster.is_some() {
             bail!("stop all servers, and use --offline");
         }
-        let count = store::restores::expire_sessions(&*self.store, self.clock.now()).await?;
-        self.note("session.all_expired", count).await?;
-        send_item(output, json!({ "expired": count })).await
+        send_item(output, json!({ "expired": self.expire_sessions(Operator).await? })).await
     }
 
-    /// Whoever had the account may have given themselves a token.
-    async fn end_bot_tokens(&self, owner: UserId) -> Result<()> {
-        for owned in Records::<OwnedBot>::new(&*self.store).list(owner.as_u128()).await? {
-            self.sign_out(owned.bot, CloseCode::SignedOut).await?;
+    async fn set_owner(&self, room: RoomId, user: &str, output: &OutputSender) -> Result<()> {
+        let user = self.find(user).await?;
+        self.set_room_owner(Operator, room, user.user).await?;
+        send_item(output, json!({ "room": room, "owner": user.user, "name": user.name })).await
+    }
+
+    async fn change_retention(
+        &self,
+        room: RoomId,
+        policy: Option<RetentionPolicy>,
+        output: &OutputSender,
+    ) -> Result<()> {
+        self.set_retention(Operator, room, policy).await?;
+        let chosen = policy.map(|RetentionPolicy { max_age_days, max_entries }| {
+            json!({ "max_age_days": max_age_days, "max_entries": max_entries })
+        });
+        send_item(output, json!({ "room": room, "retention": chosen })).await
+    }
+
+    async fn confirm_time(&self, today: &str, output: &OutputSender) -> Result<()> {
+        self.clock_check.confirm(today).await?;
+        self.try_audit(Operator.action(Action::TimeConfirmed, today)).await?;
+        send_item(output, json!({ "confirmed": self.clock.now() })).await
+    }
+
+    async fn erase(&self, user: &str, is_confirmed: bool, output: &OutputSender) -> Result<()> {
+        let user = self.find(user).await?.user;
+        if !is_confirmed {
+            bail!("this permanently erases everything that {user} has written: confirm with --yes");
         }
-        Ok(())
-    }
-
-    /// Ends the sign-ins in the database first: otherwise a disconnected client could reconnect before that.
-    pub(super) async fn sign_out(&self, user: UserId, code: CloseCode) -> Result<()> {
-        self.auth.end_sign_ins(user, None).await?;
-        if let Some(users) = self.connected() {
-            users.sign_out(user, SignOutScope::AllExcept(None), code);
-        }
-        self.keys().announce_changes(user).await;
-        Ok(())
-    }
-
-    pub(super) fn keys(&self) -> KeyService {
-        KeyService::new(self.store.clone(), self.rooms.clone(), self.clock.clone())
+        Ok(self.erase_user(Operator, user, &Printed(output)).await?)
     }
 
     async fn list_users(&self, prefix: &str, output: &OutputSender) -> Result<()> {
@@ -282,28 +213,16 @@ impl AdminService {
         };
         found.with_context(|| format!("there is no user {user:?}: expected a name or an id"))
     }
+}
 
-    async fn hash(&self, password: &str) -> Result<String> {
-        if !limits::PASSWORD_BYTES.contains(&password.len()) {
-            let (least, most) = (limits::PASSWORD_BYTES.start(), limits::PASSWORD_BYTES.end());
-            bail!("the password has {} bytes: expected {least} to {most}", password.len());
-        }
-        Ok(self.auth.hash_password(password).await?)
-    }
+/// Sends the reports of a long operation as lines of output.
+struct Printed<'a>(&'a OutputSender);
 
-    pub(super) async fn note(&self, action: &str, subject: impl ToString) -> Result<()> {
-        let act = AuditRecord {
-            at: self.clock.now(),
-            actor: None,
-            action: action.to_owned(),
-            subject: subject.to_string(),
-            address: None,
-            detail: "by the operator".to_owned(),
-        };
-        self.store
-            .record(&act)
-            .await
-            .context("the command succeeded, but could not be recorded in the activity log")
+#[async_trait]
+impl<T: Serialize + Send + 'static> Progress<T> for Printed<'_> {
+    async fn report(&self, report: T) {
+        // The operation goes on if the client has disconnected.
+        _ = send_item(self.0, json!(report)).await;
     }
 }
 

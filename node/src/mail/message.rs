@@ -3,8 +3,8 @@
 use std::time::SystemTime;
 
 use data_encoding::BASE64_MIME;
-use gateway::mail::Mail;
 use lettre::Address;
+use operations::mail::Mail;
 
 use crate::config::Sender;
 

@@ -1,6 +1,6 @@
 //! Files that users upload and open.
 
-use gateway::file_service::FileCounters;
+use operations::file_service::FileCounters;
 use telemetry::metrics::Family;
 
 pub(super) fn read(counters: &FileCounters) -> Vec<Family> {

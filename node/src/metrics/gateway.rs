@@ -2,9 +2,9 @@
 
 use gateway::{
     Counters,
-    auth::events::{AuthCounters, AuthMethod, AuthOutcome},
     counters::{METHODS, STATUSES, UnsentFrames},
 };
+use operations::auth::events::{AuthCounters, AuthMethod, AuthOutcome};
 use protocol::{CloseCode, ErrorCode};
 use telemetry::metrics::{Family, Values};
 

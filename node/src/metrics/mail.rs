@@ -1,6 +1,6 @@
 //! Mails to users.
 
-use gateway::mail::MailCounters;
+use operations::mail::MailCounters;
 use telemetry::metrics::Family;
 
 pub(super) fn read(counters: &MailCounters) -> Vec<Family> {

@@ -3,7 +3,8 @@
 use std::{fs, path::Path};
 
 use actors::Rooms;
-use gateway::{Meter, auth::passwords};
+use gateway::Meter;
+use operations::auth::passwords;
 use procfs::{Current as _, Meminfo, process::Process};
 use telemetry::metrics::Family;
 

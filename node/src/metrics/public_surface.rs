@@ -1,10 +1,8 @@
 //! Metrics must keep their names, types and labels: dashboards and alerts use them.
 
 use actors::counters::{MailboxDepth, RoomCounters};
-use gateway::{
-    Counters, auth::events::AuthCounters, counters::UnsentFrames, file_service::FileCounters,
-    mail::MailCounters,
-};
+use gateway::{Counters, counters::UnsentFrames};
+use operations::{auth::events::AuthCounters, file_service::FileCounters, mail::MailCounters};
 use rookery_test_surface::assert_kept;
 use store::{metrics::StoreMetrics, scylla::ScyllaStats, sqlite::SqliteStats};
 use telemetry::{

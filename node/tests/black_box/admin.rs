@@ -34,9 +34,9 @@ async fn an_operator_makes_accounts_and_resets_passwords() {
     assert!(!can_sign_in(&server, "carol", PASSWORD).await);
     assert!(can_sign_in(&server, "carol", NEW_PASSWORD).await);
     assert!(!server.log().contains(NEW_PASSWORD));
-    assert!(server.admin_error(&["create-user", "carol"], PASSWORD).contains("in use"));
-    assert!(server.admin_error(&["create-user", "no name"], PASSWORD).contains("expected 3 to 32"));
-    assert!(server.admin_error(&["create-user", "dave"], "short").contains("expected 8 to 256"));
+    assert!(server.admin_error(&["create-user", "carol"], PASSWORD).contains("already taken"));
+    assert!(server.admin_error(&["create-user", "no name"], PASSWORD).contains("may contain only"));
+    assert!(server.admin_error(&["create-user", "dave"], "short").contains("at least 8"));
     server.assert_quiet(&[]);
 }
 
@@ -288,7 +288,7 @@ async fn the_flame_graph_of_a_busy_server_names_its_functions() {
             assert!(!samples.to_string().contains("rookery_gateway"), "{samples}");
             server.write_file("samples.json", &samples.to_string());
             server.admin(&["profile", "--from", "samples.json", "-o", "later.svg"], "");
-            if picture("later.svg").contains("rookery_gateway::auth::passwords") {
+            if picture("later.svg").contains("operations::auth::passwords") {
                 return;
             }
         }

@@ -35,8 +35,22 @@ const MAY_USE: &[(&str, &[&str])] = &[
         ],
     ),
     (
+        "rookery-operations",
+        &[
+            "rookery-protocol",
+            "rookery-credentials",
+            "rookery-encryption",
+            "rookery-store",
+            "rookery-files",
+            "rookery-actors",
+            "rookery-search",
+            "rookery-telemetry",
+        ],
+    ),
+    (
         "rookery-gateway",
         &[
+            "rookery-operations",
             "rookery-cards",
             "rookery-encryption",
             "rookery-integrations",
@@ -71,6 +85,7 @@ const MAY_USE: &[(&str, &[&str])] = &[
             "rookery-files",
             "rookery-actors",
             "rookery-cluster",
+            "rookery-operations",
             "rookery-gateway",
             "rookery-outbound",
             "rookery-profiler",
@@ -90,7 +105,7 @@ const SOLE_OWNERS: &[(&str, &[&str])] = &[
     ("ractor_cluster", &["rookery-cluster"]),
     ("chitchat", &["rookery-cluster"]),
     ("axum*", &["rookery-gateway"]),
-    ("argon2", &["rookery-gateway"]),
+    ("argon2", &["rookery-operations"]),
     ("tokio-tungstenite", &["rookery-gateway", "rookery-client", "rookery-load"]),
     ("tungstenite", &[]),
     ("opentelemetry*", &["rookery-telemetry", "rookery-test-collector"]),
@@ -106,6 +121,7 @@ const SOLE_OWNERS: &[(&str, &[&str])] = &[
 const NEVER: &[(&str, &[&str])] = &[
     ("rookery-protocol", &["tokio*", "hyper*", "http", "rand", "chrono", "time"]),
     ("rookery-store", &["hyper*", "http"]),
+    ("rookery-operations", &["hyper*", "http", "utoipa*"]),
     ("rookery-actors", &["hyper*", "http", "rustls", "tokio-rustls"]),
 ];
 

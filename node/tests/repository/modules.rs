@@ -16,6 +16,7 @@ const CRATES: &[&str] = &[
     "files",
     "gateway",
     "integrations",
+    "operations",
     "outbound",
     "profiler",
     "protocol",

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use actors::session::Refusal;
+use operations::auth::{Identity, refusals::refusal_text};
 use protocol::{
     CloseCode, ErrorCode, ServerFrame,
     client::{History, HistoryFrom, RequestId},
@@ -10,10 +11,7 @@ use protocol::{
 };
 
 use super::{SessionState, catch_up::entry_bytes, limited, refused};
-use crate::{
-    auth::{Identity, refusals::refusal_text},
-    session::messages::{Now, SessionAction, SocketEnd, Work, WorkResult},
-};
+use crate::session::messages::{Now, SessionAction, SocketEnd, Work, WorkResult};
 
 /// How long to wait before a session registers with its user's home again.
 const RECONNECT: Duration = Duration::from_secs(1);

@@ -1,13 +1,11 @@
 //! Which frames the token of a bot allows. Without the scope `read` it has no socket at all.
 
 use actors::session::Refusal;
+use operations::auth::Rights;
 use protocol::{ClientFrame, RoomId};
 use store::bots::Scope;
 
-use crate::{
-    auth::Rights,
-    session::messages::{SessionAction, refused_frame},
-};
+use crate::session::messages::{SessionAction, refused_frame};
 
 /// The answer to a frame that these rights don't allow.
 pub(super) fn refusal(rights: Rights, frame: &ClientFrame) -> Option<SessionAction> {

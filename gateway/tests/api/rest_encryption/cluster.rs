@@ -15,7 +15,7 @@ use serde_json::json;
 use store::memory::MemoryStore;
 use telemetry::TraceContext;
 
-use super::{ann_and_bob, sign_outs::keys};
+use super::{ann_and_bob, sign_outs::CHECKED};
 use crate::support::{
     leaks::Secrets,
     rest::{RestServer, server_sharing},
@@ -106,6 +106,8 @@ async fn a_room_that_misses_a_sign_out_is_told_later_and_the_others_only_once() 
     assert_eq!((ann.needs_commit(near).await, ann.needs_commit(far).await), (true, false));
     ann.say(near, "Without his device").await;
     link.is_down.store(false, Relaxed);
-    keys(&servers[0]).announce_changes(bob.user).await;
+    tokio::time::pause();
+    servers[0].run_jobs();
+    tokio::time::sleep(CHECKED).await;
     assert_eq!((ann.needs_commit(near).await, ann.needs_commit(far).await), (false, true));
 }

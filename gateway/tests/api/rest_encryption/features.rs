@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use axum::response::Response;
-use rookery_gateway::digest::Digests;
+use operations::digest::Digests;
 use serde_json::{Value, json};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use actors::Clock;
-use rookery_gateway::key_service::KeyService;
+use operations::Principal;
 use serde_json::{Value, json};
 use store::{kinds::Kind, restores::expire_sessions};
 use tokio::time::sleep;
@@ -16,11 +16,7 @@ use crate::{
 };
 
 /// After this time a requested check is done.
-const CHECKED: Duration = Duration::from_secs(31);
-
-pub(super) fn keys(server: &RestServer) -> KeyService {
-    KeyService::new(server.store.clone(), server.actors.rooms.clone(), server.clock.clone())
-}
+pub(super) const CHECKED: Duration = Duration::from_secs(31);
 
 async fn ids(server: &RestServer, kind: Kind, parent: u128) -> Vec<u128> {
     server.store.documents(kind.name(), parent, 0).await.unwrap().into_iter().map(|(id, _)| id).collect()
@@ -110,11 +106,12 @@ async fn rooms_learn_of_a_sign_out_after_a_crash_and_of_one_that_no_request_has_
     let (mut ann, bob, room) = ann_and_bob(&server).await;
     let phone = device(&server, &server.sign_in("bob").await).recovered(&bob).await;
     tokio::time::pause();
-    tokio::spawn(keys(&server).run_checks());
+    server.run_jobs();
     sleep(CHECKED).await;
     assert!(!ann.needs_commit(room).await);
     // The server ends before it has told any room.
-    server.auth.end_sign_in(bob.user, phone.device).await.unwrap();
+    server.operations.schedule_key_check(bob.user).await.unwrap();
+    server.store.end_sign_in(phone.device).await.unwrap();
     sleep(CHECKED).await;
     assert!(ann.needs_commit(room).await);
     ann.say(room, "Without the phone").await;
@@ -132,8 +129,7 @@ async fn keys_go_with_their_user_and_commits_with_their_room() {
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;
     bob.say(room, "Hello").await;
     assert_eq!(ids(&server, Kind::KeyBackup, room.as_u128()).await.len(), 2);
-    server.auth.end_sign_ins(bob.user, None).await.unwrap();
-    keys(&server).erase(bob.user).await.unwrap();
+    server.operations.erase_user(Principal::Operator, bob.user, &()).await.unwrap();
     for kind in [Kind::KeyBox, Kind::KeyPackages] {
         assert!(ids(&server, kind, bob.user.as_u128()).await.is_empty(), "{kind:?}");
     }
@@ -151,7 +147,7 @@ async fn keys_go_with_their_user_and_commits_with_their_room() {
     };
     assert!(!kept().await.contains(&0));
     tokio::time::pause();
-    tokio::spawn(keys(&server).run_checks());
+    server.run_jobs();
     sleep(CHECKED).await;
     assert_eq!(kept().await, [0; 5]);
 }
@@ -182,7 +178,7 @@ async fn a_resumed_device_reads_what_it_has_missed_and_its_next_sign_out_reaches
     expire_sessions(&*server.store, server.clock.now()).await.unwrap();
     ann.replace_transport(transport(&server, &resume(&server, "ann", ann.device).await));
     tokio::time::pause();
-    tokio::spawn(keys(&server).run_checks());
+    server.run_jobs();
     sleep(Duration::from_secs(61 * 60)).await;
     assert!(ann.needs_commit(room).await);
     ann.say(room, "Meanwhile").await;

@@ -1,0 +1,90 @@
+//! Who may read what of a room, by the members table. Changes are checked by the room itself.
+
+use protocol::{
+    ErrorCode, Millis, RoomId, UserId,
+    entry::{Role, Visibility},
+};
+use store::members::{MemberRecord, MemberState, RoomRecord};
+
+use crate::{context::Operations, error::Error};
+
+/// A room and the membership of a user, whose permissions can be checked.
+pub struct RoomAccess {
+    /// The room.
+    pub room: RoomRecord,
+    /// Also for users who never were members.
+    pub member: MemberRecord,
+}
+
+impl RoomAccess {
+    /// Members and invited users; in a public room everybody who is not banned.
+    pub fn may_see(self) -> Result<Self, Error> {
+        if self.member.state == MemberState::Invited { Ok(self) } else { self.may_read() }
+    }
+
+    /// Members; in a public room everybody who is not banned.
+    pub fn may_read(self) -> Result<Self, Error> {
+        if self.room.visibility != Visibility::Public || self.member.state == MemberState::Banned {
+            require_joined(self.member.state)?;
+        }
+        Ok(self)
+    }
+
+    /// Members who are neither muted nor blocked. The room itself checks that again for each message.
+    pub fn may_send(self, now: Millis) -> Result<Self, Error> {
+        require_joined(self.member.state)?;
+        if self.member.blocked {
+            return Err(Error::new(ErrorCode::Blocked, "the other user has blocked you"));
+        }
+        match self.member.muted_until {
+            Some(until) if until > now => Err(Error::new(ErrorCode::Muted, "you are muted in this room")),
+            Some(_) | None => Ok(self),
+        }
+    }
+
+    /// Refuses a feature for which the server would have to read or write in the clear. `feature` is a plural.
+    pub fn not_encrypted(self, feature: &str) -> Result<Self, Error> {
+        if self.room.encryption.is_some() {
+            return Err(Error::new(ErrorCode::Encrypted, format!("{feature} don't work in encrypted rooms")));
+        }
+        Ok(self)
+    }
+
+    /// Administrators and owners.
+    pub fn may_administer(self) -> Result<Self, Error> {
+        require_joined(self.member.state)?;
+        if self.member.role < Role::Admin {
+            return Err(Error::new(ErrorCode::Forbidden, "only administrators of this room may do this"));
+        }
+        Ok(self)
+    }
+}
+
+/// Refuses everybody who is not a member.
+pub fn require_joined(state: MemberState) -> Result<(), Error> {
+    match state {
+        MemberState::Joined => Ok(()),
+        MemberState::Banned => Err(Error::new(ErrorCode::Banned, "you are banned from this room")),
+        MemberState::Invited | MemberState::Left | MemberState::Kicked => {
+            Err(Error::new(ErrorCode::NotAMember, "you are not a member of this room"))
+        }
+    }
+}
+
+impl Operations {
+    /// Looks up a room and the membership of `user`. A private room that the user does not know is `not_found`, like one that does not exist.
+    pub async fn access(&self, room: RoomId, user: UserId) -> Result<RoomAccess, Error> {
+        let (found, member) =
+            futures_util::future::try_join(self.store.room(room), self.store.member(room, user)).await?;
+        let found =
+            found.filter(|room| !room.deleted && (room.visibility == Visibility::Public || member.is_some()));
+        let room = found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such room"))?;
+        Ok(RoomAccess { room, member: member.unwrap_or(MemberRecord::non_member(user)) })
+    }
+
+    /// Refuses everybody who is not a member, in the same way for rooms that don't exist.
+    pub async fn require_member(&self, room: RoomId, user: UserId) -> Result<MemberRecord, Error> {
+        let member = self.store.member(room, user).await?.unwrap_or(MemberRecord::non_member(user));
+        require_joined(member.state).map(|()| member)
+    }
+}

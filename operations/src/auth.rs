@@ -1,0 +1,269 @@
+//! Authentication, for REST and sockets: passwords, sign-ins and tokens.
+//!
+//! In reading order:
+//!
+//! * [`identity`]: credentials and the identities that they prove; [`refusals`]: what a client is told otherwise;
+//! * [`passwords`]: Argon2id on its own threads; [`common_passwords`]: what nobody may choose;
+//! * [`guesses`]: who may try a password now; [`throttle`]: counts failures; [`known_device`]: proofs of earlier sign-ins;
+//! * [`jwt`] and [`keys`]: access tokens, and the keys that sign them; [`signature_cache`]: signatures that need not be
+//!   verified again;
+//! * [`secret`]: refresh tokens, tickets and the secrets of invitation links;
+//! * [`family`]: rotates refresh tokens and detects their reuse; [`lineage`]: which old tokens were issued;
+//! * [`sign_ins`]: signing in and out; [`refreshing`]: new tokens; [`resumption`]: why a sign-in has ended, and signing in again
+//!   as the same device;
+//! * [`bot_tokens`]: tokens of programs, which have limited [`rights`];
+//! * [`events`]: counters for metrics.
+//!
+//! `operations/fixtures/` holds tokens, keys and hashes in the formats that released versions read and write.
+//!
+//! ```text
+//!   name + password ──▶ sign-in (a device) ──▶ refresh token ──▶ refresh token ──▶ …   one current at a time
+//!                             └── access token, 10 min ── ticket, 30 s, once
+//! ```
+//!
+//! A valid access token is not enough: [`Auth::identify`] also asks the store whether the sign-in has ended or the
+//! account is disabled, so that signing out takes effect at once on every node. Sockets do the two steps apart, as an
+//! [`Identifier`]: the actors may know already that the sign-in is valid.
+
+use std::sync::Arc;
+
+use actors::{Clock, SecureRandom, session::Refusal};
+use async_trait::async_trait;
+use protocol::{DeviceId, ErrorCode, Millis, UserId};
+use store::{Store, accounts::Ticket};
+
+use self::{
+    events::{AuthCounters, AuthMethod},
+    guesses::Guesses,
+    jwt::{Claims, ExpectedClaims, TokenError, UnverifiedToken},
+    keys::{KeySource, Keys, Lifetimes, server_key},
+    passwords::Passwords,
+    refusals::store_failed,
+    secret::TicketSecret,
+    signature_cache::SignatureCache,
+};
+
+pub mod bot_tokens;
+pub(crate) mod common_passwords;
+pub mod events;
+pub mod family;
+mod guesses;
+pub mod identity;
+mod jwt;
+mod keys;
+mod known_device;
+mod lineage;
+pub mod passwords;
+mod refreshing;
+pub mod refusals;
+pub mod resumption;
+mod rights;
+pub mod secret;
+pub mod settings;
+pub mod sign_ins;
+mod signature_cache;
+pub mod throttle;
+
+pub use identity::{Credential, Identifier, Identity};
+pub use keys::{KeyFileError, KeyLoadError, Seal, ServerKeyError, ShortSecret};
+pub use rights::Rights;
+pub use settings::AuthSettings;
+
+/// Authenticates users. A node has one.
+pub struct Auth {
+    store: Arc<dyn Store>,
+    clock: Arc<dyn Clock>,
+    random: Arc<dyn SecureRandom>,
+    settings: AuthSettings,
+    keys: Keys,
+    signatures: SignatureCache,
+    passwords: Passwords,
+    guesses: Guesses,
+    events: AuthCounters,
+}
+
+impl Auth {
+    /// Loads the signing keys: from the files of the settings, or else from the store, where it creates one if there is
+    /// none that it can decrypt.
+    ///
+    /// # Errors
+    /// When the store is unavailable, or when a file does not hold a signing key.
+    pub async fn start(
+        store: Arc<dyn Store>,
+        clock: Arc<dyn Clock>,
+        random: Arc<dyn SecureRandom>,
+        settings: AuthSettings,
+    ) -> Result<Self, KeyLoadError> {
+        let lifetimes = Lifetimes { key_ms: settings.key_ms, token_ms: settings.access_ms };
+        let source = if settings.key_files.is_empty() {
+            KeySource::Store(settings.seal.clone())
+        } else {
+            KeySource::Files(settings.key_files.clone())
+        };
+        let keys = Keys::load(Arc::clone(&store), Arc::clone(&clock), Arc::clone(&random), lifetimes, source)
+            .await?;
+        let passwords = Passwords::new(&settings.passwords, Arc::clone(&random));
+        let guesses = Guesses::new(&settings);
+        let (signatures, events) = (SignatureCache::default(), AuthCounters::default());
+        Ok(Self { store, clock, random, settings, keys, signatures, passwords, guesses, events })
+    }
+
+    /// The identity that the credentials prove, if the sign-in has not ended.
+    ///
+    /// # Errors
+    /// `unauthenticated`, `expired` for an access token, `disabled` for an account, or `unavailable` when the store is.
+    pub async fn identify(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
+        self.events.counted(credential.proof(), self.authenticate(credential).await, |code| (*code).into())
+    }
+
+    async fn authenticate(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
+        let identity = self.verify(credential).await?;
+        self.require_sign_in(identity).await?;
+        Ok(identity)
+    }
+
+    async fn verify(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
+        match credential {
+            Credential::Token(token) => match token.strip_prefix(bot_tokens::PREFIX) {
+                Some(token) => self.verify_bot_token(token).await,
+                None => self.verify_token(token).await,
+            },
+            Credential::Ticket(ticket) => self.redeem(ticket).await,
+        }
+    }
+
+    /// Counters for metrics.
+    pub fn events(&self) -> &AuthCounters {
+        &self.events
+    }
+
+    /// Creates a ticket for this sign-in, and returns it with the time of its expiry.
+    ///
+    /// # Errors
+    /// When the store is unavailable.
+    pub async fn ticket(&self, user: UserId, device: DeviceId) -> Result<(String, Millis), Refusal> {
+        let secret = TicketSecret::random(&*self.random);
+        let expires_at = self.clock.now() + self.settings.ticket_ms;
+        let ticket = Ticket { user, device, expires_at };
+        self.store.put_ticket(secret.hash(), ticket).await.map_err(store_failed)?;
+        Ok((secret.text(), expires_at))
+    }
+
+    /// A private key that all servers share, from the store. The first server that needs it stores the one that `create` returns.
+    ///
+    /// # Errors
+    /// When the store is unavailable, or the key was encrypted with another secret.
+    pub async fn server_key(
+        &self,
+        name: &str,
+        create: impl FnOnce() -> Vec<u8>,
+    ) -> Result<Vec<u8>, ServerKeyError> {
+        server_key::load(&*self.store, &*self.random, self.settings.seal.as_ref(), name, create).await
+    }
+
+    /// Reads the signing keys again, from their files or from the store. A file that can't be used is logged.
+    ///
+    /// # Errors
+    /// When the store is unavailable.
+    pub async fn reload_keys(&self) -> Result<(), store::StoreError> {
+        self.keys.reload().await
+    }
+
+    /// The public keys, as a JSON web key set.
+    pub fn jwks(&self) -> serde_json::Value {
+        self.keys.jwks()
+    }
+
+    /// Creates an access token for this sign-in, and returns it with the time of its expiry.
+    async fn access_token(
+        &self,
+        user: UserId,
+        device: DeviceId,
+        rtm: Option<u32>,
+    ) -> Result<(String, Millis), Refusal> {
+        let key = self.keys.newest().await.map_err(store_failed)?;
+        let now = self.clock.now() / 1000;
+        let issuer = self.settings.issuer.clone();
+        let exp = now + self.settings.access_ms / 1000;
+        let claims =
+            Claims { iss: issuer.clone(), aud: issuer, sub: user, sid: device, nbf: now, iat: now, exp, rtm };
+        Ok((jwt::sign(&key.signing, &key.id, &claims), exp * 1000))
+    }
+
+    async fn verify_token(&self, token: &str) -> Result<Identity, ErrorCode> {
+        let parsed = UnverifiedToken::parse(token).map_err(error_code)?;
+        let key = self.keys.verifying(&parsed.key_id).await.map_err(|error| store_failed(error).code)?;
+        let key = key.ok_or(ErrorCode::Unauthenticated)?;
+        let issuer = &self.settings.issuer;
+        let expected = ExpectedClaims { issuer, audience: issuer };
+        let claims =
+            parsed.verify(&key, &self.signatures, &expected, self.clock.now()).map_err(error_code)?;
+        Ok(Identity {
+            user: claims.sub,
+            device: claims.sid,
+            expires_at: claims.exp * 1000,
+            rights: Rights::default(),
+            refresh_mark: claims.rtm,
+        })
+    }
+
+    /// Redeems a ticket, which can't be used again even if this fails later.
+    async fn redeem(&self, ticket: &str) -> Result<Identity, ErrorCode> {
+        let secret = TicketSecret::parse(ticket).ok_or(ErrorCode::Unauthenticated)?;
+        let now = self.clock.now();
+        let found = self.store.take_ticket(secret.hash(), now).await;
+        let ticket = found.map_err(|error| store_failed(error).code)?.ok_or(ErrorCode::Unauthenticated)?;
+        if ticket.expires_at <= now {
+            return Err(ErrorCode::Unauthenticated);
+        }
+        // As long as an access token. The client extends it before with a `refresh` frame.
+        let expires_at = now + self.settings.access_ms;
+        Ok(Identity {
+            user: ticket.user,
+            device: ticket.device,
+            expires_at,
+            rights: Rights::default(),
+            refresh_mark: None,
+        })
+    }
+
+    async fn require_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {
+        let (sign_in, user) = futures_util::future::try_join(
+            self.store.sign_in(identity.device),
+            self.store.user(identity.user),
+        )
+        .await
+        .map_err(|error| store_failed(error).code)?;
+        let now = self.clock.now();
+        let sign_in = sign_in.filter(|sign_in| sign_in.user == identity.user && sign_in.expires_at > now);
+        match (user, sign_in) {
+            (Some(user), _) if user.disabled => Err(ErrorCode::Disabled),
+            (Some(_), Some(sign_in)) => {
+                self.note_use(&sign_in, identity.refresh_mark).await;
+                Ok(())
+            }
+            _ => Err(ErrorCode::Unauthenticated),
+        }
+    }
+}
+
+#[async_trait]
+impl Identifier for Auth {
+    async fn prove(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
+        self.events.counted(credential.proof(), self.verify(credential).await, |code| (*code).into())
+    }
+
+    /// A refusal is counted as one of an access token, in addition to the success that `prove` has counted.
+    async fn check_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {
+        let refused = |code: &ErrorCode| self.events.count(AuthMethod::Token, (*code).into()).add(1);
+        self.require_sign_in(identity).await.inspect_err(refused)
+    }
+}
+
+fn error_code(error: TokenError) -> ErrorCode {
+    match error {
+        // A token from the future was issued before the clock was set back. Clients refresh it, and stay signed in.
+        TokenError::Expired | TokenError::NotYetValid => ErrorCode::Expired,
+        TokenError::Malformed | TokenError::Signature | TokenError::WrongIssuer => ErrorCode::Unauthenticated,
+    }
+}

@@ -1,0 +1,79 @@
+//! Keys that all servers share and that are never rotated. They are kept in the store, encrypted if there is a [`Seal`].
+
+use actors::SecureRandom;
+use store::{Store, StoreError};
+
+use super::seal::{self, Seal};
+
+/// Why there is no key.
+#[derive(Debug, thiserror::Error)]
+pub enum ServerKeyError {
+    /// The store is unavailable.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// The stored key was encrypted with another secret, or is damaged.
+    #[error(
+        "can't decrypt the key {0:?} in the database: it was encrypted with another secret. Set auth.seal_secret_file or \
+         auth.seal_secret_file_previous to it, or delete the row of table server_key to begin with a new key"
+    )]
+    Sealed(String),
+}
+
+/// The key with this name. The first server that needs it stores the one that `create` returns.
+pub(crate) async fn load(
+    store: &dyn Store,
+    random: &dyn SecureRandom,
+    seal: Option<&Seal>,
+    name: &str,
+    create: impl FnOnce() -> Vec<u8>,
+) -> Result<Vec<u8>, ServerKeyError> {
+    let encrypt = |private: &[u8]| match seal {
+        Some(seal) => seal.encrypt(random, name, private),
+        None => private.to_vec(),
+    };
+    let mut kept = store.server_key(name).await?;
+    if kept.is_none() {
+        let new = create();
+        if store.replace_server_key(name, None, &encrypt(&new)).await? {
+            return Ok(new);
+        }
+        // Another server was faster.
+        kept = store.server_key(name).await?;
+    }
+    let kept = kept.ok_or_else(|| StoreError::Unavailable("the new key can't be read back yet".into()))?;
+    let private = seal::read(seal, name, &kept).ok_or_else(|| ServerKeyError::Sealed(name.to_owned()))?;
+    if seal.is_some_and(|seal| !seal.is_current(name, &kept)) {
+        // So that the previous secret is no longer needed. If it fails, or another server does the same, the next start finds out.
+        let _ = store.replace_server_key(name, Some(&kept), &encrypt(&private)).await;
+    }
+    Ok(private)
+}
+
+#[cfg(test)]
+mod tests {
+    use store::{Notifications, memory::MemoryStore};
+
+    use super::*;
+    use crate::fakes::FakeRandom;
+
+    fn seal(current: u8, previous: Option<u8>) -> Seal {
+        Seal::new(&[current; 32], previous.map(|byte| [byte; 32]).as_ref().map(|secret| &secret[..])).unwrap()
+    }
+
+    #[tokio::test]
+    async fn all_servers_get_the_first_key_while_its_secret_is_replaced() {
+        let (store, random) = (MemoryStore::new(), FakeRandom::default());
+        let key = async |seal: Option<Seal>, new: &[u8]| {
+            load(&store, &random, seal.as_ref(), "push", || new.to_vec()).await
+        };
+        assert_eq!(key(None, b"first").await.unwrap(), b"first");
+        assert_eq!(key(None, b"other").await.unwrap(), b"first");
+        assert_eq!(key(Some(seal(1, None)), b"other").await.unwrap(), b"first");
+        let kept = store.server_key("push").await.unwrap().unwrap();
+        assert!(!kept.ends_with(b"first"), "it is encrypted from now on");
+        assert_eq!(key(Some(seal(2, Some(1))), b"other").await.unwrap(), b"first");
+        assert_eq!(key(Some(seal(2, None)), b"other").await.unwrap(), b"first");
+        assert!(matches!(key(Some(seal(1, None)), b"other").await, Err(ServerKeyError::Sealed(_))));
+        assert!(matches!(key(None, b"other").await, Err(ServerKeyError::Sealed(_))));
+    }
+}

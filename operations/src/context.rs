@@ -1,0 +1,165 @@
+//! What all operations share.
+
+use std::{ops::Deref, sync::Arc, time::Duration};
+
+use actors::{Clock, Rooms, SecureRandom, Users};
+use protocol::{ErrorCode, UserId, limits::Rate};
+use search::IndexerHandle;
+use serde::Serialize;
+use store::{
+    Store,
+    documents::{Record, Records},
+    retention::RetentionPolicy,
+};
+use tokio::sync::Mutex;
+use tokio_util::task::TaskTracker;
+
+use crate::{
+    auth::Auth,
+    error::Error,
+    jobs::JobQueue,
+    key_service::{KeyService, limits::KeyLimits},
+    mail::Mailer,
+    principal::Principal,
+    rate_limits::KeyedRateLimiter,
+};
+
+/// What the operator has configured.
+#[derive(Debug, Clone)]
+pub struct Policy {
+    /// The URL under which users reach the server, for links. It has no slash at the end.
+    pub public_url: String,
+    /// Who may create an account.
+    pub registration: Registration,
+    /// The users who administer the server.
+    pub administrators: Vec<UserId>,
+    /// Whether every user may create bots, or only administrators.
+    pub users_create_bots: bool,
+    /// The retention of rooms that have none of their own.
+    pub retention: RetentionPolicy,
+}
+
+impl Default for Policy {
+    fn default() -> Self {
+        Self {
+            public_url: "http://127.0.0.1:8080".into(),
+            registration: Registration::Open,
+            administrators: Vec::new(),
+            users_create_bots: true,
+            retention: RetentionPolicy::default(),
+        }
+    }
+}
+
+/// Who may create an account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Registration {
+    /// Everybody.
+    #[default]
+    Open,
+    /// Everybody with an invitation link.
+    Invited,
+    /// Nobody. Administrators create accounts.
+    Closed,
+}
+
+/// What operations work with.
+pub struct OperationParts {
+    /// The database.
+    pub store: Arc<dyn Store>,
+    /// Handle to all rooms.
+    pub rooms: Rooms,
+    /// Handle to all connected users.
+    pub users: Users,
+    /// Checks passwords, and issues tokens.
+    pub auth: Arc<Auth>,
+    /// Queues mails to users; `None` if this server has no mail server.
+    pub mailer: Option<Mailer>,
+    /// Fills the search index; `None` if this server has none.
+    pub indexer: Option<IndexerHandle>,
+    /// The wall clock.
+    pub clock: Arc<dyn Clock>,
+    /// Source of ids and secrets.
+    pub random: Arc<dyn SecureRandom>,
+    /// Runs work that outlasts its request. The node waits for it before it stops.
+    pub tasks: TaskTracker,
+    /// What the operator has configured.
+    pub policy: Policy,
+}
+
+/// All operations. A server has one. Every method fails when the store does; its documentation names the other errors.
+pub struct Operations {
+    parts: OperationParts,
+    pub(crate) keys: KeyService,
+    pub(crate) key_limits: KeyLimits,
+    /// Background work.
+    pub jobs: JobQueue,
+    pub(crate) rates: RateLimiters,
+    /// Held while an account is created with an invitation to the server, so that its uses are counted exactly.
+    pub(crate) server_invites: Mutex<()>,
+}
+
+pub(crate) struct RateLimiters {
+    /// Entries in the activity log by clients that are not signed in, all together. Further ones are only logged as a warning.
+    pub(crate) anonymous_audit: KeyedRateLimiter,
+    /// Requests for a password reset, by the client's network.
+    pub(crate) mails_by_network: KeyedRateLimiter,
+    /// Mails to confirm an e-mail address, by the user who asks.
+    pub(crate) mails_by_user: KeyedRateLimiter,
+    /// The same, by the recipient. Password resets don't count, because that would reveal whether an account has this address.
+    pub(crate) mails_to_address: KeyedRateLimiter,
+    /// Mails to reset a password, by the account.
+    pub(crate) resets_of_user: KeyedRateLimiter,
+    /// New bots, webhooks and commands, by user.
+    pub(crate) integrations: KeyedRateLimiter,
+}
+
+impl Operations {
+    /// Jobs are stored from now on, and carried out by [`Self::run_jobs`].
+    pub fn new(parts: OperationParts) -> Arc<Self> {
+        let OperationParts { store, rooms, clock, random, .. } = &parts;
+        let one_every =
+            |seconds, burst| KeyedRateLimiter::one_every(Duration::from_secs(seconds), burst, clock.clone());
+        let rates = RateLimiters {
+            anonymous_audit: KeyedRateLimiter::new(Rate { per_second: 1, burst: 600 }, clock.clone()),
+            mails_by_network: one_every(60, 10),
+            mails_by_user: one_every(600, 5),
+            mails_to_address: one_every(600, 3),
+            resets_of_user: one_every(600, 3),
+            integrations: one_every(24 * 60 * 60 / 200, 200),
+        };
+        let keys = KeyService::new(store.clone(), rooms.clone(), clock.clone());
+        let jobs = JobQueue::new(store.clone(), clock.clone(), random.clone());
+        let key_limits = KeyLimits::new(clock);
+        Arc::new(Self { parts, keys, key_limits, jobs, rates, server_invites: Mutex::default() })
+    }
+
+    /// The stored records of one type.
+    pub fn records<R: Record>(&self) -> Records<'_, R> {
+        Records::new(&*self.store)
+    }
+
+    /// Whether this is the operator or an administrator of the server.
+    pub fn is_administrator(&self, who: Principal) -> bool {
+        match who {
+            Principal::Operator => true,
+            Principal::User(user, _) => self.policy.administrators.contains(&user),
+            Principal::Anonymous(_) => false,
+        }
+    }
+
+    /// Refuses everybody else as `forbidden`.
+    pub fn require_administrator(&self, who: Principal) -> Result<(), Error> {
+        let refusal = || Error::new(ErrorCode::Forbidden, "only administrators of this server may do this");
+        self.is_administrator(who).then_some(()).ok_or_else(refusal)
+    }
+}
+
+impl Deref for Operations {
+    type Target = OperationParts;
+
+    fn deref(&self) -> &OperationParts {
+        &self.parts
+    }
+}

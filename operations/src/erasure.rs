@@ -1,0 +1,144 @@
+//! Erases a user: their profile, their messages in every room, their files, keys and bots.
+//!
+//! An erasure is a [job](crate::jobs) from its first step, so a server finishes it after a crash or a failure. Every step can be repeated.
+
+use protocol::{ErrorCode, RoomId, UserId};
+use search::index::Forget;
+use serde::Serialize;
+use store::{
+    erasure::Erased,
+    notifications::{RoomNotifications, UserNotifications},
+    strangers::rooms_ever_of,
+};
+
+use crate::{
+    audit::Action, context::Operations, error::Error, jobs::Job, principal::Principal, progress::Progress,
+};
+
+/// What an erasure has done. `rookery admin` prints it as JSON, so the fields are public names.
+#[derive(Debug, Serialize)]
+#[serde(untagged)]
+#[expect(missing_docs, reason = "the variant says what the fields are")]
+pub enum ErasureReport {
+    /// So many entries of the user in this room were erased now, or had been before.
+    Room { room: RoomId, erased: u64, already_erased: u64 },
+    /// This room is not done yet.
+    Failure { room: RoomId, error: String },
+    /// The last report.
+    Totals(ErasureTotals),
+}
+
+/// The sums over all rooms of a user and of their bots.
+#[derive(Debug, Serialize)]
+pub struct ErasureTotals {
+    user: UserId,
+    rooms: u64,
+    erased: u64,
+    already_erased: u64,
+    failures: u64,
+}
+
+impl Operations {
+    /// Erases a user now. It can't be undone.
+    ///
+    /// # Errors
+    /// `forbidden` or `not_found` before anything has happened. Once the account is disabled, the job queue goes on after any error.
+    pub async fn erase_user(
+        &self,
+        by: Principal,
+        user: UserId,
+        progress: &dyn Progress<ErasureReport>,
+    ) -> Result<(), Error> {
+        self.require_administrator(by)?;
+        self.existing_user(user).await?;
+        let erasure = async {
+            let recorded = self.try_audit(by.action(Action::AccountErased, user)).await;
+            self.erase_with_bots(user, progress).await.and(recorded)
+        };
+        self.jobs.run_now(Job::EraseUser { user }, Box::pin(erasure)).await
+    }
+
+    /// Repeats an erasure, unless the account is enabled: then the erasure has never begun, or the operator has enabled the account since.
+    pub(crate) async fn finish_erasure(&self, user: UserId) -> Result<(), Error> {
+        match self.store.user(user).await? {
+            Some(account) if account.disabled => self.erase_with_bots(user, &()).await,
+            Some(_) | None => Ok(()),
+        }
+    }
+
+    async fn erase_with_bots(
+        &self,
+        user: UserId,
+        progress: &dyn Progress<ErasureReport>,
+    ) -> Result<(), Error> {
+        let mut totals = ErasureTotals { user, rooms: 0, erased: 0, already_erased: 0, failures: 0 };
+        let mut accounts = self.bots_of(user).await?;
+        accounts.insert(0, user);
+        for &account in &accounts {
+            self.erase_profile(account).await?;
+            self.erase_content(account, &mut totals, progress).await?;
+        }
+        let ErasureTotals { rooms, failures, .. } = totals;
+        // Last, and the user after their bots: a repeat finds the bots through the user's documents.
+        for &account in accounts.iter().rev().filter(|_| failures == 0) {
+            self.delete_documents_of(account).await?;
+        }
+        progress.report(ErasureReport::Totals(totals)).await;
+        if failures > 0 {
+            let reason =
+                format!("{failures} of {rooms} rooms failed: a running server tries again by itself");
+            return Err(Error::new(ErrorCode::Unavailable, reason));
+        }
+        Ok(())
+    }
+
+    async fn erase_profile(&self, user: UserId) -> Result<(), Error> {
+        // First, so that no new messages arrive during the erasure. Push subscriptions are deleted with the sessions.
+        self.disable(user).await?;
+        self.erase_name_in_groups(user).await?;
+        self.store.erase_profile(user).await?;
+        self.users.profile_changed(user);
+        let settings = self.store.notification_settings(user).await?;
+        self.store.set_user_notifications(user, UserNotifications::default()).await?;
+        for (room, _) in settings.rooms {
+            self.store.set_room_notifications(user, room, RoomNotifications::default()).await?;
+        }
+        Ok(())
+    }
+
+    async fn erase_content(
+        &self,
+        user: UserId,
+        totals: &mut ErasureTotals,
+        progress: &dyn Progress<ErasureReport>,
+    ) -> Result<(), Error> {
+        for room in rooms_ever_of(&*self.store, user).await? {
+            totals.rooms += 1;
+            match self.erase_in_room(room, user).await {
+                Ok(Erased { erased: 0, already: 0 }) => {}
+                Ok(Erased { erased, already }) => {
+                    totals.erased += erased;
+                    totals.already_erased += already;
+                    progress.report(ErasureReport::Room { room, erased, already_erased: already }).await;
+                }
+                Err(error) => {
+                    totals.failures += 1;
+                    progress.report(ErasureReport::Failure { room, error: error.to_string() }).await;
+                }
+            }
+        }
+        self.store.erase_reports(user).await?;
+        // The files go with the messages that show them.
+        Ok(self.store.put_file_checks(&[user.as_u128()], self.clock.now()).await?)
+    }
+
+    async fn erase_in_room(&self, room: RoomId, user: UserId) -> Result<Erased, Error> {
+        let erased = self.rooms.erase(room, user).await?;
+        // Also for entries that were erased before, because the index may not have been told.
+        if let Some(indexer) = &self.indexer {
+            let forgotten = indexer.forget(Forget::Author(room, user)).await;
+            forgotten.map_err(|error| Error::new(ErrorCode::Unavailable, format!("search: {error}")))?;
+        }
+        Ok(erased)
+    }
+}

@@ -1,0 +1,81 @@
+//! Why an operation has failed.
+
+use std::borrow::Cow;
+
+use actors::session::Refusal;
+use protocol::ErrorCode;
+use store::StoreError;
+use tokio::task::JoinError;
+
+use crate::rate_limits::RateLimited;
+
+/// Why an operation has failed. Its text is for operators: that of a store error must not reach clients.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The operation is not allowed, or not possible now.
+    #[error("{}", .0.message)]
+    Refused(Refusal),
+    /// Some fields of the input are wrong.
+    #[error("{}", fields.iter().map(FieldError::to_string).collect::<Vec<_>>().join("; "))]
+    Fields {
+        /// `invalid`, or `taken` for a value that must be unique.
+        refusal: Refusal,
+        /// What is wrong with each field.
+        fields: Vec<FieldError>,
+    },
+    /// The store has failed.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+}
+
+/// A wrong field of the input.
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+#[error("{field}: {message}")]
+pub struct FieldError {
+    /// The name of the field in the REST API.
+    pub field: &'static str,
+    /// What is wrong with it.
+    pub message: Cow<'static, str>,
+}
+
+impl Error {
+    pub(crate) fn new(code: ErrorCode, message: impl Into<String>) -> Self {
+        Self::Refused(Refusal::new(code, message))
+    }
+
+    pub(crate) fn invalid(fields: Vec<FieldError>) -> Self {
+        Self::Fields { refusal: Refusal::new(ErrorCode::Invalid, "some fields are invalid"), fields }
+    }
+
+    pub(crate) fn field(field: &'static str, message: &'static str) -> Self {
+        Self::invalid(vec![FieldError { field, message: message.into() }])
+    }
+}
+
+impl From<Refusal> for Error {
+    fn from(refusal: Refusal) -> Self {
+        Self::Refused(refusal)
+    }
+}
+
+impl From<RateLimited> for Error {
+    fn from(limited: RateLimited) -> Self {
+        Refusal::new(ErrorCode::RateLimited, limited.to_string()).retry_after(limited.retry_after_ms).into()
+    }
+}
+
+impl From<encryption::Error> for Error {
+    fn from(error: encryption::Error) -> Self {
+        match error {
+            encryption::Error::Refused { code, message } => Self::new(code, message),
+            error => Self::new(ErrorCode::Invalid, error.to_string()),
+        }
+    }
+}
+
+impl From<JoinError> for Error {
+    fn from(panic: JoinError) -> Self {
+        tracing::error!(%panic, "a request handler panicked");
+        Self::new(ErrorCode::Internal, "internal server error")
+    }
+}

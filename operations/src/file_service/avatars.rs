@@ -1,0 +1,45 @@
+//! Pictures of users and rooms.
+
+use bytes::Bytes;
+use protocol::{FileId, RoomId, UserId};
+use store::files::{FileContent, FilePurpose, FileRecord, FileState};
+
+use super::{FileService, FileServiceError, key_of, uploads::CLAIM};
+
+impl FileService {
+    /// Keeps a picture of a user, or of a room if there is one. It is removed after a day unless it was set by then.
+    pub async fn store_avatar(
+        &self,
+        user: UserId,
+        room: Option<RoomId>,
+        bytes: Bytes,
+    ) -> Result<FileId, FileServiceError> {
+        let purpose = if room.is_some() { FilePurpose::RoomAvatar } else { FilePurpose::UserAvatar };
+        let mut avatar =
+            self.new_record(purpose, room.unwrap_or(RoomId::from_u128(0)), user, bytes.len() as u64);
+        avatar.busy_until = avatar.created_at + CLAIM;
+        self.create(&avatar).await?;
+        if let Err(error) = self.storage.avatar(key_of(avatar.file), bytes).await {
+            self.store.delete_file(&avatar).await?;
+            return Err(error.into());
+        }
+        let file = avatar.file;
+        let state = FileState::Ready(content(file));
+        self.changed(FileRecord { state, busy_until: 0, ..avatar }).await?;
+        Ok(file)
+    }
+}
+
+fn content(avatar: FileId) -> FileContent {
+    // Avatars are not shared, so each has a hash of its own.
+    let mut hash = [0; 32];
+    hash[..16].copy_from_slice(&avatar.to_bytes());
+    FileContent {
+        key: avatar,
+        hash,
+        media_type: "image/webp".to_owned(),
+        dimensions: None,
+        picture: None,
+        duration_ms: None,
+    }
+}

@@ -1,0 +1,176 @@
+//! Limits of space and number. Every new file passes [`FileService::create`].
+//!
+//! An upload counts for its user with the length that was announced. For the others in its room only the bytes count that have
+//! arrived, so that nobody fills a room with announcements. Of uploads that don't fit together, the one that ends first is kept.
+
+use std::time::Duration;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::{RoomId, UserId};
+use store::files::{FileOwner, FilePurpose, FileRecord, FileState, UNUSED};
+
+use super::{FileService, FileServiceError, upload_of};
+
+/// New files of a user: one after each of these, and [`FILES_AT_ONCE`] after a pause. It bounds the files that are never sent.
+pub(super) const FILE_INTERVAL: Duration = Duration::from_secs(5);
+/// See [`FILE_INTERVAL`].
+pub(super) const FILES_AT_ONCE: u32 = 1_000;
+/// Uploads of a user whose last byte is missing.
+const MAX_UNFINISHED: usize = 100;
+/// Files of a user that have no bytes.
+const MAX_EMPTY: u64 = 100;
+/// A user has one file at most for so many bytes of their space: a block of a disk.
+const BYTES_PER_FILE: u64 = 4 * 1024;
+/// Uploads whose bytes are counted at the same time.
+const CONCURRENT: usize = 8;
+const MIB: u64 = 1024 * 1024;
+
+/// With how many bytes an unfinished upload counts for its room.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Counted {
+    Announced,
+    Arrived,
+    Nothing,
+}
+
+impl Counted {
+    /// As a user sees them who begins something new.
+    fn for_user(user: UserId, upload: &FileRecord) -> Self {
+        if upload.user == user { Self::Announced } else { Self::Arrived }
+    }
+}
+
+impl FileService {
+    /// How much a user may still upload to a room; `None` if neither has a limit.
+    pub async fn left_bytes(&self, user: UserId, room: RoomId) -> Result<Option<u64>, FileServiceError> {
+        let mut left = Vec::new();
+        if let Some(limit) = self.settings.user_bytes {
+            left.push(limit.saturating_sub(self.store.file_space(FileOwner::User(user)).await?.bytes));
+        }
+        if let Some(limit) = self.settings.room_bytes {
+            left.push(
+                limit.saturating_sub(self.room_bytes(room, |other| Counted::for_user(user, other)).await?),
+            );
+        }
+        Ok(left.into_iter().min())
+    }
+
+    /// Stores the record of a new file, unless it exceeds a limit. It counts while the limits are checked, so several at once
+    /// can't exceed one together.
+    pub(super) async fn create(&self, new: &FileRecord) -> Result<(), FileServiceError> {
+        if new.purpose == FilePurpose::Message && new.size > self.settings.file_bytes {
+            let most = limit_name(self.settings.file_bytes);
+            return Err(FileServiceError::TooLarge(format!("a file may have {most} at most")));
+        }
+        self.new_files.take(&new.user)?;
+        self.store.create_file(new, new.created_at + UNUSED).await?;
+        // A user has one picture, which replaces the last.
+        if new.purpose == FilePurpose::UserAvatar {
+            return Ok(());
+        }
+        let checked = self.require_space(new).await;
+        if checked.is_err() {
+            self.store.delete_file(new).await?;
+        }
+        checked
+    }
+
+    async fn require_space(&self, new: &FileRecord) -> Result<(), FileServiceError> {
+        let too_many = |message: String| Err(FileServiceError::TooMany(message));
+        let usage = self.store.file_usage(FileOwner::User(new.user)).await?;
+        if let Some(limit) = self.settings.user_bytes {
+            if usage.space.bytes > limit {
+                return Err(FileServiceError::TooLarge(no_space("your files", limit)));
+            }
+            let most = limit.div_ceil(BYTES_PER_FILE);
+            if usage.space.files > most {
+                return too_many(format!("you may have {most} files at most: delete some first"));
+            }
+        }
+        if usage.unchanged.len() > MAX_UNFINISHED && new.state == FileState::Receiving {
+            return too_many(format!(
+                "you have {MAX_UNFINISHED} unfinished uploads: finish or end some first"
+            ));
+        }
+        if usage.empty > MAX_EMPTY && new.size == 0 {
+            return too_many(format!("you have {MAX_EMPTY} empty files: delete some first"));
+        }
+        self.require_room(new.room, |other| Counted::for_user(new.user, other)).await
+    }
+
+    /// Fails if others have filled the room since an upload began.
+    pub(super) async fn require_room_for(&self, upload: &FileRecord) -> Result<(), FileServiceError> {
+        let counted = |other: &FileRecord| {
+            if other.file == upload.file { Counted::Announced } else { Counted::Arrived }
+        };
+        self.require_room(upload.room, counted).await
+    }
+
+    async fn require_room(
+        &self,
+        room: RoomId,
+        counted: impl Fn(&FileRecord) -> Counted,
+    ) -> Result<(), FileServiceError> {
+        match self.overflow(room, counted).await? {
+            Some(message) => Err(FileServiceError::TooLarge(message)),
+            None => Ok(()),
+        }
+    }
+
+    /// The refusal of a complete and claimed upload, if those that have ended before it leave no space in the room.
+    pub(super) async fn refusal_for_space(
+        &self,
+        upload: &FileRecord,
+    ) -> Result<Option<FileState>, FileServiceError> {
+        let message = self.overflow(upload.room, |_| Counted::Nothing).await?;
+        Ok(message.map(|message| FileState::Refused { code: "no_space".to_owned(), message }))
+    }
+
+    /// What people are told if a room has more than its limit.
+    async fn overflow(
+        &self,
+        room: RoomId,
+        counted: impl Fn(&FileRecord) -> Counted,
+    ) -> Result<Option<String>, FileServiceError> {
+        let Some(limit) = self.settings.room_bytes else { return Ok(None) };
+        let fits = self.store.file_space(FileOwner::Room(room)).await?.bytes <= limit
+            || self.room_bytes(room, counted).await? <= limit;
+        Ok((!fits).then(|| no_space("the files of this room", limit)))
+    }
+
+    async fn room_bytes(
+        &self,
+        room: RoomId,
+        counted: impl Fn(&FileRecord) -> Counted,
+    ) -> Result<u64, FileServiceError> {
+        let usage = self.store.file_usage(FileOwner::Room(room)).await?;
+        let mut unfinished: Vec<(Counted, FileRecord)> = Vec::new();
+        for file in self.store.files(&usage.unchanged).await?.into_iter().flatten() {
+            if file.state == FileState::Receiving {
+                unfinished.push((counted(&file), file));
+            }
+        }
+        let missing = stream::iter(unfinished).map(|(counted, upload)| self.uncounted_bytes(counted, upload));
+        let missing: Vec<u64> = missing.buffer_unordered(CONCURRENT).try_collect().await?;
+        Ok(usage.space.bytes.saturating_sub(missing.into_iter().sum()))
+    }
+
+    async fn uncounted_bytes(&self, counted: Counted, upload: FileRecord) -> Result<u64, FileServiceError> {
+        Ok(match counted {
+            Counted::Announced => 0,
+            Counted::Arrived => {
+                upload.size.saturating_sub(self.storage.received(upload_of(upload.file)).await?)
+            }
+            Counted::Nothing => upload.size,
+        })
+    }
+}
+
+fn no_space(whose: &str, limit: u64) -> String {
+    format!("{whose} may have {} at most: delete some first", limit_name(limit))
+}
+
+/// A limit in the unit of the configuration.
+fn limit_name(bytes: u64) -> String {
+    if bytes.is_multiple_of(MIB) { format!("{} MiB", bytes / MIB) } else { format!("{bytes} bytes") }
+}

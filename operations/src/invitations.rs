@@ -1,0 +1,138 @@
+//! Invitation links to rooms and to the server itself. The store has only the hash of a link's secret.
+
+use std::ops::Range;
+
+use actors::SecureRandom;
+use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId, entry::Role};
+use store::{
+    accounts::SERVER_INVITES,
+    members::{InviteRecord, revoke_invites_of},
+    strangers::rooms_ever_of,
+};
+
+use crate::{
+    audit::Action,
+    auth::secret::InviteSecret,
+    context::{Operations, Registration},
+    error::Error,
+    principal::Principal,
+};
+
+impl Operations {
+    /// The invitation with this secret, if it is valid. The room checks it again, because only the room counts the uses
+    /// exactly.
+    pub async fn valid_invite(&self, room: RoomId, secret: &str) -> Result<InviteRecord, Error> {
+        let secret = InviteSecret::parse(secret).ok_or_else(invalid_invite)?;
+        let invite = self.store.invite_by_secret(room, secret.hash()).await?.ok_or_else(invalid_invite)?;
+        let used_up = invite.max_uses.is_some_and(|most| invite.uses >= most);
+        let is_over = invite.revoked || used_up || invite.expires_at <= self.clock.now();
+        if is_over || (room != SERVER_INVITES && !self.may_invite(room, invite.created_by).await?) {
+            return Err(invalid_invite());
+        }
+        Ok(invite)
+    }
+
+    /// Whether the invitation links of this user are valid: only those of administrators whose account is not disabled are.
+    pub async fn may_invite(&self, room: RoomId, user: UserId) -> Result<bool, Error> {
+        let (member, account) = tokio::try_join!(self.store.member(room, user), self.store.user(user))?;
+        let administers = member.is_some_and(|member| member.is_joined() && member.role >= Role::Admin);
+        Ok(administers && account.is_some_and(|account| !account.disabled))
+    }
+
+    /// Creates a link with which users can create accounts, and returns it with its URL. `lifetime` is in milliseconds.
+    pub async fn create_server_invite(
+        &self,
+        by: Principal,
+        lifetime: Millis,
+        max_uses: u32,
+    ) -> Result<(InviteRecord, String), Error> {
+        self.require_administrator(by)?;
+        if self.policy.registration == Registration::Closed {
+            let reason = "nobody can create an account with a link while auth.registration is \"closed\"";
+            return Err(Error::new(ErrorCode::Conflict, reason));
+        }
+        let (now, nobody) = (self.clock.now(), UserId::from_u128(0));
+        let (invite, secret) =
+            new_invite(&*self.random, SERVER_INVITES, nobody, now..now + lifetime, Some(max_uses));
+        self.store.create_invite(&invite).await?;
+        self.try_audit(by.action(Action::InviteCreated, invite.invite)).await?;
+        Ok((invite, link(&self.policy.public_url, SERVER_INVITES, &secret)))
+    }
+
+    /// The valid links to the server, newest first.
+    pub async fn server_invites(&self, by: Principal) -> Result<Vec<InviteRecord>, Error> {
+        self.require_administrator(by)?;
+        let mut invites = self.store.invites(SERVER_INVITES, self.clock.now()).await?;
+        invites.retain(|invite| invite.max_uses.is_none_or(|most| invite.uses < most));
+        Ok(invites)
+    }
+
+    /// Revokes a link to the server.
+    pub async fn revoke_server_invite(&self, by: Principal, invite: InviteId) -> Result<(), Error> {
+        self.require_administrator(by)?;
+        if self.store.invite(SERVER_INVITES, invite).await?.is_none() {
+            return Err(Error::new(ErrorCode::NotFound, format!("there is no invitation {invite}")));
+        }
+        self.store.revoke_invite(SERVER_INVITES, invite).await?;
+        self.try_audit(by.action(Action::InviteRevoked, invite)).await
+    }
+
+    /// Revokes the links that a user has created for rooms, so that they stay invalid when the account is enabled again.
+    pub(crate) async fn revoke_all_invites_of(&self, user: UserId) -> Result<(), Error> {
+        for room in rooms_ever_of(&*self.store, user).await? {
+            revoke_invites_of(&*self.store, room, user, self.clock.now()).await?;
+        }
+        Ok(())
+    }
+}
+
+/// A new invitation, and its secret.
+pub fn new_invite(
+    random: &dyn SecureRandom,
+    room: RoomId,
+    by: UserId,
+    valid: Range<Millis>,
+    max_uses: Option<u32>,
+) -> (InviteRecord, String) {
+    let secret = InviteSecret::random(random);
+    let invite = InviteRecord {
+        invite: InviteId::from_u128(random.bits()),
+        room,
+        secret_hash: secret.hash(),
+        created_by: by,
+        created_at: valid.start,
+        expires_at: valid.end,
+        max_uses,
+        uses: 0,
+        revoked: false,
+    };
+    (invite, secret.text())
+}
+
+/// The link that the web client opens; people keep them in mails.
+pub fn link(public_url: &str, room: RoomId, secret: &str) -> String {
+    format!("{}/#/invite/{room}/{secret}", public_url.trim_end_matches('/'))
+}
+
+/// The error for any link that can't be used.
+pub fn invalid_invite() -> Error {
+    Error::new(ErrorCode::InviteInvalid, "the invitation does not exist, has expired or is used up")
+}
+
+#[cfg(test)]
+mod tests {
+    use data_encoding::HEXLOWER;
+
+    use super::*;
+
+    #[test]
+    fn invitation_links_keep_the_format_that_released_versions_read_and_write() {
+        let fixture: serde_json::Value =
+            serde_json::from_str(include_str!("../fixtures/invitation.json")).unwrap();
+        let url = fixture["url"].as_str().unwrap();
+        let mut parts = url.rsplit('/');
+        let (secret, room) = (parts.next().unwrap(), parts.next().unwrap());
+        assert_eq!(link("https://chat.example/", room.parse().unwrap(), secret), url);
+        assert_eq!(HEXLOWER.encode(&InviteSecret::parse(secret).unwrap().hash()), fixture["hash"]);
+    }
+}

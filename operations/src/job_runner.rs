@@ -1,0 +1,25 @@
+//! What each [`Job`] does.
+
+use std::sync::Arc;
+
+use crate::{context::Operations, error::Error, jobs::Job};
+
+impl Operations {
+    /// Carries out jobs until the future is dropped. In a cluster, call it after the server has joined.
+    pub async fn run_jobs(self: Arc<Self>) {
+        self.jobs.run(&self.rooms, |job| Box::pin(self.perform(job))).await;
+    }
+
+    async fn perform(&self, job: Job) -> Result<(), Error> {
+        match job {
+            Job::CheckKeys { user } => Ok(self.keys.check(user).await?),
+            Job::CheckAllKeys => Ok(self.keys.check_everybody().await?),
+            Job::EraseUser { user } => self.finish_erasure(user).await,
+            Job::EraseLeftoverNames => self.erase_leftover_names().await,
+            Job::CleanUpRoom { room } => self.clean_up_room(room).await,
+            Job::CleanUpAllRooms => self.clean_up_all_rooms().await,
+            Job::ApplyRetention => self.apply_scheduled_retention().await,
+            Job::Unknown => Ok(()),
+        }
+    }
+}

@@ -1,0 +1,87 @@
+//! The kinds of jobs, and how they are stored.
+
+use std::time::Duration;
+
+use protocol::{Millis, RoomId, UserId};
+use serde::{Deserialize, Serialize};
+use store::{
+    documents::Record,
+    encryption::CheckSubject,
+    integrations::RecordId,
+    kinds::{Kind, SLOTS},
+};
+
+const HOUR: u64 = 60 * 60;
+
+/// Background work. A job may run more than once, even on two servers at the same time, so it must be idempotent. Its JSON is a
+/// stored format.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub(crate) enum Job {
+    /// Tells a user's encrypted rooms about new keys and signed-out devices.
+    CheckKeys { user: UserId },
+    /// The same for all users, because sessions expire without a request.
+    CheckAllKeys,
+    /// Finishes an erasure.
+    EraseUser { user: UserId },
+    /// Removes the names of erased users that older versions have left in groups.
+    EraseLeftoverNames,
+    /// Deletes the documents of a room, if the room is deleted.
+    CleanUpRoom { room: RoomId },
+    /// The same for all rooms.
+    CleanUpAllRooms,
+    /// Applies retention to all rooms.
+    ApplyRetention,
+    /// A job of a newer version, which is left to the servers that know it.
+    #[serde(other)]
+    Unknown,
+}
+
+/// The jobs that repeat, with their intervals. The id of each is its position in this list, so add new ones at the end.
+pub(super) const RECURRING: [(Job, Duration); 3] = [
+    (Job::CheckAllKeys, Duration::from_secs(HOUR)),
+    (Job::ApplyRetention, Duration::from_secs(24 * HOUR)),
+    (Job::CleanUpAllRooms, Duration::from_secs(30 * 24 * HOUR)),
+];
+
+impl Job {
+    /// Whether it does harm if the clock is ahead.
+    pub(super) const fn needs_trusted_clock(self) -> bool {
+        matches!(self, Self::CheckAllKeys | Self::ApplyRetention)
+    }
+
+    /// `None` for a job that runs once.
+    pub(super) fn interval(self) -> Option<Duration> {
+        RECURRING.iter().find(|(job, _)| *job == self).map(|(_, interval)| *interval)
+    }
+}
+
+impl From<CheckSubject> for Job {
+    fn from(subject: CheckSubject) -> Self {
+        match subject {
+            CheckSubject::User(user) => Self::CheckKeys { user },
+            CheckSubject::Room(room) => Self::CleanUpRoom { room },
+        }
+    }
+}
+
+/// A job in the store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct StoredJob {
+    pub(super) id: RecordId,
+    pub(super) job: Job,
+    /// When a server may claim it. While it runs, this is the end of the lease.
+    pub(super) due_at: Millis,
+    /// Failed attempts since the last success.
+    pub(super) failures: u32,
+    /// Rises with every write, so that a claim fails if another server has written since.
+    pub(super) version: u64,
+}
+
+impl Record for StoredJob {
+    const KIND: Kind = Kind::Job;
+
+    fn key(&self) -> (u128, u128) {
+        (self.id.as_u128() % SLOTS, self.id.as_u128())
+    }
+}

@@ -1,0 +1,155 @@
+//! Several queues on one store, as the servers of a cluster have, with time that passes only when all of them wait.
+
+use std::{
+    future::pending,
+    sync::atomic::{AtomicUsize, Ordering},
+};
+
+use protocol::{ErrorCode, RoomId, UserId};
+use store::{
+    encryption::{CheckSubject, KeyCheck},
+    kinds::{Kind, SLOTS},
+    memory::MemoryStore,
+};
+use tokio::task::JoinHandle;
+
+use super::*;
+use crate::fakes::{FakeRandom, START};
+
+const SECOND: Duration = Duration::from_secs(1);
+const DAY: Duration = Duration::from_secs(24 * 60 * 60);
+const ERASE: Job = Job::EraseUser { user: UserId::from_u128(1) };
+
+/// Follows tokio's paused time.
+struct PausedClock {
+    started: Instant,
+    trusted_after: Duration,
+}
+
+impl Clock for PausedClock {
+    fn now(&self) -> Millis {
+        START + self.uptime().as_millis() as Millis
+    }
+
+    fn uptime(&self) -> Duration {
+        self.started.elapsed()
+    }
+
+    fn trusted_now(&self) -> Option<Millis> {
+        (self.uptime() >= self.trusted_after).then(|| self.now())
+    }
+}
+
+struct Cluster {
+    store: Arc<MemoryStore>,
+    clock: Arc<PausedClock>,
+    random: Arc<FakeRandom>,
+    /// Every attempt, with its time in seconds.
+    attempts: Arc<Mutex<Vec<(Job, u64)>>>,
+    /// How many of the next attempts fail.
+    failures: Arc<AtomicUsize>,
+}
+
+impl Cluster {
+    fn new(trusted_after: Duration) -> Self {
+        let (random, attempts, failures) = Default::default();
+        let clock = Arc::new(PausedClock { started: Instant::now(), trusted_after });
+        Self { store: Arc::new(MemoryStore::new()), clock, random, attempts, failures }
+    }
+
+    fn queue(&self) -> Arc<JobQueue> {
+        Arc::new(JobQueue::new(self.store.clone(), self.clock.clone(), self.random.clone()))
+    }
+
+    /// A server that has just started, on which each attempt takes `duration`.
+    async fn start(&self, duration: Duration) -> (Arc<JobQueue>, JoinHandle<()>) {
+        let (queue, clock, attempts, failures) =
+            (self.queue(), self.clock.clone(), self.attempts.clone(), self.failures.clone());
+        queue.scan((0..SLOTS).collect()).await.unwrap();
+        let perform = move |job| -> Work<'static> {
+            attempts.lock().unwrap().push((job, clock.uptime().as_secs()));
+            let fails =
+                failures.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok();
+            Box::pin(async move {
+                sleep(duration).await;
+                if fails { Err(Error::new(ErrorCode::Unavailable, "as asked")) } else { Ok(()) }
+            })
+        };
+        let runner = Arc::clone(&queue);
+        (queue, tokio::spawn(async move { runner.work_forever(&perform).await }))
+    }
+
+    fn times_of(&self, job: Job) -> Vec<u64> {
+        self.attempts.lock().unwrap().iter().filter(|(one, _)| *one == job).map(|(_, at)| *at).collect()
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn one_of_several_servers_runs_a_job_once_when_it_is_due_however_long_it_takes() {
+    let cluster = Cluster::new(Duration::ZERO);
+    cluster.queue().enqueue(ERASE, 20 * SECOND).await.unwrap();
+    let _servers = [cluster.start(5 * LEASE).await, cluster.start(5 * LEASE).await];
+    sleep(10 * LEASE).await;
+    let _restarted = cluster.start(SECOND).await;
+    sleep(10 * LEASE).await;
+    assert_eq!(cluster.times_of(ERASE), [20]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_failed_job_is_repeated_with_backoff_and_counts_as_backlog() {
+    let cluster = Cluster::new(Duration::ZERO);
+    let (queue, _runner) = cluster.start(Duration::ZERO).await;
+    cluster.failures.store(3, Ordering::SeqCst);
+    queue.enqueue(ERASE, Duration::ZERO).await.unwrap();
+    sleep(10 * SECOND).await;
+    assert_eq!(queue.backlog(), 1);
+    sleep(100 * SECOND).await;
+    assert_eq!(cluster.times_of(ERASE), [0, 2, 6, 14]);
+    assert_eq!((queue.backlog(), queue.failed.get(), queue.succeeded.get()), (0, 3, 1));
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_job_of_a_crashed_process_runs_again_when_its_lease_has_expired() {
+    let cluster = Cluster::new(Duration::ZERO);
+    let crashed = cluster.queue();
+    tokio::time::timeout(25 * SECOND, crashed.run_now(ERASE, Box::pin(pending()))).await.unwrap_err();
+    let _restarted = cluster.start(SECOND).await;
+    sleep(10 * LEASE).await;
+    assert_eq!(cluster.times_of(ERASE), [50], "the lease was last renewed after 20 seconds");
+}
+
+#[tokio::test(start_paused = true)]
+async fn retention_waits_for_a_trusted_clock_and_then_runs_daily_also_across_restarts() {
+    let cluster = Cluster::new(DAY / 2);
+    let (_, first) = cluster.start(Duration::ZERO).await;
+    sleep(DAY).await;
+    first.abort();
+    let _servers = [cluster.start(Duration::ZERO).await, cluster.start(Duration::ZERO).await];
+    sleep(2 * DAY).await;
+    let hours: Vec<_> = cluster.times_of(Job::ApplyRetention).iter().map(|seconds| seconds / 3_600).collect();
+    assert_eq!(hours, [12, 36, 60]);
+}
+
+#[tokio::test(start_paused = true)]
+async fn key_checks_of_release_8844b0a6_are_carried_out_and_jobs_of_later_ones_are_left_alone() {
+    let (cluster, room) = (Cluster::new(Duration::ZERO), RoomId::from_u128(2));
+    let check = KeyCheck { id: RecordId::from_u128(77), subject: CheckSubject::Room(room) };
+    let checks = Records::new(&*cluster.store);
+    checks.create(&check).await.unwrap();
+    let key = store::documents::DocumentKey { kind: Kind::Job.name(), parent: 5, id: 5 };
+    let unknown = r#"{"id":"00000000000000000000000000000005","job":{"type":"remind","at":1},"due_at":0,"failures":0,"version":1}"#;
+    let store: &dyn Store = &*cluster.store;
+    store.replace_document(key, None, unknown, None).await.unwrap();
+    let _server = cluster.start(SECOND).await;
+    sleep(100 * SECOND).await;
+    assert_eq!(*cluster.attempts.lock().unwrap(), [(Job::CleanUpRoom { room }, 15)]);
+    assert!(checks.get(check.key()).await.unwrap().is_none());
+    assert_eq!(store.document(key).await.unwrap().as_deref(), Some(unknown));
+}
+
+#[test]
+fn a_stored_job_keeps_its_format() {
+    let stored = StoredJob { id: RecordId::from_u128(17), job: ERASE, due_at: 5, failures: 1, version: 3 };
+    let json = r#"{"id":"00000000000000000000000000000011","job":{"type":"erase_user","user":"00000000000000000000000000000001"},"due_at":5,"failures":1,"version":3}"#;
+    assert_eq!((stored.key(), serde_json::to_string(&stored).unwrap()), ((1, 17), json.to_owned()));
+}

@@ -1,0 +1,61 @@
+//! What users and operators can do, apart from sending and reading messages. Each operation exists once, as a method of [`Operations`]
+//! that is told who is acting, checks their rights, and writes the activity log. The REST API and `rookery admin` only translate: this
+//! crate knows nothing of HTTP.
+//!
+//! In reading order:
+//!
+//! * `context`: [`Operations`], and the operator's [`Policy`]; `principal`: who is acting; `error`: why an operation fails;
+//! * [`validate`]: the rules for input; [`access`]: who may see a room; [`audit`]: the activity log; [`rate_limits`];
+//! * [`accounts`], with [`invitations`]; [`sessions`], on top of [`auth`] (passwords and tokens);
+//! * `emails` and `password_reset`, with `mail_links`; [`mail`]: the outgoing queue; [`digest`]: mails about unread messages;
+//! * `bots` and `bot_tokens`;
+//! * [`file_service`]: uploaded files and pictures;
+//! * `own_keys` and `room_keys`, on top of `key_service`: public keys and MLS commits of encrypted rooms;
+//! * `administration`, [`erasure`] (with `erased_names`), [`retention`] and `room_deletion`;
+//! * [`jobs`]: the durable queue for background work; `job_runner`: what each job does.
+//!
+//! ```text
+//!   REST ──────────┐                   ┌──▶ store
+//!   rookery admin ─┼──▶ Operations ────┼──▶ rooms and users (actors)
+//!   job queue ─────┘                   └──▶ mail, search index
+//! ```
+
+pub mod access;
+pub mod accounts;
+mod administration;
+pub mod audit;
+pub mod auth;
+mod bot_tokens;
+mod bots;
+mod context;
+pub mod digest;
+mod emails;
+mod erased_names;
+pub mod erasure;
+mod error;
+#[cfg(test)]
+mod fakes;
+pub mod file_service;
+pub mod invitations;
+mod job_runner;
+pub mod jobs;
+mod key_service;
+pub mod mail;
+mod mail_links;
+mod own_keys;
+mod password_reset;
+mod principal;
+mod progress;
+pub mod rate_limits;
+pub mod retention;
+mod room_deletion;
+mod room_keys;
+pub mod sessions;
+#[cfg(test)]
+mod stored_documents;
+pub mod validate;
+
+pub use context::{OperationParts, Operations, Policy, Registration};
+pub use error::{Error, FieldError};
+pub use principal::{Principal, SignedIn};
+pub use progress::Progress;

@@ -1,0 +1,172 @@
+//! Mails to users: their texts, and the queue from which the node sends them.
+//!
+//! Except for mails about unread messages, the texts hold nothing that users choose freely: only account names, which have no line
+//! breaks, and links to this server.
+
+mod address;
+
+use std::sync::{
+    Arc,
+    atomic::{AtomicBool, Ordering},
+};
+
+use telemetry::metrics::{Counter, Gauge};
+use tokio::sync::mpsc;
+
+pub use self::address::{AddressError, MailAddress};
+
+/// Mails that wait to be sent, with those that are tried again later. Further ones are dropped: without its mail server, the
+/// server must not fill its memory, and people ask for a mail again if none comes.
+const QUEUE: usize = 1_000;
+
+/// A mail in plain text.
+#[derive(Clone, PartialEq, Eq)]
+pub struct Mail {
+    /// The recipient's address.
+    pub to: String,
+    /// The subject, in ASCII.
+    pub subject: &'static str,
+    /// The text, with `\n` at the end of each line.
+    pub text: String,
+    /// A link that ends such mails when a program sends `POST` to it (RFC 8058).
+    pub unsubscribe: Option<String>,
+}
+
+/// Without the text, which has a secret link.
+impl std::fmt::Debug for Mail {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Mail").field("subject", &self.subject).finish_non_exhaustive()
+    }
+}
+
+/// Counts since the server started.
+#[derive(Debug, Default)]
+pub struct MailCounters {
+    /// Mails that wait, with those that are tried again later.
+    pub waiting: Gauge,
+    /// Mails that the mail server has accepted.
+    pub sent: Counter,
+    /// Mails that it has refused, or that could not be sent in time.
+    pub failed: Counter,
+    /// Mails dropped because too many were waiting.
+    pub dropped: Counter,
+}
+
+/// Queues mails. Cheap to clone.
+#[derive(Clone)]
+pub struct Mailer {
+    queue: mpsc::Sender<Mail>,
+    counters: Arc<MailCounters>,
+    takes_utf8: Arc<AtomicBool>,
+}
+
+impl Mailer {
+    /// A queue, and its other end for the task that sends the mails.
+    pub fn new() -> (Self, mpsc::Receiver<Mail>) {
+        let (queue, mails) = mpsc::channel(QUEUE);
+        (Self { queue, counters: Arc::default(), takes_utf8: Arc::default() }, mails)
+    }
+
+    /// Queues a mail, or drops it if too many are waiting.
+    pub(crate) fn send(&self, mail: Mail) {
+        self.counters.waiting.enter();
+        // The task that sends the mails takes those that it tries again later out of the queue.
+        if self.counters.waiting.get() > QUEUE as u64 || self.queue.try_send(mail).is_err() {
+            self.counters.waiting.leave();
+            self.counters.dropped.add(1);
+            tracing::warn!("a mail was dropped, because too many are waiting");
+        }
+    }
+
+    /// Whether the mail server has said that it takes addresses that are not ASCII. The task that sends the mails sets it.
+    pub fn takes_utf8(&self) -> &Arc<AtomicBool> {
+        &self.takes_utf8
+    }
+
+    /// Whether the mail server takes mails to this address.
+    pub(crate) fn check(&self, to: &MailAddress<'_>) -> Result<(), AddressError> {
+        let is_taken = to.local.is_ascii() || self.takes_utf8.load(Ordering::Relaxed);
+        if is_taken { Ok(()) } else { Err(AddressError::NotAscii) }
+    }
+
+    /// Counters for metrics, which the task that sends the mails keeps up to date.
+    pub fn counters(&self) -> &Arc<MailCounters> {
+        &self.counters
+    }
+}
+
+/// An account name for a reader who does not know its owner. Mail programs make links of names such as `bank.example`, but not of
+/// `bank[.]example`.
+pub(crate) fn without_link(name: &str) -> String {
+    name.replace('.', "[.]")
+}
+
+/// Asks to confirm an address of the account `name`. `server` is the public URL of this server.
+pub(crate) fn confirm_email(to: &str, name: &str, server: &str, link: &str) -> Mail {
+    // Anybody can have this mail sent to any address.
+    let name = without_link(name);
+    let text = format!(
+        "Somebody wants to use this address for the account {name}\n\
+         at {server}\n\n\
+         If that was you, open this link within 24 hours:\n\n\
+         {link}\n\n\
+         If not, ignore this mail: without the link, the address is not used.\n"
+    );
+    Mail { to: to.to_owned(), subject: "Confirm your e-mail address", text, unsubscribe: None }
+}
+
+/// Has the link to choose a new password.
+pub(crate) fn reset_password(to: &str, name: &str, server: &str, link: &str) -> Mail {
+    let text = format!(
+        "Somebody has asked for a new password for your account {name}\n\
+         at {server}\n\n\
+         If that was you, open this link within 30 minutes:\n\n\
+         {link}\n\n\
+         It works once. Your new password signs out all your devices.\n\n\
+         If it wasn't you, ignore this mail: your password stays as it is.\n"
+    );
+    Mail { to: to.to_owned(), subject: "Choose a new password", text, unsubscribe: None }
+}
+
+/// Tells the old address of an account that it has a new one, or none any more.
+pub(crate) fn email_changed(to: &str, name: &str, server: &str) -> Mail {
+    let text = format!(
+        "This address no longer belongs to the account {name}\n\
+         at {server}\n\n\
+         If you have changed or removed it yourself, there is nothing to do.\n\n\
+         If not, somebody else knows your password: change it now, and tell the people who run the server.\n"
+    );
+    Mail { to: to.to_owned(), subject: "Your e-mail address was changed", text, unsubscribe: None }
+}
+
+/// Lists rooms with unread messages. `end` is the secret part of the link that ends these mails.
+pub(crate) fn digest(to: &str, server: &str, rooms: &[String], end: &str) -> Mail {
+    let rooms = rooms.join("\n");
+    let text = format!(
+        "You have unread messages at {server}\n\n\
+         {rooms}\n\
+         To get no more such mails, open this link:\n\
+         {server}/#/end-digest/{end}\n"
+    );
+    let unsubscribe = Some(format!("{server}/v1/digest-end/{end}"));
+    Mail { to: to.to_owned(), subject: "Unread messages", text, unsubscribe }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_does_not_fit_into_the_queue_is_dropped_and_counted() {
+        let (mailer, mut mails) = Mailer::new();
+        let mail = email_changed("ann@example.org", "ann", "https://chat.example");
+        mailer.send(mail.clone());
+        assert!(mails.try_recv().is_ok(), "it is tried again later");
+        for _ in 0..QUEUE {
+            mailer.send(mail.clone());
+        }
+        assert_eq!(mails.len(), QUEUE - 1);
+        let counters = mailer.counters();
+        assert_eq!((counters.waiting.get(), counters.dropped.get()), (QUEUE as u64, 1));
+    }
+}

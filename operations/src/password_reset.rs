@@ -1,0 +1,85 @@
+//! Replaces a forgotten password by way of a link in a mail. Without a mail server, these operations fail as `not_found`.
+
+use std::{net::IpAddr, sync::Arc, time::Duration};
+
+use actors::users::SignOutScope;
+use protocol::{CloseCode, ErrorCode};
+use store::emails::{LinkPurpose, confirmed_email};
+use tokio::time::timeout;
+use tracing::Instrument;
+
+use crate::{
+    audit::Action, context::Operations, error::Error, mail, principal::Principal, rate_limits::network_of,
+    validate::Validator,
+};
+
+/// Longest time to look up the account and to queue its mail.
+const MAIL_DEADLINE: Duration = Duration::from_secs(30);
+
+impl Operations {
+    /// Mails a link if `login` names an account with a confirmed address. Neither the result nor its timing reveals whether it does.
+    pub fn request_password_reset(self: &Arc<Self>, address: IpAddr, login: String) -> Result<(), Error> {
+        self.mailer()?;
+        self.rates.mails_by_network.take(&network_of(address))?;
+        let operations = Arc::clone(self);
+        let send = async move {
+            if !matches!(
+                timeout(MAIL_DEADLINE, operations.send_reset(address, login.trim())).await,
+                Ok(Ok(()))
+            ) {
+                tracing::warn!("a mail to reset a password could not be written");
+            }
+        };
+        self.tasks.spawn(send.in_current_span());
+        Ok(())
+    }
+
+    /// Sets a password with the secret of such a link, and signs out all devices.
+    ///
+    /// # Errors
+    /// With `unless_keys`: `conflict` for a user who has encryption keys. The link then stays valid.
+    pub async fn reset_password(
+        &self,
+        address: IpAddr,
+        secret: &str,
+        password: &str,
+        unless_keys: bool,
+    ) -> Result<(), Error> {
+        self.mailer()?;
+        Validator::check(|rules| rules.password("new_password", password))?;
+        let link = self.valid_mail_link(secret, LinkPurpose::ResetPassword).await?;
+        let user = link.user.user;
+        if unless_keys && self.keys.key_box(user).await?.is_some() {
+            return Err(Error::new(
+                ErrorCode::Conflict,
+                "this would delete the encryption keys on all devices",
+            ));
+        }
+        let hash = self.auth.hash_password(password).await?;
+        let sign_out = || self.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::SignedOut);
+        // Before the link is used up: if the store fails here, the request can be repeated.
+        sign_out().await?;
+        link.take(&*self.store).await?;
+        self.store.set_password(user, &hash).await?;
+        // Somebody may have signed in with the old password meanwhile.
+        sign_out().await?;
+        self.audit(Principal::User(user, address).action(Action::AccountPasswordReset, user)).await;
+        Ok(())
+    }
+
+    async fn send_reset(&self, address: IpAddr, login: &str) -> Result<(), Error> {
+        let Some(user) = self.auth.find_user(login).await?.filter(|user| !user.disabled) else {
+            return Ok(());
+        };
+        let Some(email) = confirmed_email(&*self.store, &user).await? else { return Ok(()) };
+        // The latest mail is still valid when the next one is allowed.
+        if self.rates.resets_of_user.take(&user.user).is_err() {
+            return Ok(());
+        }
+        let link = self.create_mail_link(LinkPurpose::ResetPassword, &user, &email).await?;
+        self.mailer()?.send(mail::reset_password(&email, &user.name, &self.policy.public_url, &link));
+        self.audit(Principal::Anonymous(address).action(Action::AccountPasswordResetRequested, user.user))
+            .await;
+        Ok(())
+    }
+}

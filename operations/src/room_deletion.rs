@@ -1,0 +1,64 @@
+//! Deletes a room, and then what is stored for it outside its log: files, webhooks, commands and keys.
+
+use std::time::Duration;
+
+use actors::rooms::RoomCommand;
+use protocol::{Millis, RoomId, entry::Role};
+use store::{bots::is_bot, ownership, paging::Pager, reader::current_room};
+
+use crate::{audit::Action, context::Operations, error::Error, jobs::Job, principal::SignedIn};
+
+/// After this time it is certain whether a request has deleted its room.
+const CERTAIN_AFTER: Duration = Duration::from_secs(10 * 60);
+/// Rooms or members that are read at once.
+const PAGE: usize = 500;
+
+impl Operations {
+    /// Deletes a room that the caller owns.
+    pub async fn delete_room(&self, caller: SignedIn, room: RoomId) -> Result<(), Error> {
+        // For the case that this server crashes right after the deletion. The room itself refuses other users.
+        if self.store.member(room, caller.user).await?.is_some_and(|member| member.role == Role::Owner) {
+            self.schedule_clean_up(room, CERTAIN_AFTER).await?;
+        }
+        self.rooms.command(room, caller.user, RoomCommand::Delete).await?;
+        self.audit(caller.action(Action::RoomDeleted, room)).await;
+        self.schedule_clean_up(room, Duration::ZERO).await
+    }
+
+    async fn schedule_clean_up(&self, room: RoomId, delay: Duration) -> Result<(), Error> {
+        self.store.put_file_checks(&[room.as_u128()], self.clock.now() + delay.as_millis() as Millis).await?;
+        Ok(self.jobs.enqueue(Job::CleanUpRoom { room }, delay).await?)
+    }
+
+    /// Deletes the documents of a room and of the bots behind its webhooks and commands, if the room is deleted.
+    pub(crate) async fn clean_up_room(&self, room: RoomId) -> Result<(), Error> {
+        let Some(record) = current_room(&*self.store, room).await?.filter(|room| room.deleted) else {
+            return Ok(());
+        };
+        ownership::delete_of_room(&*self.store, &record).await?;
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for member in pager.advance(self.store.members(room, None, pager.cursor(), PAGE).await?) {
+                if is_bot(member.user)
+                    && self.bot(member.user).await?.is_some_and(|bot| bot.room == Some(room))
+                {
+                    ownership::delete_of_user(&*self.store, member.user).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The same for all deleted rooms: release `8844b0a6` left their commands and webhooks.
+    pub(crate) async fn clean_up_all_rooms(&self) -> Result<(), Error> {
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for room in pager.advance(self.store.all_rooms(pager.cursor(), PAGE).await?) {
+                if room.deleted {
+                    self.clean_up_room(room.room).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+}

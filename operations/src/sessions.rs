@@ -1,0 +1,174 @@
+//! Signs users in and out. [`crate::auth`] checks passwords and tokens; this module adds what follows from the result.
+
+use std::{net::IpAddr, time::Duration};
+
+use actors::{session::Refusal, users::SignOutScope};
+use protocol::{CloseCode, DeviceId, ErrorCode, UserId};
+use store::{StoreError, documents::Record, encryption::KeyOwner};
+
+use crate::{
+    audit::Action,
+    auth::{
+        resumption::Resumable,
+        sign_ins::{RefreshError, SignInTokens},
+    },
+    context::Operations,
+    error::Error,
+    jobs::Job,
+    principal::{Principal, SignedIn},
+    validate::Validator,
+};
+
+/// Most devices of one user. A further one signs out the least used: a refusal would lock out programs that never sign out.
+const MAX_DEVICES: usize = 500;
+/// Devices that remain then, so that not every sign-in has to read them all.
+const KEPT_DEVICES: usize = 450;
+/// By this time, the request that has scheduled a key check has usually done the work itself.
+const KEY_CHECK_DELAY: Duration = Duration::from_secs(20);
+
+/// What a client has entered to sign in. Not `Debug`, because of the password.
+pub struct SignInRequest<'a> {
+    /// The account's name, or its confirmed e-mail address.
+    pub login: &'a str,
+    /// The password.
+    pub password: &'a str,
+    /// The name of the device.
+    pub label: &'a str,
+    /// The proof from an earlier sign-in on this device.
+    pub device_proof: Option<&'a str>,
+    /// Earlier sessions that the client would like to resume.
+    pub resumable: Resumable<'a>,
+}
+
+impl Operations {
+    /// Signs a user in with their password.
+    ///
+    /// # Errors
+    /// `unauthenticated` for a wrong name or password, `disabled`, or `rate_limited` after too many failures.
+    pub async fn sign_in(&self, address: IpAddr, request: SignInRequest<'_>) -> Result<SignInTokens, Error> {
+        let SignInRequest { login, password, label, device_proof, resumable } = request;
+        let mut rules = Validator::default();
+        let login = rules.user_name(login);
+        let tokens = match self.auth.sign_in(&login, password, label, address, device_proof, resumable).await
+        {
+            Ok(tokens) => tokens,
+            Err(refusal) => {
+                // Users sometimes type their password into the wrong field, so only valid names go into the activity log.
+                let subject = if rules.finish().is_ok() { &login } else { "?" };
+                self.audit_refused_sign_in(address, subject, &refusal).await;
+                return Err(refusal.into());
+            }
+        };
+        let (user, device) = (tokens.user.user, tokens.device);
+        if resumable.devices.contains(&device) {
+            // The device can get keys of rooms again, so these rooms must learn of its next sign-out.
+            self.schedule_key_check(user).await?;
+            self.keys.announce_changes(user).await;
+        }
+        self.audit(Principal::User(user, address).action(Action::SessionCreated, device).with_detail(label))
+            .await;
+        if let Err(error) = self.revoke_surplus_sessions(user, device).await {
+            tracing::warn!(%error, "can't sign out the oldest devices of a user who has too many");
+        }
+        Ok(tokens)
+    }
+
+    /// Exchanges a refresh token for new tokens. A token that was replaced [revokes its session](crate::auth::family).
+    pub async fn refresh(&self, address: IpAddr, token: &str) -> Result<SignInTokens, Error> {
+        self.unless_reused(address, self.auth.refresh(token, address).await).await
+    }
+
+    /// Signs out one of the caller's devices.
+    ///
+    /// # Errors
+    /// `not_found` if the caller has no such device.
+    pub async fn sign_out_device(&self, caller: SignedIn, device: DeviceId) -> Result<(), Error> {
+        if self.store.sign_in(device).await?.is_none_or(|session| session.user != caller.user) {
+            return Err(Error::new(ErrorCode::NotFound, "no such device"));
+        }
+        self.sign_out(caller.user, caller.address, device).await
+    }
+
+    /// Signs out the device that has this refresh token.
+    pub async fn sign_out_by_token(&self, address: IpAddr, token: &str) -> Result<(), Error> {
+        let (user, device) =
+            self.unless_reused(address, self.auth.owner_of_token(token, address).await).await?;
+        self.sign_out(user, address, device).await
+    }
+
+    /// Signs out all of the caller's devices.
+    pub async fn sign_out_everywhere(&self, caller: SignedIn) -> Result<(), Error> {
+        self.revoke_sessions(caller.user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
+        self.audit(caller.action(Action::SessionAllEnded, caller.user)).await;
+        Ok(())
+    }
+
+    /// Revokes sessions, closes their connections on all servers with `code`, and tells the user's encrypted rooms.
+    pub(crate) async fn revoke_sessions(
+        &self,
+        user: UserId,
+        which: SignOutScope,
+        code: CloseCode,
+    ) -> Result<(), StoreError> {
+        self.schedule_key_check(user).await?;
+        // The database comes before the connections: otherwise a client could reconnect in between.
+        match which {
+            SignOutScope::Device(device) => _ = self.store.end_sign_in(device).await?,
+            SignOutScope::AllExcept(kept) => _ = self.store.end_sign_ins(user, kept).await?,
+        }
+        self.users.sign_out(user, which, code);
+        self.keys.announce_changes(user).await;
+        Ok(())
+    }
+
+    /// Call this before a change of a user's devices or keys: then their encrypted rooms learn of the change even after a crash.
+    pub async fn schedule_key_check(&self, user: UserId) -> Result<(), StoreError> {
+        if self.records::<KeyOwner>().get(KeyOwner { user }.key()).await?.is_some() {
+            self.jobs.enqueue(Job::CheckKeys { user }, KEY_CHECK_DELAY).await?;
+        }
+        Ok(())
+    }
+
+    async fn sign_out(&self, user: UserId, address: IpAddr, device: DeviceId) -> Result<(), Error> {
+        self.revoke_sessions(user, SignOutScope::Device(device), CloseCode::SignedOut).await?;
+        self.audit(Principal::User(user, address).action(Action::SessionEnded, device)).await;
+        Ok(())
+    }
+
+    async fn unless_reused<T>(&self, address: IpAddr, result: Result<T, RefreshError>) -> Result<T, Error> {
+        let (user, device) = match result {
+            Ok(value) => return Ok(value),
+            Err(RefreshError::Refused(refusal)) => return Err(refusal.into()),
+            Err(RefreshError::Reused { user, device }) => (user, device),
+        };
+        self.revoke_sessions(user, SignOutScope::Device(device), CloseCode::SignedOut).await?;
+        tracing::warn!(%user, %device, "an old refresh token was used again: the device is signed out");
+        self.audit(
+            Principal::Anonymous(address).action(Action::SessionTokenReused, device).with_detail(user),
+        )
+        .await;
+        Err(Error::new(ErrorCode::Unauthenticated, "this refresh token was already used: sign in again"))
+    }
+
+    /// Attempts that were refused unchecked are left out, because there may be thousands.
+    async fn audit_refused_sign_in(&self, address: IpAddr, subject: &str, refusal: &Refusal) {
+        if matches!(refusal.code, ErrorCode::Unauthenticated | ErrorCode::Disabled) {
+            let entry = Principal::Anonymous(address).action(Action::SessionRefused, subject);
+            self.audit(entry.with_detail(format!("{:?}", refusal.code))).await;
+        }
+    }
+
+    /// Keeps a user to [`MAX_DEVICES`]. Devices that have never refreshed their token go first, then the least recently used.
+    async fn revoke_surplus_sessions(&self, user: UserId, new: DeviceId) -> Result<(), StoreError> {
+        if self.store.count_sign_ins(user).await? <= MAX_DEVICES {
+            return Ok(());
+        }
+        let mut sessions = self.store.sign_ins(user).await?;
+        sessions.sort_by_key(|one| (one.device == new, one.tokens.previous.is_some(), one.last_used_at));
+        sessions.truncate(sessions.len().saturating_sub(KEPT_DEVICES));
+        for session in sessions {
+            self.revoke_sessions(user, SignOutScope::Device(session.device), CloseCode::SignedOut).await?;
+        }
+        Ok(())
+    }
+}
