@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { ListedRoom, Profile } from "@rookery/sdk";
+  import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/direction.js";
   import { t } from "../lib/language.svelte.js";
@@ -16,7 +17,9 @@
   $effect(() => {
     let isCurrent = true;
     outsiders = [];
-    people.outsidersIn(text).then((found) => { if (isCurrent) outsiders = found; }, () => {});
+    const sent = text;
+    // Only another text starts a new lookup. The room object changes with every message.
+    untrack(() => people.outsidersIn(sent)).then((found) => { if (isCurrent) outsiders = found; }, () => {});
     return () => (isCurrent = false);
   });
 
