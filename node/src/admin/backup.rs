@@ -32,13 +32,17 @@ const REPORT_INTERVAL: Duration = Duration::from_secs(1);
 pub(super) async fn back_up(config: &Config, file: &Path, files: Option<&Path>) -> Result<()> {
     ensure_embedded(config)?;
     stores::ensure_database(config)?;
+    let target = folder_of(file, files);
+    if let FileStore::Folder(folder) = config.file_store() {
+        ensure_separate_folder(&target, &folder)?;
+    }
     let mut printer = ProgressPrinter::new();
     let now = SteadyClock::start().now();
     let used = backup::back_up(&config.store.folder, file, now, &mut |progress| printer.report(progress))?;
     printer.printed?;
     // After the database: so the copy has all files that it names, but those that were deleted meanwhile.
     let (files, missing) = match config.file_store() {
-        FileStore::Folder(folder) => copy_files(&folder, &folder_of(file, files), &used).await?,
+        FileStore::Folder(folder) => copy_files(&folder, &target, &used).await?,
         FileStore::Off { .. } => (Some(0), used.len()),
         // They are not on this server.
         FileStore::S3 => (None, 0),
@@ -48,6 +52,15 @@ pub(super) async fn back_up(config: &Config, file: &Path, files: Option<&Path>) 
     }
     let bytes = std::fs::metadata(file)?.len();
     print(&json!({ "backup": file, "bytes": bytes, "files": files, "missing_files": missing }))
+}
+
+/// Refuses a target that can't hold a second copy of the files in `source`. A missing target is created later.
+fn ensure_separate_folder(target: &Path, source: &Path) -> Result<()> {
+    let Ok(real) = target.canonicalize() else { return Ok(()) };
+    ensure!(real.is_dir(), "{} is not a folder: no backup was made", target.display());
+    let is_source = source.canonicalize().is_ok_and(|source| real.starts_with(source));
+    ensure!(!is_source, "{} holds the server's own files: no backup was made", target.display());
+    Ok(())
 }
 
 /// Copies the files of one folder to another. Returns how many the first has, and how many of `used` the second lacks afterwards.

@@ -99,6 +99,12 @@ async fn a_server_in_use_is_backed_up_and_restored_without_its_sign_ins_and_eras
 #[test]
 fn a_restore_says_that_files_are_missing_and_refuses_a_wrong_folder() {
     let (server, _) = released::prepare("8844b0a6", &[]);
+    for (target, said) in [("files", "own files"), ("rookery.db", "not a folder")] {
+        let target = server.data().join(target);
+        assert!(
+            server.admin_error(&["backup", "x.db", "--files", target.to_str().unwrap()], "").contains(said)
+        );
+    }
     let told = server.admin(&["backup", "x.db", "--files", "uploads"], "").pop().unwrap();
     assert!(told["files"].as_u64() > Some(0) && told["missing_files"] == 0, "{told}");
     fs::rename(server.data(), server.folder().join("before")).unwrap();
