@@ -62,7 +62,7 @@ fn convert(key: &str, default: &Value, value: &Value) -> Option<(&'static str, V
         {
             Some(("a whole number", default.clone()))
         }
-        (ValueKind::I64(_), ValueKind::Float(number)) if number.fract() == 0.0 && *number >= 0.0 => None,
+        // Also without a fraction: `1.000` may mean a thousand.
         (ValueKind::I64(_), kind) if is_switch || matches!(kind, ValueKind::Float(_)) => {
             Some(("a whole number", value.clone().into_uint().ok()?.into()))
         }
@@ -75,6 +75,20 @@ fn convert(key: &str, default: &Value, value: &Value) -> Option<(&'static str, V
         }
         _ => None,
     }
+}
+
+/// Warnings about paths that a shell would have expanded, and about an empty data folder.
+pub(super) fn of_paths(chosen: &Values) -> Vec<String> {
+    let check = |(key, value): (&String, &Value)| match &value.kind {
+        ValueKind::String(text) if text.starts_with("~/") && !SECRETS.contains(&key.as_str()) => {
+            Some(format!("{key} is {text:?}: `~` is the name of a folder here, and not the home folder"))
+        }
+        ValueKind::String(text) if text.is_empty() && key == "store.folder" => {
+            Some(format!("{key} is empty, so the data is stored in the current folder"))
+        }
+        _ => None,
+    };
+    chosen.iter().filter_map(check).collect()
 }
 
 /// Warnings about variables whose name is almost that of a key, or whose value has quotation marks that no shell has removed.

@@ -2,7 +2,9 @@ use super::{load, names_all};
 
 #[test]
 fn a_value_of_another_type_is_named_with_the_value_in_use_and_deletes_no_more_than_before() {
-    for (text, days) in [("true", 0), ("\"yes\"", 0), ("false", 0), ("0.4", 0), ("1.5", 2), ("-3.0", 0)] {
+    for (text, days) in
+        [("true", 0), ("\"yes\"", 0), ("false", 0), ("0.4", 0), ("1.5", 2), ("-3.0", 0), ("1.000", 1)]
+    {
         let config = load(&format!("[retention]\nmax_age_days = {text}"), &[]).unwrap();
         assert_eq!(config.retention.max_age_days, days, "{text}");
         names_all(
@@ -48,8 +50,16 @@ fn a_variable_with_a_wrong_separator_is_named_with_the_value_in_use() {
 }
 
 #[test]
+fn a_data_folder_that_is_empty_or_begins_with_a_tilde_gets_a_warning() {
+    for (folder, said) in [("", "current folder"), ("~/data", "not the home folder")] {
+        let warnings = load("", &[("ROOKERY__STORE__FOLDER", folder)]).unwrap().warnings.concat();
+        names_all(&warnings, &["store.folder", said]);
+    }
+}
+
+#[test]
 fn values_with_a_clear_meaning_and_the_variables_of_other_programs_get_no_warning() {
-    let text = "[retention]\nmax_age_days = 30.0\n[scylla]\nreplication = 3\n[push]\nenabled = 0\n[telemetry]\nratio = 1";
+    let text = "[retention]\nmax_age_days = 30\n[scylla]\nreplication = 3\n[push]\nenabled = 0\n[telemetry]\nratio = 1";
     let variables = [
         ("ROOKERY__RETENTION__MAX_ENTRIES", "1"),
         ("ROOKERY__SEARCH__ENABLED", "off"),
