@@ -21,6 +21,7 @@ use protocol::{
 use ractor::MessagingErr;
 use store::{
     erasure::Erased,
+    history,
     members::RoomRecord,
     reader::{self, ReadAs, ReadError},
 };
@@ -244,7 +245,7 @@ impl Rooms {
             return self.recent_page(user, room, from, limit).await;
         }
         let store = Arc::clone(&self.context.environment.store);
-        let page = reader::page_on_reader(store, user, ReadAs::Anybody, room, from, limit);
+        let page = history::page_on_reader(store, user, ReadAs::Anybody, room, from, limit);
         page.await.map_err(unreadable)
     }
 
@@ -261,7 +262,7 @@ impl Rooms {
     ) -> Result<Page, Refusal> {
         let (store, from) = (Arc::clone(&self.context.environment.store), Some(HistoryFrom::After(at)));
         if self.durability(room).await? == Durability::Durable {
-            let page = reader::page_on_reader(store, user, ReadAs::Member, room, from, limit);
+            let page = history::page_on_reader(store, user, ReadAs::Member, room, from, limit);
             return page.await.map_err(unreadable);
         }
         let page = self.recent_page(user, room, from, limit).await?;

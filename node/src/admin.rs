@@ -17,6 +17,7 @@
 //! ```
 
 mod activity;
+mod activity_filter;
 mod backup;
 pub(crate) mod caller;
 mod copying;
@@ -27,6 +28,7 @@ mod names;
 mod nodes;
 mod profile;
 pub(crate) mod request;
+mod samples;
 pub(crate) mod server;
 pub(crate) mod service;
 mod socket;

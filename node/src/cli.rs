@@ -1,7 +1,6 @@
 //! The commands.
 
 use std::{
-    io::{Write, stdout},
     path::{Path, PathBuf},
     process::ExitCode,
     time::Duration,
@@ -9,7 +8,7 @@ use std::{
 
 use actors::SecureRandom;
 use anyhow::{Context, Result};
-use clap::{Args, Parser, Subcommand};
+use clap::{Parser, Subcommand};
 use telemetry::{LogFormat, Tracer};
 use tokio::{
     runtime::{Builder, Runtime},
@@ -19,9 +18,11 @@ use tokio::{
 use crate::{
     admin::{caller, request::AdminRequest},
     config::{self, Config, DEFAULTS},
+    console::{say, warn},
     environment::SystemRandom,
     preflight::{self, MissingFiles},
     serve, settings, stores,
+    stores::MigrationChoices,
 };
 
 /// A thread for each core.
@@ -88,20 +89,6 @@ enum Command {
     #[cfg(feature = "terminal")]
     #[command(flatten)]
     Terminal(terminal::TerminalCommand),
-}
-
-/// Decisions about an external database.
-#[derive(Debug, Args)]
-pub(crate) struct MigrationChoices {
-    /// Data centre that all servers send their database requests to. To change it, stop all servers.
-    #[arg(long, value_name = "NAME")]
-    pub(crate) home_data_centre: Option<String>,
-    /// Choose the first home data centre while servers run. Safe only if all of them use that one already.
-    #[arg(long, requires = "home_data_centre")]
-    pub(crate) while_running: bool,
-    /// Create the keyspace although the database can lose acknowledged messages.
-    #[arg(long)]
-    pub(crate) accept_risks: bool,
 }
 
 impl Cli {
@@ -190,17 +177,6 @@ fn runtime(threads: usize) -> Result<Runtime> {
         runtime.worker_threads(threads);
     }
     runtime.enable_all().build().context("can't start worker threads")
-}
-
-/// Prints a line for a person or a script.
-pub(crate) fn say(line: &str) -> Result<()> {
-    let mut out = stdout().lock();
-    writeln!(out, "{line}").and_then(|()| out.flush()).context("standard output is closed")
-}
-
-/// Prints a warning on standard error, so that it stays out of the output that scripts read.
-pub(crate) fn warn(text: &str) {
-    telemetry::output::stderr().print(&format!("rookery: warning: {text}"));
 }
 
 #[cfg(test)]

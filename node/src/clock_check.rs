@@ -18,9 +18,9 @@ use self::{
     note::{DAY, Note, Reading, Verdict},
 };
 use crate::{
-    cluster_join::node_name,
     config::ClusterConfig,
     environment::{MAX_UNCHECKED_JUMP, SteadyClock, jump},
+    settings::node_name,
 };
 
 /// Between two looks whether the clock has jumped.

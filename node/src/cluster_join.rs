@@ -16,7 +16,9 @@ use store::{
 };
 use tokio::time::{Instant, sleep, timeout_at};
 
-use crate::{cluster_view::own_load, config, context::NodeContext, settings, stores::OpenStore};
+use crate::{
+    cluster_view::own_load, config, context::NodeContext, settings, settings::node_name, stores::OpenStore,
+};
 
 /// Between two checks whether all rooms were handed over.
 const DRAIN_POLL: Duration = Duration::from_millis(10);
@@ -217,21 +219,7 @@ pub(crate) fn tls(config: &config::ClusterConfig, id: &str) -> Result<NodeTls> {
     NodeTls::from_files(files).context("cluster.certificate, cluster.key and cluster.ca")
 }
 
-/// The name of this server in the cluster.
-pub(crate) fn node_name(config: &config::ClusterConfig) -> Result<String> {
-    if config.node.is_empty() { host_name() } else { Ok(config.node.clone()) }
-}
-
 /// Fails if other servers would not accept that name.
 pub(crate) fn check_name(config: &config::ClusterConfig) -> Result<()> {
     NodeName::new(&node_name(config)?, 0).map(drop).context("cluster.node")
-}
-
-fn host_name() -> Result<String> {
-    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
-    let name = name.trim().split('.').next().unwrap_or_default().to_ascii_lowercase();
-    if name.is_empty() {
-        bail!("cluster.node is empty, and this host has no name");
-    }
-    Ok(name)
 }

@@ -2,7 +2,7 @@
 //!
 //! In reading order:
 //!
-//! * `cli`: the commands;
+//! * `cli`: the commands, and `console`: their output;
 //! * `config`: the configuration, `preflight`: its check before a start, and `settings`: the same as options of the other crates;
 //! * `serve`: starts and stops a server, `context`: what its parts start with, `stores`: opens its database, `open_files`: raises
 //!   their limit, and `service_manager`: tells systemd; `signals`: stop and reload;
@@ -10,7 +10,7 @@
 //!   operators and metrics, and `advice`: which server clients should use;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
-//! * `cleanup`: deletes old records; `erased_names`: removes names of erased users from groups;
+//! * `cleanup`: deletes old records;
 //! * `admin`: commands and HTTP endpoints for operators;
 //! * `metrics`: all metrics, for Prometheus and OpenTelemetry.
 
@@ -23,6 +23,7 @@ mod cluster_database;
 mod cluster_join;
 mod cluster_view;
 mod config;
+mod console;
 mod context;
 mod environment;
 mod file_storage;

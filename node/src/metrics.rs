@@ -36,8 +36,8 @@ use tokio::{
     time::{sleep, timeout},
 };
 
-pub(crate) use self::{certificates::CertificateFile, disks::Disks};
-use crate::{cluster_view::ClusterView, context::NodeContext};
+pub(crate) use self::disks::Disks;
+use crate::{cluster_view::ClusterView, context::NodeContext, settings::CertificateFile};
 
 /// Time limit for the last export when the server stops. Short, because rooms and clients need the time.
 const LAST_EXPORT: Duration = Duration::from_secs(1);

@@ -207,7 +207,7 @@ impl Preflight<'_> {
             ("cluster.key", &cluster.key),
             ("cluster.ca", &cluster.ca),
         ];
-        self.with_files(&files, || cluster_join::tls(cluster, &cluster_join::node_name(cluster)?))
+        self.with_files(&files, || cluster_join::tls(cluster, &settings::node_name(cluster)?))
     }
 
     /// Other services that this server calls.

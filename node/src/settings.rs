@@ -1,8 +1,11 @@
 //! Converts the configuration into options of the other crates. Options without a key keep their default.
 
-use std::{path::Path, time::Duration};
+use std::{
+    path::{Path, PathBuf},
+    time::Duration,
+};
 
-use anyhow::{Context, Result, anyhow};
+use anyhow::{Context, Result, anyhow, bail};
 use credentials::SharedSecret;
 use gateway::{
     ProxyHeader, SocketSettings, TlsFiles,
@@ -22,9 +25,8 @@ use store::{
 use telemetry::{Collector, Protocol, SamplingConfig, names};
 
 use crate::{
-    cluster_join,
-    config::{self, Config, reachable},
-    metrics::CertificateFile,
+    config,
+    config::{Config, reachable},
 };
 
 const DAY_MS: u64 = 24 * 60 * 60_000;
@@ -35,7 +37,7 @@ const PAGES_PER_MIB: u32 = 256;
 pub(crate) fn certificates(config: &Config) -> Result<Vec<CertificateFile>> {
     let mut links = config.cluster.certificate.clone();
     if !config.cluster.development_tls.as_os_str().is_empty() {
-        let own = cluster_join::node_name(&config.cluster)?;
+        let own = node_name(&config.cluster)?;
         links = config.cluster.development_tls.join(own).join("certificate.pem");
     }
     let files = [("clients", config.listen.certificate.clone()), ("links", links)];
@@ -255,7 +257,7 @@ pub(crate) fn collector(config: &Config, destination: &config::Destination) -> R
         (names::SERVICE_VERSION.to_owned(), env!("CARGO_PKG_VERSION").to_owned()),
     ];
     if config.cluster.enabled {
-        resource.push((names::SERVICE_INSTANCE_ID.to_owned(), cluster_join::node_name(&config.cluster)?));
+        resource.push((names::SERVICE_INSTANCE_ID.to_owned(), node_name(&config.cluster)?));
     }
     resource.extend(telemetry.attributes()?);
     Ok(Collector {
@@ -291,6 +293,26 @@ pub(crate) fn public_url(listen: &config::ListenConfig) -> String {
     }
     let scheme = if listen.has_tls() { "https" } else { "http" };
     format!("{scheme}://{}", reachable(listen.address()))
+}
+
+/// The name of this server in the cluster.
+pub(crate) fn node_name(config: &config::ClusterConfig) -> Result<String> {
+    if config.node.is_empty() { host_name() } else { Ok(config.node.clone()) }
+}
+
+fn host_name() -> Result<String> {
+    let name = std::fs::read_to_string("/proc/sys/kernel/hostname").unwrap_or_default();
+    let name = name.trim().split('.').next().unwrap_or_default().to_ascii_lowercase();
+    if name.is_empty() {
+        bail!("cluster.node is empty, and this host has no name");
+    }
+    Ok(name)
+}
+
+/// A file with certificates, and what they are used for.
+pub(crate) struct CertificateFile {
+    pub(crate) purpose: &'static str,
+    pub(crate) path: PathBuf,
 }
 
 #[cfg(test)]

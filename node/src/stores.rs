@@ -3,6 +3,7 @@
 use std::{path::PathBuf, sync::Arc, time::Duration};
 
 use anyhow::{Context, Result, bail};
+use clap::Args;
 use store::{
     Store, StoreError,
     folder::FolderLock,
@@ -12,8 +13,8 @@ use store::{
 use tokio::time::sleep;
 
 use crate::{
-    cli::{MigrationChoices, say, warn},
     config::{Config, StoreKind},
+    console::{say, warn},
     settings,
 };
 
@@ -156,4 +157,18 @@ pub(crate) async fn migrate(config: &Config, choices: MigrationChoices, nonce: u
             say(&format!("updated the tables from version {} to {}", done.from, done.to))
         }
     }
+}
+
+/// Decisions about an external database.
+#[derive(Debug, Args)]
+pub(crate) struct MigrationChoices {
+    /// Data centre that all servers send their database requests to. To change it, stop all servers.
+    #[arg(long, value_name = "NAME")]
+    pub(crate) home_data_centre: Option<String>,
+    /// Choose the first home data centre while servers run. Safe only if all of them use that one already.
+    #[arg(long, requires = "home_data_centre")]
+    pub(crate) while_running: bool,
+    /// Create the keyspace although the database can lose acknowledged messages.
+    #[arg(long)]
+    pub(crate) accept_risks: bool,
 }

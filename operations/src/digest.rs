@@ -18,11 +18,12 @@ use protocol::{
 use store::{
     Store, StoreError,
     emails::{Digest, DigestChoice, confirmed_email},
+    history,
     members::{MemberRecord, RoomRecord, UserRoom},
     notifications::NotificationLevel,
     paging::joined_rooms,
     readable::Readable,
-    reader::{self, ReadAs, ReadError},
+    reader::{ReadAs, ReadError},
     strangers::{is_from_stranger, know_each_other},
 };
 use tokio_util::sync::CancellationToken;
@@ -204,7 +205,7 @@ impl Digests {
         let (room, mut after, mut seqs) = (candidate.room.room, candidate.mark, Vec::new());
         for _ in 0..MAX_PAGES {
             let (store, from) = (Arc::clone(&self.store), Some(HistoryFrom::After(after)));
-            let page = match reader::page_on_reader(store, user, ReadAs::Member, room, from, PAGE_ENTRIES)
+            let page = match history::page_on_reader(store, user, ReadAs::Member, room, from, PAGE_ENTRIES)
                 .await
             {
                 Ok(page) => page,

@@ -12,8 +12,9 @@ use protocol::{
 };
 use store::{
     Store, StoreError,
+    history::page_on_reader,
     readable::Readable,
-    reader::{ReadAs, ReadError, page_on_reader},
+    reader::{ReadAs, ReadError},
 };
 
 use crate::{

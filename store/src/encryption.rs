@@ -8,6 +8,7 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 
+pub use crate::records::rooms::RoomEncryption;
 use crate::{
     StoreError,
     documents::Record,
@@ -88,28 +89,6 @@ impl Record for KeyCheck {
 
     fn key(&self) -> (u128, u128) {
         (self.id.as_u128() % SLOTS, self.id.as_u128())
-    }
-}
-
-/// The newest commit of a room. Its JSON is a stored format.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct RoomEncryption {
-    /// As [`CommitEntry::number`].
-    pub number: u64,
-    /// As [`CommitEntry::key`].
-    pub key: String,
-    /// As [`CommitEntry::id`].
-    pub id: u64,
-    /// Its entry.
-    pub seq: Seq,
-    /// The newest entry after which the room needed another key; 0 if there is none.
-    pub outdated_seq: Seq,
-}
-
-impl RoomEncryption {
-    /// Whether somebody may have the key who must not read what follows.
-    pub fn needs_commit(&self) -> bool {
-        self.outdated_seq >= self.seq
     }
 }
 

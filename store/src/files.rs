@@ -15,9 +15,10 @@
 //! So either the second step fails, or the removal sees the new user.
 
 use async_trait::async_trait;
-use protocol::{FileId, Millis, RoomId, Seq, UserId, files::files_of};
+use protocol::{FileId, Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 
+pub use crate::records::derived::FileUse;
 use crate::{
     Listing, Store, StoreError, deleted,
     enum_names::NamedEnum,
@@ -194,23 +195,6 @@ impl FileUsage {
         self.space.bytes += size;
         self.empty += u64::from(size == 0);
         self.unchanged.extend((version == 1).then_some(file));
-    }
-}
-
-/// An entry that shows a file.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct FileUse {
-    /// The file.
-    pub file: FileId,
-    /// The entry.
-    pub seq: Seq,
-}
-
-impl FileUse {
-    /// The files that a row shows.
-    pub fn of(row: &Row) -> impl Iterator<Item = Self> + use<> {
-        let (seq, files) = (row.seq, row.body.as_ref().map(|body| files_of(&row.kind, body)));
-        files.into_iter().flatten().map(move |file| Self { file, seq })
     }
 }
 

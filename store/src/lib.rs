@@ -2,6 +2,7 @@
 //!
 //! In reading order:
 //!
+//! * `records`: rows, rooms and members as plain values;
 //! * [`log`]: a room's log as rows in buckets, and the conditional writes that a database must support;
 //! * [`owner`]: the single-writer protocol on top: claim, recover, append, retry after unknown outcomes, roll over;
 //! * [`retention`]: removes old buckets;
@@ -9,7 +10,7 @@
 //! * [`members`]: rooms and their members, derived from the log;
 //! * [`openings`]: how far back a room can be read; [`pins`]: its pinned messages;
 //! * [`groups`], [`group_names`]: group conversations; [`strangers`]: who knows whom, and limits for the others;
-//! * [`reader`]: history pages for a user, with access checks and without [`deleted`] content;
+//! * [`reader`]: what a user may read; [`history`]: pages of a log, without [`deleted`] content;
 //! * [`readable`]: whether a user may read an entry, and messages as they are now, by way of the [`log_index`];
 //! * [`paging`]: pages of what somebody may see;
 //! * [`accounts`], [`emails`]: accounts and sign-ins; confirmed e-mail addresses, and links in mails;
@@ -52,6 +53,7 @@ mod fold;
 pub mod folder;
 pub mod group_names;
 pub mod groups;
+pub mod history;
 pub mod integrations;
 pub mod kinds;
 mod listing;
@@ -72,9 +74,9 @@ pub mod pins;
 pub mod preferences;
 pub mod readable;
 pub mod reader;
+mod records;
 pub mod restores;
 pub mod retention;
-mod row_ranges;
 pub mod scylla;
 mod search;
 pub mod sqlite;

@@ -3,6 +3,7 @@
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
 
+pub use crate::records::rows::AuthorMark;
 use crate::{Store, StoreError, log::LogCounts};
 
 /// Most mentions that are read of one user.
@@ -10,15 +11,6 @@ pub const MAX_MENTIONS: usize = 1_000;
 
 /// A last-seen time that is this far ahead of a new one comes from a wrong clock, in milliseconds.
 pub(crate) const WRONG_CLOCK: Millis = 24 * 60 * 60 * 1_000;
-
-/// The newest message of a user in a room. Whoever sends a message has read the room up to it.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct AuthorMark {
-    /// The author.
-    pub user: UserId,
-    /// The message.
-    pub seq: Seq,
-}
 
 /// Read marks, mentions and last-seen times.
 #[async_trait]

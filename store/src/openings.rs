@@ -3,65 +3,13 @@
 //!
 //! These entries are derived from the log. They are stored beside the deletions.
 
-use protocol::{
-    Seq,
-    entry::{HistoryAccess, RoomChange, Visibility},
-};
+use protocol::{Seq, entry::HistoryAccess};
 
-use crate::members::RoomRecord;
+pub use crate::records::derived::{OpenedTo, Opening};
 
 /// Openings that are read of a room: its newest ones. If there are more, who joined before them reads from their
 /// joining on.
 pub const MAX_OPENINGS: usize = 64;
-
-/// An entry that opened a room to more readers.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Opening {
-    /// The entry.
-    pub seq: Seq,
-    /// To whom.
-    pub to: OpenedTo,
-}
-
-/// Who can read more than before.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum OpenedTo {
-    /// Members, who could read only what came after their joining.
-    Members,
-    /// Everybody: the room became public.
-    Public,
-}
-
-impl OpenedTo {
-    /// The number in the tables.
-    pub(crate) fn code(self) -> i64 {
-        match self {
-            Self::Members => 0,
-            Self::Public => 1,
-        }
-    }
-
-    /// The value with this number. An unknown one is taken for the stricter.
-    pub(crate) fn from_code(code: i64) -> Self {
-        if code == 1 { Self::Public } else { Self::Members }
-    }
-}
-
-impl Opening {
-    /// The opening that the entry `seq` is, if it is one. `room` is the room before it.
-    pub fn of(room: &RoomRecord, change: &RoomChange, seq: Seq) -> Option<Self> {
-        let to_members =
-            room.history == HistoryAccess::SinceJoined && change.history == Some(HistoryAccess::All);
-        let to_public =
-            room.visibility != Visibility::Public && change.visibility == Some(Visibility::Public);
-        let to = match (to_members, to_public) {
-            (true, _) => OpenedTo::Members,
-            (false, true) => OpenedTo::Public,
-            (false, false) => return None,
-        };
-        Some(Self { seq, to })
-    }
-}
 
 /// The first entry that a member may read who has joined with the entry `joined`. `openings` are in rising order.
 pub fn first_for_member(history: HistoryAccess, openings: &[Opening], joined: Seq) -> Seq {

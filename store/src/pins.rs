@@ -10,7 +10,10 @@ use protocol::{
     moderation::{PINS, Pins},
 };
 
-use crate::{Marks, RoomLog, Store, StoreError};
+use crate::{
+    Marks, RoomLog, Store, StoreError,
+    records::{derived::DerivedUpdates, rows::AuthorMark},
+};
 
 /// Turns a room's id into the id of the mark's owner: each room has its own, so that no partition of a database grows
 /// large.
@@ -84,4 +87,12 @@ pub async fn find_newer<S: RoomLog + Marks + ?Sized>(
 /// When the store fails.
 pub async fn set_position<S: Marks + ?Sized>(store: &S, room: RoomId, seq: Seq) -> Result<(), StoreError> {
     store.put_read_mark(owner(room), room, seq).await.map(drop)
+}
+
+impl DerivedUpdates {
+    /// All read marks to move in this room: those of authors, and the one that records where the [`pins`] are.
+    pub(crate) fn read_marks(&self, room: RoomId) -> Vec<AuthorMark> {
+        let pins = self.pins.map(|seq| AuthorMark { user: owner(room), seq });
+        self.author_marks.iter().copied().chain(pins).collect()
+    }
 }

@@ -1,28 +1,22 @@
-//! History pages for a user, with access checks and without deleted content.
+//! The current state of a room, and what a user may read of its log.
 //!
 //! Any server can read a log, and the derived tables may lag behind it. So the reader first reads the head
 //! linearizably, then the tables, and then replays the log from there: membership entries up to the head before it
 //! grants access, and deletions before it shows a body.
 
-use std::{collections::BTreeMap, sync::Arc};
+use std::collections::BTreeMap;
 
 use protocol::{
-    Body, Entry, Incarnation, InviteId, Kind, RoomId, Seq, UserId,
-    client::HistoryFrom,
+    Body, Entry, InviteId, Kind, RoomId, Seq, UserId,
     encryption::COMMIT,
     entry::{Durability, HistoryAccess, Mask, MembershipChange, RoomChange, Visibility},
-    limits::PAGE_ENTRIES,
-    server::Page,
 };
-use tokio::sync::oneshot;
 
 use crate::{
     Store, StoreError,
-    deleted::{deleted_entries, withhold_deleted},
-    log::{DURABLE_INCARNATION, Row, newest_bucket},
+    log::{Row, newest_bucket},
     members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
     openings::{self, Opening},
-    readable::{Readable, restricted},
 };
 
 /// Rows or members per query while replaying.
@@ -225,59 +219,6 @@ fn created(room: RoomId, row: &Row, change: &RoomChange) -> RoomRecord {
     }
 }
 
-/// A history page for `user`, as sent over WebSocket and REST. `limit` is restricted to `1 ..= PAGE_ENTRIES`. Without
-/// `from`, it is the newest page.
-///
-/// # Errors
-/// When the user may not read the room, or the store fails.
-pub async fn page(
-    store: &dyn Store,
-    user: UserId,
-    read_as: ReadAs,
-    room: RoomId,
-    from: Option<HistoryFrom>,
-    limit: usize,
-) -> Result<Page, ReadError> {
-    let readable = Readable::of(store, user, read_as, room).await?;
-    let range = ReadableRange { room, lowest: readable.first(), head: readable.head() };
-    let rows = range.rows(store, from, limit.clamp(1, PAGE_ENTRIES)).await?;
-    let deleted = deleted_entries(store, room, &rows, range.head).await?;
-    let shown = |row: &Row| restricted(withhold_deleted(to_entry(row, Some(user)), &deleted), range.lowest);
-    Ok(Page {
-        id: None,
-        room,
-        incarnation: Incarnation(DURABLE_INCARNATION.0 + store.incarnation_offset()),
-        head: range.head,
-        first: range.first(store).await?,
-        entries: rows.iter().map(shown).collect(),
-    })
-}
-
-/// As [`page`], run by the store close to the data: see [`crate::RoomLog::run_read_task`].
-///
-/// # Errors
-/// As [`page`].
-pub async fn page_on_reader(
-    store: Arc<dyn Store>,
-    user: UserId,
-    read_as: ReadAs,
-    room: RoomId,
-    from: Option<HistoryFrom>,
-    limit: usize,
-) -> Result<Page, ReadError> {
-    let (reply, answer) = oneshot::channel();
-    let asked = Arc::clone(&store);
-    let task = async move {
-        let page = page(&*asked, user, read_as, room, from, limit).await;
-        // The caller may close the store as soon as it has the page.
-        drop(asked);
-        let _ = reply.send(page); // nobody may be waiting any more
-    };
-    store.run_read_task(Box::pin(task)).await?;
-    let closed = || StoreError::Unavailable("the store was closed".to_owned());
-    answer.await.unwrap_or_else(|_| Err(closed().into()))
-}
-
 /// The first entry that `user` may read, according to the memberships up to `member_seq`.
 pub(crate) async fn lowest_readable(
     store: &dyn Store,
@@ -354,57 +295,6 @@ pub async fn current_room(store: &dyn Store, room: RoomId) -> Result<Option<Room
     let mut replay = StateReplay { room, record, members: BTreeMap::new(), openings: Vec::new() };
     replay.catch_up(store, header.member_seq).await?;
     Ok(replay.record)
-}
-
-/// The part of a log that a user may read.
-struct ReadableRange {
-    room: RoomId,
-    lowest: Seq,
-    head: Seq,
-}
-
-impl ReadableRange {
-    async fn rows(
-        &self,
-        store: &dyn Store,
-        from: Option<HistoryFrom>,
-        limit: usize,
-    ) -> Result<Vec<Row>, StoreError> {
-        let rows = match from {
-            None => self.below(store, self.head + 1, limit).await?,
-            Some(HistoryFrom::Before(seq)) => self.below(store, seq, limit).await?,
-            Some(HistoryFrom::After(seq)) => self.above(store, seq, limit).await?,
-            Some(HistoryFrom::Around(seq)) => {
-                let mut rows = if limit > 1 { self.below(store, seq, limit / 2).await? } else { Vec::new() };
-                let rest = limit - rows.len();
-                rows.extend(self.above(store, seq.saturating_sub(1), rest).await?);
-                rows
-            }
-        };
-        match rows.windows(2).find(|pair| pair[0].seq + 1 != pair[1].seq) {
-            Some(pair) => Err(StoreError::Corrupt(format!(
-                "room {}: rows are missing after {}",
-                self.room, pair[0].seq
-            ))),
-            None => Ok(rows),
-        }
-    }
-
-    async fn below(&self, store: &dyn Store, before: Seq, limit: usize) -> Result<Vec<Row>, StoreError> {
-        let rows = store.committed_rows_before(self.room, before.min(self.head + 1), limit).await?;
-        Ok(rows.iter().filter(|row| row.seq >= self.lowest).cloned().collect())
-    }
-
-    async fn above(&self, store: &dyn Store, after: Seq, limit: usize) -> Result<Vec<Row>, StoreError> {
-        let after = after.max(self.lowest.saturating_sub(1));
-        store.committed_rows_after(self.room, after, self.head, limit).await.map(Arc::unwrap_or_clone)
-    }
-
-    /// The first entry that can be read, or the next one to come if all are removed.
-    async fn first(&self, store: &dyn Store) -> Result<Seq, StoreError> {
-        let oldest = self.above(store, 0, 1).await?;
-        Ok(oldest.first().map_or(self.head + 1, |row| row.seq))
-    }
 }
 
 /// Converts a row for clients. Only its own sender (`reader`) sees the writer and its counter. A deletion has no content,

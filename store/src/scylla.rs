@@ -22,6 +22,7 @@
 //! Rows of derived tables have sequence numbers as timestamps, so that late writes of a server that has lost a room do
 //! no harm.
 
+mod account_keys;
 mod accounts;
 mod codec;
 mod connection;

@@ -2,61 +2,15 @@
 
 use async_trait::async_trait;
 use futures_util::future::try_join_all;
-use protocol::{RoomId, Seq, UserId, entry::HistoryAccess, limits::MAX_COUNTER, mentions::Mentions};
+use protocol::{RoomId, Seq, UserId, entry::HistoryAccess, limits::MAX_COUNTER};
 
-use crate::{
-    Store, StoreError, deleted::deleted_among, log::Row, members::RoomRecord, openings::first_for_member,
-};
+pub use crate::records::derived::{Participants, ThreadEntry};
+use crate::{Store, StoreError, deleted::deleted_among, members::RoomRecord, openings::first_for_member};
 
 /// Most followers of a thread, and most threads of a user that are read at once.
 pub const MAX_FOLLOWED: usize = 1_000;
 /// Memberships of followers that are read at the same time.
 const CONCURRENT: usize = 16;
-
-/// A reply in a thread.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ThreadEntry {
-    /// The message that began the thread.
-    pub root: Seq,
-    /// The reply.
-    pub seq: Seq,
-}
-
-impl ThreadEntry {
-    /// The place of a row in a thread.
-    pub fn of(row: &Row) -> Option<Self> {
-        let reply = protocol::threads::ThreadReply::of(&row.kind, row.target, row.body.as_ref()?)?;
-        Some(Self { root: reply.root, seq: row.seq })
-    }
-}
-
-/// Who takes part in a thread by one reply. These users and the author of the first message follow the thread, unless they have
-/// ended that before. The author of the reply has read it.
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Participants {
-    /// The message that began the thread.
-    pub root: Seq,
-    /// The reply.
-    pub seq: Seq,
-    /// Its author.
-    pub author: UserId,
-    /// Those whom it mentions by name.
-    pub mentioned: Vec<UserId>,
-}
-
-impl Participants {
-    /// Those of a row, if it is a reply in a thread.
-    pub fn of(row: &Row) -> Option<Self> {
-        let ThreadEntry { root, seq } = ThreadEntry::of(row)?;
-        let mentioned = Mentions::of(&row.kind, row.body.as_ref()?).unwrap_or_default().users;
-        Some(Self { root, seq, author: row.from, mentioned })
-    }
-
-    /// The author and the mentioned users.
-    pub(crate) fn users(&self) -> impl Iterator<Item = UserId> + Send {
-        self.mentioned.iter().copied().chain([self.author])
-    }
-}
 
 /// A thread as a user sees it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

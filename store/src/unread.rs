@@ -9,6 +9,7 @@ use std::{collections::BTreeSet, sync::Arc};
 
 use protocol::{RoomId, Seq};
 
+pub use crate::records::counts::DeletedMessages;
 use crate::{
     Store, StoreError,
     log::{BUCKET_ROWS, LogCounts, MAX_MARK_LAG, MessageCounts, Row},
@@ -20,76 +21,6 @@ pub const DELETION_DEPTH: u64 = 8 * BUCKET_ROWS;
 pub(crate) const NEWEST_ROWS: usize = 4;
 /// Deleted entries whose rows are read together.
 const ENTRIES_AT_ONCE: usize = 50;
-
-/// Deleted messages of one room that its [`MessageCounts`] include.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct DeletedMessages {
-    /// All of them, in order.
-    messages: Vec<Seq>,
-    /// Those that mentioned everybody, in order.
-    room_mentions: Vec<Seq>,
-}
-
-/// Each message comes with whether it mentioned everybody.
-impl FromIterator<(Seq, bool)> for DeletedMessages {
-    fn from_iter<I: IntoIterator<Item = (Seq, bool)>>(found: I) -> Self {
-        let (mut messages, mut room_mentions) = (BTreeSet::new(), BTreeSet::new());
-        for (seq, is_room_mention) in found {
-            messages.insert(seq);
-            room_mentions.extend(is_room_mention.then_some(seq));
-        }
-        Self { messages: messages.into_iter().collect(), room_mentions: room_mentions.into_iter().collect() }
-    }
-}
-
-impl DeletedMessages {
-    /// Whether this message is one of them.
-    pub fn contains(&self, seq: Seq) -> bool {
-        self.messages.binary_search(&seq).is_ok()
-    }
-
-    /// Those above `after` and up to `upto`.
-    pub fn between(&self, after: Seq, upto: Seq) -> MessageCounts {
-        let count = |seqs: &[Seq]| count_upto(seqs, upto).saturating_sub(count_upto(seqs, after)) as u64;
-        MessageCounts { messages: count(&self.messages), room_mentions: count(&self.room_mentions) }
-    }
-
-    /// How many they are.
-    pub fn count(&self) -> usize {
-        self.messages.len()
-    }
-
-    /// Those above this entry, each with whether it mentioned everybody.
-    pub fn after(&self, after: Seq) -> impl Iterator<Item = (Seq, bool)> {
-        let later = &self.messages[count_upto(&self.messages, after)..];
-        later.iter().map(|seq| (*seq, self.room_mentions.binary_search(seq).is_ok()))
-    }
-
-    /// Adds others. Returns the newest one that was not here.
-    pub fn merge(&mut self, others: &Self) -> Option<Seq> {
-        let newest = others.messages.iter().copied().rfind(|seq| !self.contains(*seq))?;
-        for (own, other) in
-            [(&mut self.messages, &others.messages), (&mut self.room_mentions, &others.room_mentions)]
-        {
-            own.extend(other);
-            own.sort_unstable();
-            own.dedup();
-        }
-        Some(newest)
-    }
-
-    /// Removes those up to this entry.
-    pub fn discard_upto(&mut self, upto: Seq) {
-        for seqs in [&mut self.messages, &mut self.room_mentions] {
-            let count = count_upto(seqs, upto);
-            seqs.drain(..count);
-        }
-    }
-}
-
-fn count_upto(seqs: &[Seq], upto: Seq) -> usize {
-    seqs.partition_point(|seq| *seq <= upto)
-}
 
 /// [`crate::RoomLog::log_counts`] of one room in a store whose derived tables may lag. `newest` are the last rows of the log, in
 /// order; the tables were complete up to `derived_upto` before this call. What they may lack is read in the log, because

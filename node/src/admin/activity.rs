@@ -2,10 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use anyhow::{Result, bail, ensure};
-use clap::Args;
+use anyhow::{Result, ensure};
 use protocol::{Kind, RoomId, entry::RoomChange};
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use store::{
     Listing,
@@ -16,6 +14,7 @@ use store::{
 };
 
 use super::{
+    activity_filter::ActivityFilter,
     names::{Names, readable_time},
     service::{AdminService, OutputSender, PAGE, send_item},
 };
@@ -25,43 +24,6 @@ const ROOM_DELETED: &str = "room.deleted";
 const MAX_ROOMS: usize = 100;
 /// Entries at the end of a deleted room's log among which its deletion is.
 const LAST_ENTRIES: u64 = 64;
-
-const MINUTE: u64 = 60_000;
-const DAY: u64 = 24 * 60 * MINUTE;
-
-/// Selects entries of the activity log.
-#[derive(Debug, Clone, Args, Serialize, Deserialize)]
-pub(crate) struct ActivityFilter {
-    /// Maximum number of entries.
-    #[arg(long, default_value_t = 100)]
-    limit: usize,
-    /// Only actions with this prefix, such as `session.` or `room.deleted`.
-    #[arg(long, default_value = "")]
-    action: String,
-    /// Only entries that involve this user, room or device: a user name, or an id.
-    #[arg(long)]
-    about: Option<String>,
-    /// Only entries newer than this age, such as 90m, 24h or 7d.
-    #[arg(long, value_parser = span)]
-    since: Option<u64>,
-    /// Only entries older than this age.
-    #[arg(long, value_parser = span)]
-    until: Option<u64>,
-    /// Continue an earlier listing: the value of `next` in its last line.
-    #[arg(long)]
-    cursor: Option<String>,
-}
-
-/// Parses a duration such as `24h` into milliseconds.
-fn span(text: &str) -> Result<u64> {
-    let units = [('m', MINUTE), ('h', 60 * MINUTE), ('d', DAY)];
-    let spans =
-        units.iter().filter_map(|(unit, ms)| text.strip_suffix(*unit)?.parse::<u64>().ok()?.checked_mul(*ms));
-    match spans.max() {
-        Some(ms) => Ok(ms),
-        None => bail!("expected minutes, hours or days, such as 90m, 24h or 7d"),
-    }
-}
 
 impl AdminService {
     /// Sends entries, newest first; if there are more than the limit, also the cursor for the next ones.
@@ -210,17 +172,4 @@ fn readable(act: &AuditRecord, names: &Names) -> Value {
         "actor_name": act.actor.and_then(|actor| names.user(actor)), "subject": act.subject, "user_name": user_name,
         "room_name": room.and_then(|room| names.room(room)), "address": act.address, "detail": act.detail,
     })
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn spans_are_minutes_hours_and_days() {
-        assert_eq!(["90m", "24h", "1d"].map(|text| span(text).unwrap()), [90 * MINUTE, DAY, DAY]);
-        for bad in ["", "7", "d", "-1d", "1w", "99999999999999999999d", "999999999999999999d"] {
-            assert!(span(bad).is_err(), "{bad}");
-        }
-    }
 }

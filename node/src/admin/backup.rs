@@ -14,13 +14,10 @@ use operations::file_service::key_of;
 use serde_json::json;
 use store::sqlite::backup::{self, CopyProgress, UsedContents};
 
-use super::{
-    caller::print,
-    files::{all_contents, copy_contents},
-};
+use super::files::{all_contents, copy_contents};
 use crate::{
-    cli::warn,
     config::{Config, FileStore, StoreKind},
+    console::{print, warn},
     environment::SteadyClock,
     stores,
 };

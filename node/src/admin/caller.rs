@@ -1,7 +1,7 @@
 //! `rookery admin`: sends a command to the running server, or carries it out on the database of a stopped one.
 
 use std::{
-    io::{BufRead, IsTerminal, Write, stdin, stdout},
+    io::{BufRead, IsTerminal, stdin},
     path::Path,
     time::Duration,
 };
@@ -12,7 +12,6 @@ use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request as HttpRequest, client::conn::http1};
 use hyper_util::rt::TokioIo;
-use serde_json::Value;
 use telemetry::Tracer;
 use tokio::sync::mpsc;
 
@@ -22,7 +21,8 @@ use super::{
     service::{AdminService, OUTPUT_QUEUE},
 };
 use crate::{
-    clock_check::ClockCheck, config::Config, context::NodeContext, file_storage, message_search, stores,
+    clock_check::ClockCheck, config::Config, console::print, context::NodeContext, file_storage,
+    message_search, stores,
 };
 
 /// Time limit for rooms to stop after a command without a server.
@@ -191,8 +191,4 @@ impl Printer {
         }
         Ok(())
     }
-}
-
-pub(super) fn print(item: &Value) -> Result<()> {
-    writeln!(stdout().lock(), "{item}").context("standard output is closed")
 }

@@ -8,9 +8,10 @@ use protocol::RoomId;
 use serde_json::json;
 use store::copy::{CopyReport, Progress, copy};
 
-use super::{caller::print, files};
+use super::files;
 use crate::{
     config::Config,
+    console::print,
     file_storage,
     stores::{self, OpenStore},
 };

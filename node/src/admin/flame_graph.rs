@@ -12,8 +12,8 @@ use object::{Object as _, ObjectSection as _, SymbolMap, SymbolMapName};
 use serde_json::Value;
 
 use super::{
-    profile::{Call, FLAME_GRAPH, SAMPLES, Samples, Stack, build_id},
     request::Drawing,
+    samples::{Call, FLAME_GRAPH, SAMPLES, Samples, Stack, build_id},
 };
 
 /// Draws the samples in the output of a profile, and puts the name of the picture's file in their place.

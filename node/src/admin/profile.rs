@@ -4,7 +4,6 @@
 //! takes hundreds of MiB, which the server would keep.
 
 use std::{
-    fs::File,
     io::Read as _,
     ops::Range,
     path::{Path, PathBuf},
@@ -12,18 +11,13 @@ use std::{
 };
 
 use anyhow::{Context, Result, bail};
-use object::{
-    Endianness,
-    elf::{ELF_NOTE_GNU, FileHeader64, NT_GNU_BUILD_ID},
-    read::elf::{FileHeader as _, ProgramHeader as _},
-};
 use procfs::process::{MMapPath, Process};
 use profiler::{Profile, Profiler};
-use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{
     flame_graph,
+    samples::{Call, FLAME_GRAPH, SAMPLES, Samples, Stack, build_id},
     service::{AdminService, OutputSender, send_item},
 };
 
@@ -31,39 +25,6 @@ use super::{
 const FREQUENCY: u32 = 99;
 /// The libraries that unwind stacks. Stack traces can't be taken within them, nor in the one that the kernel provides.
 const UNWINDER: [&str; 2] = ["libgcc", "ld-linux"];
-/// What is read of a program to find its build id.
-const HEADER_BYTES: u64 = 64 * 1024;
-/// Key of the samples in the output.
-pub(super) const SAMPLES: &str = "stacks";
-/// Key of the flame graph in the output. The client writes it to a file.
-pub(super) const FLAME_GRAPH: &str = "flame_graph";
-
-/// Where a program was when it was sampled.
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Samples {
-    /// The program's file, and its build id in hexadecimal digits.
-    pub(super) program: PathBuf,
-    pub(super) build_id: String,
-    pub(super) stacks: Vec<Stack>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-pub(super) struct Stack {
-    pub(super) thread: String,
-    /// How often it was seen.
-    pub(super) count: usize,
-    /// The calls, from the innermost on.
-    pub(super) calls: Vec<Call>,
-}
-
-#[derive(Debug, Serialize, Deserialize)]
-#[serde(untagged)]
-pub(super) enum Call {
-    /// An address in the program's file.
-    Address(u64),
-    /// A function of a library; empty if it has no name.
-    Name(String),
-}
 
 impl AdminService {
     /// Samples for so many seconds, and sends the samples and the memory use. Commands of release `d61934f` expect a flame graph
@@ -155,25 +116,6 @@ impl Program {
         });
         Call::Name(name.unwrap_or_default())
     }
-}
-
-/// The build id of a program or of its symbols, in hexadecimal digits; empty if it has none. Reads only the beginning of the
-/// file, where linkers put it.
-pub(super) fn build_id(file: &Path) -> Result<String> {
-    let mut start = Vec::new();
-    File::open(file)?.take(HEADER_BYTES).read_to_end(&mut start)?;
-    let data = start.as_slice();
-    let header = FileHeader64::<Endianness>::parse(data)?;
-    let endian = header.endian()?;
-    for segment in header.program_headers(endian, data)? {
-        let Ok(Some(mut notes)) = segment.notes(endian, data) else { continue };
-        while let Ok(Some(note)) = notes.next() {
-            if note.name() == ELF_NOTE_GNU && note.n_type(endian) == NT_GNU_BUILD_ID {
-                return Ok(note.desc().iter().map(|byte| format!("{byte:02x}")).collect());
-            }
-        }
-    }
-    Ok(String::new())
 }
 
 /// Memory use from the kernel's view. Heap and stacks are anonymous memory.

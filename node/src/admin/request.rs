@@ -7,7 +7,7 @@ use protocol::{InviteId, RoomId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use super::activity::ActivityFilter;
+use super::activity_filter::ActivityFilter;
 
 /// An admin command.
 #[derive(Debug, Clone, Subcommand, Serialize, Deserialize)]

@@ -1,15 +1,11 @@
 //! When this server's certificates expire. Their files are read at each request: servers use changed ones by themselves.
 
-use std::path::{Path, PathBuf};
+use std::path::Path;
 
 use telemetry::metrics::{Family, Number, Values};
 use x509_parser::parse_x509_certificate;
 
-/// A file with certificates, and what they are used for.
-pub(crate) struct CertificateFile {
-    pub(crate) purpose: &'static str,
-    pub(crate) path: PathBuf,
-}
+use crate::settings::CertificateFile;
 
 pub(super) fn read(files: &[CertificateFile]) -> Family {
     let value = |CertificateFile { purpose, path }: &CertificateFile| {

@@ -16,11 +16,13 @@ const CRATES: &[&str] = &[
     "files",
     "gateway",
     "integrations",
+    "node",
     "operations",
     "outbound",
     "profiler",
     "protocol",
     "push",
+    "store",
     "telemetry",
     "tests/cassandra",
     "tests/collector",
@@ -41,7 +43,7 @@ fn read(folder: &Path, parent: &[String], sources: &mut Sources) {
         if path.is_dir() {
             read(&path, &module, sources);
         } else {
-            let is_root = module == ["lib"];
+            let is_root = module == ["lib"] || module == ["main"];
             sources.insert(if is_root { Vec::new() } else { module }, fs::read_to_string(&path).unwrap());
         }
     }

@@ -7,8 +7,9 @@ use protocol::{Body, Millis, RoomId, Seq, WriterId, limits::MAX_COUNTER};
 
 use super::{
     Append, Appended, BucketHeader, CasOutcome, LogCounts, RECENT_ROWS, RetentionState, Row, WriterMark,
+    row_ranges,
 };
-use crate::{StoreError, members::DerivedUpdates, row_ranges};
+use crate::{StoreError, records::derived::DerivedUpdates};
 
 /// A task that reads from the store several times in sequence. It returns its result through a channel of its own.
 pub type ReadTask = Pin<Box<dyn Future<Output = ()> + Send>>;

@@ -13,7 +13,7 @@ use async_trait::async_trait;
 use protocol::{DeviceId, FileId, Millis, UserId};
 use scylla::{DeserializeRow, statement::prepared::PreparedStatement};
 
-use super::{Core, ScyllaStore, codec::int, decode::Decode, names::name_slot, read_each};
+use super::{Core, ScyllaStore, account_keys::Key, codec::int, decode::Decode, names::name_slot, read_each};
 use crate::{
     Accounts, Listing, StoreError,
     accounts::{ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
@@ -66,32 +66,6 @@ impl Decode for Account {
             avatar: Decode::decode(row.avatar)?,
         };
         Ok(Self { record, is_ready: row.ready })
-    }
-}
-
-/// The key of a name or an e-mail address.
-#[derive(Clone)]
-pub(super) struct Key {
-    pub(super) what: &'static str,
-    pub(super) key: String,
-}
-
-impl Key {
-    pub(super) fn of_name(name: &str) -> Self {
-        Self { what: "name", key: listing::name_key(name) }
-    }
-
-    fn of_email(email: &str) -> Self {
-        Self { what: "email", key: listing::email_key(email) }
-    }
-
-    /// As release `d61934f` has written it: an internationalised domain has two forms.
-    fn of_email_as_written(email: &str) -> Self {
-        Self { what: "email", key: listing::name_key(email) }
-    }
-
-    pub(super) fn of_confirmed_email(email: &str) -> Self {
-        Self { what: "confirmed_email", key: listing::email_key(email) }
     }
 }
 

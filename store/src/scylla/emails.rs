@@ -6,11 +6,7 @@
 use async_trait::async_trait;
 use protocol::{Millis, UserId};
 
-use super::{
-    Core, ScyllaStore,
-    accounts::{Key, TRIES},
-    codec::int,
-};
+use super::{Core, ScyllaStore, account_keys::Key, accounts::TRIES, codec::int};
 use crate::{
     Emails, StoreError,
     accounts::UserRecord,

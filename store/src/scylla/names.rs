@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use protocol::UserId;
 
-use super::{Core, FAN_OUT, accounts::Key, codec::limit};
+use super::{Core, FAN_OUT, account_keys::Key, codec::limit};
 use crate::{
     Listing, StoreError,
     accounts::UserRecord,

@@ -5,9 +5,8 @@ use protocol::{DeviceId, FileId, Millis, UserId, entry::Durability};
 use rusqlite::{Connection, Row};
 
 use super::{
-    SqliteStore,
-    codec::{self, RowExt, SqliteError, int},
-    emails::drop_email,
+    SqliteStore, codec,
+    codec::{RowExt, SqliteError, int},
     marks::DELETE_ROWS,
     notifications::delete_subscriptions,
     query::ConnectionExt,
@@ -389,4 +388,11 @@ fn sign_in(row: &Row<'_>) -> Result<SignIn, SqliteError> {
         expires_at: row.number(5)?,
         tokens: TokenFamily { current: row.value(6)?, previous: row.value(7)?, rotated_at: row.number(8)? },
     })
+}
+
+/// Forgets which address a user has confirmed, the links in mails to them, and which mails they have chosen.
+pub(super) fn drop_email(db: &Connection, user: UserId) -> Result<(), SqliteError> {
+    db.run("DELETE FROM confirmed_email WHERE user = ?1", [user.to_bytes()])?;
+    db.run("DELETE FROM mail_link WHERE user = ?1", [user.to_bytes()])?;
+    db.run("DELETE FROM digest WHERE user = ?1", [user.to_bytes()])
 }

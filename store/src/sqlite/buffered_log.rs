@@ -15,6 +15,7 @@ use super::{
     codec::{self, LOG_COLUMNS, RowExt, SqliteError, int},
     log_tables,
     marks::put_read_marks,
+    members,
     query::ConnectionExt,
     row_cache::RowCache,
     write_buffer::{BufferedRows, LastAppend, WriteBuffer},
@@ -226,7 +227,7 @@ impl BufferedLog {
         }
         drop(insert);
         log_tables::update_header(&self.db, room, LastAppend { last_seq, ..last_append }, None)?;
-        log_tables::put_marks(&self.db, room, &marks)?;
+        members::put_marks(&self.db, room, &marks)?;
         put_read_marks(&self.db, room, &author_marks)?;
         self.uncommitted.flushed.extend(ids.last().map(|last| (room, *last)));
         Ok((ids.len(), left == 0))

@@ -48,7 +48,7 @@ impl Emails for SqliteStore {
 
     async fn remove_email(&self, user: UserId) -> Result<bool, StoreError> {
         self.write(move |db| {
-            drop_email(db, user)?;
+            accounts::drop_email(db, user)?;
             db.modify("UPDATE account SET email = NULL, email_key = NULL WHERE user = ?1", [user.to_bytes()])
         })
         .await
@@ -125,11 +125,4 @@ fn digest_of(row: &Row<'_>) -> Result<Digest, SqliteError> {
 /// Who has confirmed the address with this key.
 fn holder(db: &Connection, key: &str) -> Result<Option<UserId>, SqliteError> {
     db.first("SELECT user FROM confirmed_email WHERE email_key = ?1", [key], |row| codec::user_id(row, 0))
-}
-
-/// Forgets which address a user has confirmed, the links in mails to them, and which mails they have chosen.
-pub(super) fn drop_email(db: &Connection, user: UserId) -> Result<(), SqliteError> {
-    db.run("DELETE FROM confirmed_email WHERE user = ?1", [user.to_bytes()])?;
-    db.run("DELETE FROM mail_link WHERE user = ?1", [user.to_bytes()])?;
-    db.run("DELETE FROM digest WHERE user = ?1", [user.to_bytes()])
 }

@@ -222,14 +222,3 @@ pub(super) fn head(db: &Connection, room: RoomId) -> Result<Seq, SqliteError> {
     let sql = "SELECT last_seq FROM room_bucket WHERE room = ?1 ORDER BY bucket DESC LIMIT 1";
     Ok(db.first(sql, [room.to_bytes()], |row| row.number(0))?.unwrap_or(0))
 }
-
-pub(super) fn put_marks(db: &Connection, room: RoomId, marks: &[WriterMark]) -> Result<(), SqliteError> {
-    let mut upsert = db.prepare_cached(
-        "INSERT INTO writer_mark (room, writer, n, seq) VALUES (?1, ?2, ?3, ?4)
-         ON CONFLICT DO UPDATE SET n = excluded.n, seq = excluded.seq WHERE excluded.seq > seq",
-    )?;
-    for mark in marks {
-        upsert.execute(params![room.to_bytes(), mark.writer.to_bytes(), int(mark.n), int(mark.seq)])?;
-    }
-    Ok(())
-}

@@ -7,7 +7,7 @@ use rusqlite::{Connection, Row, params};
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
-    log_tables, marks,
+    marks,
     query::ConnectionExt,
     retention, threads,
 };
@@ -15,6 +15,7 @@ use crate::{
     Listing, Members, RoomLog, StoreError,
     enum_names::NamedEnum,
     listing,
+    log::WriterMark,
     members::{
         DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom,
     },
@@ -337,7 +338,7 @@ pub(super) fn put_derived(
         let sql = "UPDATE invite SET uses = max(uses, ?3) WHERE room = ?1 AND invite = ?2";
         db.run(sql, (room.to_bytes(), invite.to_bytes(), uses))?;
     }
-    log_tables::put_marks(db, room, &derived.marks)
+    put_marks(db, room, &derived.marks)
 }
 
 fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), SqliteError> {
@@ -392,5 +393,16 @@ fn put_member(db: &Connection, room: RoomId, member: &MemberRecord) -> Result<()
         int(member.changed_seq),
         member.invite.map(InviteId::to_bytes),
     ])?;
+    Ok(())
+}
+
+pub(super) fn put_marks(db: &Connection, room: RoomId, marks: &[WriterMark]) -> Result<(), SqliteError> {
+    let mut upsert = db.prepare_cached(
+        "INSERT INTO writer_mark (room, writer, n, seq) VALUES (?1, ?2, ?3, ?4)
+         ON CONFLICT DO UPDATE SET n = excluded.n, seq = excluded.seq WHERE excluded.seq > seq",
+    )?;
+    for mark in marks {
+        upsert.execute(params![room.to_bytes(), mark.writer.to_bytes(), int(mark.n), int(mark.seq)])?;
+    }
     Ok(())
 }

@@ -12,11 +12,12 @@ use protocol::{
 use rookery_store::{
     Store,
     erasure::run_deleted,
+    history::{page, page_on_reader},
     log::Row,
     members::{DerivedUpdates, MemberRecord, RoomRecord},
     openings::Opening,
     owner::{AppendBatch, Ownership},
-    reader::{ReadAs, ReadError, is_member, page, page_on_reader, room_members, room_members_for_owner},
+    reader::{ReadAs, ReadError, is_member, room_members, room_members_for_owner},
 };
 
 use crate::{

@@ -8,11 +8,11 @@ use protocol::{
     entry::{Membership, MembershipChange},
 };
 use rookery_store::{
-    Store, StoreError,
+    Store, StoreError, history,
     log::{Append, BUCKET_ROWS, BucketHeader, CasOutcome, RetentionState},
     members::{DerivedUpdates, MemberRecord, RoomRecord},
     owner::AppendBatch,
-    reader::{self, ReadAs},
+    reader::ReadAs,
     retention::{
         RemovedEntries, RetentionPolicy,
         RunTime::{Trusted, Untrusted},
@@ -214,11 +214,11 @@ pub(crate) async fn nothing_goes_that_the_members_table_does_not_reflect(store: 
     store.put_derived(ROOM, &derived).await.unwrap();
     assert_eq!(run(&*store, ROOM, newest(1), Trusted(0), 9).await, Ok(removed(BUCKET_ROWS + 1, 1)));
     let page =
-        reader::page(&*store, ALICE, ReadAs::Member, ROOM, Some(HistoryFrom::After(0)), 2).await.unwrap();
+        history::page(&*store, ALICE, ReadAs::Member, ROOM, Some(HistoryFrom::After(0)), 2).await.unwrap();
     let seqs: Vec<Seq> = page.entries.iter().map(|entry| entry.seq).collect();
     assert_eq!((page.first, seqs), (BUCKET_ROWS + 1, vec![BUCKET_ROWS + 1, BUCKET_ROWS + 2]));
     let page =
-        reader::page(&*store, ALICE, ReadAs::Member, ROOM, Some(HistoryFrom::Before(9)), 2).await.unwrap();
+        history::page(&*store, ALICE, ReadAs::Member, ROOM, Some(HistoryFrom::Before(9)), 2).await.unwrap();
     assert_eq!((page.first, page.entries.len()), (BUCKET_ROWS + 1, 0), "what is gone is named");
 }
 

@@ -4,7 +4,7 @@
 mod encrypted;
 
 use protocol::{Body, Kind, Seq, client::HistoryFrom, entry::Durability};
-use store::reader::{self, ReadAs};
+use store::{history, reader::ReadAs};
 use telemetry::TraceContext;
 use tokio::time::{Duration, sleep};
 
@@ -172,7 +172,7 @@ impl Storm {
         let client = &mut self.clients[who];
         let Some(at) = client.at else { return };
         let store = &*self.cluster.net.store;
-        let page = reader::page(store, client.user, ReadAs::Member, ROOM, Some(HistoryFrom::After(at)), 100)
+        let page = history::page(store, client.user, ReadAs::Member, ROOM, Some(HistoryFrom::After(at)), 100)
             .await
             .unwrap();
         for entry in page.entries {

@@ -9,7 +9,7 @@ use protocol::{
     server::{Closed, Entries},
 };
 use store::{
-    RoomLog, Store, deleted,
+    RoomLog, Store, deleted, history,
     memory::MemoryStore,
     owner::{self, AppendBatch, AppendResult, Ownership},
     reader::{self, ReadAs},
@@ -395,7 +395,7 @@ impl Node {
         let client = &self.clients[who];
         let Some(at) = client.behind.filter(|_| client.pending() <= 2) else { return };
         let read =
-            reader::page(&*self.store, client.user, ReadAs::Member, ROOM, Some(HistoryFrom::After(at)), 3);
+            history::page(&*self.store, client.user, ReadAs::Member, ROOM, Some(HistoryFrom::After(at)), 3);
         let page = match self.runtime.block_on(read) {
             Ok(page) => page,
             Err(_) => return self.shut(who, ErrorCode::NotAMember),
