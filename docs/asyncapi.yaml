@@ -700,7 +700,8 @@ components:
           minLength: 1
           maxLength: 32
           description: >-
-            message, reply, edit, deletion, reaction, membership, room, pins or ban_reason. A client skips entries of an unknown kind.
+            message, reply, edit, deletion, reaction, membership, room, pins, ban_reason, commit or keys_changed.
+            A client skips entries of an unknown kind.
         target: { $ref: '#/components/schemas/Seq' }
         body: { $ref: '#/components/schemas/Body' }
         masked:

@@ -2,14 +2,17 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::{Direction, Fixture, all_fixtures, document, optional_fixtures, root, values};
 use jsonschema::Validator;
 use rookery_protocol::{
-    CloseCode, Encoding, ErrorCode,
+    CloseCode, Encoding, ErrorCode, Kind,
     codec::{client_kinds, server_kinds},
+    encryption::{COMMIT, KEYS_CHANGED},
     limits,
+    moderation::{BAN_REASON, PINS},
 };
 use serde_json::{Value, json};
+
+use crate::support::{Direction, Fixture, all_fixtures, document, optional_fixtures, root, values};
 
 fn asyncapi() -> Value {
     serde_saphyr::from_str(&document("asyncapi.yaml")).expect("the document is YAML")
@@ -184,6 +187,18 @@ fn what_the_schema_takes_the_codec_reads() {
 fn the_error_codes_are_those_of_the_code() {
     let expected: Vec<_> = ErrorCode::ALL.iter().map(|code| json!(code)).collect();
     assert_eq!(json!(words(&asyncapi(), "/components/schemas/ErrorCode/enum")), json!(expected));
+}
+
+#[test]
+fn every_kind_of_entry_is_named() {
+    let asyncapi = asyncapi();
+    let text =
+        asyncapi.pointer("/components/schemas/Entry/properties/kind/description").unwrap().as_str().unwrap();
+    let named: BTreeSet<_> =
+        text.split_once('.').unwrap().0.split([',', ' ']).filter(|word| !["", "or"].contains(word)).collect();
+    let variants = ["message", "reply", "edit", "deletion", "reaction", "membership", "room"];
+    assert!(variants.iter().all(|name| !matches!(Kind::from_name(name), Kind::Other(_))));
+    assert_eq!(named, variants.into_iter().chain([PINS, BAN_REASON, COMMIT, KEYS_CHANGED]).collect());
 }
 
 #[test]
