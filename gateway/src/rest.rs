@@ -38,10 +38,11 @@ use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
 use self::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     documents::Api,
     problem::Problem,
     rates::RateLimiters,
+    routes::Route,
 };
 use crate::web::{self, Sources};
 
@@ -92,7 +93,6 @@ mod room_keys;
 mod rooms;
 pub mod routes;
 mod schema;
-mod scopes;
 mod search;
 pub(crate) mod senders;
 mod sessions;
@@ -115,7 +115,9 @@ pub fn router(parts: RestParts) -> Router {
     let prefix = parts.settings.path_prefix().to_owned();
     let openapi = LazyLock::new(Box::new(move || openapi_document(&prefix)) as _);
     let cors = cors(&parts);
+    let Routes { router, routes } = all_routes();
     let rest = Rest::new(RestContext {
+        routes,
         rates: RateLimiters::new(&parts.settings, &parts.clock),
         stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
         parts,
@@ -125,7 +127,7 @@ pub fn router(parts: RestParts) -> Router {
         huge_payloads: tokio::sync::Semaphore::new(senders::HUGE_PAYLOADS),
         openapi,
     });
-    let routes = Router::from(all_routes())
+    let routes = Router::from(router)
         .route_layer(from_fn_with_state(rest.clone(), guard::authenticate))
         .route_layer(from_fn_with_state(rest.clone(), guard::observe))
         .method_not_allowed_fallback(method_not_allowed)
@@ -144,8 +146,13 @@ pub fn router(parts: RestParts) -> Router {
         .with_state(rest)
 }
 
-fn all_routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::with_openapi(Api::openapi())
+/// All routes except the files of the web client and the WebSocket.
+pub fn route_list() -> Vec<Route> {
+    all_routes().routes
+}
+
+fn all_routes() -> Routes {
+    Routes { router: OpenApiRouter::with_openapi(Api::openapi()), routes: Vec::new() }
         .merge(status::routes())
         .merge(documents::routes())
         .merge(accounts::routes())
@@ -188,7 +195,7 @@ fn all_routes() -> OpenApiRouter<Rest> {
 }
 
 fn openapi_document(path_prefix: &str) -> bytes::Bytes {
-    let mut api = all_routes().into_openapi();
+    let mut api = all_routes().router.into_openapi();
     if !path_prefix.is_empty() {
         api.servers = Some(vec![utoipa::openapi::Server::new(path_prefix)]);
     }

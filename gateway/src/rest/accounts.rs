@@ -5,26 +5,27 @@ use http::{HeaderMap, StatusCode};
 use operations::{SignedIn, validate::Validator};
 use protocol::input;
 use serde::Deserialize;
-use store::{accounts::ProfileChange, people::StatusText};
+use store::{accounts::ProfileChange, bots::Scope, people::StatusText};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{AnonymousClient, Json, unless_empty},
     invites::InviteLink,
     problem::Problem,
+    routes::{Access, Permission},
     sessions::{SignInResponse, sign_in_response, wants_cookie},
     views::{OwnProfile, StatusView},
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(create))
-        .routes(routes!(me, change))
-        .routes(routes!(change_password))
-        .routes(routes!(set_status))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(create), Access::of(Permission::Proof))
+        .add(routes!(me), Access::of(Permission::SignedIn).for_bots(&[]))
+        .add(routes!(change), Access::of(Permission::SignedIn))
+        .add(routes!(change_password), Access::of(Permission::SignedIn))
+        .add(routes!(set_status), Access::of(Permission::SignedIn).for_bots(&[Scope::Write]).in_all_rooms())
 }
 
 /// A new account.

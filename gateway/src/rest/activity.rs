@@ -5,18 +5,18 @@ use protocol::{Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::audit::{AuditQuery, AuditRecord};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::Query,
     problem::Problem,
+    routes::{Access, Permission},
     views::{Items, page_size},
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(list))
+pub(super) fn routes() -> Routes {
+    Routes::default().add(routes!(list), Access::of(Permission::Administrator))
 }
 
 /// Which entries of the activity log to list.

@@ -13,24 +13,27 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
-    bots::Position,
+    bots::{Position, Scope},
     members::{MemberRecord, RoomRecord},
 };
 use telemetry::TraceContext;
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     entries::sendable_body,
     extract::{Json, Path},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(position, advance)).routes(routes!(answer))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(position), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(advance), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(answer), Access::of(Permission::Send).for_bots(&[Scope::Write]))
 }
 
 /// How far you have handled a room.

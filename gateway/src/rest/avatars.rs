@@ -20,12 +20,13 @@ use store::files::{FilePurpose, FileState};
 use tokio::time::timeout;
 use tracing::Instrument;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Path, Query},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
 };
 
@@ -38,13 +39,15 @@ const FOREVER: &str = "public, max-age=31536000, immutable";
 /// The smaller size, in pixels.
 const SMALL: u16 = 64;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(set_own, remove_own))
-        .routes(routes!(set_of_bot, remove_of_bot))
-        .routes(routes!(set_of_room, remove_of_room))
-        .routes(routes!(show))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(set_own), Access::of(Permission::SignedIn).transfer())
+        .add(routes!(remove_own), Access::of(Permission::SignedIn))
+        .add(routes!(set_of_bot), Access::of(Permission::Own).transfer())
+        .add(routes!(remove_of_bot), Access::of(Permission::Own))
+        .add(routes!(set_of_room), Access::of(Permission::Admin).transfer())
+        .add(routes!(remove_of_room), Access::of(Permission::Admin))
+        .add(routes!(show), Access::of(Permission::Proof))
 }
 
 /// A new picture.

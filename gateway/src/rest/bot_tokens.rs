@@ -7,19 +7,22 @@ use protocol::{DeviceId, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::bots::{BotToken, Scope};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, Path},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
     views::All,
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(revoke))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Own))
+        .add(routes!(create), Access::of(Permission::Own))
+        .add(routes!(revoke), Access::of(Permission::Own))
 }
 
 /// A new token.

@@ -8,21 +8,23 @@ use protocol::{Millis, RoomId, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
 use store::accounts::UserRecord;
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, Path},
     problem::Problem,
+    routes::{Access, Permission},
     views::{All, Profile},
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(list, create))
-        .routes(routes!(update, delete))
-        .routes(routes!(add_to_room))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::SignedIn))
+        .add(routes!(create), Access::of(Permission::SignedIn))
+        .add(routes!(update), Access::of(Permission::Own))
+        .add(routes!(delete), Access::of(Permission::Own))
+        .add(routes!(add_to_room), Access::of(Permission::Own))
 }
 
 /// A new bot.

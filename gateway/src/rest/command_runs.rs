@@ -23,12 +23,13 @@ use store::{
     integrations::{CommandRun, RecordId},
 };
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{MaybeJson, Path},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
     senders::{OK, SenderError, header_text, payload},
 };
@@ -37,9 +38,11 @@ use crate::rest::{
 const LATER_ANSWERS: u32 = 5;
 const LIFETIME: Millis = 30 * 60_000;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(run)).routes(routes!(show)).routes(routes!(respond))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(run), Access::of(Permission::Send))
+        .add(routes!(show), Access::of(Permission::Own))
+        .add(routes!(respond), Access::of(Permission::Proof))
 }
 
 /// A use of a command.

@@ -8,12 +8,13 @@ use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{documents::Record, integrations::Command};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Json, Path},
     problem::Problem,
+    routes::{Access, Permission},
     views::All,
 };
 
@@ -21,9 +22,11 @@ use crate::rest::{
 const NAME_CHARS: usize = 32;
 const HELP_CHARS: usize = 100;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(delete))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Member))
+        .add(routes!(create), Access::of(Permission::Admin))
+        .add(routes!(delete), Access::of(Permission::Admin))
 }
 
 /// A new command.

@@ -16,6 +16,7 @@ use crate::rest::{
     advice::{ConnectAdvice, Sockets},
     health::Health,
     rates::RateLimiters,
+    routes::{Route, RouteSet},
     settings::RestSettings,
 };
 
@@ -53,6 +54,7 @@ pub struct MessageSearch {
 
 pub(crate) struct RestContext {
     pub(crate) parts: RestParts,
+    pub(crate) routes: Vec<Route>,
     pub(crate) rates: RateLimiters,
     pub(crate) stranger_limits: StrangerLimits,
     /// Held while the pinned messages of a room change.
@@ -71,6 +73,9 @@ pub(crate) struct RestContext {
 /// The state of all handlers. It dereferences to the context, the parts and the operations.
 #[derive(Clone)]
 pub(crate) struct Rest(Arc<RestContext>);
+
+/// The routes of a file or a folder.
+pub(crate) type Routes = RouteSet<Rest>;
 
 impl Rest {
     pub(crate) fn new(context: RestContext) -> Self {

@@ -7,18 +7,21 @@ use protocol::{ErrorCode, UserId};
 use serde::Deserialize;
 use store::emails::{DIGEST_NEVER, Digest, DigestChoice, confirmed_email};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Json, Path},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(choose)).routes(routes!(show_end, end))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(choose), Access::of(Permission::SignedIn))
+        .add(routes!(show_end), Access::of(Permission::Proof))
+        .add(routes!(end), Access::of(Permission::Proof))
 }
 
 /// Whether you get mails about unread messages.

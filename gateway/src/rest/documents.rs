@@ -13,15 +13,21 @@ use utoipa::{
         security::{ApiKey, ApiKeyValue, HttpAuthScheme, HttpBuilder, SecurityScheme},
     },
 };
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
-use crate::rest::{context::Rest, cookies, problem};
+use crate::rest::{
+    context::{Rest, Routes},
+    cookies, problem,
+    routes::{Access, Permission},
+};
 
 const ASYNCAPI: &str = include_str!("../../../docs/asyncapi.yaml");
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(openapi_json)).routes(routes!(asyncapi)).routes(routes!(jwks))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(openapi_json), Access::of(Permission::Anyone))
+        .add(routes!(asyncapi), Access::of(Permission::Anyone))
+        .add(routes!(jwks), Access::of(Permission::Anyone))
 }
 
 /// The document without its paths, which the routes add.

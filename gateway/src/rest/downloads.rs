@@ -14,11 +14,17 @@ use operations::file_service::{addresses::Size, key_of};
 use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use protocol::ErrorCode;
 use store::files::FileState;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::{
     request::ConnectionAbort,
-    rest::{context::Rest, extract::Path, problem::Problem, schema},
+    rest::{
+        context::{Rest, Routes},
+        extract::Path,
+        problem::Problem,
+        routes::{Access, Permission},
+        schema,
+    },
     web,
 };
 
@@ -33,9 +39,8 @@ const EXTENSION_BYTES: usize = 20;
 const POLICY: &str = "sandbox; default-src 'none'; img-src 'self'; media-src 'self'; style-src 'unsafe-inline'; \
     frame-ancestors 'none'";
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(download))
+pub(super) fn routes() -> Routes {
+    Routes::default().add(routes!(download), Access::of(Permission::Proof).transfer())
 }
 
 /// Open a file by its address, from `POST /v1/rooms/{room}/links`. Supports ranges.

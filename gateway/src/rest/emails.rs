@@ -8,18 +8,21 @@ use protocol::UserId;
 use serde::{Deserialize, Serialize};
 use store::emails::{DigestChoice, confirmed_email};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{AnonymousClient, Json},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(email, change_email)).routes(routes!(confirm))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(email), Access::of(Permission::SignedIn))
+        .add(routes!(change_email), Access::of(Permission::SignedIn))
+        .add(routes!(confirm), Access::of(Permission::Proof))
 }
 
 /// Your e-mail address.

@@ -9,20 +9,24 @@ use protocol::{
     server::Page,
 };
 use serde::{Deserialize, Serialize};
+use store::bots::Scope;
 use telemetry::TraceContext;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(page, post)).routes(routes!(read))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(page), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(post), Access::of(Permission::Send).for_bots(&[Scope::Write]))
+        .add(routes!(read), Access::of(Permission::Member).for_bots(&[Scope::Read]))
 }
 
 /// Which page of the log. Without `before`, `after` and `around`: the newest entries.

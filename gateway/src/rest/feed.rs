@@ -6,19 +6,27 @@ use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{Entry, ErrorCode, RoomId, Seq, entry::Durability, input, limits};
 use serde::{Deserialize, Serialize};
-use store::paging::{MAX_JOINED, joined_rooms};
+use store::{
+    bots::Scope,
+    paging::{MAX_JOINED, joined_rooms},
+};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
-use crate::rest::{context::Rest, extract::MaybeJson, problem::Problem, schema};
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::MaybeJson,
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
+};
 
 /// An answer ends after so many rooms, or after the room that passes so many bytes of bodies.
 const MAX_ROOMS: usize = 20;
 const MAX_BYTES: usize = 1024 * 1024;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(feed))
+pub(super) fn routes() -> Routes {
+    Routes::default().add(routes!(feed), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
 }
 
 /// Where the feed continues.

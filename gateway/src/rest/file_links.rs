@@ -13,15 +13,19 @@ use protocol::{
     Entry, ErrorCode, FileId, Kind, Millis, RoomId, Seq, UserId, client::HistoryFrom, files::files_of, limits,
 };
 use serde::{Deserialize, Serialize};
-use store::files::{FileContent, FileRecord, FileState};
+use store::{
+    bots::Scope,
+    files::{FileContent, FileRecord, FileState},
+};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Json, Path},
     file_descriptor::FileDescriptor,
     problem::Problem,
+    routes::{Access, Permission},
 };
 
 /// Most files whose addresses are asked for at once.
@@ -29,9 +33,13 @@ const LINKS: usize = 100;
 /// Pages of the log that are read at the same time.
 const CONCURRENT: usize = 8;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(forward)).routes(routes!(links))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(
+            routes!(forward),
+            Access::of(Permission::Send).for_bots(&[Scope::Read, Scope::Files]).in_all_rooms(),
+        )
+        .add(routes!(links), Access::of(Permission::Read).for_bots(&[Scope::Files]))
 }
 
 /// A file in a message.

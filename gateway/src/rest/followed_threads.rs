@@ -8,24 +8,34 @@ use operations::SignedIn;
 use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage, entry::Durability};
 use serde::{Deserialize, Serialize};
 use store::{
-    Store, StoreError, paging,
+    Store, StoreError,
+    bots::Scope,
+    paging,
     readable::Readable,
     reader::ReadAs,
     threads::{self, FollowedThread, MAX_FOLLOWED, ThreadEntry},
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
-use crate::rest::{context::Rest, extract::Query, problem::Problem, schema, threads::COUNTED, views::Items};
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::Query,
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
+    threads::COUNTED,
+    views::Items,
+};
 
 /// The maximum number of threads in a page.
 const LISTED: usize = 100;
 /// Rooms, and threads of each, that are read from the store at the same time.
 const CONCURRENT: usize = 4;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(mine))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(mine), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms())
 }
 
 /// Which page of your threads.

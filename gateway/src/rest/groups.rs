@@ -16,13 +16,14 @@ use store::{
     members::{MemberState, RoomRecord},
 };
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::Json,
     problem::Problem,
     rooms::show_room,
+    routes::{Access, Permission},
     strangers::Admission,
     views::{MyRoom, Profile},
 };
@@ -38,9 +39,8 @@ const MOST_LISTED: usize = 1_000;
 /// People who are added at the same time.
 const CONCURRENT: usize = 8;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(open))
+pub(super) fn routes() -> Routes {
+    Routes::default().add(routes!(open), Access::of(Permission::SignedIn))
 }
 
 /// The people of a group conversation.

@@ -23,28 +23,30 @@ use crate::rest::{
     context::Rest,
     extract::{address, bearer},
     problem::Problem,
-    routes::{Permission, is_transfer, permission_of},
-    scopes, senders,
+    routes,
+    routes::Permission,
+    senders,
 };
 
-/// Authenticates the caller, unless the route is open to everybody. Routes that the list does not name are refused.
+/// Authenticates the caller, unless the route is open to everybody.
 pub(crate) async fn authenticate(
     State(rest): State<Rest>,
     matched: MatchedPath,
     mut request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
-    let Some(permission) = permission_of(request.method(), matched.as_str()) else {
+    let Some(route) = routes::find(&rest.routes, request.method(), matched.as_str()) else {
         tracing::error!(path = matched.as_str(), "this route has no access rule: its requests are refused");
         return Err(Problem::new(ErrorCode::Internal, "the server has no access rule for this route"));
     };
+    let permission = route.access.permission;
     if !matches!(permission, Permission::Anyone | Permission::Proof) {
         let token = bearer(request.headers())
             .ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the access token is missing"))?;
         let identity = rest.auth.identify(Credential::Token(token)).await.map_err(not_identified)?;
         rest.rates.users.take(&identity.user)?;
         if is_bot(identity.user) {
-            scopes::check(identity.rights, request.method(), matched.as_str(), request.uri().path())?;
+            route.admit_bot(identity.rights, request.uri().path())?;
         }
         if permission == Permission::Administrator {
             rest.require_administrator(Principal::User(identity.user, address(request.extensions())))?;
@@ -88,7 +90,8 @@ pub(crate) async fn throttle(
 /// deadline: neither it nor a client that disconnects may leave a change half done. Transfers of files have deadlines of their own.
 pub(crate) async fn limit_time(State(rest): State<Rest>, request: Request, next: Next) -> Response {
     let matched = request.extensions().get::<MatchedPath>();
-    if matched.is_some_and(|matched| is_transfer(request.method(), matched.as_str())) {
+    let route = matched.and_then(|matched| routes::find(&rest.routes, request.method(), matched.as_str()));
+    if route.is_some_and(|route| route.access.is_transfer) {
         return next.run(request).await;
     }
     let deadline = rest.settings.request_timeout;

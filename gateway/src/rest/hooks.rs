@@ -12,24 +12,25 @@ use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{documents::Record, integrations::IncomingHook};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, Path},
     problem::Problem,
+    routes::{Access, Permission},
     senders::{OK, SenderError, header_text, payload},
     views::All,
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(list, create))
-        .routes(routes!(delete))
-        .routes(routes!(renew))
-        .routes(routes!(from_slack_sender))
-        .routes(routes!(from_github))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Admin))
+        .add(routes!(create), Access::of(Permission::Admin))
+        .add(routes!(delete), Access::of(Permission::Admin))
+        .add(routes!(renew), Access::of(Permission::Admin))
+        .add(routes!(from_slack_sender), Access::of(Permission::Proof))
+        .add(routes!(from_github), Access::of(Permission::Proof))
 }
 
 /// A new incoming webhook.

@@ -13,14 +13,18 @@ use operations::{
 };
 use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
-use store::members::{InviteRecord, MAX_INVITES, MemberState, UserRoom, revoke_invites_of};
+use store::{
+    bots::Scope,
+    members::{InviteRecord, MAX_INVITES, MemberState, UserRoom, revoke_invites_of},
+};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Json, MaybeJson, Path},
     problem::Problem,
+    routes::{Access, Permission},
     views::{All, InviteView, Profile},
 };
 
@@ -32,9 +36,12 @@ const MOST_S: u64 = 30 * DAY_S;
 /// The maximum of `max_uses`.
 const MOST_USES: u32 = 10_000;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(revoke)).routes(routes!(preview))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Admin))
+        .add(routes!(create), Access::of(Permission::Admin))
+        .add(routes!(revoke), Access::of(Permission::Admin))
+        .add(routes!(preview), Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms())
 }
 
 /// A new invitation link.

@@ -6,25 +6,27 @@ use encryption::api::{
 };
 use http::StatusCode;
 use operations::SignedIn;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use store::bots::Scope;
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, LargeJson},
     key_schema as schema,
     problem::Problem,
+    routes::{Access, Permission},
 };
 
 /// More bytes than a usable key package has as JSON.
 const PACKAGE_BYTES: usize = 4 << 10;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(show, replace))
-        .routes(routes!(put_approval))
-        .routes(routes!(add_packages))
-        .routes(routes!(encrypted_rooms))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(show), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
+        .add(routes!(replace), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
+        .add(routes!(put_approval), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
+        .add(routes!(add_packages), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
+        .add(routes!(encrypted_rooms), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
 }
 
 /// Get your key box, and which of your devices ask for its keys.

@@ -12,34 +12,37 @@ use protocol::{
     moderation::{BAN_REASON, BanReason},
 };
 use serde::Deserialize;
-use store::members::{InviteRecord, MemberState};
+use store::{
+    bots::Scope,
+    members::{InviteRecord, MemberState},
+};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
     bans::BanRequest,
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, MaybeJson, Path, Query},
     invites::invite_for,
     problem::Problem,
     rooms::show_room,
+    routes::{Access, Permission},
     schema,
     views::{Items, MemberView, MembershipState, MyRoom, Profile, page_size},
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(join))
-        .routes(routes!(leave))
-        .routes(routes!(list))
-        .routes(routes!(invite))
-        .routes(routes!(kick))
-        .routes(routes!(ban))
-        .routes(routes!(unban))
-        .routes(routes!(mute))
-        .routes(routes!(unmute))
-        .routes(routes!(set_role))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(join), Access::of(Permission::Enter).for_bots(&[Scope::Join]))
+        .add(routes!(leave), Access::of(Permission::Leave).for_bots(&[Scope::Join]))
+        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(invite), Access::of(Permission::Admin))
+        .add(routes!(kick), Access::of(Permission::Admin))
+        .add(routes!(ban), Access::of(Permission::Admin))
+        .add(routes!(unban), Access::of(Permission::Admin))
+        .add(routes!(mute), Access::of(Permission::Admin))
+        .add(routes!(unmute), Access::of(Permission::Admin))
+        .add(routes!(set_role), Access::of(Permission::Owner))
 }
 
 /// How to join a room.

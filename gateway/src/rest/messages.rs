@@ -7,19 +7,20 @@ use protocol::{
     current::{CurrentMessage, MAX_MESSAGES},
 };
 use serde::{Deserialize, Serialize};
+use store::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Path, Query},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(list))
+pub(super) fn routes() -> Routes {
+    Routes::default().add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]))
 }
 
 /// Which messages to read.

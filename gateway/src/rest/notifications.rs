@@ -16,12 +16,13 @@ use store::{
     paging::Pager,
 };
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Json, Path, unless_empty},
     problem::Problem,
+    routes::{Access, Permission},
 };
 
 /// The maximum length of a push service's URL.
@@ -29,13 +30,15 @@ const ENDPOINT_BYTES: usize = 2_048;
 /// Time zones lie within these limits, in minutes.
 const UTC_OFFSETS: std::ops::RangeInclusive<i16> = -12 * 60..=14 * 60;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(show, change))
-        .routes(routes!(show_room, change_room))
-        .routes(routes!(subscriptions, subscribe))
-        .routes(routes!(unsubscribe))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(show), Access::of(Permission::SignedIn))
+        .add(routes!(change), Access::of(Permission::SignedIn))
+        .add(routes!(show_room), Access::of(Permission::Member))
+        .add(routes!(change_room), Access::of(Permission::Member))
+        .add(routes!(subscriptions), Access::of(Permission::SignedIn))
+        .add(routes!(subscribe), Access::of(Permission::SignedIn))
+        .add(routes!(unsubscribe), Access::of(Permission::SignedIn))
 }
 
 /// Hours without notifications, every day.

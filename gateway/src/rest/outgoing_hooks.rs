@@ -11,13 +11,14 @@ use store::{
     integrations::{Delivery, EventFormat, HookState, ListedHook, OutgoingHook, Receiver, RecordId},
 };
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Json, Path},
     hooks::no_such_hook,
     problem::Problem,
+    routes::{Access, Permission},
     schema,
     views::All,
 };
@@ -26,9 +27,12 @@ use crate::rest::{
 const PER_MAKER: usize = 100;
 const PER_SERVER: usize = MAX_DOCUMENTS - 1_000;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(list, create)).routes(routes!(delete)).routes(routes!(resume))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Admin))
+        .add(routes!(create), Access::of(Permission::Admin))
+        .add(routes!(delete), Access::of(Permission::Admin))
+        .add(routes!(resume), Access::of(Permission::Admin))
 }
 
 /// A new outgoing webhook.

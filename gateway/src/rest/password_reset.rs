@@ -4,17 +4,19 @@ use axum::extract::State;
 use http::StatusCode;
 use serde::Deserialize;
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{AnonymousClient, Json},
     problem::Problem,
+    routes::{Access, Permission},
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(request_reset, reset))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(request_reset), Access::of(Permission::Proof))
+        .add(routes!(reset), Access::of(Permission::Proof))
 }
 
 /// Whose password to reset.

@@ -11,15 +11,16 @@ use protocol::{
     moderation::{PINS, Pins},
 };
 use serde::Serialize;
-use store::{pins, readable::Readable, reader::ReadAs};
+use store::{bots::Scope, pins, readable::Readable, reader::ReadAs};
 use telemetry::TraceContext;
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::Path,
     problem::Problem,
+    routes::{Access, Permission},
     schema,
 };
 
@@ -28,9 +29,11 @@ const MOST: usize = 50;
 /// How often a change is tried when others change the list at the same time.
 const ATTEMPTS: usize = 5;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(list)).routes(routes!(pin, unpin))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(pin), Access::of(Permission::Admin))
+        .add(routes!(unpin), Access::of(Permission::Admin))
 }
 
 /// The pinned messages of a room.

@@ -12,18 +12,24 @@ use store::{
     preferences::{MAX_PREFERENCES, PreferenceChanges, PreferenceValues},
 };
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
-use crate::rest::{context::Rest, extract::Json, problem::Problem};
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::Json,
+    problem::Problem,
+    routes::{Access, Permission},
+};
 
 /// The maximum length of a name, in bytes.
 const NAME_BYTES: usize = 100;
 /// The maximum length of a value as JSON without spaces, in bytes.
 const VALUE_BYTES: usize = 1_024;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(show_preferences, change_preferences))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(show_preferences), Access::of(Permission::SignedIn))
+        .add(routes!(change_preferences), Access::of(Permission::SignedIn))
 }
 
 /// Your preferences.

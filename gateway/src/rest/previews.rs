@@ -20,12 +20,13 @@ use store::{
     integrations::{PagePreview, PreviewSetting, RecordId},
 };
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, Path},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
     views::All,
 };
@@ -37,12 +38,12 @@ const MAX_PICTURES: usize = 5;
 /// Characters of a message that its preview has.
 const TEXT_CHARS: usize = 400;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(list))
-        .routes(routes!(settings, set_settings))
-        .routes(routes!(picture))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Read))
+        .add(routes!(settings), Access::of(Permission::Read))
+        .add(routes!(set_settings), Access::of(Permission::Admin))
+        .add(routes!(picture), Access::of(Permission::Proof))
 }
 
 /// The messages whose previews are wanted.

@@ -4,9 +4,13 @@ use axum::{Json, extract::State};
 use operations::Registration;
 use serde::Serialize;
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
-use crate::rest::{context::Rest, schema};
+use crate::rest::{
+    context::{Rest, Routes},
+    routes::{Access, Permission},
+    schema,
+};
 
 /// How to get an account.
 #[derive(Serialize, ToSchema)]
@@ -18,9 +22,8 @@ struct RegistrationInfo {
     mail: bool,
 }
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(registration))
+pub(super) fn routes() -> Routes {
+    Routes::default().add(routes!(registration), Access::of(Permission::Anyone))
 }
 
 /// Get who may create an account on this server, and whether it sends mail.

@@ -21,12 +21,13 @@ use store::{
     reader::ReadAs,
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{MaybeJson, Path, Query},
     problem::Problem,
+    routes::{Access, Permission},
     views::{Items, Profile},
 };
 
@@ -37,14 +38,13 @@ const PER_REPORTER: usize = 50;
 /// Characters of the message that a report keeps.
 const TEXT_CHARS: usize = 4_000;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(report))
-        .routes(routes!(of_room))
-        .routes(routes!(close_in_room))
-        .routes(routes!(of_server))
-        .routes(routes!(close_on_server))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(report), Access::of(Permission::Read))
+        .add(routes!(of_room), Access::of(Permission::Admin))
+        .add(routes!(close_in_room), Access::of(Permission::Admin))
+        .add(routes!(of_server), Access::of(Permission::Administrator))
+        .add(routes!(close_on_server), Access::of(Permission::Administrator))
 }
 
 /// Why a message is reported.

@@ -9,26 +9,30 @@ use http::StatusCode;
 use operations::SignedIn;
 use protocol::RoomId;
 use serde::Deserialize;
+use store::bots::Scope;
 use utoipa::IntoParams;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, LargeJson, Path, Query},
     key_schema as schema,
     problem::Problem,
+    routes::{Access, Permission},
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(state))
-        .routes(routes!(commits, commit))
-        .routes(routes!(info))
-        .routes(routes!(devices))
-        .routes(routes!(recovery_keys))
-        .routes(routes!(claim_packages))
-        .routes(routes!(backup, replace_backup))
+/// A bot that only reads has to commit, too.
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(state), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(commits), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(commit), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(info), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(devices), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(recovery_keys), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(claim_packages), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(backup), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(replace_backup), Access::of(Permission::Member).for_bots(&[Scope::Read]))
 }
 
 /// Which commits.

@@ -13,15 +13,17 @@ use protocol::{
 use serde::Deserialize;
 use store::{
     Listing,
+    bots::Scope,
     members::{MemberState, RoomRecord, UserRoom},
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
     views::{Items, MembershipState, MyRoom, PageQuery, Profile, RoomView, page_size},
 };
@@ -29,13 +31,15 @@ use crate::rest::{
 /// Rooms of a list that are read from the store at the same time.
 const CONCURRENT: usize = 8;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(list, create))
-        .routes(routes!(public))
-        .routes(routes!(direct))
-        .routes(routes!(show, update, delete))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
+        .add(routes!(create), Access::of(Permission::SignedIn))
+        .add(routes!(public), Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms())
+        .add(routes!(direct), Access::of(Permission::SignedIn).for_bots(&[Scope::Write]).in_all_rooms())
+        .add(routes!(show), Access::of(Permission::See).for_bots(&[Scope::Read]))
+        .add(routes!(update), Access::of(Permission::Admin))
+        .add(routes!(delete), Access::of(Permission::Owner))
 }
 
 /// A new room.

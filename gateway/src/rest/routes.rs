@@ -1,7 +1,12 @@
-//! All routes and their permissions. [`crate::rest::guard`] refuses routes that are not in this list, and a test calls
-//! every route as every kind of user.
+//! Declares a route: its handler, who may use it, and the scopes that a bot needs for it. `RouteSet::add` is the only way to add a
+//! route, so none lacks an access rule. A test calls every route as every kind of user.
 
+use actors::session::Refusal;
 use http::Method;
+use operations::auth::Rights;
+use protocol::ErrorCode;
+use store::bots::Scope;
+use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 /// Who may use a route. From [`Permission::See`] on, each one includes fewer users than the one before.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -34,185 +39,105 @@ pub enum Permission {
     Owner,
 }
 
+/// The access rule of a route.
+#[derive(Debug, Clone, Copy)]
+pub struct Access {
+    /// Who may use the route. The guard checks the access token and [`Permission::Administrator`]; the handler checks the rest.
+    pub permission: Permission,
+    /// The scopes that a bot's token needs; `None` if the route is for people only.
+    scopes: Option<&'static [Scope]>,
+    in_all_rooms: bool,
+    pub(crate) is_transfer: bool,
+}
+
+impl Access {
+    /// A route for people only.
+    pub(crate) const fn of(permission: Permission) -> Self {
+        Self { permission, scopes: None, in_all_rooms: false, is_transfer: false }
+    }
+
+    /// Also admits bots whose token has these scopes. A token that is limited to one room is refused for other rooms under
+    /// `/v1/rooms/{room}`; elsewhere the handler must keep to the token's room.
+    pub(crate) const fn for_bots(self, scopes: &'static [Scope]) -> Self {
+        Self { scopes: Some(scopes), ..self }
+    }
+
+    /// The route can reach any room of the account, so it refuses tokens that are limited to one room.
+    pub(crate) const fn in_all_rooms(self) -> Self {
+        Self { in_all_rooms: true, ..self }
+    }
+
+    /// The route moves files, so each part of the body has a deadline instead of the whole request.
+    pub(crate) const fn transfer(self) -> Self {
+        Self { is_transfer: true, ..self }
+    }
+}
+
 /// One route.
 #[derive(Debug, Clone)]
 pub struct Route {
     /// The HTTP method.
     pub method: Method,
     /// The path, with parameters in braces.
-    pub path: &'static str,
+    pub path: String,
     /// Who may use it.
-    pub permission: Permission,
+    pub access: Access,
 }
 
-const fn route(method: Method, path: &'static str, permission: Permission) -> Route {
-    Route { method, path, permission }
-}
-
-/// All routes except the files of the web client and the WebSocket.
-pub const ROUTES: &[Route] = &[
-    route(Method::GET, "/healthz/live", Permission::Anyone),
-    route(Method::GET, "/healthz/ready", Permission::Anyone),
-    route(Method::GET, "/healthz/started", Permission::Anyone),
-    route(Method::GET, "/.well-known/jwks.json", Permission::Anyone),
-    route(Method::GET, "/v1/openapi.json", Permission::Anyone),
-    route(Method::GET, "/v1/asyncapi.yaml", Permission::Anyone),
-    route(Method::GET, "/v1/gateway", Permission::Anyone),
-    route(Method::GET, "/v1/registration", Permission::Anyone),
-    route(Method::POST, "/v1/accounts", Permission::Proof),
-    route(Method::POST, "/v1/sessions", Permission::Proof),
-    route(Method::POST, "/v1/sessions/refresh", Permission::Proof),
-    route(Method::DELETE, "/v1/sessions/current", Permission::Proof),
-    route(Method::GET, "/v1/sessions", Permission::SignedIn),
-    route(Method::DELETE, "/v1/sessions", Permission::SignedIn),
-    route(Method::DELETE, "/v1/sessions/{device}", Permission::SignedIn),
-    route(Method::GET, "/v1/sessions/{device}/state", Permission::Anyone),
-    route(Method::POST, "/v1/tickets", Permission::SignedIn),
-    route(Method::GET, "/v1/me", Permission::SignedIn),
-    route(Method::PATCH, "/v1/me", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/password", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/status", Permission::SignedIn),
-    route(Method::GET, "/v1/me/preferences", Permission::SignedIn),
-    route(Method::PATCH, "/v1/me/preferences", Permission::SignedIn),
-    route(Method::GET, "/v1/me/email", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/email", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/digest", Permission::SignedIn),
-    route(Method::GET, "/v1/digest-end/{token}", Permission::Proof),
-    route(Method::POST, "/v1/digest-end/{token}", Permission::Proof),
-    route(Method::PUT, "/v1/email-confirmation", Permission::Proof),
-    route(Method::POST, "/v1/password-reset", Permission::Proof),
-    route(Method::PUT, "/v1/password-reset", Permission::Proof),
-    route(Method::GET, "/v1/me/blocks", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/blocks/{user}", Permission::SignedIn),
-    route(Method::DELETE, "/v1/me/blocks/{user}", Permission::SignedIn),
-    route(Method::GET, "/v1/me/notifications", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/notifications", Permission::SignedIn),
-    route(Method::GET, "/v1/me/push", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/push", Permission::SignedIn),
-    route(Method::DELETE, "/v1/me/push/{subscription}", Permission::SignedIn),
-    route(Method::GET, "/v1/users", Permission::SignedIn),
-    route(Method::POST, "/v1/users/query", Permission::SignedIn),
-    route(Method::GET, "/v1/users/{user}", Permission::SignedIn),
-    route(Method::GET, "/v1/users/{user}/rooms", Permission::SignedIn),
-    route(Method::PUT, "/v1/direct/{user}", Permission::SignedIn),
-    route(Method::PUT, "/v1/groups", Permission::SignedIn),
-    route(Method::GET, "/v1/rooms", Permission::SignedIn),
-    route(Method::POST, "/v1/rooms", Permission::SignedIn),
-    route(Method::GET, "/v1/rooms/public", Permission::SignedIn),
-    route(Method::GET, "/v1/rooms/{room}", Permission::See),
-    route(Method::PATCH, "/v1/rooms/{room}", Permission::Admin),
-    route(Method::DELETE, "/v1/rooms/{room}", Permission::Owner),
-    route(Method::POST, "/v1/rooms/{room}/join", Permission::Enter),
-    route(Method::POST, "/v1/rooms/{room}/leave", Permission::Leave),
-    route(Method::GET, "/v1/rooms/{room}/members", Permission::Read),
-    route(Method::POST, "/v1/rooms/{room}/members/{user}/invite", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/members/{user}/kick", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/members/{user}/ban", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/members/{user}/unban", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/members/{user}/mute", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/members/{user}/unmute", Permission::Admin),
-    route(Method::PUT, "/v1/rooms/{room}/members/{user}/role", Permission::Owner),
-    route(Method::GET, "/v1/rooms/{room}/entries", Permission::Read),
-    route(Method::POST, "/v1/rooms/{room}/entries", Permission::Send),
-    route(Method::GET, "/v1/rooms/{room}/messages", Permission::Read),
-    route(Method::PUT, "/v1/rooms/{room}/read", Permission::Member),
-    route(Method::GET, "/v1/rooms/{room}/unread", Permission::Member),
-    route(Method::GET, "/v1/search", Permission::SignedIn),
-    route(Method::GET, "/v1/threads", Permission::SignedIn),
-    route(Method::GET, "/v1/rooms/{room}/threads", Permission::Read),
-    route(Method::GET, "/v1/rooms/{room}/threads/{seq}", Permission::Read),
-    route(Method::PUT, "/v1/rooms/{room}/threads/{seq}", Permission::Member),
-    route(Method::GET, "/v1/rooms/{room}/notifications", Permission::Member),
-    route(Method::PUT, "/v1/rooms/{room}/notifications", Permission::Member),
-    route(Method::GET, "/v1/rooms/{room}/pins", Permission::Read),
-    route(Method::PUT, "/v1/rooms/{room}/pins/{seq}", Permission::Admin),
-    route(Method::DELETE, "/v1/rooms/{room}/pins/{seq}", Permission::Admin),
-    route(Method::GET, "/v1/rooms/{room}/invites", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/invites", Permission::Admin),
-    route(Method::DELETE, "/v1/rooms/{room}/invites/{invite}", Permission::Admin),
-    route(Method::POST, "/v1/invites/preview", Permission::SignedIn),
-    route(Method::POST, "/v1/rooms/{room}/entries/{seq}/report", Permission::Read),
-    route(Method::GET, "/v1/rooms/{room}/reports", Permission::Admin),
-    route(Method::DELETE, "/v1/rooms/{room}/reports/{seq}", Permission::Admin),
-    route(Method::GET, "/v1/reports", Permission::Administrator),
-    route(Method::DELETE, "/v1/reports/{room}/{seq}", Permission::Administrator),
-    route(Method::GET, "/v1/activity", Permission::Administrator),
-    route(Method::GET, "/v1/rooms/{room}/uploads", Permission::Send),
-    route(Method::POST, "/v1/rooms/{room}/uploads", Permission::Send),
-    route(Method::GET, "/v1/uploads/{upload}", Permission::Own),
-    route(Method::HEAD, "/v1/uploads/{upload}", Permission::Own),
-    route(Method::PATCH, "/v1/uploads/{upload}", Permission::Own),
-    route(Method::DELETE, "/v1/uploads/{upload}", Permission::Own),
-    route(Method::POST, "/v1/rooms/{room}/files", Permission::Send),
-    route(Method::POST, "/v1/rooms/{room}/links", Permission::Read),
-    route(Method::GET, "/v1/files/{token}/{name}", Permission::Proof),
-    route(Method::PUT, "/v1/me/avatar", Permission::SignedIn),
-    route(Method::DELETE, "/v1/me/avatar", Permission::SignedIn),
-    route(Method::PUT, "/v1/rooms/{room}/avatar", Permission::Admin),
-    route(Method::DELETE, "/v1/rooms/{room}/avatar", Permission::Admin),
-    route(Method::GET, "/v1/avatars/{avatar}", Permission::Proof),
-    route(Method::GET, "/v1/bots", Permission::SignedIn),
-    route(Method::POST, "/v1/bots", Permission::SignedIn),
-    route(Method::PATCH, "/v1/bots/{bot}", Permission::Own),
-    route(Method::DELETE, "/v1/bots/{bot}", Permission::Own),
-    route(Method::PUT, "/v1/bots/{bot}/avatar", Permission::Own),
-    route(Method::DELETE, "/v1/bots/{bot}/avatar", Permission::Own),
-    route(Method::PUT, "/v1/bots/{bot}/rooms/{room}", Permission::Own),
-    route(Method::GET, "/v1/bots/{bot}/tokens", Permission::Own),
-    route(Method::POST, "/v1/bots/{bot}/tokens", Permission::Own),
-    route(Method::DELETE, "/v1/bots/{bot}/tokens/{token_id}", Permission::Own),
-    route(Method::POST, "/v1/feed", Permission::SignedIn),
-    route(Method::GET, "/v1/rooms/{room}/position", Permission::Member),
-    route(Method::PUT, "/v1/rooms/{room}/position", Permission::Member),
-    route(Method::PUT, "/v1/rooms/{room}/entries/{seq}/answer", Permission::Send),
-    route(Method::GET, "/v1/rooms/{room}/hooks", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/hooks", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/hooks/{hook}/renew", Permission::Admin),
-    route(Method::DELETE, "/v1/rooms/{room}/hooks/{hook}", Permission::Admin),
-    route(Method::POST, "/v1/hooks/{token}", Permission::Proof),
-    route(Method::POST, "/v1/hooks/{token}/github", Permission::Proof),
-    route(Method::GET, "/v1/rooms/{room}/outgoing-hooks", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/outgoing-hooks", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/outgoing-hooks/{hook}/resume", Permission::Admin),
-    route(Method::DELETE, "/v1/rooms/{room}/outgoing-hooks/{hook}", Permission::Admin),
-    route(Method::GET, "/v1/rooms/{room}/commands", Permission::Member),
-    route(Method::POST, "/v1/rooms/{room}/commands", Permission::Admin),
-    route(Method::DELETE, "/v1/rooms/{room}/commands/{command}", Permission::Admin),
-    route(Method::POST, "/v1/rooms/{room}/commands/{command}/runs", Permission::Send),
-    route(Method::GET, "/v1/rooms/{room}/commands/{command}/runs/{run}", Permission::Own),
-    route(Method::POST, "/v1/command-responses/{token}", Permission::Proof),
-    route(Method::POST, "/v1/rooms/{room}/previews", Permission::Read),
-    route(Method::GET, "/v1/rooms/{room}/previews/settings", Permission::Read),
-    route(Method::PUT, "/v1/rooms/{room}/previews/settings", Permission::Admin),
-    route(Method::GET, "/v1/preview-pictures/{picture}", Permission::Proof),
-    route(Method::GET, "/v1/me/keys", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/keys", Permission::SignedIn),
-    route(Method::PUT, "/v1/me/keys/approvals", Permission::SignedIn),
-    route(Method::POST, "/v1/me/keys/packages", Permission::SignedIn),
-    route(Method::GET, "/v1/me/keys/rooms", Permission::SignedIn),
-    route(Method::GET, "/v1/rooms/{room}/group", Permission::Member),
-    route(Method::GET, "/v1/rooms/{room}/group/commits", Permission::Member),
-    route(Method::POST, "/v1/rooms/{room}/group/commits", Permission::Member),
-    route(Method::GET, "/v1/rooms/{room}/group/info", Permission::Member),
-    route(Method::GET, "/v1/rooms/{room}/group/recovery", Permission::Member),
-    route(Method::GET, "/v1/rooms/{room}/group/devices", Permission::Member),
-    route(Method::POST, "/v1/rooms/{room}/group/packages", Permission::Member),
-    route(Method::GET, "/v1/rooms/{room}/group/backup", Permission::Member),
-    route(Method::PUT, "/v1/rooms/{room}/group/backup", Permission::Member),
-];
-
-/// Whether a route moves files. Then each part of the body has a deadline, and not the whole request.
-pub(crate) fn is_transfer(method: &Method, path: &str) -> bool {
-    match path {
-        "/v1/files/{token}/{name}" => true,
-        "/v1/uploads/{upload}" => method == Method::PATCH,
-        "/v1/me/avatar" | "/v1/bots/{bot}/avatar" | "/v1/rooms/{room}/avatar" => method == Method::PUT,
-        _ => false,
+impl Route {
+    /// Checks a bot's request for `path`, which has matched this route.
+    pub(crate) fn admit_bot(&self, rights: Rights, path: &str) -> Result<(), Refusal> {
+        let scopes =
+            self.access.scopes.ok_or_else(|| Refusal::new(ErrorCode::Forbidden, "bots can't do this"))?;
+        scopes.iter().try_for_each(|scope| rights.require(*scope))?;
+        if self.access.in_all_rooms {
+            rights.require_room(None)
+        } else if self.path.starts_with("/v1/rooms/{room}") {
+            rights.require_room(path.split('/').nth(3).and_then(|room| room.parse().ok()))
+        } else {
+            Ok(())
+        }
     }
 }
 
-/// The permission of a route, if it is in the list. HEAD needs the same as GET.
-pub(crate) fn permission_of(method: &Method, path: &str) -> Option<Permission> {
-    let method = if method == Method::HEAD { &Method::GET } else { method };
-    ROUTES.iter().find(|route| route.method == *method && route.path == path).map(|route| route.permission)
+/// Finds the route that a request has matched. `HEAD` falls back to `GET`.
+pub(crate) fn find<'a>(routes: &'a [Route], method: &Method, path: &str) -> Option<&'a Route> {
+    let with = |method: &Method| routes.iter().find(|route| route.method == *method && route.path == path);
+    with(method).or_else(|| with(&Method::GET).filter(|_| method == Method::HEAD))
+}
+
+/// Handlers with their access rules. `S` is the state of the handlers.
+pub(crate) struct RouteSet<S> {
+    pub(crate) router: OpenApiRouter<S>,
+    pub(crate) routes: Vec<Route>,
+}
+
+impl<S: Clone + Send + Sync + 'static> Default for RouteSet<S> {
+    fn default() -> Self {
+        Self { router: OpenApiRouter::new(), routes: Vec::new() }
+    }
+}
+
+impl<S: Clone + Send + Sync + 'static> RouteSet<S> {
+    /// Adds a handler, as in `add(routes!(handler), …)`. Its method and path are those of its `#[utoipa::path]`.
+    pub(crate) fn add(mut self, handler: UtoipaMethodRouter<S>, access: Access) -> Self {
+        for (path, item) in &handler.1.paths {
+            let operations = [
+                (Method::GET, &item.get),
+                (Method::HEAD, &item.head),
+                (Method::POST, &item.post),
+                (Method::PUT, &item.put),
+                (Method::PATCH, &item.patch),
+                (Method::DELETE, &item.delete),
+            ];
+            let methods = operations.into_iter().filter(|(_, operation)| operation.is_some());
+            self.routes.extend(methods.map(|(method, _)| Route { method, path: path.clone(), access }));
+        }
+        Self { router: self.router.routes(handler), ..self }
+    }
+
+    pub(crate) fn merge(mut self, other: Self) -> Self {
+        self.routes.extend(other.routes);
+        Self { router: self.router.merge(other.router), ..self }
+    }
 }

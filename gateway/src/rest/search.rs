@@ -12,17 +12,24 @@ use search::{
     query::TimeZone,
 };
 use serde::{Deserialize, Serialize};
+use store::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
-use crate::rest::{context::Rest, extract::Query, problem::Problem, views::page_size};
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::Query,
+    problem::Problem,
+    routes::{Access, Permission},
+    views::page_size,
+};
 
 /// When to try again if the index is not available, in milliseconds.
 const RETRY_MS: u64 = 5_000;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(find))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(find), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms())
 }
 
 /// What to look for.

@@ -19,29 +19,31 @@ use operations::{
 use protocol::{DeviceId, ErrorCode, Millis};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     cookies,
     extract::{Address, AnonymousClient, Json, MaybeJson, Path, bearer},
     origin,
     problem::Problem,
+    routes::{Access, Permission},
     views::{All, DeviceView, OwnProfile},
 };
 
 /// The `client` whose refresh token is set as a cookie.
 const WEB: &str = "web";
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(sign_in, list, sign_out_everywhere))
-        .routes(routes!(refresh))
-        .routes(routes!(sign_out_current))
-        .routes(routes!(sign_out_device))
-        .routes(routes!(state))
-        .routes(routes!(ticket))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(sign_in), Access::of(Permission::Proof))
+        .add(routes!(list), Access::of(Permission::SignedIn))
+        .add(routes!(sign_out_everywhere), Access::of(Permission::SignedIn))
+        .add(routes!(refresh), Access::of(Permission::Proof))
+        .add(routes!(sign_out_current), Access::of(Permission::Proof))
+        .add(routes!(sign_out_device), Access::of(Permission::SignedIn))
+        .add(routes!(state), Access::of(Permission::Anyone))
+        .add(routes!(ticket), Access::of(Permission::SignedIn))
 }
 
 /// Name or e-mail address, and password.

@@ -6,20 +6,23 @@ use axum::{
     response::{IntoResponse, Response},
 };
 use http::StatusCode;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::{
     request::SOCKET_PATH,
-    rest::{advice::Advice, context::Rest},
+    rest::{
+        advice::Advice,
+        context::{Rest, Routes},
+        routes::{Access, Permission},
+    },
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(live))
-        .routes(routes!(ready))
-        .routes(routes!(started))
-        .routes(routes!(gateway))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(live), Access::of(Permission::Anyone))
+        .add(routes!(ready), Access::of(Permission::Anyone))
+        .add(routes!(started), Access::of(Permission::Anyone))
+        .add(routes!(gateway), Access::of(Permission::Anyone))
 }
 
 /// Check that the process is alive.

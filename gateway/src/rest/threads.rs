@@ -6,17 +6,19 @@ use operations::SignedIn;
 use protocol::{ErrorCode, RoomId, Seq, current::CurrentMessage, limits};
 use serde::{Deserialize, Serialize};
 use store::{
+    bots::Scope,
     readable::Readable,
     reader::ReadAs,
     threads::{self, FollowedThread, ThreadEntry},
 };
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
+    routes::{Access, Permission},
     schema,
     views::{All, page_size},
 };
@@ -28,9 +30,11 @@ pub(crate) const COUNTED: usize = 10_000;
 /// Most queries for the threads of one range.
 const QUERIES: usize = 10;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(in_range)).routes(routes!(show, change))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(in_range), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(show), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(change), Access::of(Permission::Member).for_bots(&[Scope::Read]))
 }
 
 /// How many replies the thread of a message has.

@@ -4,18 +4,19 @@ use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{RoomId, Seq, limits};
 use serde::{Deserialize, Serialize};
+use store::bots::Scope;
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::Rest,
+    context::{Rest, Routes},
     extract::{Path, Query},
     problem::Problem,
+    routes::{Access, Permission},
 };
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(count_unread))
+pub(super) fn routes() -> Routes {
+    Routes::default().add(routes!(count_unread), Access::of(Permission::Member).for_bots(&[Scope::Read]))
 }
 
 /// Where to begin.

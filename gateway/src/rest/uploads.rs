@@ -14,17 +14,21 @@ use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use operations::{SignedIn, file_service::FileService, validate::Validator};
 use protocol::{ErrorCode, FileId, RoomId, UserId, entry::Durability, files::MAX_FILES};
 use serde::Serialize;
-use store::files::{FilePurpose, FileRecord, FileState};
+use store::{
+    bots::Scope,
+    files::{FilePurpose, FileRecord, FileState},
+};
 use utoipa::ToSchema;
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::{
     request::METHOD_OVERRIDE,
     rest::{
-        context::{Rest, RestContext},
+        context::{Rest, RestContext, Routes},
         extract::Path,
         file_descriptor::FileDescriptor,
         problem::Problem,
+        routes::{Access, Permission},
         schema,
     },
 };
@@ -51,9 +55,14 @@ const PART: &str = "application/offset+octet-stream";
 /// How long a client may wait for an upload to be processed.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new().routes(routes!(limits, create)).routes(routes!(show, offset, append, cancel))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(limits), Access::of(Permission::Send).for_bots(&[Scope::Files]))
+        .add(routes!(create), Access::of(Permission::Send).for_bots(&[Scope::Files]))
+        .add(routes!(show), Access::of(Permission::Own).for_bots(&[Scope::Files]))
+        .add(routes!(offset), Access::of(Permission::Own).for_bots(&[Scope::Files]))
+        .add(routes!(append), Access::of(Permission::Own).for_bots(&[Scope::Files]).transfer())
+        .add(routes!(cancel), Access::of(Permission::Own).for_bots(&[Scope::Files]))
 }
 
 /// What may be uploaded to a room.

@@ -8,29 +8,30 @@ use http::StatusCode;
 use operations::SignedIn;
 use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Deserialize;
-use store::{accounts::MAX_BLOCKS, paging::joined_rooms};
+use store::{accounts::MAX_BLOCKS, bots::Scope, paging::joined_rooms};
 use utoipa::{IntoParams, ToSchema};
-use utoipa_axum::{router::OpenApiRouter, routes};
+use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext},
+    context::{Rest, RestContext, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
+    routes::{Access, Permission},
     views::{All, Items, Profile, RoomView, page_size},
 };
 
 /// The maximum number of ids in one query.
 const QUERY_IDS: usize = 100;
 
-/// The routes.
-pub(crate) fn routes() -> OpenApiRouter<Rest> {
-    OpenApiRouter::new()
-        .routes(routes!(find))
-        .routes(routes!(query))
-        .routes(routes!(show))
-        .routes(routes!(shared))
-        .routes(routes!(blocks))
-        .routes(routes!(block, unblock))
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(find), Access::of(Permission::SignedIn).for_bots(&[]))
+        .add(routes!(query), Access::of(Permission::SignedIn).for_bots(&[]))
+        .add(routes!(show), Access::of(Permission::SignedIn).for_bots(&[]))
+        .add(routes!(shared), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms())
+        .add(routes!(blocks), Access::of(Permission::SignedIn))
+        .add(routes!(block), Access::of(Permission::SignedIn))
+        .add(routes!(unblock), Access::of(Permission::SignedIn))
 }
 
 /// Which users to list.

@@ -10,13 +10,13 @@ use std::time::Duration;
 
 use http::Method;
 use protocol::{FileId, InviteId, RoomId};
-use rookery_gateway::rest::routes::{Permission, ROUTES, Route};
+use rookery_gateway::rest::routes::{Permission, Route};
 use serde_json::{Value, json};
 use store::files::{FileContent, FilePurpose, FileRecord, FileState};
 
 use crate::support::{
     Caller,
-    rest::{PASSWORD, PICTURE, RestServer, SignedInUser, TestRequest, TestResponse, server},
+    rest::{PASSWORD, PICTURE, ROUTES, RestServer, SignedInUser, TestRequest, TestResponse, server},
 };
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -77,7 +77,7 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
 
 /// Where the route itself judges what is shown.
 fn expected_of_proof(route: &Route, caller: Caller) -> Outcome {
-    match (route.path, caller) {
+    match (route.path.as_str(), caller) {
         ("/v1/accounts", _) => Ok(()),
         ("/v1/password-reset", _) if route.method == Method::POST => Ok(()),
         (
@@ -234,7 +234,7 @@ impl Scene {
             self.subject.id
         };
         let device = self.elsewhere.as_ref().map_or(self.subject.device, |elsewhere| elsewhere.device);
-        integrations::path(route.path)
+        integrations::path(route.path.as_str())
             .replace("{room}", &self.room.to_string())
             .replace("{user}", &user.to_string())
             .replace("{device}", &device.to_string())
@@ -245,7 +245,7 @@ impl Scene {
             .replace("{name}", "a.txt")
             .replace("{seq}", &self.message.to_string())
             .replace("{token}", "guessed")
-            + match (route.method.as_str(), route.path) {
+            + match (route.method.as_str(), route.path.as_str()) {
                 ("GET", "/v1/rooms/{room}/threads") => "?from=1&to=9",
                 ("GET", "/v1/rooms/{room}/messages") => "?seqs=1,3",
                 ("GET", "/v1/search") => "?q=hello",
@@ -256,7 +256,7 @@ impl Scene {
     /// A request that the right person is granted.
     fn body(&self, route: &Route) -> Option<Value> {
         let asker = self.asker.as_ref();
-        let body = match (route.method.as_str(), route.path) {
+        let body = match (route.method.as_str(), route.path.as_str()) {
             ("GET", _) | ("DELETE", _) => return None,
             ("POST", "/v1/accounts") => json!({ "name": "newcomer", "password": PASSWORD }),
             ("POST", "/v1/sessions") => match asker {
@@ -357,7 +357,10 @@ async fn check(scene: &Scene, route: &Route, caller: Caller, kind: Kind) -> Vec<
         if (reply.status, &reply.text) != (nothing.status, &nothing.text) {
             wrong.push(format!(
                 "{} {} by {caller:?}: {} for a private room, {} for none",
-                route.method, route.path, reply.text, nothing.text
+                route.method,
+                route.path.as_str(),
+                reply.text,
+                nothing.text
             ));
         }
     }
@@ -374,16 +377,21 @@ async fn check(scene: &Scene, route: &Route, caller: Caller, kind: Kind) -> Vec<
     if !as_expected {
         wrong.push(format!(
             "{} {} by {caller:?} in a {kind:?} room: expected {expected:?}, got {} {}",
-            route.method, route.path, reply.status, reply.text
+            route.method,
+            route.path.as_str(),
+            reply.status,
+            reply.text
         ));
     }
     wrong
 }
 
 fn expected_of(route: &Route, caller: Caller, kind: Kind) -> Outcome {
-    match route.permission {
+    match route.access.permission {
         // Whom one has blocked can't open a conversation.
-        _ if matches!(route.path, "/v1/direct/{user}" | "/v1/groups") && caller == Caller::Blocked => {
+        _ if matches!(route.path.as_str(), "/v1/direct/{user}" | "/v1/groups")
+            && caller == Caller::Blocked =>
+        {
             Err(&["blocked"])
         }
         Permission::Proof => expected_of_proof(route, caller),
@@ -397,7 +405,7 @@ async fn check_all<'a>(routes: impl Iterator<Item = &'a Route> + Clone, kind: Ki
     for caller in Caller::ALL {
         let (changing, others): (Vec<_>, Vec<_>) = routes.clone().partition(|route| {
             // A wrong proof is counted, or ends a sign-in.
-            let is_proof = matches!(route.permission, Permission::Proof);
+            let is_proof = matches!(route.access.permission, Permission::Proof);
             route.method != Method::GET && (is_proof || expected_of(route, caller, kind).is_ok())
         });
         for routes in changing.chunks(1).chain([&others[..]]) {
@@ -461,8 +469,7 @@ async fn the_document_describes_exactly_the_routes_of_the_list() {
             }
         }
     }
-    let mut listed: Vec<_> =
-        ROUTES.iter().map(|route| (route.method.clone(), route.path.to_owned())).collect();
+    let mut listed: Vec<_> = ROUTES.iter().map(|route| (route.method.clone(), route.path.clone())).collect();
     let order = |one: &(Method, String)| (one.1.clone(), one.0.to_string());
     described.sort_by_key(order);
     listed.sort_by_key(order);

@@ -5,17 +5,18 @@ use std::sync::Arc;
 use http::Method;
 use operations::Policy;
 use protocol::RoomId;
-use rookery_gateway::rest::routes::{Permission, ROUTES};
+use rookery_gateway::rest::routes::Permission;
 use serde_json::json;
 use store::{bots::Bot, documents::Records, memory::MemoryStore};
 
-use crate::support::rest::{PASSWORD, RestServer, SignedInUser, server, server_with_policy};
+use crate::support::rest::{PASSWORD, ROUTES, RestServer, SignedInUser, server, server_with_policy};
 
 /// The routes that refuse this token because of its rights, or those that don't.
 async fn routes(server: &RestServer, bot: &SignedInUser, room: RoomId, are_refused: bool) -> Vec<String> {
     let mut found = Vec::new();
-    for route in
-        ROUTES.iter().filter(|route| !matches!(route.permission, Permission::Anyone | Permission::Proof))
+    for route in ROUTES
+        .iter()
+        .filter(|route| !matches!(route.access.permission, Permission::Anyone | Permission::Proof))
     {
         let path = route.path.replace("{room}", &room.to_string()).replace(['{', '}'], "");
         // The body is invalid, so that nothing changes.

@@ -15,12 +15,13 @@ use std::{collections::BTreeSet, ops::Range};
 
 use futures_util::{StreamExt, future::join_all, stream};
 use protocol::codec::{client_kinds, server_kinds};
-use rookery_gateway::rest::routes::{Permission, ROUTES};
+use rookery_gateway::rest::routes::Permission;
 
 use self::{
     story::{Difference, Person, Place, Story},
     world::{Landmarks, World},
 };
+use crate::support::rest::ROUTES;
 
 /// Stories that are played at the same time. They wait for timers, and for the index.
 const AT_ONCE: usize = 3;
@@ -152,7 +153,7 @@ async fn nobody_notices_what_is_hidden_from_them() {
             Permission::Administrator | Permission::Admin | Permission::Owner | Permission::Own
         )
     };
-    let routes = ROUTES.iter().filter(|route| is_for_members(route.permission));
+    let routes = ROUTES.iter().filter(|route| is_for_members(route.access.permission));
     let asked = routes.filter(|route| requests::exemption(route).is_none()).map(requests::name);
     let asked = asked.chain(frames::ASKED.iter().map(|(kind, _)| (*kind).to_owned()));
     let refused: Vec<_> = asked.filter(|kind| !findings.granted.contains(kind)).collect();

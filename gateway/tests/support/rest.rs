@@ -1,6 +1,6 @@
 //! The REST API without sockets: the router over an in-memory store and the real actors.
 
-use std::sync::{Arc, Mutex};
+use std::sync::{Arc, LazyLock, Mutex};
 
 use actors::{
     Actors, Environment, Notice, Outbox, Peers, SecureRandom, Session,
@@ -18,7 +18,7 @@ use protocol::{DeviceId, Encoding, RoomId, Seq, SessionId, UserId, WriterId, ser
 use rookery_gateway::{
     Frames,
     limits::Rate,
-    rest::{Advice, Health, MessageSearch, RestParts, RestSettings, router},
+    rest::{Advice, Health, MessageSearch, RestParts, RestSettings, route_list, router, routes::Route},
 };
 use search::{EmbeddedIndex, Finder, Indexer, IndexerHandle, MessageIndex};
 use serde_json::{Value, json};
@@ -32,6 +32,8 @@ use super::{
     fakes::{FakeClock, FakeRandom},
     other_servers::integrations,
 };
+
+pub static ROUTES: LazyLock<Vec<Route>> = LazyLock::new(route_list);
 
 pub const PASSWORD: &str = "correct horse battery";
 pub const ORIGIN: &str = "http://chat.test";

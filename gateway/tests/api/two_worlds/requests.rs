@@ -1,7 +1,7 @@
 //! What viewers ask of the REST API. Each route has requests here, or a reason why it needs none.
 
 use http::Method;
-use rookery_gateway::rest::routes::{ROUTES, Route};
+use rookery_gateway::rest::routes::Route;
 use serde_json::{Value, json};
 
 use super::{
@@ -9,18 +9,18 @@ use super::{
     story::{Person, Place},
     world::{Landmarks, World},
 };
-use crate::support::rest::PICTURE;
+use crate::support::rest::{PICTURE, ROUTES};
 
 /// Most pages of a list that are read.
 const PAGES: usize = 12;
 
 pub(super) fn name(route: &Route) -> String {
-    format!("{} {}", route.method, route.path)
+    format!("{} {}", route.method, route.path.as_str())
 }
 
 /// Why a route is not asked.
 pub(super) fn exemption(route: &Route) -> Option<&'static str> {
-    let reason = match route.path {
+    let reason = match route.path.as_str() {
         "/healthz/live"
         | "/healthz/ready"
         | "/healthz/started"
@@ -213,7 +213,7 @@ pub(super) fn amendments(known: &Landmarks) -> Vec<Value> {
 fn is_read(route: &Route) -> bool {
     route.method.is_safe()
         || matches!(
-            route.path,
+            route.path.as_str(),
             "/v1/users/query"
                 | "/v1/invites/preview"
                 | "/v1/rooms/{room}/links"
