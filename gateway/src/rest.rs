@@ -1,26 +1,17 @@
-//! The REST API: accounts, sessions, rooms, members and history. Each file has the routes of one topic.
+//! The REST API. Each folder has the handlers of one subject, and each file declares its routes beside its handlers.
 //!
 //! In reading order:
 //!
-//! * [`routes`]: all routes and their permissions; [`scopes`]: those that bots may use;
-//! * [`guard`] and [`mod@rates`]: middleware around every request;
-//! * [`context`]: what handlers share; [`extract`] and [`validate`]: their input; [`views`],
-//!   [`file_descriptor`] and [`problem`]: their output;
-//! * [`accounts`] (with [`registration`]), [`sessions`] (with [`cookies`] and [`origin`]), [`users`];
-//! * [`emails`] and [`password_reset`], with [`mail_links`]; [`digests`]; [`preferences`];
-//! * [`rooms`] (with [`access`]), [`members`], [`entries`], [`messages`], [`unread`], [`invites`] (with [`strangers`]), [`notifications`];
-//! * [`uploads`], [`file_links`], [`downloads`], [`avatars`]: files in messages, and pictures of users and rooms;
-//! * [`keys`] and [`room_keys`] (with [`key_schema`]): encrypted rooms;
-//! * [`mod@search`]: search in messages;
-//! * [`bots`] (with [`bot_accounts`] and [`bot_tokens`]), [`answers`], [`feed`]: programs with an account;
-//! * [`hooks`] (with [`senders`]), [`outgoing_hooks`], [`commands`] (with [`command_runs`]), [`previews`]: other servers;
-//! * [`documents`] (with [`schema`] and [`openapi`]), [`status`] (with [`health`] and [`advice`]);
-//! * [`audit`] writes the activity log, and [`activity`] reads it.
+//! * [`routes`]: how a route is declared, with who may use it; `guard` and `rates`: middleware around every request; `senders`: the
+//!   same for webhooks;
+//! * `context`: what handlers share; `extract`: their input; `views`, `file_descriptor`, `schema` and `problem`: their output;
+//! * the handlers: `accounts`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `administration` and `server`;
+//! * [`settings`], [`health`] and [`advice`]: what the node provides.
 //!
 //! ```text
 //!   request ─▶ CORS ─ rate by address ─ deadline ─▶ route ─ authentication ─ rate by user ─▶ handler
 //!                                                                                               │
-//!                                                                       store · rooms · users ◀─┘
+//!                                                                operations · store · rooms ◀─┘
 //! ```
 
 use std::sync::{Arc, LazyLock};
@@ -39,70 +30,34 @@ use utoipa_axum::router::OpenApiRouter;
 
 use self::{
     context::{Rest, RestContext, Routes},
-    documents::Api,
+    files::uploads,
     problem::Problem,
     rates::RateLimiters,
     routes::Route,
+    server::{documents::Api, openapi},
 };
 use crate::web::{self, Sources};
 
 mod accounts;
-mod activity;
+mod administration;
 pub mod advice;
-mod answers;
-mod avatars;
-mod bans;
-mod bot_tokens;
-mod bots;
-mod command_runs;
-mod commands;
 mod context;
-mod cookies;
-mod digests;
-mod documents;
-mod downloads;
-mod emails;
-mod entries;
+mod encryption;
 mod extract;
-mod feed;
 mod file_descriptor;
-mod file_links;
-mod followed_threads;
-mod groups;
+mod files;
 mod guard;
 pub mod health;
-mod hooks;
-mod invites;
-mod key_schema;
-mod keys;
-mod members;
+mod integrations;
 mod messages;
-mod notifications;
-mod openapi;
-mod origin;
-mod outgoing_hooks;
-mod password_reset;
-mod pins;
-mod preferences;
-mod previews;
 pub(crate) mod problem;
 mod rates;
-mod registration;
-mod reports;
-mod room_keys;
 mod rooms;
 pub mod routes;
 mod schema;
-mod search;
 pub(crate) mod senders;
-mod sessions;
+mod server;
 pub mod settings;
-mod status;
-mod strangers;
-mod threads;
-mod unread;
-mod uploads;
-mod users;
 mod views;
 
 pub use advice::{Advice, ConnectAdvice, Sockets};
@@ -153,45 +108,14 @@ pub fn route_list() -> Vec<Route> {
 
 fn all_routes() -> Routes {
     Routes { router: OpenApiRouter::with_openapi(Api::openapi()), routes: Vec::new() }
-        .merge(status::routes())
-        .merge(documents::routes())
+        .merge(server::routes())
         .merge(accounts::routes())
-        .merge(registration::routes())
-        .merge(emails::routes())
-        .merge(password_reset::routes())
-        .merge(digests::routes())
-        .merge(preferences::routes())
-        .merge(sessions::routes())
-        .merge(users::routes())
         .merge(rooms::routes())
-        .merge(groups::routes())
-        .merge(members::routes())
-        .merge(entries::routes())
         .merge(messages::routes())
-        .merge(pins::routes())
-        .merge(notifications::routes())
-        .merge(unread::routes())
-        .merge(invites::routes())
-        .merge(reports::routes())
-        .merge(followed_threads::routes())
-        .merge(threads::routes())
-        .merge(uploads::routes())
-        .merge(file_links::routes())
-        .merge(downloads::routes())
-        .merge(avatars::routes())
-        .merge(activity::routes())
-        .merge(search::routes())
-        .merge(bots::routes())
-        .merge(bot_tokens::routes())
-        .merge(answers::routes())
-        .merge(feed::routes())
-        .merge(hooks::routes())
-        .merge(outgoing_hooks::routes())
-        .merge(commands::routes())
-        .merge(command_runs::routes())
-        .merge(previews::routes())
-        .merge(keys::routes())
-        .merge(room_keys::routes())
+        .merge(files::routes())
+        .merge(encryption::routes())
+        .merge(integrations::routes())
+        .merge(administration::routes())
 }
 
 fn openapi_document(path_prefix: &str) -> bytes::Bytes {

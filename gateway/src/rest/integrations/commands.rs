@@ -1,4 +1,4 @@
-//! The commands of a room, such as `/deploy`. [`crate::rest::command_runs`] uses them.
+//! The commands of a room, such as `/deploy`. [`crate::rest::integrations::command_runs`] uses them.
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;

@@ -16,12 +16,13 @@ use utoipa::{
 use utoipa_axum::routes;
 
 use crate::rest::{
+    accounts::cookies,
     context::{Rest, Routes},
-    cookies, problem,
+    problem,
     routes::{Access, Permission},
 };
 
-const ASYNCAPI: &str = include_str!("../../../docs/asyncapi.yaml");
+const ASYNCAPI: &str = include_str!("../../../../docs/asyncapi.yaml");
 
 pub(super) fn routes() -> Routes {
     Routes::default()

@@ -21,10 +21,10 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, Routes},
     extract::Query,
+    messages::threads::COUNTED,
     problem::Problem,
     routes::{Access, Permission},
     schema,
-    threads::COUNTED,
     views::Items,
 };
 

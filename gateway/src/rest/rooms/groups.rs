@@ -22,9 +22,8 @@ use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::Json,
     problem::Problem,
-    rooms::show_room,
+    rooms::{management::show_room, strangers::Admission},
     routes::{Access, Permission},
-    strangers::Admission,
     views::{MyRoom, Profile},
 };
 

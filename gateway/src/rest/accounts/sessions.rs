@@ -22,10 +22,9 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
+    accounts::{cookies, origin},
     context::{Rest, Routes},
-    cookies,
     extract::{Address, AnonymousClient, Json, MaybeJson, Path, bearer},
-    origin,
     problem::Problem,
     routes::{Access, Permission},
     views::{All, DeviceView, OwnProfile},

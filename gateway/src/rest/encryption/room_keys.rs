@@ -15,8 +15,8 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
+    encryption::schema,
     extract::{Json, LargeJson, Path, Query},
-    key_schema as schema,
     problem::Problem,
     routes::{Access, Permission},
 };

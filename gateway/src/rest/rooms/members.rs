@@ -20,12 +20,10 @@ use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use crate::rest::{
-    bans::BanRequest,
     context::{Rest, Routes},
     extract::{Json, MaybeJson, Path, Query},
-    invites::invite_for,
     problem::Problem,
-    rooms::show_room,
+    rooms::{bans::BanRequest, invites::invite_for, management::show_room},
     routes::{Access, Permission},
     schema,
     views::{Items, MemberView, MembershipState, MyRoom, Profile, page_size},

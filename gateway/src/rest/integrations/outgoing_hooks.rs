@@ -16,7 +16,7 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Json, Path},
-    hooks::no_such_hook,
+    integrations::hooks::no_such_hook,
     problem::Problem,
     routes::{Access, Permission},
     schema,

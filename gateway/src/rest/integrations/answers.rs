@@ -22,8 +22,8 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    entries::sendable_body,
     extract::{Json, Path},
+    messages::entries::sendable_body,
     problem::Problem,
     routes::{Access, Permission},
     schema,

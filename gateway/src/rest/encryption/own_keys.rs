@@ -11,8 +11,8 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
+    encryption::schema,
     extract::{Json, LargeJson},
-    key_schema as schema,
     problem::Problem,
     routes::{Access, Permission},
 };

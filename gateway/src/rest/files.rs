@@ -1,0 +1,12 @@
+//! Files in messages, and pictures of users and rooms.
+
+mod avatars;
+mod downloads;
+mod links;
+pub(super) mod uploads;
+
+use super::context::Routes;
+
+pub(super) fn routes() -> Routes {
+    uploads::routes().merge(links::routes()).merge(downloads::routes()).merge(avatars::routes())
+}

@@ -1,0 +1,101 @@
+//! Messages as they are now, for clients that show them apart from their room.
+
+use axum::{Json as Answer, extract::State};
+use operations::SignedIn;
+use protocol::{
+    ErrorCode, RoomId, Seq, UserId,
+    current::{CurrentMessage, MAX_MESSAGES},
+};
+use serde::{Deserialize, Serialize};
+use store::bots::Scope;
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use crate::rest::{
+    context::{Rest, RestContext, Routes},
+    extract::{Path, Query},
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
+};
+
+pub(super) fn routes() -> Routes {
+    Routes::default().add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+}
+
+/// Which messages to read.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct MessagesQuery {
+    /// Their sequence numbers, separated by commas: at most 100.
+    #[serde(default)]
+    #[param(required = true, example = "3,7,9")]
+    seqs: String,
+}
+
+/// Messages as they are now.
+#[derive(Serialize, ToSchema)]
+struct MessageList {
+    /// In the order of the request.
+    #[schema(value_type = Vec<schema::Entry>)]
+    items: Vec<CurrentMessage>,
+}
+
+/// Read messages and replies as they are now, after edits and deletions. Other entries, and what you may not read, are left
+/// out.
+#[utoipa::path(get, path = "/v1/rooms/{room}/messages", tag = "entries", operation_id = "get_messages",
+    params(("room" = String, Path), MessagesQuery), responses((status = 200, body = MessageList)))]
+async fn list(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Query(query): Query<MessagesQuery>,
+) -> Result<Answer<MessageList>, Problem> {
+    let seqs: Result<Vec<Seq>, _> = query.seqs.split_terminator(',').map(str::parse).collect();
+    let Some(seqs) = seqs.ok().filter(|seqs| seqs.len() <= MAX_MESSAGES) else {
+        return Err(Problem::field("seqs", format!("at most {MAX_MESSAGES} numbers, separated by commas")));
+    };
+    rest.access(room, caller.user).await?.may_read()?;
+    Ok(Answer(MessageList { items: rest.messages(caller.user, room, &seqs).await? }))
+}
+
+/// The answer for a message that does not exist, or that the user may not read.
+pub(crate) fn no_such_message() -> Problem {
+    Problem::new(ErrorCode::NotFound, "no such message")
+}
+
+impl RestContext {
+    /// Those of these messages that the user may read: none for a visitor of a public room that only members read.
+    pub(crate) async fn messages(
+        &self,
+        user: UserId,
+        room: RoomId,
+        seqs: &[Seq],
+    ) -> Result<Vec<CurrentMessage>, Problem> {
+        match self.rooms.messages(user, room, seqs).await {
+            Err(refusal) if refusal.code == ErrorCode::NotAMember => Ok(Vec::new()),
+            found => Ok(found?),
+        }
+    }
+
+    /// A message that the user may read, deleted or not.
+    pub(crate) async fn message(
+        &self,
+        user: UserId,
+        room: RoomId,
+        seq: Seq,
+    ) -> Result<CurrentMessage, Problem> {
+        self.rooms.messages(user, room, &[seq]).await?.pop().ok_or_else(no_such_message)
+    }
+
+    /// A message that the user may read and that is not deleted.
+    pub(crate) async fn undeleted_message(
+        &self,
+        user: UserId,
+        room: RoomId,
+        seq: Seq,
+    ) -> Result<CurrentMessage, Problem> {
+        let message = self.message(user, room, seq).await?;
+        if message.entry.masked.is_some() { Err(no_such_message()) } else { Ok(message) }
+    }
+}

@@ -1,0 +1,322 @@
+//! Rooms: creating, finding, reading and changing them.
+
+use actors::rooms::{NewRoom, ReadPosition, RoomCommand, direct_room};
+use axum::{Json as Answer, extract::State};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use http::StatusCode;
+use operations::{SignedIn, access::RoomAccess, audit::Action, validate::Validator};
+use protocol::{
+    ErrorCode, RoomId, UserId,
+    entry::{Durability, HistoryAccess, Visibility},
+    input,
+};
+use serde::Deserialize;
+use store::{
+    Listing,
+    bots::Scope,
+    members::{MemberState, RoomRecord, UserRoom},
+};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use crate::rest::{
+    context::{Rest, RestContext, Routes},
+    extract::{Json, Path, Query},
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
+    views::{Items, MembershipState, MyRoom, PageQuery, Profile, RoomView, page_size},
+};
+
+/// Rooms of a list that are read from the store at the same time.
+const CONCURRENT: usize = 8;
+
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
+        .add(routes!(create), Access::of(Permission::SignedIn))
+        .add(routes!(public), Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms())
+        .add(routes!(direct), Access::of(Permission::SignedIn).for_bots(&[Scope::Write]).in_all_rooms())
+        .add(routes!(show), Access::of(Permission::See).for_bots(&[Scope::Read]))
+        .add(routes!(update), Access::of(Permission::Admin))
+        .add(routes!(delete), Access::of(Permission::Owner))
+}
+
+/// A new room.
+#[derive(Deserialize, ToSchema)]
+struct CreateRoomRequest {
+    /// 1 to 64 characters.
+    name: String,
+    /// What the room is about: at most 256 characters.
+    topic: Option<String>,
+    /// `public` or `private`.
+    #[schema(value_type = schema::Visibility)]
+    visibility: Visibility,
+    /// Whether messages are stored. Default: `durable`.
+    #[schema(value_type = Option<schema::Durability>)]
+    durability: Option<Durability>,
+    /// How much of the log members can read. Default: `all`.
+    #[schema(value_type = Option<schema::HistoryAccess>)]
+    history: Option<HistoryAccess>,
+}
+
+/// Changes to a room. A field that is left out keeps its value.
+#[derive(Deserialize, ToSchema)]
+struct RoomUpdate {
+    /// 1 to 64 characters.
+    name: Option<String>,
+    /// What the room is about: at most 256 characters. An empty string removes it.
+    #[serde(default, deserialize_with = "input::any_text")]
+    topic: Option<String>,
+    /// `public` or `private`.
+    #[schema(value_type = Option<schema::Visibility>)]
+    visibility: Option<Visibility>,
+    /// How much of the log members can read. In a group conversation only `since_joined`.
+    #[schema(value_type = Option<schema::HistoryAccess>)]
+    history: Option<HistoryAccess>,
+    /// Slow mode: how many seconds a member waits between two messages, at most 21,600 (six hours). 0 turns it off.
+    slow_mode_s: Option<u32>,
+}
+
+/// Which public rooms to list.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct RoomSearch {
+    /// Only rooms with this text in their name or topic. Case and accents make no difference. Default: all.
+    q: Option<String>,
+    /// The maximum number of items, 1 to 100. Default: 50.
+    limit: Option<usize>,
+    /// `next` of the previous page.
+    cursor: Option<String>,
+}
+
+/// Create a room. You become its owner.
+#[utoipa::path(post, path = "/v1/rooms", tag = "rooms", operation_id = "create_room",
+    request_body = CreateRoomRequest, responses((status = 201, body = RoomView)))]
+async fn create(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Json(request): Json<CreateRoomRequest>,
+) -> Result<(StatusCode, Answer<RoomView>), Problem> {
+    let mut rules = Validator::default();
+    let name = rules.room_name(&request.name);
+    let topic = rules.topic(request.topic.as_deref().unwrap_or_default());
+    not_direct(&mut rules, Some(request.visibility));
+    rules.finish()?;
+    rest.rates.new_rooms.take(&caller.user)?;
+    let new = NewRoom {
+        room: RoomId::from_u128(rest.random.bits()),
+        by: caller.user,
+        peer: None,
+        name,
+        topic,
+        visibility: request.visibility,
+        durability: request.durability.unwrap_or(Durability::Durable),
+        history: request.history.unwrap_or(HistoryAccess::All),
+    };
+    let room = rest.rooms.create(new).await?;
+    rest.audit(caller.action(Action::RoomCreated, room.room)).await;
+    Ok((StatusCode::CREATED, Answer(room.into())))
+}
+
+fn not_direct(rules: &mut Validator, visibility: Option<Visibility>) {
+    rules.require(visibility != Some(Visibility::Direct), "visibility", "must be public or private");
+}
+
+/// Get the direct room with another user. It is created if there is none. You accept it with this request, or come back to
+/// it if you have left: once both have accepted the room or written in it, each sees when the other is online. The answer is
+/// `too_many` if the other one doesn't know you and has too many unanswered conversations and invitations.
+#[utoipa::path(put, path = "/v1/direct/{user}", tag = "rooms", operation_id = "open_direct_room",
+    params(("user" = String, Path)), responses((status = 200, body = MyRoom)))]
+async fn direct(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(peer): Path<UserId>,
+) -> Result<Answer<MyRoom>, Problem> {
+    if peer == caller.user {
+        return Err(Problem::new(ErrorCode::Invalid, "you can't have a direct room with yourself"));
+    }
+    let id = direct_room(caller.user, peer);
+    if rest.store.room(id).await?.is_none() {
+        create_direct(&rest, caller.user, peer).await?;
+    }
+    if !rest.store.member(id, caller.user).await?.is_some_and(|member| member.has_accepted()) {
+        rest.rooms.command(id, caller.user, RoomCommand::Join { invite: None }).await?;
+    }
+    show_room(&rest, id, caller).await.map(Answer)
+}
+
+async fn create_direct(rest: &Rest, by: UserId, peer: UserId) -> Result<(), Problem> {
+    let other = rest.existing_user(peer).await?;
+    if other.disabled {
+        return Err(Problem::new(ErrorCode::NotFound, "no such user"));
+    }
+    rest.require_not_blocked(peer, by).await?;
+    rest.approach(by, direct_room(by, peer), peer).await?;
+    let new = NewRoom {
+        room: direct_room(by, peer),
+        by,
+        peer: Some(peer),
+        name: String::new(),
+        topic: String::new(),
+        visibility: Visibility::Direct,
+        durability: Durability::Durable,
+        history: HistoryAccess::All,
+    };
+    let room = rest.rooms.create(new).await?;
+    // A race: one of the two may block the other while the room is created. The room has to know of all blocks.
+    for (user, other) in [(by, peer), (peer, by)] {
+        if rest.blocks(user, other).await? {
+            rest.rooms.command(room.room, user, RoomCommand::Block).await?;
+        }
+    }
+    Ok(())
+}
+
+/// List the rooms that you are a member of or invited to.
+#[utoipa::path(get, path = "/v1/rooms", tag = "rooms", operation_id = "list_own_rooms",
+    params(PageQuery), responses((status = 200, body = Items<MyRoom>)))]
+async fn list(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Query(query): Query<PageQuery>,
+) -> Result<Answer<Items<MyRoom>>, Problem> {
+    let mine = match caller.rights.only_room() {
+        Some(room) => {
+            Listing { items: own_room(&rest, room, caller.user).await?.into_iter().collect(), next: None }
+        }
+        None => rest.store.rooms_of(caller.user, query.cursor.as_deref(), page_size(query.limit)).await?,
+    };
+    let views = stream::iter(mine.items).map(|room| rest.my_room(caller.user, room)).buffered(CONCURRENT);
+    Ok(Answer(Items { items: views.try_collect().await?, next: mine.next }))
+}
+
+/// The room, if it is in the user's list.
+async fn own_room(rest: &Rest, room: RoomId, user: UserId) -> Result<Option<UserRoom>, Problem> {
+    let room_and_member = rest.store.room(room).await?.zip(rest.store.member(room, user).await?);
+    let mine = room_and_member.map(|(room, member)| UserRoom { room, member });
+    Ok(mine.filter(|mine| {
+        !mine.room.deleted && matches!(mine.member.state, MemberState::Joined | MemberState::Invited)
+    }))
+}
+
+/// List or search public rooms.
+#[utoipa::path(get, path = "/v1/rooms/public", tag = "rooms", operation_id = "list_public_rooms",
+    params(RoomSearch), responses((status = 200, body = Items<RoomView>)))]
+async fn public(
+    State(rest): State<Rest>,
+    Query(query): Query<RoomSearch>,
+) -> Result<Answer<Items<RoomView>>, Problem> {
+    let text = query.q.unwrap_or_default();
+    let found = rest.store.search_rooms(&text, query.cursor.as_deref(), page_size(query.limit)).await?;
+    Ok(Answer(Items { items: found.items.into_iter().map(RoomView::from).collect(), next: found.next }))
+}
+
+/// Get a room.
+#[utoipa::path(get, path = "/v1/rooms/{room}", tag = "rooms", operation_id = "get_room",
+    params(("room" = String, Path)), responses((status = 200, body = MyRoom)))]
+async fn show(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+) -> Result<Answer<MyRoom>, Problem> {
+    show_room(&rest, room, caller).await.map(Answer)
+}
+
+/// Update a room.
+#[utoipa::path(patch, path = "/v1/rooms/{room}", tag = "rooms", operation_id = "update_room",
+    params(("room" = String, Path)), request_body = RoomUpdate, responses((status = 200, body = RoomView)))]
+async fn update(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Json(request): Json<RoomUpdate>,
+) -> Result<Answer<RoomView>, Problem> {
+    let mut rules = Validator::default();
+    let name = request.name.map(|name| rules.room_name(&name));
+    let topic = request.topic.map(|topic| rules.topic(&topic));
+    not_direct(&mut rules, request.visibility);
+    rules.slow_mode(request.slow_mode_s.unwrap_or(0));
+    rules.finish()?;
+    let (visibility, history, slow_mode_s) = (request.visibility, request.history, request.slow_mode_s);
+    let command = RoomCommand::Update { name, topic, visibility, history, slow_mode_s };
+    let mut changed = rest.rooms.command(room, caller.user, command).await?;
+    // The answers of other servers have neither.
+    (changed.avatar, changed.encryption) =
+        rest.store.room(room).await?.map(|room| (room.avatar, room.encryption)).unwrap_or_default();
+    rest.audit(caller.action(Action::RoomChanged, room)).await;
+    Ok(Answer(changed.into()))
+}
+
+/// Delete a room.
+#[utoipa::path(delete, path = "/v1/rooms/{room}", tag = "rooms", operation_id = "delete_room",
+    params(("room" = String, Path)), responses((status = 204)))]
+async fn delete(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+) -> Result<StatusCode, Problem> {
+    rest.delete_room(caller, room).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// The room with the membership of the caller, who must be allowed to see it.
+pub(crate) async fn show_room(rest: &Rest, room: RoomId, caller: SignedIn) -> Result<MyRoom, Problem> {
+    let access = rest.access(room, caller.user).await?;
+    if access.member.state == MemberState::Banned {
+        return Err(rest.banned(room, &access.member).await?);
+    }
+    let RoomAccess { room, member } = access.may_see()?;
+    Ok(rest.my_room(caller.user, UserRoom { room, member }).await?.shown_to(caller))
+}
+
+impl RestContext {
+    /// The room with the membership of `user`, and for a member with its newest message.
+    pub(crate) async fn my_room(&self, user: UserId, mine: UserRoom) -> Result<MyRoom, Problem> {
+        let joined = mine.member.is_joined();
+        let peer = self.peer(user, &mine.room).await?;
+        let people = self.group_people(user, &mine.room).await?;
+        let preview = if joined { Some(self.rooms.preview(user, &mine).await) } else { None };
+        let (position, last) = match preview {
+            None => (None, None),
+            Some(Ok((position, last))) => (Some(position), last),
+            // Only its owner knows the entries of an ephemeral room. If that can't be reached, they are lost soon.
+            Some(Err(_)) if mine.room.durability == Durability::Ephemeral => {
+                (Some(ReadPosition::default()), None)
+            }
+            // If the newest message can't be read now, the room is shown without it.
+            Some(Err(_)) => (Some(self.rooms.read_position(user, &mine).await?), None),
+        };
+        let invited_by = self.inviter(&mine).await?;
+        let UserRoom { room, member } = mine;
+        Ok(MyRoom {
+            role: joined.then_some(member.role),
+            state: MembershipState::of(member.state),
+            head: position.map(|position| position.head),
+            unread: position.map(|position| position.unread),
+            mentions: position.map(|position| position.mentions).filter(|mentions| *mentions > 0),
+            read_seq: position.map(|position| position.read),
+            last,
+            peer,
+            people,
+            invited_by,
+            room: room.into(),
+        })
+    }
+
+    /// The other user of a direct room.
+    async fn peer(&self, user: UserId, room: &RoomRecord) -> Result<Option<Profile>, Problem> {
+        if room.visibility != Visibility::Direct {
+            return Ok(None);
+        }
+        let members = self.store.members(room.room, None, None, 2).await?;
+        let Some(other) = members.items.into_iter().map(|member| member.user).find(|other| *other != user)
+        else {
+            return Ok(None);
+        };
+        match self.store.user(other).await? {
+            Some(user) => self.profile(user).await.map(Some),
+            None => Ok(None),
+        }
+    }
+}
