@@ -122,7 +122,7 @@ fn names_everybody(text: &str) -> bool {
 fn sender_of(message: &Json) -> Option<Sender> {
     let sender = Sender {
         name: plain::line(message.text("username"), DISPLAY_NAME_CHARS),
-        emoji: emoji::icon(message.text("icon_emoji")),
+        emoji: emoji::icon(message.text("icon_emoji")).map(str::to_owned),
         picture: markdown::picture_url(message.text("icon_url")),
     };
     (sender != Sender::default()).then_some(sender)

@@ -1,6 +1,7 @@
 //! Tests of the public functions. Markdown is judged by what the protocol's parser makes of it.
 
 mod any_input;
+mod emoji;
 mod github;
 mod limits;
 mod mrkdwn;

@@ -73,8 +73,12 @@ fn run(element: &Json, converter: &mut Converter) -> Run {
             None if element.text("text").is_empty() => Run::text(text("url")),
             url => Run::link(text("text"), url),
         },
-        "emoji" => emoji::named(element.text("name"))
-            .map_or_else(|| Run::text(format!(":{}:", text("name"))), Run::text),
+        "emoji" => match emoji::icon(element.text("name")) {
+            Some(emoji) => {
+                Run::text(emoji::with_skin_tone(emoji, element.text("skin_tone")).unwrap_or(emoji))
+            }
+            None => Run::text(format!(":{}:", text("name"))),
+        },
         "broadcast" if EVERYBODY.contains(&element.text("range")) => {
             converter.broadcast(element.text("range"))
         }
