@@ -1,4 +1,5 @@
-//! The events that GitHub's repositories post. Each becomes one card, whose title is a sentence that links to what has happened.
+//! The events that repositories on GitHub, Gitea and Forgejo post. Each becomes one card, whose title is a sentence that links to
+//! what has happened.
 //!
 //! Anybody may write an issue in a public repository, so no event mentions anybody.
 
@@ -24,19 +25,47 @@ const RED: &str = "#cf222e";
 const PURPLE: &str = "#8250df";
 const GREY: &str = "#6e7781";
 
+/// The kind of server that sends a delivery. Both kinds use the header `X-GitHub-Event`, but report branches and tags differently.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Forge {
+    /// GitHub.
+    GitHub,
+    /// Gitea or Forgejo, whose requests also have the header `X-Gitea-Event`.
+    Gitea,
+}
+
 /// Reads a delivery: JSON, or a form with JSON in its field `payload`. `event` is the header `X-GitHub-Event`.
 ///
-/// `None` if there is nothing to post: for unknown events, for actions such as labelling and editing, and for `create` and
-/// `delete`, because a `push` reports the same branch or tag.
+/// `None` if there is nothing to post: for unknown events, for actions such as labelling and editing, and for GitHub's `create`
+/// and `delete`, because a `push` reports the same branch or tag.
 ///
 /// # Errors
 /// When the body is neither.
-pub fn parse(event: &str, content_type: Option<&str>, body: &[u8]) -> Result<Option<Post>, PayloadError> {
+pub fn parse(
+    forge: Forge,
+    event: &str,
+    content_type: Option<&str>,
+    body: &[u8],
+) -> Result<Option<Post>, PayloadError> {
     let json = payload::read(content_type, body)?;
     let delivery = Delivery::new(&json);
+    let is_gitea = forge == Forge::Gitea;
     let card = match event.trim() {
         "ping" => Some(delivery.ping()),
+        "create" if is_gitea => delivery.reference("created"),
+        "delete" if is_gitea => delivery.reference("deleted"),
+        "push" if is_gitea && delivery.repeats_reference() => None,
         "push" => delivery.push(),
+        "pull_request_approved" | "pull_request_review_approved" => {
+            Some(delivery.gitea_review("approved", GREEN))
+        }
+        "pull_request_rejected" | "pull_request_review_rejected" => {
+            Some(delivery.gitea_review("requested changes to", RED))
+        }
+        "pull_request_comment" | "pull_request_review_comment" if delivery.action == "reviewed" => {
+            Some(delivery.gitea_review("reviewed", GREY))
+        }
+        "pull_request_comment" => delivery.comment("issue"),
         "pull_request" => delivery.pull_request(),
         "pull_request_review" => delivery.review(),
         "pull_request_review_comment" => delivery.comment("pull_request"),
@@ -77,6 +106,26 @@ impl<'a> Delivery<'a> {
         card(&format!("{} is connected to this room", self.repository), self.home(), GREY, None)
     }
 
+    /// A branch or tag that was created or deleted.
+    fn reference(&self, verb: &str) -> Option<Card> {
+        let Self { json, sender, repository, .. } = self;
+        let kind = if json.text("ref_type") == "tag" { "tag" } else { "branch" };
+        let full = json.text("ref");
+        let short = ["refs/heads/", "refs/tags/"].into_iter().find_map(|prefix| full.strip_prefix(prefix));
+        let reference = name(short.unwrap_or(full))?;
+        Some(card(&format!("{sender} {verb} {kind} {reference} of {repository}"), self.home(), GREY, None))
+    }
+
+    /// Whether a push from Gitea says only what its `create` or `delete` says: it deletes something, or creates a branch without
+    /// commits. The push of a new tag is posted, because Gitea's webhooks send only pushes by default.
+    fn repeats_reference(&self) -> bool {
+        let json = self.json;
+        let is_missing =
+            |key| !json.text(key).is_empty() && json.text(key).bytes().all(|digit| digit == b'0');
+        let is_branch = json.text("ref").starts_with("refs/heads/");
+        is_missing("after") || (is_missing("before") && is_branch && json.list("commits").is_empty())
+    }
+
     fn push(&self) -> Option<Card> {
         let Self { json, sender, repository, .. } = self;
         let (kind, reference) = match json.text("ref").strip_prefix("refs/tags/") {
@@ -85,18 +134,21 @@ impl<'a> Delivery<'a> {
         };
         let has = |flag| json.flag(flag) == Some(true);
         let verb = if has("forced") { "force-pushed" } else { "pushed" };
-        let url = Some(json.text("compare")).filter(|url| !url.is_empty()).unwrap_or(self.home());
+        let url = json.first_text(&["compare", "compare_url"]);
+        let url = if url.is_empty() { self.home() } else { url };
         let commits = json.list("commits");
+        // Gitea lists only the latest commits.
+        let total = json.text("total_commits").parse().unwrap_or(0).max(commits.len());
         let (what, url, list) = match commits {
             _ if has("deleted") => (format!("deleted {kind}"), self.home(), None),
             _ if kind == "tag" => (format!("{verb} tag"), url, None),
             [] if has("created") => ("created branch".to_owned(), url, None),
             [] => (format!("{verb} to"), url, None),
-            [commit] => {
+            [commit] if total == 1 => {
                 let sentence = format!("{sender} {verb} 1 commit to {reference} of {repository}");
                 return Some(card(&titled(sentence, subject(commit)), commit.text("url"), GREY, None));
             }
-            _ => (format!("{verb} {} commits to", commits.len()), url, Some(list_of(commits))),
+            _ => (format!("{verb} {total} commits to"), url, Some(list_of(commits, total))),
         };
         Some(card(&format!("{sender} {what} {reference} of {repository}"), url, GREY, list))
     }
@@ -126,6 +178,12 @@ impl<'a> Delivery<'a> {
             _ => return None,
         };
         Some(card(&self.about(verb, "pull_request"), review.text("html_url"), colour, text))
+    }
+
+    /// Gitea names the verdict in the event. It sends no event for comments on lines, so a review without a text is posted too.
+    fn gitea_review(&self, verb: &str, colour: &str) -> Card {
+        let url = self.json.get("pull_request").text("html_url");
+        card(&self.about(verb, "pull_request"), url, colour, excerpt(self.json.get("review")))
     }
 
     fn issue(&self) -> Option<Card> {
@@ -210,23 +268,23 @@ fn subject(commit: &Json) -> Option<String> {
     commit.text("message").lines().find_map(name)
 }
 
-fn list_of(commits: &[Json]) -> String {
+fn list_of(commits: &[Json], total: usize) -> String {
     let line = |commit: &Json| {
         let id: String = commit.text("id").chars().filter(char::is_ascii_hexdigit).take(7).collect();
         let subject = Run::text(format!(" {}", subject(commit).unwrap_or_default()));
         markdown::inline(&[Run::link(id, markdown::url(commit.text("url"))), subject])
     };
     let mut lines: Vec<String> = commits.iter().take(COMMITS).map(line).collect();
-    if commits.len() > COMMITS {
-        lines.push(format!("… and {} more", commits.len() - COMMITS));
+    if total > lines.len() {
+        lines.push(format!("… and {} more", total - lines.len()));
     }
     lines.join("\n")
 }
 
-/// The beginning of an item's `body`, without the HTML comments that templates leave in it.
+/// The beginning of an item's text, without the HTML comments that templates leave in it.
 fn excerpt(item: &Json) -> Option<String> {
     let mut text = String::new();
-    let mut rest = item.text("body");
+    let mut rest = item.first_text(&["body", "content"]);
     while let Some((before, comment)) = rest.split_once("<!--")
         && let Some((_, after)) = comment.split_once("-->")
     {

@@ -40,6 +40,11 @@ impl Json {
         self.get(key).as_text()
     }
 
+    /// The first text that one of these members has; empty if none has any.
+    pub(crate) fn first_text(&self, keys: &[&str]) -> &str {
+        keys.iter().map(|key| self.text(key)).find(|text| !text.trim().is_empty()).unwrap_or_default()
+    }
+
     /// A member that says yes or no.
     pub(crate) fn flag(&self, key: &str) -> Option<bool> {
         match self.text(key) {

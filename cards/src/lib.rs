@@ -6,7 +6,7 @@
 //! In reading order:
 //!
 //! * [`slack`]: incoming webhooks and answers to commands in Slack's format;
-//! * [`github`]: the events that GitHub's repositories post;
+//! * [`github`]: the events that repositories on GitHub, Gitea and Forgejo post;
 //! * `payload`: finds the JSON in a request; `json`: reads it as tolerantly as Slack does;
 //! * `markdown`: writes the Markdown of messages; `plain`: names and titles, which have no markup;
 //! * `post`: a [`Post`], and how it is made to fit into an entry;

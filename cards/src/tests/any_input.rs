@@ -92,7 +92,10 @@ impl Random {
 }
 
 fn check(bytes: &[u8]) {
-    let posts = [slack::parse(JSON, bytes).ok(), github::parse("issues", JSON, bytes).ok().flatten()];
+    let posts = [
+        slack::parse(JSON, bytes).ok(),
+        github::parse(github::Forge::GitHub, "issues", JSON, bytes).ok().flatten(),
+    ];
     for body in posts.iter().flatten().map(crate::Post::body) {
         assert!(body.as_json().len() <= BODY_BYTES);
         assert!(!markup::is_blank(&body.parse::<CardMessage>().unwrap().text), "{}", body.as_json());

@@ -6,10 +6,14 @@ use serde_json::{Value, json};
 use super::{FORM, JSON, shown};
 use crate::{PayloadError, Post, github};
 
-fn deliver(event: &str, mut payload: Value) -> Option<Post> {
+fn deliver(event: &str, payload: Value) -> Option<Post> {
+    deliver_from(github::Forge::GitHub, event, payload)
+}
+
+fn deliver_from(forge: github::Forge, event: &str, mut payload: Value) -> Option<Post> {
     payload["sender"] = json!({ "login": "fern" });
     payload["repository"] = json!({ "full_name": "bakery/oven", "html_url": "https://git.example/oven" });
-    github::parse(event, JSON, payload.to_string().as_bytes()).unwrap()
+    github::parse(forge, event, JSON, payload.to_string().as_bytes()).unwrap()
 }
 
 fn words(event: &str, payload: Value) -> Option<String> {
@@ -116,6 +120,57 @@ fn a_stranger_can_neither_mention_the_room_nor_redirect_the_link() {
 
 #[test]
 fn a_delivery_may_be_a_form() {
-    assert!(github::parse("ping", FORM, b"payload=%7B%7D").unwrap().is_some());
-    assert_eq!(github::parse("ping", FORM, b"zen=1"), Err(PayloadError::InvalidPayload));
+    assert!(github::parse(github::Forge::GitHub, "ping", FORM, b"payload=%7B%7D").unwrap().is_some());
+    assert_eq!(
+        github::parse(github::Forge::GitHub, "ping", FORM, b"zen=1"),
+        Err(PayloadError::InvalidPayload)
+    );
+}
+
+fn words_of_gitea(event: &str, payload: Value) -> Option<String> {
+    deliver_from(github::Forge::Gitea, event, payload).map(|post| markup::plain(&post.message.text))
+}
+
+#[test]
+fn gitea_reports_reviews() {
+    for (event, content, expected) in [
+        ("pull_request_approved", "", "fern approved pull request #7 of bakery/oven: Rye"),
+        (
+            "pull_request_rejected",
+            "Salt",
+            "fern requested changes to pull request #7 of bakery/oven: Rye Salt",
+        ),
+        ("pull_request_comment", "Why?", "fern reviewed pull request #7 of bakery/oven: Rye Why?"),
+        ("pull_request_comment", "", "fern reviewed pull request #7 of bakery/oven: Rye"),
+    ] {
+        let request = json!({ "number": 7, "title": "Rye" });
+        let payload =
+            json!({ "action": "reviewed", "pull_request": request, "review": { "content": content } });
+        assert_eq!(words_of_gitea(event, payload).as_deref(), Some(expected));
+    }
+}
+
+#[test]
+fn gitea_reports_branches_and_tags() {
+    for (event, kind, reference, expected) in [
+        ("delete", "branch", "a/b", "fern deleted branch a/b of bakery/oven"),
+        ("delete", "tag", "v1", "fern deleted tag v1 of bakery/oven"),
+        ("create", "branch", "refs/heads/a", "fern created branch a of bakery/oven"),
+        ("create", "tag", "v1", "fern created tag v1 of bakery/oven"),
+    ] {
+        let payload = json!({ "ref": reference, "ref_type": kind });
+        assert_eq!(words_of_gitea(event, payload).as_deref(), Some(expected));
+    }
+    let none = "0".repeat(40);
+    assert_eq!(words_of_gitea("push", json!({ "ref": "refs/tags/v1", "after": none })), None);
+    assert_eq!(words_of_gitea("push", json!({ "ref": "refs/heads/a", "before": none })), None);
+    assert!(words_of_gitea("push", json!({ "ref": "refs/tags/v1", "before": none })).is_some());
+}
+
+#[test]
+fn a_push_from_gitea_counts_the_commits_that_it_does_not_list() {
+    let commits = json!([{ "id": "1a2b3c4d", "message": "Rye" }]);
+    let payload = json!({ "ref": "refs/heads/a", "commits": commits, "total_commits": 8 });
+    let expected = "fern pushed 8 commits to a of bakery/oven 1a2b3c4 Rye … and 7 more";
+    assert_eq!(words_of_gitea("push", payload).as_deref(), Some(expected));
 }

@@ -133,7 +133,9 @@ fn the_blocks_of_a_github_action_replace_its_text() {
 
 #[test]
 fn a_repository_of_github_reports_a_push() {
-    let post = github::parse("push", JSON, &fixture("github-repository.json")).unwrap().unwrap();
+    let post = github::parse(github::Forge::GitHub, "push", JSON, &fixture("github-repository.json"))
+        .unwrap()
+        .unwrap();
     assert_eq!(markup::plain(&post.message.text), "fern pushed 1 commit to main of bakery/oven: Heat slower");
     assert_eq!(markup::links(&post.message.text), ["https://github.example/bakery/oven/commit/1a2b3c4d"]);
 }

@@ -5,7 +5,11 @@ use axum::{
     body::Body,
     extract::{Path as RawPath, State},
 };
-use cards::{PayloadError, Post, github, slack};
+use cards::{
+    PayloadError, Post,
+    github::{self, Forge},
+    slack,
+};
 use http::{HeaderMap, StatusCode};
 use operations::{SignedIn, audit::Action, auth::secret::KeyedSecret, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId};
@@ -180,7 +184,8 @@ async fn from_github(
     let hook = hook_of(&rest, &token).await?;
     let convert = move |payload: &[u8]| {
         let event = header_text(&headers, "x-github-event").ok_or(PayloadError::InvalidPayload)?;
-        github::parse(event, header_text(&headers, "content-type"), payload)
+        let forge = if headers.contains_key("x-gitea-event") { Forge::Gitea } else { Forge::GitHub };
+        github::parse(forge, event, header_text(&headers, "content-type"), payload)
             .map(|post| post.as_ref().map(Post::body))
     };
     let (payload, _permit) = rest.github_payload(body).await?;
