@@ -35,6 +35,16 @@ pub fn parse(content_type: Option<&str>, body: &[u8]) -> Result<Post, PayloadErr
     post_of(&payload::read(content_type, body)?)
 }
 
+/// What a program asks for in its response to a command, or in a request to the command's `response_url`. With neither an answer
+/// nor a deletion, the program only acknowledges the command.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub struct CommandResponse {
+    /// Whether the earlier answer is to be deleted (`delete_original`). A new answer may come with the deletion.
+    pub deletes: bool,
+    /// The answer; `None` if there is nothing to show.
+    pub answer: Option<CommandAnswer>,
+}
+
 /// What a program answers to a command.
 #[derive(Debug, Clone, PartialEq)]
 pub struct CommandAnswer {
@@ -42,30 +52,31 @@ pub struct CommandAnswer {
     pub post: Post,
     /// Whether it is for the room. Otherwise it is only for the person who used the command.
     pub in_channel: bool,
+    /// Whether it replaces the earlier answer (`replace_original`). Never set if that answer is to be deleted.
+    pub replaces: bool,
 }
 
-/// Reads the answer to a slash command, or a request to its `response_url`. Plain text is a private answer. `None` if it only
-/// acknowledges the command: an empty body, `ok`, or JSON with nothing to show.
+/// Reads the response to a slash command, or a request to its `response_url`. Plain text is a private answer. An empty body, `ok`,
+/// and JSON with nothing to show have no answer.
 ///
 /// # Errors
 /// When an object that is declared as JSON is malformed, or has more than 100 attachments.
 pub fn parse_command_answer(
     content_type: Option<&str>,
     body: &[u8],
-) -> Result<Option<CommandAnswer>, PayloadError> {
+) -> Result<CommandResponse, PayloadError> {
     let message = payload::read(content_type, body).or_else(|_| plain_answer(content_type, body))?;
-    match post_of(&message) {
-        Ok(post) => {
-            Ok(Some(CommandAnswer { post, in_channel: message.text("response_type") == "in_channel" }))
-        }
-        Err(PayloadError::NoText) => Ok(None),
-        Err(error) => Err(error),
-    }
-}
-
-/// Whether an answer asks to delete an earlier one. Such an answer needs no text.
-pub fn is_deletion(content_type: Option<&str>, body: &[u8]) -> bool {
-    payload::read(content_type, body).is_ok_and(|message| message.flag("delete_original") == Some(true))
+    let deletes = message.flag("delete_original") == Some(true);
+    let post = match post_of(&message) {
+        Err(PayloadError::NoText) => None,
+        post => Some(post?),
+    };
+    let answer = post.map(|post| CommandAnswer {
+        post,
+        in_channel: message.text("response_type") == "in_channel",
+        replaces: !deletes && message.flag("replace_original") == Some(true),
+    });
+    Ok(CommandResponse { deletes, answer })
 }
 
 /// Escapes a text for a receiver that expects Slack's format.

@@ -70,8 +70,8 @@ fn what_cannot_be_posted_is_refused() {
 #[test]
 fn an_answer_to_a_command_is_private_unless_it_says_otherwise() {
     let answer = |content_type, body: &str| {
-        let answer = slack::parse_command_answer(content_type, body.as_bytes());
-        answer.map(|answer| answer.map(|answer| (answer.post.message.text, answer.in_channel)))
+        let response = slack::parse_command_answer(content_type, body.as_bytes());
+        response.map(|response| response.answer.map(|answer| (answer.post.message.text, answer.in_channel)))
     };
     for (content_type, body, text, in_channel) in [
         (Some("text/html"), "*Done*", "**Done**", false),
@@ -96,4 +96,19 @@ fn an_escaped_text_comes_back_as_it_was() {
     let original = "<!here> &lt; a > b";
     assert_eq!(slack::escape(original), "&lt;!here&gt; &amp;lt; a &gt; b");
     assert_eq!(text(JSON, json!({ "text": slack::escape(original) }).to_string().as_bytes()), original);
+}
+
+#[test]
+fn a_response_may_replace_or_delete_the_earlier_answer() {
+    for (payload, deletes, replaces) in [
+        (json!({ "text": "a" }), false, Some(false)),
+        (json!({ "text": "a", "replace_original": "true", "delete_original": false }), false, Some(true)),
+        (json!({ "replace_original": true }), false, None),
+        (json!({ "delete_original": true }), true, None),
+        (json!({ "text": "a", "replace_original": true, "delete_original": true }), true, Some(false)),
+    ] {
+        let response = slack::parse_command_answer(JSON, payload.to_string().as_bytes()).unwrap();
+        let found = (response.deletes, response.answer.map(|answer| answer.replaces));
+        assert_eq!(found, (deletes, replaces), "{payload}");
+    }
 }

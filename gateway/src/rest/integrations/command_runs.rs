@@ -142,8 +142,10 @@ async fn respond(
     let payload = payload(body).await?;
     let Some(answer) = read_answer(&rest, &run, headers.clone(), payload.clone()).await?? else {
         // Answers are never deleted, but Slack's libraries throw if they get an error for that.
-        let is_deletion =
-            move |payload: &[u8]| cards::slack::is_deletion(header_text(&headers, "content-type"), payload);
+        let is_deletion = move |payload: &[u8]| {
+            parse_command_answer(header_text(&headers, "content-type"), payload)
+                .is_ok_and(|response| response.deletes)
+        };
         return if rest.convert(payload, is_deletion).await? {
             Ok(OK)
         } else {
@@ -186,7 +188,7 @@ async fn read_answer(
         };
         let payload = [">", "\\u003e"].into_iter().fold(String::from_utf8_lossy(payload).into_owned(), named);
         let answer = parse_command_answer(header_text(&headers, "content-type"), payload.as_bytes())?;
-        Ok(answer.map(|CommandAnswer { mut post, in_channel }| {
+        Ok(answer.answer.map(|CommandAnswer { mut post, in_channel, .. }| {
             post.message.command = in_channel.then_some(command);
             ProgramAnswer { body: post.body(), in_channel }
         }))
