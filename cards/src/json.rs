@@ -30,6 +30,11 @@ impl Json {
         members.iter().rfind(|(name, _)| name == key).map_or(&Self::Null, |(_, value)| value)
     }
 
+    /// Whether a member is there and is not null.
+    pub(crate) fn has(&self, key: &str) -> bool {
+        !matches!(self.get(key), Self::Null)
+    }
+
     /// The text of a scalar; otherwise empty.
     pub(crate) fn as_text(&self) -> &str {
         if let Self::Scalar(text) = self { text } else { "" }

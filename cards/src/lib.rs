@@ -7,6 +7,7 @@
 //!
 //! * [`slack`]: incoming webhooks and answers to commands in Slack's format;
 //! * [`github`]: the events that repositories on GitHub, Gitea and Forgejo post;
+//! * `people`: the [`People`] that a payload may mention;
 //! * `payload`: finds the JSON in a request; `json`: reads it as tolerantly as Slack does;
 //! * `markdown`: writes the Markdown of messages; `plain`: names and titles, which have no markup;
 //! * `post`: a [`Post`], and how it is made to fit into an entry;
@@ -23,11 +24,13 @@ mod json;
 mod markdown;
 pub mod page;
 mod payload;
+mod people;
 mod plain;
 mod post;
 pub mod slack;
 
 pub use payload::PayloadError;
+pub use people::{People, Person};
 pub use post::Post;
 
 #[cfg(test)]

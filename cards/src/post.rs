@@ -1,14 +1,16 @@
 //! A message to be posted, and how it is made to fit into an entry.
 
 use protocol::{
-    Body,
+    Body, UserId,
     cards::{Card, CardMessage, Field, Label},
     limits::{BODY_BYTES, DISPLAY_NAME_CHARS},
+    mentions::Mentions,
 };
 use serde_json::{Value, json};
 
 use crate::{
     markdown::{self, Run, Style},
+    people::Person,
     plain,
 };
 
@@ -24,6 +26,11 @@ pub struct Post {
     pub message: CardMessage,
     /// Whether it mentions everybody in the room.
     pub mentions_room: bool,
+    /// The members that it mentions.
+    pub mentioned: Vec<UserId>,
+    /// The users that the payload refers to, known or not: at most [`protocol::mentions::MAX_USERS`], without duplicates. If there
+    /// are any, the caller looks them up and parses the payload again with these [`People`](crate::People).
+    pub wanted: Vec<Person>,
 }
 
 impl Post {
@@ -34,7 +41,7 @@ impl Post {
         message.text = words.collect::<Vec<_>>().join("\n\n");
         message.lead = lead.filter(|_| !cards.is_empty());
         message.cards = cards;
-        Self { message, mentions_room: false }
+        Self { message, mentions_room: false, mentioned: Vec::new(), wanted: Vec::new() }
     }
 
     /// The body of its entry, which always fits [`BODY_BYTES`].
@@ -98,8 +105,9 @@ impl Post {
 
     fn encode(&self, message: &CardMessage) -> Option<Body> {
         let Value::Object(mut fields) = serde_json::to_value(message).ok()? else { return None };
-        if self.mentions_room {
-            fields.insert("mentions".to_owned(), json!({ "room": true }));
+        let mentions = Mentions { users: self.mentioned.clone(), room: self.mentions_room };
+        if mentions != Mentions::default() {
+            fields.insert("mentions".to_owned(), json!(mentions));
         }
         Body::new(&Value::Object(fields)).ok()
     }

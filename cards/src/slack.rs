@@ -6,13 +6,15 @@
 mod attachments;
 mod blocks;
 mod emoji;
+mod mentions;
 mod mrkdwn;
 mod rich_text;
 mod stack;
 
-use protocol::{cards::Sender, limits::DISPLAY_NAME_CHARS, markup};
+use protocol::{cards::Sender, limits::DISPLAY_NAME_CHARS};
 
 use self::{
+    mentions::Mentions,
     mrkdwn::{Converter, Syntax},
     stack::Stack,
 };
@@ -20,6 +22,7 @@ use crate::{
     json::Json,
     markdown,
     payload::{self, PayloadError},
+    people::People,
     plain,
     post::Post,
 };
@@ -29,10 +32,12 @@ const ATTACHMENTS: usize = 100;
 
 /// Reads the request to an incoming webhook: JSON, or a form with JSON in its field `payload`.
 ///
+/// Only `people` can be mentioned. [`Post::wanted`] says which users the payload refers to.
+///
 /// # Errors
 /// When it is neither, has nothing to show, or has more than 100 attachments.
-pub fn parse(content_type: Option<&str>, body: &[u8]) -> Result<Post, PayloadError> {
-    post_of(&payload::read(content_type, body)?)
+pub fn parse(content_type: Option<&str>, body: &[u8], people: &People) -> Result<Post, PayloadError> {
+    post_of(&payload::read(content_type, body)?, people)
 }
 
 /// What a program asks for in its response to a command, or in a request to the command's `response_url`. With neither an answer
@@ -64,10 +69,11 @@ pub struct CommandAnswer {
 pub fn parse_command_answer(
     content_type: Option<&str>,
     body: &[u8],
+    people: &People,
 ) -> Result<CommandResponse, PayloadError> {
     let message = payload::read(content_type, body).or_else(|_| plain_answer(content_type, body))?;
     let deletes = message.flag("delete_original") == Some(true);
-    let post = match post_of(&message) {
+    let post = match post_of(&message, people) {
         Err(PayloadError::NoText) => None,
         post => Some(post?),
     };
@@ -98,18 +104,19 @@ fn plain_answer(content_type: Option<&str>, body: &[u8]) -> Result<Json, Payload
     Ok(Json::Object(vec![("text".to_owned(), text)]))
 }
 
-fn post_of(message: &Json) -> Result<Post, PayloadError> {
+fn post_of(message: &Json, people: &People) -> Result<Post, PayloadError> {
     if message.list("attachments").len() > ATTACHMENTS {
         return Err(PayloadError::TooManyAttachments);
     }
-    let mut converter = Converter::default();
+    let mut converter = Converter { mentions: Mentions::new(people, links_names(message)) };
     let mut stack = Stack::default();
     blocks::add(message.list("blocks"), &mut stack, &mut converter);
     let mut cards = stack.into_cards();
-    // Beside blocks, the text repeats them for notifications.
-    let text = if cards.is_empty() { message.text("text") } else { "" };
     let syntax = if message.flag("mrkdwn") == Some(false) { Syntax::Links } else { Syntax::Mrkdwn };
-    let lead = converter.convert(text, syntax);
+    let mentioned = converter.mentions.count();
+    let lead = converter.convert(message.text("text"), syntax);
+    // Beside blocks, the text repeats them for notifications. It is shown if it mentions somebody whom they don't.
+    let lead = lead.filter(|_| cards.is_empty() || converter.mentions.count() > mentioned);
     for attachment in message.list("attachments") {
         cards.extend(attachments::cards_of(attachment, &mut converter));
     }
@@ -117,17 +124,21 @@ fn post_of(message: &Json) -> Result<Post, PayloadError> {
         return Err(PayloadError::NoText);
     }
     let mut post = Post::new(lead, cards);
-    post.mentions_room = converter.mentions_room
-        || (message.flag("link_names") == Some(true) && names_everybody(&post.message.text));
+    converter.mentions.add_to(&mut post);
     post.message.sender = sender_of(message);
     post.message.previews = message.flag("unfurl_links").filter(|unfurls| !unfurls);
     Ok(post)
 }
 
-/// With `link_names`, `@here` needs no angle brackets.
-fn names_everybody(text: &str) -> bool {
-    let everybody = |name: &str| mrkdwn::EVERYBODY.contains(&name).then_some(());
-    text.contains('@') && markup::names(text).iter().any(|name| markup::person_in(name, everybody).is_some())
+/// Whether a plain `@name` is a mention. Slack's senders have to ask for that. In Mattermost and Rocket.Chat it always is one.
+fn links_names(message: &Json) -> bool {
+    message.text("parse") == "full"
+        || message.flag("link_names").unwrap_or_else(|| is_for_other_chat(message))
+}
+
+/// Whether a payload has a field that only Mattermost or Rocket.Chat knows.
+fn is_for_other_chat(message: &Json) -> bool {
+    ["props", "priority", "alias", "avatar", "emoji"].iter().any(|key| message.has(key))
 }
 
 fn sender_of(message: &Json) -> Option<Sender> {

@@ -4,6 +4,7 @@ mod any_input;
 mod emoji;
 mod github;
 mod limits;
+mod mentions;
 mod mrkdwn;
 mod page;
 mod requests;
@@ -13,13 +14,13 @@ mod senders;
 use protocol::markup::{self, Block, Inline};
 use serde_json::Value;
 
-use crate::{Post, slack};
+use crate::{People, Post, slack};
 
 const JSON: Option<&str> = Some("application/json");
 const FORM: Option<&str> = Some("application/x-www-form-urlencoded");
 
 fn post(payload: &Value) -> Post {
-    slack::parse(JSON, payload.to_string().as_bytes()).unwrap()
+    slack::parse(JSON, payload.to_string().as_bytes(), &People::default()).unwrap()
 }
 
 fn body(post: &Post) -> Value {

@@ -7,7 +7,7 @@ use protocol::{
 
 use super::{
     blocks,
-    mrkdwn::{self, Converter, Syntax},
+    mrkdwn::{Converter, Syntax},
     stack::{Part, Stack},
 };
 use crate::json::Json;
@@ -37,7 +37,7 @@ pub(super) fn cards_of(attachment: &Json, converter: &mut Converter) -> Vec<Card
 }
 
 fn content_of(attachment: &Json, converter: &mut Converter) -> Stack {
-    let label = |text, url| mrkdwn::label(attachment.text(text), attachment.text(url));
+    let mut label = |text, url| converter.label(attachment.text(text), attachment.text(url));
     let picture = |key| blocks::picture(attachment.text(key), String::new());
     let mut stack = Stack::default();
     stack.extend(label("author_name", "author_link").map(Part::Author));
@@ -47,7 +47,7 @@ fn content_of(attachment: &Json, converter: &mut Converter) -> Stack {
     stack.extend(attachment.list("fields").iter().filter_map(|one| field(one, syntax, converter)));
     blocks::add(attachment.list("blocks"), &mut stack, converter);
     stack.extend(picture("image_url").or_else(|| picture("thumb_url")));
-    stack.extend(attachment.list("actions").iter().filter_map(blocks::button));
+    stack.extend(attachment.list("actions").iter().filter_map(|one| blocks::button(one, converter)));
     stack
 }
 
@@ -59,7 +59,7 @@ fn syntax_of(attachment: &Json, part: &str) -> Syntax {
 }
 
 fn field(field: &Json, syntax: Syntax, converter: &mut Converter) -> Option<Part> {
-    let title = mrkdwn::label(field.text("title"), "").map(|label| label.text);
+    let title = converter.label(field.text("title"), "").map(|label| label.text);
     let value = converter.convert(field.text("value"), syntax);
     let short = field.flag("short") == Some(true);
     (title.is_some() || value.is_some())

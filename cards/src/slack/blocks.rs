@@ -3,7 +3,7 @@
 use protocol::cards::{Field, Label};
 
 use super::{
-    mrkdwn::{self, Converter, Syntax},
+    mrkdwn::{Converter, Syntax},
     rich_text,
     stack::{Part, Stack},
 };
@@ -12,7 +12,7 @@ use crate::{json::Json, markdown, plain};
 pub(super) fn add(blocks: &[Json], stack: &mut Stack, converter: &mut Converter) {
     for block in blocks {
         match block.text("type") {
-            "header" => stack.extend(mrkdwn::label(words(block.get("text")), "").map(Part::Title)),
+            "header" => stack.extend(converter.label(words(block.get("text")), "").map(Part::Title)),
             "section" => add_section(block, stack, converter),
             "context" => {
                 let texts = block.list("elements").iter().filter_map(|element| text(element, converter));
@@ -20,7 +20,7 @@ pub(super) fn add(blocks: &[Json], stack: &mut Stack, converter: &mut Converter)
             }
             "divider" => stack.divide(),
             "image" => stack.extend(image(block)),
-            "actions" => stack.extend(block.list("elements").iter().filter_map(button)),
+            "actions" => stack.extend(block.list("elements").iter().filter_map(|one| button(one, converter))),
             "rich_text" => stack.extend(rich_text::convert(block, converter).map(Part::Text)),
             "markdown" => stack.extend(markdown::foreign(block.text("text")).map(Part::Text)),
             _ => {}
@@ -33,7 +33,7 @@ fn add_section(section: &Json, stack: &mut Stack, converter: &mut Converter) {
     let values = section.list("fields").iter().filter_map(|field| text(field, converter));
     stack.extend(values.map(|value| Part::Field(Field { title: None, value, short: true })));
     let accessory = section.get("accessory");
-    stack.extend(image(accessory).or_else(|| button(accessory)));
+    stack.extend(image(accessory).or_else(|| button(accessory, converter)));
 }
 
 /// The words of a text object, or of the string that stands in its place.
@@ -57,7 +57,7 @@ pub(super) fn picture(url: &str, description: String) -> Option<Part> {
 }
 
 /// A button that opens an address. The others would have to call their sender back.
-pub(super) fn button(button: &Json) -> Option<Part> {
-    let label = mrkdwn::label(words(button.get("text")), button.text("url"))?;
+pub(super) fn button(button: &Json, converter: &mut Converter) -> Option<Part> {
+    let label = converter.label(words(button.get("text")), button.text("url"))?;
     label.url.is_some().then_some(Part::Button(label))
 }

@@ -4,14 +4,14 @@
 
 use protocol::{cards::Label, limits::BODY_BYTES};
 
-use super::emoji;
+use super::{
+    emoji,
+    mentions::{EVERYBODY, Mentions},
+};
 use crate::{
     markdown::{self, Kind, Run, Style},
     plain,
 };
-
-/// The mentions that mean the whole room.
-pub(super) const EVERYBODY: [&str; 3] = ["here", "channel", "everyone"];
 
 /// How much of a text is converted. No entry holds more, even if escapes make up most of it.
 const TEXT_BYTES: usize = 4 * BODY_BYTES;
@@ -32,10 +32,8 @@ pub(super) enum Syntax {
 }
 
 /// Converts the texts of one message.
-#[derive(Default)]
-pub(super) struct Converter {
-    /// Whether one of them has mentioned everybody.
-    pub(super) mentions_room: bool,
+pub(super) struct Converter<'a> {
+    pub(super) mentions: Mentions<'a>,
 }
 
 enum Token {
@@ -44,7 +42,7 @@ enum Token {
     Run(Run),
 }
 
-impl Converter {
+impl Converter<'_> {
     /// The text as Markdown; `None` if it is blank.
     pub(super) fn convert(&mut self, text: &str, syntax: Syntax) -> Option<String> {
         let cut = text.floor_char_boundary(TEXT_BYTES);
@@ -61,7 +59,13 @@ impl Converter {
             rest = after.trim_start();
         }
         self.add_lines(rest, syntax, &mut lines);
-        markdown::visible(&lines.join("\n"))
+        self.finish(&lines.join("\n"))
+    }
+
+    /// The last step for every converted text, which finds its plain mentions. `None` if the text is blank.
+    pub(super) fn finish(&mut self, markdown: &str) -> Option<String> {
+        self.mentions.scan(markdown);
+        markdown::visible(markdown)
     }
 
     fn add_lines(&mut self, text: &str, syntax: Syntax, lines: &mut Vec<String>) {
@@ -107,19 +111,26 @@ impl Converter {
 
     /// The link or mention that a text begins with, and the rest. Anything else between angle brackets is text.
     fn bracketed<'a>(&mut self, text: &'a str) -> Option<(Run, &'a str)> {
-        let (target, label, rest) = split_brackets(text)?;
-        let label = self.link_text(label);
+        if let Some((name, rest)) = split_teams_mention(text) {
+            return Some((Run::text(self.mentions.user(&unescaped(name), "")), rest));
+        }
+        let (target, written, rest) = split_brackets(text)?;
+        let label = self.link_text(written);
         let named = |sign: &str, otherwise: &str| match label.text.trim_start_matches(sign) {
             "" => Run::text(otherwise),
             name => Run::text(format!("{sign}{name}")),
         };
         let is_word = !target.contains(char::is_whitespace);
         let run = match target.split_at_checked(1) {
-            Some(("!", name)) if EVERYBODY.contains(&name) => self.broadcast(name),
-            Some(("!", "group")) => self.broadcast("channel"),
+            Some(("!", name)) if EVERYBODY.contains(&name) => Run::text(self.mentions.everybody(name)),
+            Some(("!", "group")) => Run::text(self.mentions.everybody("channel")),
             Some(("!", name)) if name.starts_with("subteam^") => named("@", "@group"),
             Some(("!", _)) if !label.text.is_empty() => label,
-            Some(("@", id)) if is_word && !id.is_empty() => named("@", id),
+            // Discord writes `<@&ID>` for a role, and `<@!ID>` for a user with a nickname.
+            Some(("@", role)) if is_word && role.starts_with('&') => named("@", "@group"),
+            Some(("@", id)) if is_word && !id.is_empty() => {
+                Run::text(self.mentions.user(id.trim_start_matches('!'), &unescaped(written)))
+            }
             Some(("#", id)) if is_word && !id.is_empty() => named("#", target),
             _ => match markdown::url(&unescaped(target)) {
                 Some(url) => Run { kind: Kind::Link(url), ..label },
@@ -137,26 +148,30 @@ impl Converter {
         Run::text(String::from_iter(runs.into_iter().map(|run| run.text))).with(style)
     }
 
-    /// A mention of everybody, by one of [`EVERYBODY`].
-    pub(super) fn broadcast(&mut self, name: &str) -> Run {
-        self.mentions_room = true;
-        Run::text(format!("@{name}"))
-    }
-}
-
-/// A title or a name, which has no formatting. It opens `url`, or else the first link in its text.
-pub(super) fn label(text: &str, url: &str) -> Option<Label> {
-    let text = &text[..text.floor_char_boundary(TEXT_BYTES)];
-    let mut url = markdown::url(url);
-    let mut shown = String::new();
-    for run in runs(&Converter::default().tokens(text, Syntax::Links), Syntax::Links) {
-        shown.push_str(&run.text);
-        if let Kind::Link(link) = run.kind {
-            shown.push_str(if run.text.is_empty() { &link } else { "" });
-            url.get_or_insert(link);
+    /// A title or a name, which has no formatting. It opens `url`, or else the first link in its text.
+    pub(super) fn label(&mut self, text: &str, url: &str) -> Option<Label> {
+        let text = &text[..text.floor_char_boundary(TEXT_BYTES)];
+        let mut url = markdown::url(url);
+        let mut shown = String::new();
+        let tokens = self.without_broadcasts(|converter| converter.tokens(text, Syntax::Links));
+        for run in runs(&tokens, Syntax::Links) {
+            shown.push_str(&run.text);
+            if let Kind::Link(link) = run.kind {
+                shown.push_str(if run.text.is_empty() { &link } else { "" });
+                url.get_or_insert(link);
+            }
         }
+        self.mentions.scan(&shown);
+        plain::label(&shown, url)
     }
-    plain::label(&shown, url)
+
+    /// Converts texts that can't mention the whole room, because senders copy the words of strangers into them unescaped.
+    pub(super) fn without_broadcasts<T>(&mut self, convert: impl FnOnce(&mut Self) -> T) -> T {
+        let room = self.mentions.room;
+        let converted = convert(self);
+        self.mentions.room = room;
+        converted
+    }
 }
 
 fn entity(text: &str) -> Option<(char, &str)> {
@@ -173,6 +188,14 @@ fn split_brackets(text: &str) -> Option<(&str, &str, &str)> {
     let (inside, rest) = text.split_at(text.find(['<', '>'])?);
     let (target, label) = inside.split_once('|').unwrap_or((inside, ""));
     Some((target, label, rest.strip_prefix('>')?)).filter(|_| !target.trim().contains('\n'))
+}
+
+/// The name in `<at>name</at>`, and what follows it.
+fn split_teams_mention(text: &str) -> Option<(&str, &str)> {
+    let (tag, _, text) = split_brackets(text)?;
+    let text = Some(text).filter(|_| tag == "at" || tag.starts_with("at id="))?;
+    let (name, rest) = text.split_at(text.find('<')?);
+    Some((name, rest.strip_prefix("</at>")?))
 }
 
 /// Whether a target that can't be opened was meant as an address. A template leaves it empty if it has none.

@@ -1,9 +1,6 @@
 //! The block `rich_text`, whose formatting is structure instead of signs.
 
-use super::{
-    emoji,
-    mrkdwn::{Converter, EVERYBODY},
-};
+use super::{emoji, mentions::EVERYBODY, mrkdwn::Converter};
 use crate::{
     json::Json,
     markdown::{self, Kind, Run, Style},
@@ -31,7 +28,7 @@ pub(super) fn convert(block: &Json, converter: &mut Converter) -> Option<String>
             _ => {}
         }
     }
-    markdown::visible(&all.join("\n"))
+    converter.finish(&all.join("\n"))
 }
 
 fn add_list(list: &Json, converter: &mut Converter, all: &mut Vec<String>) {
@@ -80,9 +77,9 @@ fn run(element: &Json, converter: &mut Converter) -> Run {
             None => Run::text(format!(":{}:", text("name"))),
         },
         "broadcast" if EVERYBODY.contains(&element.text("range")) => {
-            converter.broadcast(element.text("range"))
+            Run::text(converter.mentions.everybody(element.text("range")))
         }
-        "user" => Run::text(text("user_id")),
+        "user" => Run::text(converter.mentions.user(element.text("user_id"), "")),
         "usergroup" => Run::text("@group"),
         "channel" => Run::text(format!("#{}", text("channel_id"))),
         "date" => Run::text(text("fallback")),

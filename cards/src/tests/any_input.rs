@@ -4,7 +4,7 @@ use protocol::{cards::CardMessage, limits::BODY_BYTES, markup};
 use serde_json::{Value, json};
 
 use super::{JSON, post};
-use crate::{github, page, slack};
+use crate::{People, github, page, slack};
 
 const PIECES: [&str; 40] = [
     "*",
@@ -93,7 +93,7 @@ impl Random {
 
 fn check(bytes: &[u8]) {
     let posts = [
-        slack::parse(JSON, bytes).ok(),
+        slack::parse(JSON, bytes, &People::default()).ok(),
         github::parse(github::Forge::GitHub, "issues", JSON, bytes).ok().flatten(),
     ];
     for body in posts.iter().flatten().map(crate::Post::body) {

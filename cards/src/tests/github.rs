@@ -109,11 +109,11 @@ fn noise_and_repetitions_post_nothing() {
 #[test]
 fn a_stranger_can_neither_mention_the_room_nor_redirect_the_link() {
     let issue = json!({
-        "number": 7, "title": "a](https://b.example) <!here>", "html_url": "https://git.example/7",
+        "number": 7, "title": "a](https://b.example) <!here> <@fern> @fern", "html_url": "https://git.example/7",
         "body": "<!-- template -->\r\n**@room** <!channel>",
     });
     let post = deliver("issues", json!({ "action": "opened", "issue": issue })).unwrap();
-    assert!(!post.mentions_room);
+    assert!(!post.mentions_room && post.wanted.is_empty());
     assert_eq!(markup::links(&post.message.text), ["https://git.example/7"]);
     assert_eq!(shown(post.message.cards[0].text.as_ref().unwrap()), "{bold @room} <!channel>");
 }

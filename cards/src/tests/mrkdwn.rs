@@ -88,7 +88,7 @@ fn links_are_converted() {
 #[test]
 fn mentions_dates_and_emoji_become_text() {
     check(&[
-        ("<@U01> <@U01|fern> <#C01|kitchen> <#C01>", "U01 @fern #kitchen #C01"),
+        ("<@U01> <@U01|fern> <#C01|kitchen> <#C01>", "@U01 @fern #kitchen #C01"),
         ("<!subteam^S01|@bakers> <!subteam^S01>", "@bakers @group"),
         ("<!date^1774684800^{date_short} {time}|28 March>", "28 March"),
         (":fire::fire: :+1::skin-tone-3: :warning:Hot", "🔥🔥 👍🏼 ⚠️Hot"),

@@ -3,10 +3,10 @@
 use serde_json::json;
 
 use super::{FORM, JSON};
-use crate::{PayloadError, slack};
+use crate::{PayloadError, People, slack};
 
 fn text(content_type: Option<&str>, body: &[u8]) -> String {
-    slack::parse(content_type, body).unwrap().message.text
+    slack::parse(content_type, body, &People::default()).unwrap().message.text
 }
 
 #[test]
@@ -48,13 +48,20 @@ fn json_may_be_as_scripts_write_it() {
 #[test]
 fn what_cannot_be_posted_is_refused() {
     let attachments = |count| json!({ "attachments": vec![json!({ "text": "a" }); count] }).to_string();
-    assert_eq!(slack::parse(JSON, attachments(100).as_bytes()).unwrap().message.cards.len(), 100);
-    let error = slack::parse(JSON, attachments(101).as_bytes()).unwrap_err();
+    assert_eq!(
+        slack::parse(JSON, attachments(100).as_bytes(), &People::default()).unwrap().message.cards.len(),
+        100
+    );
+    let error = slack::parse(JSON, attachments(101).as_bytes(), &People::default()).unwrap_err();
     assert_eq!(error.to_string(), "too_many_attachments");
     for body in
         ["", "hello", "[]", "null", "{\"text\":a}", "{\"text\":\"a\"}}", "{,}", "payload=", "payload=1"]
     {
-        assert_eq!(slack::parse(JSON, body.as_bytes()), Err(PayloadError::InvalidPayload), "{body}");
+        assert_eq!(
+            slack::parse(JSON, body.as_bytes(), &People::default()),
+            Err(PayloadError::InvalidPayload),
+            "{body}"
+        );
     }
     for body in [
         json!({}),
@@ -63,14 +70,18 @@ fn what_cannot_be_posted_is_refused() {
         json!({ "attachments": [{ "color": "good", "ts": 1 }, null] }),
         json!({ "blocks": [{ "type": "divider" }] }),
     ] {
-        assert_eq!(slack::parse(JSON, body.to_string().as_bytes()), Err(PayloadError::NoText), "{body}");
+        assert_eq!(
+            slack::parse(JSON, body.to_string().as_bytes(), &People::default()),
+            Err(PayloadError::NoText),
+            "{body}"
+        );
     }
 }
 
 #[test]
 fn an_answer_to_a_command_is_private_unless_it_says_otherwise() {
     let answer = |content_type, body: &str| {
-        let response = slack::parse_command_answer(content_type, body.as_bytes());
+        let response = slack::parse_command_answer(content_type, body.as_bytes(), &People::default());
         response.map(|response| response.answer.map(|answer| (answer.post.message.text, answer.in_channel)))
     };
     for (content_type, body, text, in_channel) in [
@@ -107,7 +118,8 @@ fn a_response_may_replace_or_delete_the_earlier_answer() {
         (json!({ "delete_original": true }), true, None),
         (json!({ "text": "a", "replace_original": true, "delete_original": true }), true, Some(false)),
     ] {
-        let response = slack::parse_command_answer(JSON, payload.to_string().as_bytes()).unwrap();
+        let response =
+            slack::parse_command_answer(JSON, payload.to_string().as_bytes(), &People::default()).unwrap();
         let found = (response.deletes, response.answer.map(|answer| answer.replaces));
         assert_eq!(found, (deletes, replaces), "{payload}");
     }

@@ -4,14 +4,14 @@ use protocol::markup;
 use serde_json::{Value, json};
 
 use super::{FORM, JSON, body, shown};
-use crate::{PayloadError, Post, github, slack};
+use crate::{PayloadError, People, Post, github, slack};
 
 fn fixture(name: &str) -> Vec<u8> {
     std::fs::read(format!("{}/fixtures/{name}", env!("CARGO_MANIFEST_DIR"))).unwrap()
 }
 
 fn parse(name: &str) -> Result<Post, PayloadError> {
-    slack::parse(if name.ends_with(".form") { FORM } else { JSON }, &fixture(name))
+    slack::parse(if name.ends_with(".form") { FORM } else { JSON }, &fixture(name), &People::default())
 }
 
 /// The body without its `text`, and that as plain words.
@@ -60,7 +60,7 @@ fn grafana_fires() {
     let post = parse("grafana-firing.json").unwrap();
     let [card] = &post.message.cards[..] else { panic!("{post:?}") };
     assert!(post.mentions_room);
-    assert_eq!(card.pretext.as_deref(), Some("@channel @group U0FERN"));
+    assert_eq!(card.pretext.as_deref(), Some("@channel @group @U0FERN"));
     assert_eq!(card.colour.as_deref(), Some("#d63232"));
     assert_eq!(card.title.as_ref().unwrap().text, "[FIRING:1] OvenTooHot Bakery (oven-1)");
     assert_eq!(

@@ -187,7 +187,11 @@ async fn read_answer(
             text.replace(&format!("{mention}{end}"), &format!("{mention}|{name}{end}"))
         };
         let payload = [">", "\\u003e"].into_iter().fold(String::from_utf8_lossy(payload).into_owned(), named);
-        let answer = parse_command_answer(header_text(&headers, "content-type"), payload.as_bytes())?;
+        let answer = parse_command_answer(
+            header_text(&headers, "content-type"),
+            payload.as_bytes(),
+            &cards::People::default(),
+        )?;
         Ok(answer.answer.map(|CommandAnswer { mut post, in_channel, .. }| {
             post.message.command = in_channel.then_some(command);
             ProgramAnswer { body: post.body(), in_channel }

@@ -164,7 +164,8 @@ async fn from_slack_sender(
 ) -> Result<&'static str, SenderError> {
     let hook = hook_of(&rest, &token).await?;
     let convert = move |payload: &[u8]| {
-        slack::parse(header_text(&headers, "content-type"), payload).map(|post| post.body())
+        slack::parse(header_text(&headers, "content-type"), payload, &cards::People::default())
+            .map(|post| post.body())
     };
     let message = rest.convert(payload(body).await?, convert).await??;
     rest.post_as_bot(hook.room, hook.bot, message).await?;
