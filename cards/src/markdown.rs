@@ -5,7 +5,7 @@ mod inline;
 
 use protocol::markup;
 
-pub(crate) use address::{picture_url, url};
+pub(crate) use address::{picture_url, target, url};
 pub(crate) use inline::{Kind, Run, Style, inline};
 
 const FENCE: usize = 3;

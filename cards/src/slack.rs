@@ -5,6 +5,8 @@
 
 mod attachments;
 mod blocks;
+mod commonmark;
+mod dialect;
 mod emoji;
 mod mentions;
 mod mrkdwn;
@@ -114,7 +116,7 @@ fn post_of(message: &Json, people: &People) -> Result<Post, PayloadError> {
     let mut cards = stack.into_cards();
     let syntax = if message.flag("mrkdwn") == Some(false) { Syntax::Links } else { Syntax::Mrkdwn };
     let mentioned = converter.mentions.count();
-    let lead = converter.convert(message.text("text"), syntax);
+    let lead = dialect::convert(message.text("text"), syntax, &mut converter);
     // Beside blocks, the text repeats them for notifications. It is shown if it mentions somebody whom they don't.
     let lead = lead.filter(|_| cards.is_empty() || converter.mentions.count() > mentioned);
     for attachment in message.list("attachments") {
@@ -136,9 +138,12 @@ fn links_names(message: &Json) -> bool {
         || message.flag("link_names").unwrap_or_else(|| is_for_other_chat(message))
 }
 
-/// Whether a payload has a field that only Mattermost or Rocket.Chat knows.
+/// Whether a payload has a field that only Mattermost or Rocket.Chat knows, or a `text` in Markdown. Attachments prove nothing,
+/// because Slack's senders quote issues and comments in them.
 fn is_for_other_chat(message: &Json) -> bool {
+    let text = message.text("text");
     ["props", "priority", "alias", "avatar", "emoji"].iter().any(|key| message.has(key))
+        || (!text.contains("<http") && (dialect::is_markdown(text) || dialect::has_link(text)))
 }
 
 fn sender_of(message: &Json) -> Option<Sender> {

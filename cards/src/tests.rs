@@ -4,6 +4,7 @@ mod any_input;
 mod emoji;
 mod github;
 mod limits;
+mod mattermost;
 mod mentions;
 mod mrkdwn;
 mod page;
@@ -41,7 +42,10 @@ fn blocks(all: &[Block]) -> String {
         Block::List { items, .. } => {
             items.iter().map(|item| format!("{{item{} {}}}", item.marker, blocks(&item.blocks))).collect()
         }
-        Block::Table { .. } => "{table}".to_owned(),
+        Block::Table { rows, .. } => {
+            let cells = |row: &Vec<Vec<Inline>>| row.iter().map(|cell| inlines(cell)).collect::<Vec<_>>();
+            rows.iter().map(|row| format!("{{row {}}}", cells(row).join("; "))).collect()
+        }
         Block::Rule => "{rule}".to_owned(),
     };
     all.iter().map(block).collect()

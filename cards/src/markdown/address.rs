@@ -23,7 +23,7 @@ pub(crate) fn picture_url(text: &str) -> Option<String> {
 }
 
 /// The address as it can stand between the parentheses of a link.
-pub(super) fn target(url: &str) -> String {
+pub(crate) fn target(url: &str) -> String {
     encoded(url, |char| matches!(char, '(' | ')' | '`'))
 }
 

@@ -6,7 +6,7 @@ use protocol::{
 };
 
 use super::{
-    blocks,
+    blocks, dialect,
     mrkdwn::{Converter, Syntax},
     stack::{Part, Stack},
 };
@@ -17,13 +17,16 @@ const LATEST_S: f64 = 1e11;
 
 /// The cards of an attachment. Its blocks can make them more than one.
 pub(super) fn cards_of(attachment: &Json, converter: &mut Converter) -> Vec<Card> {
-    let mut pretext = converter.convert(attachment.text("pretext"), syntax_of(attachment, "pretext"));
+    let mut pretext =
+        dialect::convert(attachment.text("pretext"), syntax_of(attachment, "pretext"), converter);
     let mut stack = content_of(attachment, converter);
     if stack.is_empty() {
         let text = pretext.take().or_else(|| converter.convert(attachment.text("fallback"), Syntax::Links));
         stack.extend(text.map(Part::Text));
     }
-    stack.extend(converter.convert(attachment.text("footer"), Syntax::Unmistakable).map(Part::Footer));
+    stack.extend(
+        dialect::convert(attachment.text("footer"), Syntax::Unmistakable, converter).map(Part::Footer),
+    );
     if !stack.is_empty() {
         stack.extend(time(attachment.text("ts")).map(Part::Time));
     }
@@ -37,12 +40,15 @@ pub(super) fn cards_of(attachment: &Json, converter: &mut Converter) -> Vec<Card
 }
 
 fn content_of(attachment: &Json, converter: &mut Converter) -> Stack {
-    let mut label = |text, url| converter.label(attachment.text(text), attachment.text(url));
+    let mut label =
+        |text, url| converter.label(&dialect::with_slack_links(attachment.text(text)), attachment.text(url));
     let picture = |key| blocks::picture(attachment.text(key), String::new());
     let mut stack = Stack::default();
     stack.extend(label("author_name", "author_link").map(Part::Author));
     stack.extend(label("title", "title_link").map(Part::Title));
-    stack.extend(converter.convert(attachment.text("text"), syntax_of(attachment, "text")).map(Part::Text));
+    stack.extend(
+        dialect::convert(attachment.text("text"), syntax_of(attachment, "text"), converter).map(Part::Text),
+    );
     let syntax = syntax_of(attachment, "fields");
     stack.extend(attachment.list("fields").iter().filter_map(|one| field(one, syntax, converter)));
     blocks::add(attachment.list("blocks"), &mut stack, converter);
@@ -60,7 +66,7 @@ fn syntax_of(attachment: &Json, part: &str) -> Syntax {
 
 fn field(field: &Json, syntax: Syntax, converter: &mut Converter) -> Option<Part> {
     let title = converter.label(field.text("title"), "").map(|label| label.text);
-    let value = converter.convert(field.text("value"), syntax);
+    let value = dialect::convert(field.text("value"), syntax, converter);
     let short = field.flag("short") == Some(true);
     (title.is_some() || value.is_some())
         .then(|| Part::Field(Field { title, value: value.unwrap_or_default(), short }))

@@ -3,6 +3,7 @@
 use protocol::cards::{Field, Label};
 
 use super::{
+    commonmark,
     mrkdwn::{Converter, Syntax},
     rich_text,
     stack::{Part, Stack},
@@ -22,7 +23,7 @@ pub(super) fn add(blocks: &[Json], stack: &mut Stack, converter: &mut Converter)
             "image" => stack.extend(image(block)),
             "actions" => stack.extend(block.list("elements").iter().filter_map(|one| button(one, converter))),
             "rich_text" => stack.extend(rich_text::convert(block, converter).map(Part::Text)),
-            "markdown" => stack.extend(markdown::foreign(block.text("text")).map(Part::Text)),
+            "markdown" => stack.extend(commonmark::convert(block.text("text"), converter).map(Part::Text)),
             _ => {}
         }
     }

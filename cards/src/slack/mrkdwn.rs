@@ -45,9 +45,8 @@ enum Token {
 impl Converter<'_> {
     /// The text as Markdown; `None` if it is blank.
     pub(super) fn convert(&mut self, text: &str, syntax: Syntax) -> Option<String> {
-        let cut = text.floor_char_boundary(TEXT_BYTES);
-        let is_cut = cut < text.len();
-        let text = markdown::without_controls(&text[..cut]) + if is_cut { "…" } else { "" };
+        let is_cut = text.len() > TEXT_BYTES;
+        let text = self.bounded(text);
         let mut lines = Vec::new();
         let mut rest = text.as_str();
         while syntax >= Syntax::Unmistakable
@@ -60,6 +59,12 @@ impl Converter<'_> {
         }
         self.add_lines(rest, syntax, &mut lines);
         self.finish(&lines.join("\n"))
+    }
+
+    /// The first step for every text, which removes control characters and what no entry can hold.
+    pub(super) fn bounded(&mut self, text: &str) -> String {
+        let cut = text.floor_char_boundary(TEXT_BYTES);
+        markdown::without_controls(&text[..cut]) + if cut < text.len() { "…" } else { "" }
     }
 
     /// The last step for every converted text, which finds its plain mentions. `None` if the text is blank.
@@ -96,8 +101,7 @@ impl Converter<'_> {
                 '`' if syntax >= Syntax::Unmistakable => {
                     code(text).map(|(run, rest)| (Token::Run(run), rest))
                 }
-                // Within a word, colons belong to a time, a path or an address.
-                ':' if !is_in_word(tokens.last()) => {
+                ':' if !matches!(tokens.last(), Some(Token::Char(last)) if joins_colon(*last)) => {
                     emoji::strip(text).map(|(emoji, rest)| (Token::Run(Run::text(emoji)), rest))
                 }
                 _ => None,
@@ -110,7 +114,7 @@ impl Converter<'_> {
     }
 
     /// The link or mention that a text begins with, and the rest. Anything else between angle brackets is text.
-    fn bracketed<'a>(&mut self, text: &'a str) -> Option<(Run, &'a str)> {
+    pub(super) fn bracketed<'a>(&mut self, text: &'a str) -> Option<(Run, &'a str)> {
         if let Some((name, rest)) = split_teams_mention(text) {
             return Some((Run::text(self.mentions.user(&unescaped(name), "")), rest));
         }
@@ -178,7 +182,7 @@ fn entity(text: &str) -> Option<(char, &str)> {
     ENTITIES.into_iter().find_map(|(entity, char)| Some((char, text.strip_prefix(entity)?)))
 }
 
-fn unescaped(text: &str) -> String {
+pub(super) fn unescaped(text: &str) -> String {
     text.replace("&lt;", "<").replace("&gt;", ">").replace("&amp;", "&")
 }
 
@@ -224,8 +228,9 @@ fn code(text: &str) -> Option<(Run, &str)> {
     Some((Run { kind: Kind::Code, ..Run::text(literal(code)) }, rest))
 }
 
-fn is_in_word(previous: Option<&Token>) -> bool {
-    matches!(previous, Some(Token::Char(char)) if char.is_ascii_alphanumeric() || ":/=".contains(*char))
+/// Whether a colon after this character belongs to a time, a path or a URL, and so can't begin the name of an emoji.
+pub(super) fn joins_colon(previous: char) -> bool {
+    previous.is_ascii_alphanumeric() || ":/=".contains(previous)
 }
 
 /// The character at a position: a space beyond the line, and a placeholder for what is no single character.

@@ -45,7 +45,7 @@ fn signs_that_mean_nothing_in_slack_stay_text() {
         "rm *.log,*.tmp",
         "snake_case_name and __private__",
         "x**y**z",
-        "[text](https://a.example)",
+        "[text](nowhere)",
         "list[0](https://a.example)",
         r"C:\Users\fern \\server\share",
         ">5 and <3",
