@@ -35,6 +35,21 @@ impl Json {
         !matches!(self.get(key), Self::Null)
     }
 
+    /// Whether there is no text anywhere in the value.
+    pub(crate) fn is_blank(&self) -> bool {
+        match self {
+            Self::Null => true,
+            Self::Scalar(text) => text.trim().is_empty(),
+            Self::List(items) => items.iter().all(Self::is_blank),
+            Self::Object(members) => members.iter().all(|(_, value)| value.is_blank()),
+        }
+    }
+
+    /// The members of an object, in their order; otherwise empty.
+    pub(crate) fn members(&self) -> &[(String, Self)] {
+        if let Self::Object(members) = self { members } else { &[] }
+    }
+
     /// The text of a scalar; otherwise empty.
     pub(crate) fn as_text(&self) -> &str {
         if let Self::Scalar(text) = self { text } else { "" }
@@ -59,9 +74,14 @@ impl Json {
         }
     }
 
-    /// The items of a member. A single value counts as a list of one.
+    /// The [items](Self::items) of a member.
     pub(crate) fn list(&self, key: &str) -> &[Self] {
-        match self.get(key) {
+        self.get(key).items()
+    }
+
+    /// The items of a list. A single value counts as a list of one.
+    pub(crate) fn items(&self) -> &[Self] {
+        match self {
             Self::Null => &[],
             Self::List(items) => items,
             single => std::slice::from_ref(single),

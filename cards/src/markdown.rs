@@ -2,11 +2,13 @@
 
 mod address;
 mod inline;
+mod table;
 
 use protocol::markup;
 
 pub(crate) use address::{picture_url, target, url};
 pub(crate) use inline::{Kind, Run, Style, inline};
+pub(crate) use table::table;
 
 const FENCE: usize = 3;
 

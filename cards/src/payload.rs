@@ -11,9 +11,6 @@ pub enum PayloadError {
     /// There is nothing to show.
     #[error("no_text")]
     NoText,
-    /// More than 100 attachments.
-    #[error("too_many_attachments")]
-    TooManyAttachments,
 }
 
 /// The object that is the body, or the field `payload` of a form.

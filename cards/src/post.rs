@@ -19,6 +19,9 @@ const SHORTEST_TEXT: usize = 300;
 /// Most bytes of JSON that the address of the sender's picture may take from the message.
 const PICTURE_BYTES: usize = BODY_BYTES / 4;
 
+/// Ends a message that does not show everything that was sent.
+const LEFT_OUT: &str = "_Part of this message was left out._";
+
 /// A message that a program wants to post. It may be larger than an entry can be.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Post {
@@ -44,10 +47,22 @@ impl Post {
         Self { message, mentions_room: false, mentioned: Vec::new(), wanted: Vec::new() }
     }
 
+    /// Like [`Post::new`], with a note at the end that a part was left out.
+    pub(crate) fn incomplete(lead: Option<String>, mut cards: Vec<Card>) -> Self {
+        match lead {
+            Some(lead) if cards.is_empty() => Self::new(Some(format!("{lead}\n\n{LEFT_OUT}")), cards),
+            _ => {
+                cards.push(note(LEFT_OUT.to_owned()));
+                Self::new(lead, cards)
+            }
+        }
+    }
+
     /// The body of its entry, which always fits [`BODY_BYTES`].
     ///
     /// If the message is too large, its longest texts are shortened. If that is not enough, the last cards give way to one that
-    /// says how many they were. If not even the first card fits, only `text` is left.
+    /// says how many they were. If not even the first card fits, only `text` is left. The message always says that
+    /// a part is missing.
     pub fn body(&self) -> Body {
         self.encode(&self.message)
             .or_else(|| self.with_fewer_words())
@@ -55,8 +70,14 @@ impl Post {
             .unwrap_or_else(Body::empty)
     }
 
-    fn with_fewer_words(&self) -> Option<Body> {
+    /// The cards without the note that a part was left out.
+    fn sent_cards(&self) -> &[Card] {
         let cards = &self.message.cards;
+        cards.strip_suffix(&[note(LEFT_OUT.to_owned())]).unwrap_or(cards)
+    }
+
+    fn with_fewer_words(&self) -> Option<Body> {
+        let cards = self.sent_cards();
         // Bounds the work of the searches, however many cards there are.
         let mut bytes = 0;
         let may_fit = cards.iter().take_while(|card| {
@@ -69,21 +90,27 @@ impl Post {
 
     /// With the first `count` cards, and about `bytes` of each text.
     fn with_cards(&self, count: usize, bytes: usize) -> Option<Body> {
-        let (kept, dropped) = self.message.cards.split_at_checked(count)?;
+        let (kept, dropped) = self.sent_cards().split_at_checked(count)?;
         let mut cards: Vec<Card> = kept.iter().map(|card| shortened(card, bytes)).collect();
-        if !dropped.is_empty() {
-            let mut note = Card::default();
-            let noun = if dropped.len() == 1 { "card" } else { "cards" };
-            note.text = Some(format!("… and {} more {noun}", dropped.len()));
-            cards.push(note);
-        }
         let lead = self.message.lead.as_deref().map(|lead| markdown::shortened(lead, bytes));
-        self.encode_instead(Self::new(lead, cards).message)
+        let is_whole = cards == self.message.cards && lead == self.message.lead;
+        if !dropped.is_empty() {
+            let noun = if dropped.len() == 1 { "card" } else { "cards" };
+            cards.push(note(format!("… and {} more {noun}", dropped.len())));
+        }
+        let post = if is_whole { Self::new(lead, cards) } else { Self::incomplete(lead, cards) };
+        self.encode_instead(post.message)
     }
 
     fn as_text(&self, bytes: usize) -> Option<Body> {
-        let text = markdown::shortened(&self.message.text, bytes);
-        self.encode_instead(Self::new(Some(text), Vec::new()).message)
+        let whole = &self.message.text;
+        let post = if whole.len() <= bytes {
+            Self::new(Some(whole.clone()), Vec::new())
+        } else {
+            let sent = whole.strip_suffix(LEFT_OUT).unwrap_or(whole).trim_end();
+            Self::incomplete(Some(markdown::shortened(sent, bytes)), Vec::new())
+        };
+        self.encode_instead(post.message)
     }
 
     /// Encodes other words with this message's sender and command, which are limited so that words always have room.
@@ -111,6 +138,12 @@ impl Post {
         }
         Body::new(&Value::Object(fields)).ok()
     }
+}
+
+fn note(text: String) -> Card {
+    let mut card = Card::default();
+    card.text = Some(text);
+    card
 }
 
 /// The largest number from `low` to `high` that gives a body, by bisection; `None` if `low` gives none.

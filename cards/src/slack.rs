@@ -1,7 +1,8 @@
 //! Slack's format for incoming webhooks and for answers to slash commands.
 //!
-//! `text` becomes the message, or the lead above its cards. `attachments` and `blocks` become cards. What has no meaning here, such
-//! as `channel`, buttons without an address and unknown blocks, is left out without an error.
+//! `text` becomes the message, or the lead above its cards. `attachments` and `blocks` become cards. Settings that have no meaning
+//! here, such as `channel`, are ignored. If content can't be shown, such as a form or a button without a URL, the rest is posted
+//! with a note that a part was left out.
 
 mod attachments;
 mod blocks;
@@ -12,13 +13,17 @@ mod mentions;
 mod mrkdwn;
 mod rich_text;
 mod stack;
+mod unknown;
 
-use protocol::{cards::Sender, limits::DISPLAY_NAME_CHARS};
+use protocol::{
+    cards::{Card, Sender},
+    limits::DISPLAY_NAME_CHARS,
+};
 
 use self::{
     mentions::Mentions,
     mrkdwn::{Converter, Syntax},
-    stack::Stack,
+    stack::{Part, Stack},
 };
 use crate::{
     json::Json,
@@ -29,17 +34,14 @@ use crate::{
     post::Post,
 };
 
-/// Most attachments of a message, as in Slack.
-const ATTACHMENTS: usize = 100;
-
 /// Reads the request to an incoming webhook: JSON, or a form with JSON in its field `payload`.
 ///
 /// Only `people` can be mentioned. [`Post::wanted`] says which users the payload refers to.
 ///
 /// # Errors
-/// When it is neither, has nothing to show, or has more than 100 attachments.
+/// When it is neither, or has nothing to show.
 pub fn parse(content_type: Option<&str>, body: &[u8], people: &People) -> Result<Post, PayloadError> {
-    post_of(&payload::read(content_type, body)?, people)
+    post_of(&payload::read(content_type, body)?, people).ok_or(PayloadError::NoText)
 }
 
 /// What a program asks for in its response to a command, or in a request to the command's `response_url`. With neither an answer
@@ -67,7 +69,7 @@ pub struct CommandAnswer {
 /// and JSON with nothing to show have no answer.
 ///
 /// # Errors
-/// When an object that is declared as JSON is malformed, or has more than 100 attachments.
+/// When an object that is declared as JSON is malformed.
 pub fn parse_command_answer(
     content_type: Option<&str>,
     body: &[u8],
@@ -75,11 +77,7 @@ pub fn parse_command_answer(
 ) -> Result<CommandResponse, PayloadError> {
     let message = payload::read(content_type, body).or_else(|_| plain_answer(content_type, body))?;
     let deletes = message.flag("delete_original") == Some(true);
-    let post = match post_of(&message, people) {
-        Err(PayloadError::NoText) => None,
-        post => Some(post?),
-    };
-    let answer = post.map(|post| CommandAnswer {
+    let answer = post_of(&message, people).map(|post| CommandAnswer {
         post,
         in_channel: message.text("response_type") == "in_channel",
         replaces: !deletes && message.flag("replace_original") == Some(true),
@@ -106,30 +104,48 @@ fn plain_answer(content_type: Option<&str>, body: &[u8]) -> Result<Json, Payload
     Ok(Json::Object(vec![("text".to_owned(), text)]))
 }
 
-fn post_of(message: &Json, people: &People) -> Result<Post, PayloadError> {
-    if message.list("attachments").len() > ATTACHMENTS {
-        return Err(PayloadError::TooManyAttachments);
-    }
-    let mut converter = Converter { mentions: Mentions::new(people, links_names(message)) };
-    let mut stack = Stack::default();
-    blocks::add(message.list("blocks"), &mut stack, &mut converter);
-    let mut cards = stack.into_cards();
-    let syntax = if message.flag("mrkdwn") == Some(false) { Syntax::Links } else { Syntax::Mrkdwn };
-    let mentioned = converter.mentions.count();
-    let lead = dialect::convert(message.text("text"), syntax, &mut converter);
-    // Beside blocks, the text repeats them for notifications. It is shown if it mentions somebody whom they don't.
-    let lead = lead.filter(|_| cards.is_empty() || converter.mentions.count() > mentioned);
-    for attachment in message.list("attachments") {
-        cards.extend(attachments::cards_of(attachment, &mut converter));
-    }
+/// `None` if there is nothing to show.
+fn post_of(message: &Json, people: &People) -> Option<Post> {
+    let mut converter =
+        Converter { mentions: Mentions::new(people, links_names(message)), is_incomplete: false };
+    let (lead, cards) = content_of(message, &mut converter);
     if lead.is_none() && cards.is_empty() {
-        return Err(PayloadError::NoText);
+        return None;
     }
-    let mut post = Post::new(lead, cards);
+    let mut post =
+        if converter.is_incomplete { Post::incomplete(lead, cards) } else { Post::new(lead, cards) };
     converter.mentions.add_to(&mut post);
     post.message.sender = sender_of(message);
     post.message.previews = message.flag("unfurl_links").filter(|unfurls| !unfurls);
-    Ok(post)
+    Some(post)
+}
+
+/// The lead and the cards.
+fn content_of(message: &Json, converter: &mut Converter) -> (Option<String>, Vec<Card>) {
+    let mut stack = Stack::default();
+    blocks::add(message.list("blocks"), &mut stack, converter);
+    let is_repeated = !stack.is_empty() && blocks::have_text(message.list("blocks"));
+    let (mentioned, was_incomplete) = (converter.mentions.count(), converter.is_incomplete);
+    let syntax = if message.flag("mrkdwn") == Some(false) { Syntax::Links } else { Syntax::Mrkdwn };
+    let mut lead = dialect::convert(converter.words(message.get("text")), syntax, converter);
+    // Beside blocks, the text repeats them for notifications. It is shown if it mentions somebody whom they don't.
+    if is_repeated && converter.mentions.count() == mentioned {
+        (lead, converter.is_incomplete) = (None, was_incomplete);
+    }
+    let mut cards = attachments::top_level(message, &mut lead, converter);
+    cards.extend(stack.into_cards());
+    let props = message.get("props");
+    for attachment in message.list("attachments").iter().chain(props.list("attachments")) {
+        cards.extend(attachments::cards_of(attachment, converter));
+    }
+    let mut rest = Stack::default();
+    // Mattermost shows this text in a side panel.
+    rest.extend(commonmark::convert(props.text("card"), converter).map(Part::Text));
+    cards.extend(rest.into_cards());
+    if lead.is_none() && cards.is_empty() {
+        lead = converter.convert(message.text("fallback"), Syntax::Links);
+    }
+    (lead, cards)
 }
 
 /// Whether a plain `@name` is a mention. Slack's senders have to ask for that. In Mattermost and Rocket.Chat it always is one.
@@ -148,9 +164,9 @@ fn is_for_other_chat(message: &Json) -> bool {
 
 fn sender_of(message: &Json) -> Option<Sender> {
     let sender = Sender {
-        name: plain::line(message.text("username"), DISPLAY_NAME_CHARS),
-        emoji: emoji::icon(message.text("icon_emoji")).map(str::to_owned),
-        picture: markdown::picture_url(message.text("icon_url")),
+        name: plain::line(message.first_text(&["username", "alias"]), DISPLAY_NAME_CHARS),
+        emoji: emoji::icon(message.first_text(&["icon_emoji", "emoji"])).map(str::to_owned),
+        picture: markdown::picture_url(message.first_text(&["icon_url", "avatar"])),
     };
     (sender != Sender::default()).then_some(sender)
 }

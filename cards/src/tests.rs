@@ -1,6 +1,7 @@
 //! Tests of the public functions. Markdown is judged by what the protocol's parser makes of it.
 
 mod any_input;
+mod content;
 mod emoji;
 mod github;
 mod limits;
@@ -19,6 +20,7 @@ use crate::{People, Post, slack};
 
 const JSON: Option<&str> = Some("application/json");
 const FORM: Option<&str> = Some("application/x-www-form-urlencoded");
+const LEFT_OUT: &str = "_Part of this message was left out._";
 
 fn post(payload: &Value) -> Post {
     slack::parse(JSON, payload.to_string().as_bytes(), &People::default()).unwrap()

@@ -9,52 +9,106 @@ use super::{
     blocks, dialect,
     mrkdwn::{Converter, Syntax},
     stack::{Part, Stack},
+    unknown,
 };
 use crate::json::Json;
 
 /// As seconds, this would be beyond the year 5000. A larger time is in milliseconds.
 const LATEST_S: f64 = 1e11;
 
+/// The members that may have a value in an attachment that shows nothing else, without anything being left out.
+const HARMLESS: [&str; 13] = [
+    "attachment_type",
+    "author_icon",
+    "author_link",
+    "blocks",
+    "callback_id",
+    "collapsed",
+    "color",
+    "fields",
+    "footer",
+    "footer_icon",
+    "id",
+    "mrkdwn_in",
+    "ts",
+];
+
 /// The cards of an attachment. Its blocks can make them more than one.
 pub(super) fn cards_of(attachment: &Json, converter: &mut Converter) -> Vec<Card> {
-    let mut pretext =
-        dialect::convert(attachment.text("pretext"), syntax_of(attachment, "pretext"), converter);
-    let mut stack = content_of(attachment, converter);
+    let mut pretext = part(attachment, "pretext", converter);
+    let text = part(attachment, "text", converter);
+    let mut stack = content_of(attachment, text, attachment.list("blocks"), converter);
     if stack.is_empty() {
         let text = pretext.take().or_else(|| converter.convert(attachment.text("fallback"), Syntax::Links));
         stack.extend(text.map(Part::Text));
     }
-    stack.extend(
-        dialect::convert(attachment.text("footer"), Syntax::Unmistakable, converter).map(Part::Footer),
-    );
-    if !stack.is_empty() {
-        stack.extend(time(attachment.text("ts")).map(Part::Time));
+    let has_content = |(key, value): &(String, Json)| !HARMLESS.contains(&key.as_str()) && !value.is_blank();
+    let is_object = matches!(attachment, Json::Object(_));
+    if stack.is_empty() && (!is_object || attachment.members().iter().any(has_content)) {
+        unknown::add(attachment, &mut stack, converter);
     }
-    let colour = colour(attachment.text("color"));
-    let mut cards = stack.into_cards();
-    for card in &mut cards {
-        card.pretext = pretext.take();
-        card.colour.clone_from(&colour);
-    }
-    cards
+    finished(attachment, pretext, stack, converter)
 }
 
-fn content_of(attachment: &Json, converter: &mut Converter) -> Stack {
-    let mut label =
-        |text, url| converter.label(&dialect::with_slack_links(attachment.text(text)), attachment.text(url));
-    let picture = |key| blocks::picture(attachment.text(key), String::new());
+/// The cards for members of an attachment, such as `fields`, that stand in the message itself. A title takes the `lead` into its
+/// card, so that the title comes first.
+pub(super) fn top_level(message: &Json, lead: &mut Option<String>, converter: &mut Converter) -> Vec<Card> {
+    let pretext = part(message, "pretext", converter);
+    let text = lead.take_if(|_| !message.get("title").is_blank());
+    let mut stack = content_of(message, text, &[], converter);
+    if stack.is_empty() {
+        stack.extend(pretext.map(Part::Text));
+        return finished(message, None, stack, converter);
+    }
+    finished(message, pretext, stack, converter)
+}
+
+fn part(attachment: &Json, key: &str, converter: &mut Converter) -> Option<String> {
+    dialect::convert(converter.words(attachment.get(key)), syntax_of(attachment, key), converter)
+}
+
+fn content_of(attachment: &Json, text: Option<String>, blocks: &[Json], converter: &mut Converter) -> Stack {
+    let mut label = |text, url| {
+        let text = dialect::with_slack_links(converter.words(attachment.get(text)));
+        converter.label(&text, attachment.text(url))
+    };
     let mut stack = Stack::default();
     stack.extend(label("author_name", "author_link").map(Part::Author));
     stack.extend(label("title", "title_link").map(Part::Title));
-    stack.extend(
-        dialect::convert(attachment.text("text"), syntax_of(attachment, "text"), converter).map(Part::Text),
-    );
+    stack.extend(text.map(Part::Text));
     let syntax = syntax_of(attachment, "fields");
-    stack.extend(attachment.list("fields").iter().filter_map(|one| field(one, syntax, converter)));
-    blocks::add(attachment.list("blocks"), &mut stack, converter);
-    stack.extend(picture("image_url").or_else(|| picture("thumb_url")));
+    for field in attachment.list("fields") {
+        add_field(field, syntax, &mut stack, converter);
+    }
+    blocks::add(blocks, &mut stack, converter);
+    stack.extend(blocks::picture(attachment.first_text(&["image_url", "thumb_url"]), "", converter));
     stack.extend(attachment.list("actions").iter().filter_map(|one| blocks::button(one, converter)));
+    // Rocket.Chat plays these within the attachment.
+    for (text, key) in [("Video", "video_url"), ("Audio", "audio_url")] {
+        if !attachment.text(key).is_empty() {
+            stack.extend(blocks::link_button(text, attachment.text(key), converter));
+        }
+    }
     stack
+}
+
+/// Adds the footer, the time, the colour and the pretext.
+fn finished(
+    attachment: &Json,
+    pretext: Option<String>,
+    mut stack: Stack,
+    converter: &mut Converter,
+) -> Vec<Card> {
+    let footer = converter.words(attachment.get("footer"));
+    stack.extend(dialect::convert(footer, Syntax::Unmistakable, converter).map(Part::Footer));
+    if !stack.is_empty() {
+        stack.extend(time(attachment.text("ts")).map(Part::Time));
+    }
+    let mut cards = stack.into_coloured_cards(colour(attachment.text("color")).as_deref());
+    if let Some(first) = cards.first_mut() {
+        first.pretext = pretext;
+    }
+    cards
 }
 
 /// A sender that lists the parts with formatting has none in the others.
@@ -64,10 +118,35 @@ fn syntax_of(attachment: &Json, part: &str) -> Syntax {
     if is_formatted { Syntax::Mrkdwn } else { Syntax::Unmistakable }
 }
 
-fn field(field: &Json, syntax: Syntax, converter: &mut Converter) -> Option<Part> {
-    let title = converter.label(field.text("title"), "").map(|label| label.text);
-    let value = dialect::convert(field.text("value"), syntax, converter);
+/// Adds a field. Scripts also write a bare value, or an object that maps titles to values.
+fn add_field(field: &Json, syntax: Syntax, stack: &mut Stack, converter: &mut Converter) {
     let short = field.flag("short") == Some(true);
+    let mut add = |title: &str, value: &Json| {
+        let value = dialect::convert(converter.words(value), syntax, converter);
+        stack.extend(named_value(title, value, short, converter));
+    };
+    if ["title", "value", "short"].iter().any(|key| field.has(key)) {
+        let title = field.first_text(&["title", "name"]);
+        add(if title.is_empty() { field.get("title").text("text") } else { title }, field.get("value"));
+    } else if field.has("text") || field.members().is_empty() {
+        add("", field);
+    } else {
+        field
+            .members()
+            .iter()
+            .filter(|(_, value)| !value.is_blank())
+            .for_each(|(title, value)| add(title, value));
+    }
+}
+
+/// A field with a converted value, unless both its title and its value are blank.
+pub(super) fn named_value(
+    title: &str,
+    value: Option<String>,
+    short: bool,
+    converter: &mut Converter,
+) -> Option<Part> {
+    let title = converter.label(title, "").map(|label| label.text);
     (title.is_some() || value.is_some())
         .then(|| Part::Field(Field { title, value: value.unwrap_or_default(), short }))
 }

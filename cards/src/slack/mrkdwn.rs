@@ -9,6 +9,7 @@ use super::{
     mentions::{EVERYBODY, Mentions},
 };
 use crate::{
+    json::Json,
     markdown::{self, Kind, Run, Style},
     plain,
 };
@@ -34,6 +35,8 @@ pub(super) enum Syntax {
 /// Converts the texts of one message.
 pub(super) struct Converter<'a> {
     pub(super) mentions: Mentions<'a>,
+    /// Whether a part of the message was left out.
+    pub(super) is_incomplete: bool,
 }
 
 enum Token {
@@ -61,9 +64,17 @@ impl Converter<'_> {
         self.finish(&lines.join("\n"))
     }
 
+    /// The text of a scalar or of a text object. Any other structure can't be shown.
+    pub(super) fn words<'a>(&mut self, value: &'a Json) -> &'a str {
+        let text = if value.has("text") { value.get("text") } else { value };
+        self.is_incomplete |= !matches!(text, Json::Scalar(_)) && !text.is_blank();
+        text.as_text()
+    }
+
     /// The first step for every text, which removes control characters and what no entry can hold.
     pub(super) fn bounded(&mut self, text: &str) -> String {
         let cut = text.floor_char_boundary(TEXT_BYTES);
+        self.is_incomplete |= cut < text.len();
         markdown::without_controls(&text[..cut]) + if cut < text.len() { "…" } else { "" }
     }
 
@@ -166,6 +177,7 @@ impl Converter<'_> {
             }
         }
         self.mentions.scan(&shown);
+        self.is_incomplete |= shown.trim().chars().nth(plain::LABEL_CHARS).is_some();
         plain::label(&shown, url)
     }
 

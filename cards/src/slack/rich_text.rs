@@ -25,7 +25,12 @@ pub(super) fn convert(block: &Json, converter: &mut Converter) -> Option<String>
                 });
                 all.push(markdown::code_block(&code.collect::<String>()));
             }
-            _ => {}
+            // A list item or an inline element may stand here without its container.
+            _ if element.has("elements") => all.extend(lines(element, converter)),
+            _ => {
+                let run = run(element, converter);
+                all.push(markdown::line(vec![Run { text: run.text.replace('\n', " "), ..run }]));
+            }
         }
     }
     converter.finish(&all.join("\n"))
@@ -84,7 +89,12 @@ fn run(element: &Json, converter: &mut Converter) -> Run {
         "channel" => Run::text(format!("#{}", text("channel_id"))),
         "date" => Run::text(text("fallback")),
         "color" => Run::text(text("value")),
-        _ => Run::text(text("text")),
+        "text" => Run::text(text("text")),
+        _ => {
+            let words = element.first_text(&["text", "label", "url"]);
+            converter.is_incomplete |= words.is_empty() && !element.is_blank();
+            Run::link(markdown::without_controls(words), markdown::url(element.text("url")))
+        }
     };
     if has("code") && run.kind == Kind::Text {
         run.kind = Kind::Code;

@@ -85,6 +85,12 @@ impl Stack {
     pub(super) fn into_cards(self) -> Vec<Card> {
         self.cards
     }
+
+    /// The cards, each with a bar of this colour.
+    pub(super) fn into_coloured_cards(mut self, colour: Option<&str>) -> Vec<Card> {
+        self.cards.iter_mut().for_each(|card| card.colour = colour.map(str::to_owned));
+        self.cards
+    }
 }
 
 impl Extend<Part> for Stack {

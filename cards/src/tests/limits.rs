@@ -8,14 +8,18 @@ use protocol::{
 };
 use serde_json::json;
 
-use super::{body, post};
+use super::{LEFT_OUT, body, post};
 use crate::Post;
 
-/// The message in the body, which must use most of the room that it has.
+/// The message in the body, which must use most of the room that it has. Its note that a part was left out is checked and removed.
 fn fitted(post: &Post) -> CardMessage {
     let body = post.body();
     assert!((BODY_BYTES * 9 / 10..=BODY_BYTES).contains(&body.as_json().len()), "{}", body.as_json().len());
-    body.parse().unwrap()
+    let mut message: CardMessage = body.parse().unwrap();
+    message.text = message.text.strip_suffix(LEFT_OUT).unwrap().trim_end().to_owned();
+    assert!(!message.text.contains(LEFT_OUT));
+    assert!(message.cards.pop().is_none_or(|note| note.text.as_deref() == Some(LEFT_OUT)));
+    message
 }
 
 #[test]
@@ -36,7 +40,7 @@ fn a_long_block_of_code_is_closed() {
 fn a_link_is_never_cut() {
     let url = "https://a.example/a/long/path";
     for padding in 0..50 {
-        let text = "x".repeat(padding + 16_200) + &format!(" <{url}|a link> {url}").repeat(4);
+        let text = "x".repeat(padding + 16_160) + &format!(" <{url}|a link> {url}").repeat(4);
         let links = markup::links(&fitted(&post(&json!({ "text": text }))).text);
         assert!(!links.is_empty() && links.iter().all(|link| link == url), "{links:?}");
     }
@@ -54,10 +58,10 @@ fn one_long_text_leaves_the_rest_of_the_cards_whole() {
 
 #[test]
 fn the_last_cards_are_dropped_and_counted() {
-    let attachments: Vec<_> = (0..100).map(|at| json!({ "title": at, "text": "word ".repeat(50) })).collect();
+    let attachments: Vec<_> = (0..150).map(|at| json!({ "title": at, "text": "word ".repeat(50) })).collect();
     let message = fitted(&post(&json!({ "attachments": attachments })));
     let (note, kept) = message.cards.split_last().unwrap();
-    let expected = format!("… and {} more cards", 100 - kept.len());
+    let expected = format!("… and {} more cards", 150 - kept.len());
     assert!(kept.len() > 20 && message.text.ends_with(&expected));
     assert_eq!(note.text, Some(expected));
 }

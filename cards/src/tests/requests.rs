@@ -47,13 +47,6 @@ fn json_may_be_as_scripts_write_it() {
 
 #[test]
 fn what_cannot_be_posted_is_refused() {
-    let attachments = |count| json!({ "attachments": vec![json!({ "text": "a" }); count] }).to_string();
-    assert_eq!(
-        slack::parse(JSON, attachments(100).as_bytes(), &People::default()).unwrap().message.cards.len(),
-        100
-    );
-    let error = slack::parse(JSON, attachments(101).as_bytes(), &People::default()).unwrap_err();
-    assert_eq!(error.to_string(), "too_many_attachments");
     for body in
         ["", "hello", "[]", "null", "{\"text\":a}", "{\"text\":\"a\"}}", "{,}", "payload=", "payload=1"]
     {

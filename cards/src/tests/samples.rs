@@ -3,7 +3,7 @@
 use protocol::markup;
 use serde_json::{Value, json};
 
-use super::{FORM, JSON, body, shown};
+use super::{FORM, JSON, LEFT_OUT, body, shown};
 use crate::{PayloadError, People, Post, github, slack};
 
 fn fixture(name: &str) -> Vec<u8> {
@@ -127,8 +127,8 @@ fn the_blocks_of_a_github_action_replace_its_text() {
     let (body, words) = posted("github-action.json");
     let text =
         "**Build**: failure\n[1a2b3c4d](https://github.example/bakery/oven/commit/1a2b3c4d) & more\n\n---";
-    assert_eq!(body, json!({ "cards": [{ "text": text, "footer": "by fern" }] }));
-    assert_eq!(words, "Build: failure 1a2b3c4d & more by fern");
+    assert_eq!(body, json!({ "cards": [{ "text": text, "footer": "by fern" }, { "text": LEFT_OUT }] }));
+    assert_eq!(words, "Build: failure 1a2b3c4d & more by fern Part of this message was left out.");
 }
 
 #[test]

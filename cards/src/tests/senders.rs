@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{body, post, shown};
+use super::{LEFT_OUT, body, post, shown};
 
 fn cards(payload: &Value) -> Value {
     body(&post(payload))["cards"].take()
@@ -37,7 +37,6 @@ fn uptime_kuma_has_blocks_inside_an_attachment() {
         { "type": "section", "fields": [mrkdwn("*Message*\ntimeout"), mrkdwn("*Time*\n08:00")] },
         { "type": "actions", "elements": [
             { "type": "button", "text": plain("Visit"), "url": "https://kuma.example/1" },
-            { "type": "button", "text": plain("Acknowledge"), "value": "1" },
         ] },
     ]);
     let body =
@@ -78,9 +77,10 @@ fn a_field_may_have_any_value_or_none() {
         { "title": "Up", "value": "false" },
         { "title": "Assignee", "value": "" },
         { "title": "Chart", "value": "" },
+        { "value": "text" },
     ]);
     assert_eq!(card(&json!({ "fields": fields }))["fields"], expected);
-    assert_eq!(card(&json!({ "text": "a", "fields": "none" })), json!({ "text": "a" }));
+    assert_eq!(card(&json!({ "text": "a", "fields": "" })), json!({ "text": "a" }));
 }
 
 #[test]
@@ -128,7 +128,7 @@ fn a_fallback_is_shown_only_if_nothing_else_is() {
     assert_eq!(cards(&json!({ "attachments": { "fallback": "a", "text": "b" } })), json!([{ "text": "b" }]));
     assert_eq!(
         body(&post(&json!({ "text": "a", "blocks": [{ "type": "unknown" }] }))),
-        json!({ "text": "a" })
+        json!({ "text": format!("a\n\n{LEFT_OUT}") })
     );
 }
 
@@ -149,6 +149,8 @@ fn blocks_keep_their_order() {
         { "text": "one\n\n---\n\n\\*two\\*", "picture": { "text": "rye", "url": url } },
         { "text": "## three\n```\nopen\n```" },
         { "title": { "text": "four" }, "footer": "_five_ six" },
+        { "text": "none" },
+        { "text": LEFT_OUT },
     ]);
     assert_eq!(cards(&json!({ "blocks": blocks })), expected);
 }

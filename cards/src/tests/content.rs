@@ -1,0 +1,118 @@
+//! The words of a payload arrive, or the message says that a part was left out.
+
+use protocol::markup;
+use serde_json::{Value, json};
+
+use super::{LEFT_OUT, body, post, shown};
+
+/// The words of a message, and whether it says that a part was left out.
+pub(super) fn words(payload: &Value) -> (String, bool) {
+    let text = post(payload).message.text;
+    (markup::plain(text.trim_end_matches(LEFT_OUT)), text.ends_with(LEFT_OUT))
+}
+
+fn plain(text: &str) -> Value {
+    json!({ "type": "plain_text", "text": text })
+}
+
+#[test]
+fn a_table_block_becomes_a_table() {
+    let raw = |text| json!({ "type": "raw_text", "text": text });
+    let link = json!({ "type": "link", "url": "https://a.example", "text": "log" });
+    let rich =
+        json!({ "type": "rich_text", "elements": [{ "type": "rich_text_section", "elements": [link] }] });
+    let rows = json!([[raw("Job")], [raw("a|b\n*c*"), rich], [null, { "type": "raw_number", "value": 3 }]]);
+    let post = post(&json!({ "text": "Jobs", "blocks": [{ "type": "table", "rows": rows }] }));
+    assert_eq!(shown(&post.message.text), "Jobs{row Job; }{row a|b *c*; {https://a.example log}}{row ; 3}");
+}
+
+#[test]
+fn a_wide_table_keeps_all_cells() {
+    let row: Vec<_> = (0..30).collect();
+    let text = post(&json!({ "blocks": [{ "type": "table", "rows": [row, row] }] })).message.text;
+    assert_eq!(shown(&text).matches("18; 19 | 20 | 21").count(), 2);
+}
+
+#[test]
+fn the_members_of_an_attachment_may_stand_in_the_message() {
+    let fields = json!([{ "title": "Host", "value": "oven" }]);
+    let found = body(&post(&json!({ "text": "Hot", "color": "danger", "fields": fields })));
+    let card = json!({ "colour": "#d50200", "fields": fields });
+    assert_eq!(found, json!({ "text": "Hot\n\nHost: oven", "lead": "Hot", "cards": [card] }));
+    for (payload, expected) in [
+        (json!({ "text": "Hot", "title": "Oven", "footer": "Bakery" }), "Oven Hot Bakery"),
+        (json!({ "fields": { "Host": "oven", "Heat": 250 } }), "Heat: 250 Host: oven"),
+        (json!({ "pretext": "Hot", "fallback": "Oven" }), "Hot"),
+        (json!({ "fallback": "Oven" }), "Oven"),
+        (json!({ "text": "Hot", "props": { "card": "## Why" } }), "Hot Why"),
+    ] {
+        assert_eq!(words(&payload), (expected.to_owned(), false));
+    }
+}
+
+#[test]
+fn other_blocks_keep_their_words() {
+    let url = "https://a.example/1";
+    for (block, expected, is_incomplete) in [
+        (
+            json!({ "type": "video", "title": plain("Bake"), "description": plain("Rye"), "video_url": url }),
+            "Bake Rye",
+            false,
+        ),
+        (json!({ "type": "alert", "text": plain("Hot") }), "Hot", false),
+        (
+            json!({ "type": "carousel", "elements": [{ "type": "card", "title": plain("Rye"), "body": plain("Dark") }] }),
+            "Rye Dark",
+            false,
+        ),
+        (
+            json!({ "type": "actions", "elements": [{ "type": "overflow", "options": [{ "text": plain("Log"), "url": url }] }] }),
+            "Log",
+            false,
+        ),
+        (
+            json!({ "type": "actions", "elements": [{ "type": "button", "text": plain("Resolve"), "value": "1" }] }),
+            "",
+            true,
+        ),
+        (
+            json!({ "type": "input", "label": plain("Why?"), "element": { "type": "plain_text_input" } }),
+            "Why?",
+            true,
+        ),
+        (json!({ "type": "file", "external_id": "F1" }), "", true),
+        (json!({ "type": "image", "slack_file": { "id": "F1" }, "alt_text": "Chart" }), "Chart", true),
+        (
+            json!({ "type": "new", "block_id": "b", "parts": [{ "title": "Rye", "url": url }] }),
+            "Rye https://a.example/1",
+            true,
+        ),
+    ] {
+        let blocks = json!([{ "type": "header", "text": plain("Oven") }, block]);
+        let expected = format!("Oven {expected}").trim().to_owned();
+        assert_eq!(words(&json!({ "blocks": blocks })), (expected, is_incomplete), "{block}");
+    }
+}
+
+#[test]
+fn what_has_an_unexpected_form_is_reported() {
+    for (attachment, expected) in [
+        (json!({ "fields": [{ "title": "Tags", "value": ["a", "b"] }] }), "Hot Tags:"),
+        (json!({ "image_url": "attachment://chart.png" }), "Hot"),
+        (json!({ "description": "Rye" }), "Hot Rye"),
+        (json!({ "title": "a".repeat(1_025) }), &format!("Hot {}…", "a".repeat(1_023))),
+    ] {
+        assert_eq!(
+            words(&json!({ "text": "Hot", "attachments": [attachment] })),
+            (expected.to_owned(), true)
+        );
+    }
+}
+
+#[test]
+fn the_sender_may_be_named_as_in_rocket_chat() {
+    let payload =
+        json!({ "text": "Hot", "alias": "Oven", "emoji": ":fire:", "avatar": "https://a.example/i.png" });
+    let sender = json!({ "name": "Oven", "emoji": "🔥", "picture": "https://a.example/i.png" });
+    assert_eq!(body(&post(&payload))["sender"], sender);
+}
