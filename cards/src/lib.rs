@@ -5,7 +5,7 @@
 //!
 //! In reading order:
 //!
-//! * [`slack`]: incoming webhooks and answers to commands in Slack's format;
+//! * [`slack`]: incoming webhooks and answers to commands in Slack's format, and in those of Discord and Teams;
 //! * [`github`]: the events that repositories on GitHub, Gitea and Forgejo post;
 //! * `people`: the [`People`] that a payload may mention;
 //! * `payload`: finds the JSON in a request; `json`: reads it as tolerantly as Slack does;

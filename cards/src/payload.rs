@@ -13,7 +13,7 @@ pub enum PayloadError {
     NoText,
 }
 
-/// The object that is the body, or the field `payload` of a form.
+/// The object that is the body, or the field `payload` of a form. Discord's senders call that field `payload_json`.
 pub(crate) fn read(content_type: Option<&str>, body: &[u8]) -> Result<Json, PayloadError> {
     let text = decode(body);
     object(&text)
@@ -34,15 +34,32 @@ fn object(text: &str) -> Option<Json> {
 }
 
 fn form_field(form: &str) -> Option<String> {
-    let (_, value) = form_urlencoded::parse(form.as_bytes()).find(|(name, _)| name == "payload")?;
+    let (_, value) = form_urlencoded::parse(form.as_bytes())
+        .find(|(name, _)| name == "payload" || name == "payload_json")?;
     Some(value.into_owned())
+}
+
+/// Whether the body is a multipart form with a file beside its payload, as Discord accepts it.
+pub(crate) fn has_file(content_type: Option<&str>, body: &[u8]) -> bool {
+    let Some(delimiter) = content_type.and_then(delimiter) else { return false };
+    parts(&decode(body), &delimiter).any(|(head, _)| head.contains(" filename=") && !is_payload(head))
 }
 
 /// What `curl --form` and PHP's arrays of fields send.
 fn multipart_field<'a>(content_type: &str, form: &'a str) -> Option<&'a str> {
+    parts(form, &delimiter(content_type)?).find(|(head, _)| is_payload(head)).map(|(_, value)| value)
+}
+
+fn delimiter(content_type: &str) -> Option<String> {
     let boundary = content_type.split_once("boundary=")?.1.split(';').next()?.trim().trim_matches('"');
-    let delimiter = format!("--{boundary}");
-    let mut parts = form.split(&delimiter).filter_map(|part| part.split_once("\r\n\r\n"));
-    let is_payload = |head: &str| head.contains(" name=\"payload\"") || head.contains(" name=payload");
-    parts.find(|(head, _)| is_payload(head)).map(|(_, value)| value)
+    Some(format!("--{boundary}"))
+}
+
+/// The head and the value of each part.
+fn parts<'a>(form: &'a str, delimiter: &str) -> impl Iterator<Item = (&'a str, &'a str)> {
+    form.split(delimiter).filter_map(|part| part.split_once("\r\n\r\n"))
+}
+
+fn is_payload(head: &str) -> bool {
+    [" name=\"payload\"", " name=\"payload_json\"", " name=payload"].iter().any(|name| head.contains(name))
 }

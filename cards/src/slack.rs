@@ -1,18 +1,24 @@
-//! Slack's format for incoming webhooks and for answers to slash commands.
+//! Slack's format for incoming webhooks and for answers to slash commands. The formats of Mattermost, Rocket.Chat, Discord and
+//! Teams are read too, because their members don't collide with Slack's.
 //!
 //! `text` becomes the message, or the lead above its cards. `attachments` and `blocks` become cards. Settings that have no meaning
 //! here, such as `channel`, are ignored. If content can't be shown, such as a form or a button without a URL, the rest is posted
 //! with a note that a part was left out.
 
+mod adaptive;
 mod attachments;
 mod blocks;
 mod commonmark;
 mod dialect;
+mod discord;
 mod emoji;
+mod html;
 mod mentions;
 mod mrkdwn;
 mod rich_text;
 mod stack;
+mod teams;
+mod time;
 mod unknown;
 
 use protocol::{
@@ -41,7 +47,8 @@ use crate::{
 /// # Errors
 /// When it is neither, or has nothing to show.
 pub fn parse(content_type: Option<&str>, body: &[u8], people: &People) -> Result<Post, PayloadError> {
-    post_of(&payload::read(content_type, body)?, people).ok_or(PayloadError::NoText)
+    post_of(&payload::read(content_type, body)?, payload::has_file(content_type, body), people)
+        .ok_or(PayloadError::NoText)
 }
 
 /// What a program asks for in its response to a command, or in a request to the command's `response_url`. With neither an answer
@@ -77,7 +84,7 @@ pub fn parse_command_answer(
 ) -> Result<CommandResponse, PayloadError> {
     let message = payload::read(content_type, body).or_else(|_| plain_answer(content_type, body))?;
     let deletes = message.flag("delete_original") == Some(true);
-    let answer = post_of(&message, people).map(|post| CommandAnswer {
+    let answer = post_of(&message, payload::has_file(content_type, body), people).map(|post| CommandAnswer {
         post,
         in_channel: message.text("response_type") == "in_channel",
         replaces: !deletes && message.flag("replace_original") == Some(true),
@@ -104,17 +111,21 @@ fn plain_answer(content_type: Option<&str>, body: &[u8]) -> Result<Json, Payload
     Ok(Json::Object(vec![("text".to_owned(), text)]))
 }
 
-/// `None` if there is nothing to show.
-fn post_of(message: &Json, people: &People) -> Option<Post> {
+/// `None` if there is nothing to show. `has_file`: whether the request also has a file, which is left out.
+fn post_of(message: &Json, has_file: bool, people: &People) -> Option<Post> {
     let mut converter =
         Converter { mentions: Mentions::new(people, links_names(message)), is_incomplete: false };
     let (lead, cards) = content_of(message, &mut converter);
     if lead.is_none() && cards.is_empty() {
         return None;
     }
-    let mut post =
-        if converter.is_incomplete { Post::incomplete(lead, cards) } else { Post::new(lead, cards) };
+    let mut post = if converter.is_incomplete || has_file {
+        Post::incomplete(lead, cards)
+    } else {
+        Post::new(lead, cards)
+    };
     converter.mentions.add_to(&mut post);
+    post.mentioned.retain(|user| discord::may_notify(message, *user));
     post.message.sender = sender_of(message);
     post.message.previews = message.flag("unfurl_links").filter(|unfurls| !unfurls);
     Some(post)
@@ -124,28 +135,51 @@ fn post_of(message: &Json, people: &People) -> Option<Post> {
 fn content_of(message: &Json, converter: &mut Converter) -> (Option<String>, Vec<Card>) {
     let mut stack = Stack::default();
     blocks::add(message.list("blocks"), &mut stack, converter);
-    let is_repeated = !stack.is_empty() && blocks::have_text(message.list("blocks"));
-    let (mentioned, was_incomplete) = (converter.mentions.count(), converter.is_incomplete);
-    let syntax = if message.flag("mrkdwn") == Some(false) { Syntax::Links } else { Syntax::Mrkdwn };
-    let mut lead = dialect::convert(converter.words(message.get("text")), syntax, converter);
-    // Beside blocks, the text repeats them for notifications. It is shown if it mentions somebody whom they don't.
-    if is_repeated && converter.mentions.count() == mentioned {
-        (lead, converter.is_incomplete) = (None, was_incomplete);
+    let mut lead = None;
+    let mut cards = if teams::is_card(message) { teams::cards_of(message, converter) } else { Vec::new() };
+    if cards.is_empty() {
+        lead = lead_of(message, !stack.is_empty(), converter);
+        cards = attachments::top_level(message, &mut lead, converter);
     }
-    let mut cards = attachments::top_level(message, &mut lead, converter);
     cards.extend(stack.into_cards());
-    let props = message.get("props");
-    for attachment in message.list("attachments").iter().chain(props.list("attachments")) {
-        cards.extend(attachments::cards_of(attachment, converter));
-    }
-    let mut rest = Stack::default();
-    // Mattermost shows this text in a side panel.
-    rest.extend(commonmark::convert(props.text("card"), converter).map(Part::Text));
-    cards.extend(rest.into_cards());
+    cards.extend(further_cards(message, converter));
     if lead.is_none() && cards.is_empty() {
-        lead = converter.convert(message.text("fallback"), Syntax::Links);
+        lead = converter.convert(message.first_text(&["fallback", "summary"]), Syntax::Links);
     }
     (lead, cards)
+}
+
+/// The `text` and Discord's `content`. The blocks were converted before.
+fn lead_of(message: &Json, shows_blocks: bool, converter: &mut Converter) -> Option<String> {
+    let is_repeated = shows_blocks && blocks::have_text(message.list("blocks"));
+    let (mentioned, was_incomplete) = (converter.mentions.count(), converter.is_incomplete);
+    let syntax = if message.flag("mrkdwn") == Some(false) { Syntax::Links } else { Syntax::Mrkdwn };
+    let mut text = dialect::convert(converter.words(message.get("text")), syntax, converter);
+    // Beside blocks, the text repeats them for notifications. It is shown if it mentions somebody whom they don't.
+    if is_repeated && converter.mentions.count() == mentioned {
+        (text, converter.is_incomplete) = (None, was_incomplete);
+    }
+    text.into_iter()
+        .chain(discord::content(message, converter))
+        .reduce(|text, content| format!("{text}\n\n{content}"))
+}
+
+/// The cards that follow the blocks.
+fn further_cards(message: &Json, converter: &mut Converter) -> Vec<Card> {
+    let props = message.get("props");
+    let all = message.list("attachments").iter().chain(props.list("attachments"));
+    let mut cards: Vec<Card> =
+        all.flat_map(|attachment| attachments::cards_of(attachment, converter)).collect();
+    cards.extend(discord::cards_of(message, converter));
+    let mut stack = Stack::default();
+    // Mattermost shows this text in a side panel.
+    stack.extend(commonmark::convert(props.text("card"), converter).map(Part::Text));
+    // Google Chat's payloads are accepted for their `text`, and may have these beside it.
+    for key in ["cards", "cardsV2"] {
+        unknown::add(message.get(key), &mut stack, converter);
+    }
+    cards.extend(stack.into_cards());
+    cards
 }
 
 /// Whether a plain `@name` is a mention. Slack's senders have to ask for that. In Mattermost and Rocket.Chat it always is one.
@@ -166,7 +200,7 @@ fn sender_of(message: &Json) -> Option<Sender> {
     let sender = Sender {
         name: plain::line(message.first_text(&["username", "alias"]), DISPLAY_NAME_CHARS),
         emoji: emoji::icon(message.first_text(&["icon_emoji", "emoji"])).map(str::to_owned),
-        picture: markdown::picture_url(message.first_text(&["icon_url", "avatar"])),
+        picture: markdown::picture_url(message.first_text(&["icon_url", "avatar", "avatar_url"])),
     };
     (sender != Sender::default()).then_some(sender)
 }

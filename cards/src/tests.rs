@@ -2,6 +2,7 @@
 
 mod any_input;
 mod content;
+mod discord;
 mod emoji;
 mod github;
 mod limits;
@@ -12,6 +13,7 @@ mod page;
 mod requests;
 mod samples;
 mod senders;
+mod teams;
 
 use protocol::markup::{self, Block, Inline};
 use serde_json::Value;

@@ -1,20 +1,14 @@
 //! Attachments: the cards of older senders, which most alerts still are.
 
-use protocol::{
-    Millis,
-    cards::{Card, Field},
-};
+use protocol::cards::{Card, Field};
 
 use super::{
     blocks, dialect,
     mrkdwn::{Converter, Syntax},
     stack::{Part, Stack},
-    unknown,
+    teams, time, unknown,
 };
 use crate::json::Json;
-
-/// As seconds, this would be beyond the year 5000. A larger time is in milliseconds.
-const LATEST_S: f64 = 1e11;
 
 /// The members that may have a value in an attachment that shows nothing else, without anything being left out.
 const HARMLESS: [&str; 13] = [
@@ -35,6 +29,11 @@ const HARMLESS: [&str; 13] = [
 
 /// The cards of an attachment. Its blocks can make them more than one.
 pub(super) fn cards_of(attachment: &Json, converter: &mut Converter) -> Vec<Card> {
+    if attachment.has("content")
+        && (attachment.has("contentType") || teams::is_card(attachment.get("content")))
+    {
+        return teams::cards_of_content(attachment.get("content"), converter);
+    }
     let mut pretext = part(attachment, "pretext", converter);
     let text = part(attachment, "text", converter);
     let mut stack = content_of(attachment, text, attachment.list("blocks"), converter);
@@ -102,7 +101,7 @@ fn finished(
     let footer = converter.words(attachment.get("footer"));
     stack.extend(dialect::convert(footer, Syntax::Unmistakable, converter).map(Part::Footer));
     if !stack.is_empty() {
-        stack.extend(time(attachment.text("ts")).map(Part::Time));
+        stack.extend(time::parse(attachment.text("ts")).map(Part::Time));
     }
     let mut cards = stack.into_coloured_cards(colour(attachment.text("color")).as_deref());
     if let Some(first) = cards.first_mut() {
@@ -152,7 +151,7 @@ pub(super) fn named_value(
 }
 
 /// A colour as `#rrggbb`.
-fn colour(text: &str) -> Option<String> {
+pub(super) fn colour(text: &str) -> Option<String> {
     let text = text.trim().to_ascii_lowercase();
     let digits = match text.as_str() {
         "good" => "2eb886",
@@ -166,10 +165,4 @@ fn colour(text: &str) -> Option<String> {
         6 => Some(format!("#{digits}")),
         _ => None,
     }
-}
-
-fn time(text: &str) -> Option<Millis> {
-    let number: f64 = text.trim().parse().ok()?;
-    let seconds = if number < LATEST_S { number } else { number / 1e3 };
-    (1.0..LATEST_S).contains(&seconds).then(|| (seconds * 1e3).round() as Millis)
 }

@@ -3,8 +3,10 @@
 //! Most of it is our Markdown already, and stays as it is. This module replaces the rest: mentions, names of emoji, entities,
 //! Slack's links and pictures.
 
+use protocol::markup;
+
 use super::{
-    emoji,
+    discord, emoji,
     mrkdwn::{self, Converter},
 };
 use crate::markdown::{self, Kind, Run};
@@ -31,6 +33,16 @@ pub(super) fn convert(text: &str, converter: &mut Converter) -> Option<String> {
         }
     }
     converter.finish(&markdown::foreign(&converted)?)
+}
+
+/// A title without its formatting, in the notation that [`Converter::label`] reads. It keeps its first link.
+pub(super) fn title(text: &str, converter: &mut Converter) -> String {
+    let Some(text) = convert(text, converter) else { return String::new() };
+    // The prefix keeps a title such as `# of errors` from being read as a heading or a list.
+    let plain = markup::plain(&format!("a {text}"));
+    let shown = super::escape(plain.strip_prefix("a ").unwrap_or(&plain));
+    let link = markup::links(&text).into_iter().next().filter(|url| !plain.contains(url));
+    link.map_or_else(|| shown.clone(), |url| format!("<{}|{shown}>", url.replace('|', "%7C")))
 }
 
 /// Splits a text into code and prose.
@@ -82,7 +94,9 @@ fn add_prose(mut text: &str, converter: &mut Converter, converted: &mut String) 
     while let Some(char) = text.chars().next() {
         let found = match char {
             '&' => entity(text).map(|(char, rest)| (char.to_string(), rest)),
-            '<' => converter.bracketed(text).map(|(run, rest)| (written(run), rest)),
+            '<' => mrkdwn::split_brackets(text)
+                .and_then(|(inside, _, rest)| Some((discord::bracketed(inside)?, rest)))
+                .or_else(|| converter.bracketed(text).map(|(run, rest)| (written(run), rest))),
             '[' | '!' => link(text, converter),
             ':' if !converted.ends_with(mrkdwn::joins_colon) => {
                 emoji::strip(text).map(|(emoji, rest)| (emoji.to_owned(), rest))

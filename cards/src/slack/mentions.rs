@@ -1,5 +1,7 @@
 //! Collects the mentions in the texts of one message, and decides how each is shown.
 
+use std::collections::HashMap;
+
 use protocol::{UserId, markup, mentions::MAX_USERS};
 
 use crate::{
@@ -23,6 +25,8 @@ pub(super) struct Mentions<'a> {
     pub(super) links_names: bool,
     /// Whether everybody was mentioned.
     pub(super) room: bool,
+    /// The users behind the display names in a card of Teams.
+    aliases: HashMap<String, Person>,
     members: Vec<UserId>,
     wanted: Vec<Person>,
     /// Less likely readings, such as the name `ada.` for `@ada.`. They must not displace anybody from `wanted`.
@@ -35,6 +39,7 @@ impl<'a> Mentions<'a> {
             people,
             links_names,
             room: false,
+            aliases: HashMap::new(),
             members: Vec::new(),
             wanted: Vec::new(),
             unlikely: Vec::new(),
@@ -44,7 +49,7 @@ impl<'a> Mentions<'a> {
     /// Mentions the user with the id or name `target`, and returns the text to show. `label` stands in for an unknown user.
     pub(super) fn user(&mut self, target: &str, label: &str) -> String {
         let target = target.trim().trim_start_matches('@');
-        let person = Person::parse(target);
+        let person = self.aliases.get(target).cloned().or_else(|| Person::parse(target));
         if let Some(person) = &person {
             add(&mut self.wanted, person.clone());
             if let Some(user) = self.people.get(person) {
@@ -57,6 +62,11 @@ impl<'a> Mentions<'a> {
             [label.trim().trim_start_matches('@'), target].into_iter().filter(|name| !is_id(name));
         let name = names.find_map(|name| plain::line(name, plain::LABEL_CHARS));
         name.map_or_else(|| UNKNOWN.to_owned(), |name| format!("@{name}"))
+    }
+
+    /// Lets `name` stand for the user with the id or name `target`.
+    pub(super) fn alias(&mut self, name: &str, target: &str) {
+        self.aliases.extend(Person::parse(target).map(|person| (name.trim().to_owned(), person)));
     }
 
     /// Mentions everybody by one of [`EVERYBODY`], and returns the text to show.

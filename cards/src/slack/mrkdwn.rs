@@ -199,7 +199,7 @@ pub(super) fn unescaped(text: &str) -> String {
 }
 
 /// The target and the text of `<target|text>`, and what follows it. The search ends at the next `<`, so nothing is searched twice.
-fn split_brackets(text: &str) -> Option<(&str, &str, &str)> {
+pub(super) fn split_brackets(text: &str) -> Option<(&str, &str, &str)> {
     let text = text.strip_prefix('<')?;
     let (inside, rest) = text.split_at(text.find(['<', '>'])?);
     let (target, label) = inside.split_once('|').unwrap_or((inside, ""));
