@@ -1,10 +1,12 @@
 //! Random and extreme inputs. The seeds are fixed.
 
-use protocol::{cards::CardMessage, limits::BODY_BYTES, markup};
+use std::collections::HashSet;
+
+use protocol::{UserId, cards::CardMessage, limits::BODY_BYTES, markup, mentions::MAX_USERS};
 use serde_json::{Value, json};
 
 use super::{JSON, post};
-use crate::{People, github, page, slack};
+use crate::{People, Person, github, page, slack};
 
 const PIECES: [&str; 40] = [
     "*",
@@ -49,6 +51,17 @@ const PIECES: [&str; 40] = [
     "<https://a.example|",
 ];
 
+/// Pieces of mentions, Markdown, HTML and times, separated by commas.
+const MORE_PIECES: &str = "<@fern>,<@otto|o>,@fern,@otto.,<@!,<@&,<at>,</at>,<t:,1774684800,>,<,|,[a](https://a.example),![,](,),**,*,\
+    `,```,## ,\n,\n|-|\n, ,<br>,<a href='https://a.example'>,</a>,&#,x1f,;,:v:,:skin-tone-2:,2026-03-28T08:00:,+,ä,🔥,rye";
+/// The members that the formats have.
+const KEYS: &str = "text text text title value name label url blocks attachments fields elements rows cells items body columns \
+    actions accessory options content embeds description footer timestamp ts color components sections facts summary \
+    potentialAction targets inlines card props link_names";
+/// The types of their blocks and elements.
+const TYPES: &str = "section context actions button table video card image input markdown rich_text rich_text_section user \
+    AdaptiveCard TextBlock RichTextBlock Container Table FactSet Action.ShowCard 1 2 10 new";
+
 /// Xorshift.
 struct Random(u64);
 
@@ -71,6 +84,25 @@ impl Random {
             1..10 => json!([null, 1.5, true, [], {}])[self.below(5)].take(),
             _ => json!(self.text(&PIECES)),
         }
+    }
+
+    fn word(&mut self, words: &'static str) -> &'static str {
+        let words: Vec<&str> = words.split(' ').collect();
+        words[self.below(words.len())]
+    }
+
+    /// An object with members and types of all formats, in any place.
+    fn tree(&mut self, depth: usize) -> Value {
+        let mut object = json!({ "type": self.word(TYPES) });
+        for _ in 0..self.below(8) {
+            let key = self.word(KEYS);
+            object[key] = match self.below(4) {
+                0 if depth > 0 => self.tree(depth - 1),
+                1 if depth > 0 => json!([self.tree(depth - 1), self.tree(depth - 1)]),
+                _ => json!(self.text(&Vec::from_iter(MORE_PIECES.split(',')))),
+            };
+        }
+        object
     }
 
     fn payload(&mut self) -> Value {
@@ -115,6 +147,25 @@ fn any_request_is_refused_or_fits_into_an_entry() {
 }
 
 #[test]
+fn any_mixture_of_formats_is_posted_and_notifies_only_wanted_members() {
+    let mut random = Random(0x5eed_0003);
+    let (fern, mut people) = (UserId::from_u128(1), People::default());
+    people.insert(fern, "fern", true);
+    people.insert(UserId::from_u128(2), "otto", false);
+    for _ in 0..600 {
+        let mut payload = random.tree(2);
+        payload[random.word("blocks attachments embeds sections body")] = random.tree(2);
+        check(payload.to_string().as_bytes());
+        payload["text"] = json!("Oven");
+        let wanted = post(&payload).wanted;
+        assert!(wanted.len() <= MAX_USERS && HashSet::<&Person>::from_iter(&wanted).len() == wanted.len());
+        let second = slack::parse(JSON, payload.to_string().as_bytes(), &people).unwrap();
+        let expected = Vec::from_iter(wanted.contains(&Person::Name("fern".to_owned())).then_some(fern));
+        assert_eq!(second.mentioned, expected, "{payload}");
+    }
+}
+
+#[test]
 fn no_sign_of_a_literal_text_is_lost_or_added() {
     let mut random = Random(0x5eed_0002);
     let pieces = [&PIECES[..9], &PIECES[12..17], &PIECES[20..26], &PIECES[27..33]].concat();
@@ -152,6 +203,30 @@ fn check_repetitions(bytes: usize) {
         check(
             json!({ "attachments": vec![json!({ "title": text, "text": text }); 8] }).to_string().as_bytes(),
         );
+    }
+    for unit in [
+        "[a](",
+        "[[a]",
+        "![a](http://a)",
+        "<at>",
+        "<@fern>",
+        "@a.b ",
+        "<a href='",
+        "&#",
+        "``a",
+        "|-|\n",
+        "<t:9>",
+    ] {
+        let text = unit.repeat(bytes / 4 / unit.len());
+        check(json!({ "text": text, "content": text, "link_names": 1 }).to_string().as_bytes());
+        check(json!({ "summary": text, "sections": [{ "text": text }] }).to_string().as_bytes());
+    }
+    check(
+        format!("{{\"blocks\":{{\"type\":\"table\",\"rows\":[[{}],{}]}}}}", many("1,"), many("[],"))
+            .as_bytes(),
+    );
+    for key in ["attachments", "embeds", "fields", "sections"] {
+        check(format!("{{\"{key}\":[{}]}}", many("{\"title\":\"a\"},")).as_bytes());
     }
     for unit in ["[", "{\"a\":", "{\"type\":\"header\",\"text\":\"a\"},"] {
         check(format!("{{\"blocks\":[{}]}}", many(unit)).as_bytes());
