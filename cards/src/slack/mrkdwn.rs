@@ -127,7 +127,7 @@ impl Converter<'_> {
     /// The link or mention that a text begins with, and the rest. Anything else between angle brackets is text.
     pub(super) fn bracketed<'a>(&mut self, text: &'a str) -> Option<(Run, &'a str)> {
         if let Some((name, rest)) = split_teams_mention(text) {
-            return Some((Run::text(self.mentions.user(&unescaped(name), "")), rest));
+            return Some((separated(self.mentions.user(&unescaped(name), ""), rest), rest));
         }
         let (target, written, rest) = split_brackets(text)?;
         let label = self.link_text(written);
@@ -144,7 +144,7 @@ impl Converter<'_> {
             // Discord writes `<@&ID>` for a role, and `<@!ID>` for a user with a nickname.
             Some(("@", role)) if is_word && role.starts_with('&') => named("@", "@group"),
             Some(("@", id)) if is_word && !id.is_empty() => {
-                Run::text(self.mentions.user(id.trim_start_matches('!'), &unescaped(written)))
+                separated(self.mentions.user(id.trim_start_matches('!'), &unescaped(written)), rest)
             }
             Some(("#", id)) if is_word && !id.is_empty() => named("#", target),
             _ => match markdown::url(&unescaped(target)) {
@@ -204,6 +204,13 @@ pub(super) fn split_brackets(text: &str) -> Option<(&str, &str, &str)> {
     let (inside, rest) = text.split_at(text.find(['<', '>'])?);
     let (target, label) = inside.split_once('|').unwrap_or((inside, ""));
     Some((target, label, rest.strip_prefix('>')?)).filter(|_| !target.trim().contains('\n'))
+}
+
+/// A mention, with a space if the `rest` of the text would otherwise continue its name.
+fn separated(mention: String, rest: &str) -> Run {
+    let continues = rest.starts_with(|next: char| next.is_ascii_alphanumeric())
+        || ["<@", "<at>"].iter().any(|start| rest.starts_with(start));
+    Run::text(if continues { mention + " " } else { mention })
 }
 
 /// The name in `<at>name</at>`, and what follows it.

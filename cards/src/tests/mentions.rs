@@ -117,3 +117,8 @@ fn a_mention_survives_truncation() {
     let post = resolved(&json!({ "text": format!("{} <@fern>", "a".repeat(40_000)) }));
     assert_eq!(mentions(&post).users, [FERN]);
 }
+
+#[test]
+fn a_name_does_not_run_into_what_follows() {
+    check(&json!({ "text": "<@otto><@fern>look" }), "@otto @fern look", &[FERN]);
+}
