@@ -18,7 +18,7 @@ pub(super) fn convert(text: &str, syntax: Syntax, converter: &mut Converter) -> 
     }
 }
 
-/// Whether a text has a heading, a table, or both a link and bold text in Markdown's notation.
+/// Whether a text has a heading, a table, or bold text beside a link or a code block's language, all in Markdown's notation.
 pub(super) fn is_markdown(text: &str) -> bool {
     let segments = commonmark::segments(text).map(|segment| match segment {
         Segment::Prose(prose) => prose,
@@ -29,7 +29,7 @@ pub(super) fn is_markdown(text: &str) -> bool {
     // Slack's links beside single asterisks are mrkdwn, even if the text quotes a heading from elsewhere.
     let is_mrkdwn = prose.contains("<http") && prose.contains('*') && !has_bold;
     let has_block = || prose.lines().any(|line| is_heading(line) || is_table_divider(line));
-    !is_mrkdwn && (has_block() || (has_bold && has_link(&prose)))
+    !is_mrkdwn && (has_block() || (has_bold && (has_link(&prose) || text.lines().any(names_language))))
 }
 
 /// Whether a text has a link in Markdown's notation.
@@ -46,6 +46,11 @@ fn is_heading(line: &str) -> bool {
         2..=6 => first.is_some(),
         _ => false,
     }
+}
+
+fn names_language(line: &str) -> bool {
+    let language = line.trim().strip_prefix("```").unwrap_or_default();
+    !language.is_empty() && language.bytes().all(|byte| byte.is_ascii_lowercase())
 }
 
 fn is_table_divider(line: &str) -> bool {

@@ -29,6 +29,7 @@ fn links_are_converted() {
 #[test]
 fn blocks_are_kept() {
     check(&[
+        ("**Log**\n```sh\nls\n```", "{bold Log}{block ls}"),
         ("# Failed", "{heading Failed}"),
         (
             "#### :fire: oven\n* one\n  * *two*\n1. three",
