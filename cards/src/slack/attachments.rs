@@ -80,7 +80,11 @@ fn content_of(attachment: &Json, text: Option<String>, blocks: &[Json], converte
         add_field(field, syntax, &mut stack, converter);
     }
     blocks::add(blocks, &mut stack, converter);
-    stack.extend(blocks::picture(attachment.first_text(&["image_url", "thumb_url"]), "", converter));
+    stack.extend(
+        ["image_url", "thumb_url"]
+            .iter()
+            .find_map(|key| blocks::picture(attachment.text(key), "", converter)),
+    );
     stack.extend(attachment.list("actions").iter().filter_map(|one| blocks::button(one, converter)));
     // Rocket.Chat plays these within the attachment.
     for (text, key) in [("Video", "video_url"), ("Audio", "audio_url")] {

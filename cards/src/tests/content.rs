@@ -116,3 +116,10 @@ fn the_sender_may_be_named_as_in_rocket_chat() {
     let sender = json!({ "name": "Oven", "emoji": "🔥", "picture": "https://a.example/i.png" });
     assert_eq!(body(&post(&payload))["sender"], sender);
 }
+
+#[test]
+fn a_thumbnail_stands_in_for_an_unusable_image() {
+    let attachment = json!({ "image_url": "chart.png", "thumb_url": "https://a.example/t.png" });
+    let found = body(&post(&json!({ "attachments": [attachment] })));
+    assert_eq!(found["cards"][0]["picture"]["url"], attachment["thumb_url"]);
+}
