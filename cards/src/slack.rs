@@ -8,6 +8,7 @@
 mod adaptive;
 mod attachments;
 mod blocks;
+mod card_parts;
 mod commonmark;
 mod dialect;
 mod discord;
@@ -18,8 +19,8 @@ mod mrkdwn;
 mod rich_text;
 mod stack;
 mod teams;
+mod teams_text;
 mod time;
-mod unknown;
 
 use protocol::{
     cards::{Card, Sender},
@@ -176,7 +177,7 @@ fn further_cards(message: &Json, converter: &mut Converter) -> Vec<Card> {
     stack.extend(commonmark::convert(props.text("card"), converter).map(Part::Text));
     // Google Chat's payloads are accepted for their `text`, and may have these beside it.
     for key in ["cards", "cardsV2"] {
-        unknown::add(message.get(key), &mut stack, converter);
+        blocks::unknown::add(message.get(key), &mut stack, converter);
     }
     cards.extend(stack.into_cards());
     cards

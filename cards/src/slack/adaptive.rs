@@ -4,9 +4,10 @@ use protocol::markup;
 
 use super::{
     blocks,
+    blocks::unknown,
     mrkdwn::Converter,
     stack::{Part, Stack},
-    teams, unknown,
+    teams_text,
 };
 use crate::{
     json::Json,
@@ -22,7 +23,7 @@ pub(super) fn add_card(card: &Json, stack: &mut Stack, converter: &mut Converter
     }
     add_children(card, stack, converter);
     if stack.is_empty() {
-        stack.extend(teams::text(card.get("fallbackText"), converter).map(Part::Text));
+        stack.extend(teams_text::text(card.get("fallbackText"), converter).map(Part::Text));
     }
 }
 
@@ -46,7 +47,7 @@ fn add(element: &Json, place: &str, stack: &mut Stack, converter: &mut Converter
             let code = markdown::code_block(&converter.bounded(element.text("codeSnippet")));
             stack.extend(markdown::visible(&code).map(Part::Text));
         }
-        ("FactSet", _) => teams::add_facts(element.list("facts"), stack, converter),
+        ("FactSet", _) => teams_text::add_facts(element.list("facts"), stack, converter),
         ("Table", _) => add_table(element, stack, converter),
         ("Image", _) | ("", "images") => {
             stack.extend(blocks::picture(element.text("url"), element.text("altText"), converter))
@@ -59,7 +60,7 @@ fn add(element: &Json, place: &str, stack: &mut Stack, converter: &mut Converter
             add_children(element, stack, converter);
         }
         ("Action.ShowCard", _) => {
-            stack.extend(teams::text(element.get("title"), converter).map(Part::Text));
+            stack.extend(teams_text::text(element.get("title"), converter).map(Part::Text));
             add_children(element.get("card"), stack, converter);
         }
         // Hidden elements are always shown, and an icon has no words.
@@ -73,7 +74,7 @@ fn add(element: &Json, place: &str, stack: &mut Stack, converter: &mut Converter
 
 /// An emphasised line at the top becomes the title, unless it has a link.
 fn add_text(block: &Json, stack: &mut Stack, converter: &mut Converter) {
-    let Some(text) = teams::text(block.get("text"), converter) else { return };
+    let Some(text) = teams_text::text(block.get("text"), converter) else { return };
     let is = |key, value: &str| block.text(key).eq_ignore_ascii_case(value);
     let is_emphasised =
         is("style", "heading") || is("weight", "bolder") || is("size", "large") || is("size", "extraLarge");
@@ -96,7 +97,7 @@ fn add_runs(inlines: &[Json], stack: &mut Stack, converter: &mut Converter) {
             None => text.push_str(words),
         }
     }
-    stack.extend(teams::text(&Json::Scalar(text), converter).map(Part::Text));
+    stack.extend(teams_text::text(&Json::Scalar(text), converter).map(Part::Text));
 }
 
 fn add_table(table: &Json, stack: &mut Stack, converter: &mut Converter) {

@@ -1,12 +1,15 @@
 //! Attachments: the cards of older senders, which most alerts still are.
 
-use protocol::cards::{Card, Field};
+use protocol::cards::Card;
 
 use super::{
-    blocks, dialect,
+    blocks,
+    blocks::unknown,
+    card_parts::{colour, named_value},
+    dialect,
     mrkdwn::{Converter, Syntax},
     stack::{Part, Stack},
-    teams, time, unknown,
+    teams, time,
 };
 use crate::json::Json;
 
@@ -139,34 +142,5 @@ fn add_field(field: &Json, syntax: Syntax, stack: &mut Stack, converter: &mut Co
             .iter()
             .filter(|(_, value)| !value.is_blank())
             .for_each(|(title, value)| add(title, value));
-    }
-}
-
-/// A field with a converted value, unless both its title and its value are blank.
-pub(super) fn named_value(
-    title: &str,
-    value: Option<String>,
-    short: bool,
-    converter: &mut Converter,
-) -> Option<Part> {
-    let title = converter.label(title, "").map(|label| label.text);
-    (title.is_some() || value.is_some())
-        .then(|| Part::Field(Field { title, value: value.unwrap_or_default(), short }))
-}
-
-/// A colour as `#rrggbb`.
-pub(super) fn colour(text: &str) -> Option<String> {
-    let text = text.trim().to_ascii_lowercase();
-    let digits = match text.as_str() {
-        "good" => "2eb886",
-        "warning" => "daa038",
-        "danger" => "d50200",
-        hex => hex.trim_start_matches('#'),
-    };
-    match digits.len() {
-        _ if !digits.bytes().all(|digit| digit.is_ascii_hexdigit()) => None,
-        3 => Some(format!("#{}", String::from_iter(digits.chars().flat_map(|digit| [digit, digit])))),
-        6 => Some(format!("#{digits}")),
-        _ => None,
     }
 }

@@ -1,5 +1,7 @@
 //! Block Kit: the layout of newer senders.
 
+pub(super) mod unknown;
+
 use protocol::cards::{Field, Label};
 
 use super::{
@@ -7,7 +9,6 @@ use super::{
     mrkdwn::{Converter, Syntax},
     rich_text,
     stack::{Part, Stack},
-    unknown,
 };
 use crate::{json::Json, markdown, plain};
 
@@ -26,7 +27,7 @@ pub(super) fn have_text(blocks: &[Json]) -> bool {
 }
 
 /// Adds a block or an element, and returns whether its type is known.
-pub(super) fn add_known(block: &Json, stack: &mut Stack, converter: &mut Converter) -> bool {
+fn add_known(block: &Json, stack: &mut Stack, converter: &mut Converter) -> bool {
     match block.text("type") {
         "header" => stack.extend(label(block.get("text"), "", converter).map(Part::Title)),
         "section" | "alert" => add_section(block, stack, converter),

@@ -5,10 +5,7 @@
 
 use protocol::markup;
 
-use super::{
-    discord, emoji,
-    mrkdwn::{self, Converter},
-};
+use super::{emoji, mrkdwn, mrkdwn::Converter, time};
 use crate::markdown::{self, Kind, Run};
 
 /// Deepest nesting of brackets in a link. The limit keeps a line of brackets from being searched again for each.
@@ -95,7 +92,7 @@ fn add_prose(mut text: &str, converter: &mut Converter, converted: &mut String) 
         let found = match char {
             '&' => entity(text).map(|(char, rest)| (char.to_string(), rest)),
             '<' => mrkdwn::split_brackets(text)
-                .and_then(|(inside, _, rest)| Some((discord::bracketed(inside)?, rest)))
+                .and_then(|(inside, _, rest)| Some((bracketed(inside)?, rest)))
                 .or_else(|| converter.bracketed(text).map(|(run, rest)| (written(run), rest))),
             '[' | '!' => link(text, converter),
             ':' if !converted.ends_with(mrkdwn::joins_colon) => {
@@ -144,4 +141,14 @@ fn entity(text: &str) -> Option<(char, &str)> {
         })?,
     };
     Some((char, &rest[1..]))
+}
+
+/// The text for Discord's custom emoji (`<:name:ID>`) or a time (`<t:SECONDS:STYLE>`), given what is between the brackets.
+fn bracketed(inside: &str) -> Option<String> {
+    let mut parts = inside.split(':');
+    match (parts.next()?, parts.next()?, parts.next()) {
+        ("t", seconds, _) => time::format(time::parse(seconds)?),
+        ("" | "a", name, Some(id)) if id.parse::<u64>().is_ok() => Some(format!(":{name}:")),
+        _ => None,
+    }
 }

@@ -3,10 +3,12 @@
 use protocol::{UserId, cards::Card, markup};
 
 use super::{
-    attachments, blocks, commonmark,
+    blocks,
+    blocks::unknown,
+    card_parts, commonmark,
     mrkdwn::Converter,
     stack::{Part, Stack},
-    time, unknown,
+    time,
 };
 use crate::json::Json;
 
@@ -46,16 +48,6 @@ pub(super) fn cards_of(message: &Json, converter: &mut Converter) -> Vec<Card> {
     })
 }
 
-/// The text for an emoji of a server (`<:name:ID>`) or a time (`<t:SECONDS:STYLE>`), given what is between the brackets.
-pub(super) fn bracketed(inside: &str) -> Option<String> {
-    let mut parts = inside.split(':');
-    match (parts.next()?, parts.next()?, parts.next()) {
-        ("t", seconds, _) => time::format(time::parse(seconds)?),
-        ("" | "a", name, Some(id)) if id.parse::<u64>().is_ok() => Some(format!(":{name}:")),
-        _ => None,
-    }
-}
-
 fn embed(embed: &Json, converter: &mut Converter) -> Vec<Card> {
     let (author, url) = (embed.get("author"), embed.text("url"));
     let mut stack = Stack::default();
@@ -66,7 +58,7 @@ fn embed(embed: &Json, converter: &mut Converter) -> Vec<Card> {
     for field in embed.list("fields") {
         let title = commonmark::title(field.text("name"), converter);
         let (value, short) = (text(field.get("value"), converter), field.flag("inline") == Some(true));
-        stack.extend(attachments::named_value(&title, value, short, converter));
+        stack.extend(card_parts::named_value(&title, value, short, converter));
     }
     let picture =
         ["image", "thumbnail"].into_iter().map(|key| embed.get(key).text("url")).find(|url| !url.is_empty());
@@ -79,7 +71,7 @@ fn embed(embed: &Json, converter: &mut Converter) -> Vec<Card> {
         .text("color")
         .parse::<u32>()
         .ok()
-        .and_then(|number| attachments::colour(&format!("{number:06x}")));
+        .and_then(|number| card_parts::colour(&format!("{number:06x}")));
     stack.into_coloured_cards(colour.as_deref())
 }
 

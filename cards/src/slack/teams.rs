@@ -3,10 +3,12 @@
 use protocol::cards::Card;
 
 use super::{
-    adaptive, attachments, blocks, commonmark, html,
+    adaptive, blocks,
+    blocks::unknown,
+    card_parts, commonmark, html,
     mrkdwn::Converter,
     stack::{Part, Stack},
-    unknown,
+    teams_text::{add_facts, text},
 };
 use crate::json::Json;
 
@@ -42,21 +44,7 @@ pub(super) fn cards_of(card: &Json, converter: &mut Converter) -> Vec<Card> {
             add_message_card(card, &mut stack, converter);
         }
     });
-    stack.into_coloured_cards(attachments::colour(card.text("themeColor")).as_deref())
-}
-
-/// A text of either kind of card as Markdown.
-pub(super) fn text(value: &Json, converter: &mut Converter) -> Option<String> {
-    commonmark::convert(&html::to_markdown(converter.words(value)), converter)
-}
-
-/// The facts of either kind of card.
-pub(super) fn add_facts(facts: &[Json], stack: &mut Stack, converter: &mut Converter) {
-    for fact in facts {
-        let title = commonmark::title(&html::to_markdown(fact.first_text(&["name", "title"])), converter);
-        let value = text(fact.get("value"), converter);
-        stack.extend(attachments::named_value(&title, value, true, converter));
-    }
+    stack.into_coloured_cards(card_parts::colour(card.text("themeColor")).as_deref())
 }
 
 fn add_message_card(card: &Json, stack: &mut Stack, converter: &mut Converter) {

@@ -1,11 +1,14 @@
 //! Saves the words and links of structures that have no equivalent here, such as forms, and of those that are not known at all.
 
-use super::{
-    blocks, dialect,
-    mrkdwn::{Converter, Syntax},
-    stack::{Part, Stack},
+use crate::{
+    json::Json,
+    markdown,
+    slack::{
+        blocks, dialect,
+        mrkdwn::{Converter, Syntax},
+        stack::{Part, Stack},
+    },
 };
-use crate::{json::Json, markdown};
 
 /// The members that hold words for readers in the formats that we know. Others hold ids and settings.
 const WORDS: [&str; 13] = [
@@ -27,7 +30,7 @@ const WORDS: [&str; 13] = [
 const HIDDEN: [&str; 2] = ["confirm", "placeholder"];
 
 /// Adds the words of a structure in their order, and notes that the rest was left out.
-pub(super) fn add(value: &Json, stack: &mut Stack, converter: &mut Converter) {
+pub(crate) fn add(value: &Json, stack: &mut Stack, converter: &mut Converter) {
     converter.is_incomplete |= !value.is_blank();
     add_words(value, true, stack, converter);
 }
