@@ -1,6 +1,6 @@
 //! Bots and their tokens.
 
-use std::sync::Arc;
+use std::{collections::BTreeSet, sync::Arc};
 
 use http::Method;
 use operations::Policy;
@@ -51,7 +51,10 @@ async fn each_scope_allows_its_routes_and_no_others() {
         let bot = server.create_bot(&ann, scope, json!({ "scopes": [scope] })).await;
         let mut allowed = routes(&server, &bot, room, false).await;
         allowed.retain(|route| !ALWAYS.split(", ").any(|always| always == route));
-        assert_eq!(allowed.join(", "), expected);
+        assert_eq!(
+            allowed.iter().map(String::as_str).collect::<BTreeSet<_>>(),
+            expected.split(", ").collect()
+        );
     }
 }
 

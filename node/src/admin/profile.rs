@@ -4,7 +4,6 @@
 //! takes hundreds of MiB, which the server would keep.
 
 use std::{
-    io::Read as _,
     ops::Range,
     path::{Path, PathBuf},
     time::Duration,
