@@ -12,6 +12,7 @@ use std::{
 use anyhow::{Context, Result, bail};
 use config::{File, FileFormat, Map, Value, ValueKind};
 use gateway::limits::Network;
+use outbound::Proxy;
 use serde::Deserialize;
 
 mod admin;
@@ -70,7 +71,8 @@ const LISTS: &[&str] = &[
 ];
 
 /// Keys that hold secrets themselves, and not the name of a file.
-const SECRETS: &[&str] = &["scylla.password", "mail.password", "s3.secret_key", "telemetry.headers"];
+const SECRETS: &[&str] =
+    &["scylla.password", "mail.password", "outbound.proxy", "s3.secret_key", "telemetry.headers"];
 
 /// Minimum length of the admin token.
 pub(crate) const TOKEN_CHARS: usize = 32;
@@ -197,6 +199,7 @@ pub(crate) struct RetentionConfig {
 #[serde(deny_unknown_fields)]
 pub(crate) struct OutboundConfig {
     networks: Vec<String>,
+    proxy: HiddenText,
     pub(crate) ca_file: PathBuf,
     pub(crate) requests_per_host_per_second: u32,
 }
@@ -320,7 +323,12 @@ impl OutboundConfig {
         self.networks.iter().map(parse).collect()
     }
 
+    pub(crate) fn proxy(&self) -> Result<Option<Proxy>> {
+        (!self.proxy.0.is_empty()).then(|| self.proxy.0.parse().context("outbound.proxy")).transpose()
+    }
+
     fn check(&self) -> Result<()> {
+        self.proxy()?;
         self.networks()?;
         at_least("outbound.requests_per_host_per_second", self.requests_per_host_per_second, 1)
     }

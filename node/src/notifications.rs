@@ -66,6 +66,7 @@ pub(crate) fn outbound_settings(config: &Config) -> Result<OutboundSettings> {
     Ok(OutboundSettings {
         allowed: Arc::new(move |address| networks.iter().any(|network| network.contains(address))),
         ca_file,
+        proxy: config.outbound.proxy()?,
         per_second: config.outbound.requests_per_host_per_second,
         ..OutboundSettings::default()
     })

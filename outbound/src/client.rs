@@ -6,16 +6,17 @@ use bytes::Bytes;
 use credentials::CredentialError;
 use http::{
     HeaderMap, Request, Response, Uri,
+    header::PROXY_AUTHORIZATION,
     uri::{Authority, Scheme},
 };
 use http_body_util::{BodyExt, Full};
 use hyper_rustls::{HttpsConnector, HttpsConnectorBuilder, MaybeHttpsStream};
 use hyper_util::{
     client::legacy::Client,
-    rt::{TokioExecutor, TokioIo, TokioTimer},
+    rt::{TokioExecutor, TokioTimer},
 };
 use rustls::ClientConfig;
-use tokio::{net::TcpStream, time::timeout};
+use tokio::time::timeout;
 use tower::util::MapFuture;
 
 use crate::{
@@ -23,6 +24,7 @@ use crate::{
     addresses::is_public,
     connector::{ConnectError, GuardedConnector},
     limits::{ConnectionLimit, RequestLimits},
+    stream::Stream,
 };
 
 /// Largest body of a response. The services that are called answer with a few words.
@@ -56,12 +58,8 @@ pub enum RequestError {
     Failed(String),
 }
 
-type Connecting = Pin<
-    Box<
-        dyn Future<Output = Result<MaybeHttpsStream<TokioIo<TcpStream>>, Box<dyn Error + Send + Sync>>>
-            + Send,
-    >,
->;
+type Connecting =
+    Pin<Box<dyn Future<Output = Result<MaybeHttpsStream<Stream>, Box<dyn Error + Send + Sync>>> + Send>>;
 type Connector = MapFuture<HttpsConnector<GuardedConnector>, fn(Connecting) -> Connecting>;
 
 fn with_deadline(connecting: Connecting) -> Connecting {
@@ -103,8 +101,12 @@ impl GuardedClient {
         let allowed = Arc::clone(&settings.allowed);
         let allowed: AddressFilter = Arc::new(move |address| is_public(address) || allowed(address));
         let limit = ConnectionLimit::new(settings.connections_per_minute);
-        let connector =
-            GuardedConnector { allowed, plain_http: settings.plain_http.clone(), limit: Arc::new(limit) };
+        let connector = GuardedConnector {
+            allowed,
+            plain_http: settings.plain_http.clone(),
+            limit: Arc::new(limit),
+            proxy: settings.proxy.clone(),
+        };
         let secured = HttpsConnectorBuilder::new()
             .with_tls_config((*tls).clone())
             .https_or_http()
@@ -170,9 +172,14 @@ impl GuardedClient {
 
     async fn exchange(
         &self,
-        request: Request<Bytes>,
+        mut request: Request<Bytes>,
         most_bytes: fn(&HeaderMap) -> usize,
     ) -> Result<Response<Bytes>, RequestError> {
+        // Not inside a tunnel, where the destination would get it.
+        let proxy = self.connector.proxy.as_ref().filter(|_| request.uri().scheme() == Some(&Scheme::HTTP));
+        request
+            .headers_mut()
+            .extend(proxy.and_then(|proxy| Some((PROXY_AUTHORIZATION, proxy.authorization.clone()?))));
         let response = self.http.request(request.map(Full::new)).await.map_err(|error| failed(&error))?;
         let (head, mut body) = response.into_parts();
         let (mut bytes, most) = (Vec::new(), most_bytes(&head.headers));

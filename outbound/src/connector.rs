@@ -1,5 +1,5 @@
 //! Connects to a host only at addresses that are allowed. The addresses that are checked are the ones that are connected to, so
-//! that a name can't change in between.
+//! that a name can't change in between. A proxy resolves the name again, so it has to refuse private addresses, too.
 
 use std::{
     io,
@@ -18,7 +18,7 @@ use tokio::{
 };
 use tower::Service;
 
-use crate::{AddressFilter, limits::ConnectionLimit};
+use crate::{AddressFilter, limits::ConnectionLimit, proxy::Proxy, stream::Stream};
 
 /// Addresses of one host that are tried, one after the other.
 const MAX_ADDRESSES: usize = 4;
@@ -44,10 +44,11 @@ pub(crate) struct GuardedConnector {
     pub(crate) allowed: AddressFilter,
     pub(crate) plain_http: Option<AddressFilter>,
     pub(crate) limit: Arc<ConnectionLimit>,
+    pub(crate) proxy: Option<Proxy>,
 }
 
 impl Service<Uri> for GuardedConnector {
-    type Response = TokioIo<TcpStream>;
+    type Response = Stream;
     type Error = ConnectError;
     type Future = Pin<Box<dyn Future<Output = Result<Self::Response, ConnectError>> + Send>>;
 
@@ -57,7 +58,10 @@ impl Service<Uri> for GuardedConnector {
 
     fn call(&mut self, destination: Uri) -> Self::Future {
         let connector = self.clone();
-        Box::pin(async move { Ok(TokioIo::new(connector.connect(&destination).await?)) })
+        let is_to_proxy = self.proxy.is_some() && destination.scheme() != Some(&Scheme::HTTPS);
+        Box::pin(async move {
+            Ok(Stream { io: TokioIo::new(connector.connect(&destination).await?), is_to_proxy })
+        })
     }
 }
 
@@ -68,6 +72,19 @@ impl GuardedConnector {
         (self.allowed)(address) && (url.scheme() == Some(&Scheme::HTTPS) || is_plain_allowed())
     }
 
+    /// The proxy chooses among the host's addresses, so all of them have to be allowed.
+    fn admit_for_proxy(&self, destination: &Uri, addresses: Vec<SocketAddr>) -> Result<(), ConnectError> {
+        if !addresses.iter().all(|address| self.allows(destination, address.ip())) {
+            return Err(ConnectError::Forbidden);
+        }
+        match addresses.first() {
+            Some(address) if !self.limit.admits(address.ip()) => Err(ConnectError::Busy),
+            // Plain HTTP may be allowed for some networks only.
+            None if destination.scheme() != Some(&Scheme::HTTPS) => Err(ConnectError::Forbidden),
+            Some(_) | None => Ok(()),
+        }
+    }
+
     async fn connect(&self, destination: &Uri) -> Result<TcpStream, ConnectError> {
         let host = destination.host().unwrap_or_default().trim_matches(['[', ']']);
         let port = destination.port_u16().unwrap_or(if destination.scheme() == Some(&Scheme::HTTP) {
@@ -76,7 +93,13 @@ impl GuardedConnector {
             443
         });
         // Also for an address instead of a name: it may be written in ways that only the resolver understands.
-        let addresses = lookup_host((host, port)).await?;
+        let addresses = lookup_host((host, port)).await;
+        if let Some(proxy) = &self.proxy {
+            // Behind a proxy, this server often can't resolve public names. The proxy has to check those.
+            self.admit_for_proxy(destination, addresses.map(Vec::from_iter).unwrap_or_default())?;
+            return Ok(proxy.connect(destination).await?);
+        }
+        let addresses = addresses?;
         let addresses: Vec<SocketAddr> =
             addresses.filter(|address| self.allows(destination, address.ip())).take(MAX_ADDRESSES).collect();
         let mut last = ConnectError::Forbidden;

@@ -6,6 +6,7 @@
 //! * [`settings`]: what an operator can set;
 //! * [`client`]: the client that all such requests use, with its deadlines and limits;
 //! * [`connector`]: resolves a host name and connects only to addresses that are allowed;
+//! * `proxy`: the operator's HTTP proxy; `stream`: a connection with or without it;
 //! * [`addresses`]: which addresses are public;
 //! * [`limits`]: how many requests one destination gets, and one user has;
 //! * [`retry_after`](fn@retry_after): how long a response asks to wait.
@@ -20,9 +21,12 @@ pub mod addresses;
 pub mod client;
 mod connector;
 mod limits;
+mod proxy;
 mod retry_after;
 mod settings;
+mod stream;
 
 pub use client::{GuardedClient, RequestError};
+pub use proxy::{InvalidProxy, Proxy};
 pub use retry_after::retry_after;
 pub use settings::{AddressFilter, OutboundSettings};

@@ -2,6 +2,8 @@
 
 use std::{net::IpAddr, path::PathBuf, sync::Arc, time::Duration};
 
+use crate::proxy::Proxy;
+
 /// Says which addresses may be reached although they are not public.
 pub type AddressFilter = Arc<dyn Fn(IpAddr) -> bool + Send + Sync>;
 
@@ -14,6 +16,8 @@ pub struct OutboundSettings {
     pub plain_http: Option<AddressFilter>,
     /// A PEM file with certificate authorities that are trusted besides those of the system. Default none.
     pub ca_file: Option<PathBuf>,
+    /// The proxy through which all requests go. Default none.
+    pub proxy: Option<Proxy>,
     /// Timeout of a request, from the first attempt to connect to the end of the response. Default 10 s.
     pub timeout: Duration,
     /// Largest head of a response, in bytes; at least 8 KiB. Default 16 KiB.
@@ -38,6 +42,7 @@ impl Default for OutboundSettings {
             allowed: Arc::new(|_| false),
             plain_http: None,
             ca_file: None,
+            proxy: None,
             timeout: Duration::from_secs(10),
             head_bytes: 16 * 1024,
             per_second: 100,

@@ -4,7 +4,7 @@
 mod support;
 
 use std::{
-    net::IpAddr,
+    net::{IpAddr, SocketAddr},
     sync::{
         Arc,
         atomic::{AtomicUsize, Ordering::Relaxed},
@@ -14,9 +14,9 @@ use std::{
 
 use bytes::Bytes;
 use http::{Request, Response, StatusCode, header};
-use rookery_outbound::{GuardedClient, OutboundSettings, RequestError};
+use rookery_outbound::{GuardedClient, OutboundSettings, Proxy, RequestError};
 use tokio::{
-    io::AsyncReadExt,
+    io::{AsyncReadExt, AsyncWriteExt, copy_bidirectional},
     net::{TcpListener, TcpStream},
     sync::{Notify, Semaphore},
 };
@@ -227,4 +227,58 @@ fn a_file_without_certificates_is_an_error_that_names_it() {
     let settings = OutboundSettings { ca_file: Some(file.path().to_owned()), ..OutboundSettings::default() };
     let error = GuardedClient::new(&settings).unwrap_err();
     assert_eq!(error.path, file.path(), "{error}");
+}
+
+/// A proxy for one connection, which returns the head of the request. It answers plain requests itself.
+async fn proxy_once(listener: TcpListener, target: SocketAddr) -> String {
+    let (mut client, mut head) = (listener.accept().await.unwrap().0, Vec::new());
+    while !head.ends_with(b"\r\n\r\n") {
+        head.push(client.read_u8().await.unwrap());
+    }
+    let is_tunnel = head.starts_with(b"CONNECT");
+    let answer = if is_tunnel { "HTTP/1.1 200 OK\r\n\r\n" } else { "HTTP/1.1 204 No Content\r\n\r\n" };
+    client.write_all(answer.as_bytes()).await.unwrap();
+    tokio::spawn(async move {
+        copy_bidirectional(&mut client, &mut TcpStream::connect(target).await.unwrap()).await
+    });
+    String::from_utf8(head).unwrap().to_lowercase()
+}
+
+#[tokio::test]
+async fn requests_go_through_the_proxy_which_alone_gets_its_password() {
+    let server = HttpsServer::start(async |request| {
+        Response::new(request.headers().contains_key(header::PROXY_AUTHORIZATION).to_string().into())
+    })
+    .await;
+    let port = server.address.port();
+    for (url, line, body) in [
+        (server.url("/a"), format!("connect localhost:{port} "), "false"),
+        (format!("http://127.0.0.1:{port}/a"), format!("get http://127.0.0.1:{port}/a "), ""),
+    ] {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let proxy = format!("http://ann:p%40ss@{}", listener.local_addr().unwrap()).parse().ok();
+        let settings = OutboundSettings { proxy, plain_http: Some(Arc::new(|_| true)), ..settings(&server) };
+        let (client, request) =
+            (GuardedClient::new(&settings).unwrap(), Request::get(url).body(Bytes::new()).unwrap());
+        let (response, head) = tokio::join!(client.send(USER, request), proxy_once(listener, server.address));
+        assert_eq!(response.unwrap().body(), body);
+        assert!(
+            head.starts_with(&line) && head.contains("proxy-authorization: basic yw5uonbac3m="),
+            "{head}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn a_proxy_opens_no_way_to_an_address_that_is_not_allowed() {
+    let server = HttpsServer::start(async |_| Response::default()).await;
+    let proxy = format!("http://{}", server.address).parse().ok();
+    let client =
+        GuardedClient::new(&OutboundSettings { proxy, allowed: Arc::new(|_| false), ..settings(&server) })
+            .unwrap();
+    assert!(matches!(client.send(USER, request(&server.url("/"))).await, Err(RequestError::Forbidden)));
+    assert_eq!(server.connections(), 0);
+    for wrong in ["proxy:3128", "https://proxy:3128", "http://proxy", "http://proxy:3128/path"] {
+        assert!(wrong.parse::<Proxy>().is_err(), "{wrong}");
+    }
 }

@@ -107,7 +107,8 @@ fn what_was_chosen_can_be_shown_without_secrets() {
     let defaults: toml::Table = DEFAULTS.parse().unwrap();
     for (section, keys) in &defaults {
         for key in keys.as_table().unwrap().keys() {
-            let is_secret = ["password", "headers", "secret", "secret_key", "token"].contains(&key.as_str());
+            let is_secret =
+                ["password", "headers", "proxy", "secret", "secret_key", "token"].contains(&key.as_str());
             assert_eq!(is_secret, SECRETS.contains(&format!("{section}.{key}").as_str()), "{section}.{key}");
         }
     }
