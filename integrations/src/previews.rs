@@ -16,7 +16,7 @@ use actors::{Clock, SecureRandom};
 use data_encoding::BASE64;
 use files::FileStorage;
 use outbound::{GuardedClient, OutboundSettings};
-use protocol::{RoomId, UserId};
+use protocol::{Millis, RoomId, UserId};
 use store::{
     Store, StoreError,
     documents::{Lifetime, Record, Records},
@@ -30,6 +30,8 @@ use self::fetch::{FetchError, Fetcher, Found};
 
 /// For how long a preview is kept.
 const FOUND: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+/// A preview that is this much older than a message is fetched again, in milliseconds.
+const FRESH: Millis = 60 * 60 * 1_000;
 /// After this time an address without a preview is tried again.
 const NOTHING: Duration = Duration::from_secs(60 * 60);
 /// After this time another node takes over from one that has begun to fetch.
@@ -63,6 +65,8 @@ pub struct PreviewRequest<'a> {
     pub room: RoomId,
     /// The link.
     pub url: &'a str,
+    /// When the message was written or last edited.
+    pub written_at: Millis,
     /// Makes pictures smaller. Without it previews have none.
     pub pictures: Option<&'a FileStorage>,
 }
@@ -108,13 +112,13 @@ impl Previews {
             return Ok(None);
         };
         let id = CachedPreview::id_of(request.room, url.as_str());
-        let mut state = self.cached(id).await?;
+        let mut state = self.cached(id, request.written_at).await?;
         if matches!(state, None | Some(PreviewState::Fetching)) {
             let turn = self.turn(id);
             let Ok(_turn) = timeout(WAIT_DEADLINE, turn.lock()).await else { return Ok(None) };
-            state = match self.cached(id).await? {
+            state = match self.cached(id, request.written_at).await? {
                 None if may_fetch() => Box::pin(self.fetch_or_wait(id, url, request)).await?,
-                Some(PreviewState::Fetching) => self.wait(id).await?,
+                Some(PreviewState::Fetching) => self.wait(id, request.written_at).await?,
                 state => state,
             };
         }
@@ -134,13 +138,14 @@ impl Previews {
         &self,
         id: RecordId,
         url: Url,
-        PreviewRequest { user, pictures, .. }: PreviewRequest<'_>,
+        PreviewRequest { user, pictures, written_at, .. }: PreviewRequest<'_>,
     ) -> Result<Option<PreviewState>, StoreError> {
         let claim = CachedPreview { id, state: PreviewState::Fetching, lifetime: self.lifetime(CLAIM) };
-        let take =
-            |old: Option<CachedPreview>| old.is_none_or(|old| !self.is_valid(&old)).then(|| claim.clone());
+        let take = |old: Option<CachedPreview>| {
+            old.is_none_or(|old| !self.is_valid(&old, written_at)).then(|| claim.clone())
+        };
         if self.records().change(claim.key(), take).await?.is_none() {
-            return self.wait(id).await;
+            return self.wait(id, written_at).await;
         }
         let fetcher = Fetcher { client: &self.parts.client, blocked: &self.parts.blocked, user, pictures };
         let (state, lifetime) = match timeout(FETCH_DEADLINE, fetcher.preview(url)).await {
@@ -163,11 +168,11 @@ impl Previews {
     }
 
     /// Waits for the node that is fetching.
-    async fn wait(&self, id: RecordId) -> Result<Option<PreviewState>, StoreError> {
+    async fn wait(&self, id: RecordId, written_at: Millis) -> Result<Option<PreviewState>, StoreError> {
         let fetched = async {
             loop {
                 sleep(WAIT_INTERVAL).await;
-                match self.cached(id).await {
+                match self.cached(id, written_at).await {
                     Ok(Some(PreviewState::Fetching)) => {}
                     other => return other,
                 }
@@ -176,9 +181,9 @@ impl Previews {
         timeout(WAIT_DEADLINE, fetched).await.unwrap_or(Ok(None))
     }
 
-    async fn cached(&self, id: RecordId) -> Result<Option<PreviewState>, StoreError> {
+    async fn cached(&self, id: RecordId, written_at: Millis) -> Result<Option<PreviewState>, StoreError> {
         let found = self.records().get((id.as_u128(), 0)).await?;
-        Ok(found.filter(|found| self.is_valid(found)).map(|found| found.state))
+        Ok(found.filter(|found| self.is_valid(found, written_at)).map(|found| found.state))
     }
 
     fn turn(&self, id: RecordId) -> Arc<tokio::sync::Mutex<()>> {
@@ -189,8 +194,9 @@ impl Previews {
         turn
     }
 
-    fn is_valid(&self, cached: &CachedPreview) -> bool {
-        cached.lifetime.until > self.parts.clock.now()
+    fn is_valid(&self, cached: &CachedPreview, written_at: Millis) -> bool {
+        let now = self.parts.clock.now();
+        cached.lifetime.until > now && cached.lifetime.from + FRESH >= written_at.min(now)
     }
 
     fn lifetime(&self, duration: Duration) -> Lifetime {

@@ -186,3 +186,23 @@ async fn the_pictures_of_a_bots_cards_come_from_this_server() {
     let found = scene.previews(&scene.ann, message["seq"].as_u64().unwrap()).await;
     scene.server.get(found["pictures"][&url].as_str().unwrap()).send().await.expect(200);
 }
+
+#[tokio::test]
+async fn a_new_message_gets_a_preview_that_is_at_most_an_hour_old() {
+    let scene = scene().await;
+    let fetches = |scene: &Scene| {
+        scene.site.received().iter().filter(|request| request.path == "/recipes/bread").count()
+    };
+    let old = scene.say("SITE/recipes/bread").await;
+    scene.previews(&scene.ann, old).await;
+    scene.server.clock.advance(61 * 60_000);
+    let scene = Scene { ann: scene.server.sign_in("ann").await, ..scene };
+    assert_eq!(
+        (&scene.previews(&scene.ann, old).await["previews"][0]["title"], fetches(&scene)),
+        (&json!("Bread"), 1)
+    );
+    assert_eq!(
+        (&scene.previews_of("SITE/recipes/bread").await[0]["title"], fetches(&scene)),
+        (&json!("Bread"), 2)
+    );
+}

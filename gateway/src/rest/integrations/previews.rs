@@ -215,8 +215,9 @@ struct PreviewReader<'a> {
 impl PreviewReader<'_> {
     async fn of_message(&self, message: &CurrentMessage) -> Result<MessagePreviews, Problem> {
         let (links, pictures) = addresses(message);
-        let previews = try_join_all(links.into_iter().map(|url| self.of_link(url)));
-        let copies = try_join_all(pictures.iter().map(|url| self.fetch(url)));
+        let written_at = message.edited_at.unwrap_or(message.entry.at);
+        let previews = try_join_all(links.into_iter().map(|url| self.of_link(url, written_at)));
+        let copies = try_join_all(pictures.iter().map(|url| self.fetch(url, written_at)));
         let (previews, copies) = tokio::try_join!(previews, copies)?;
         let copied =
             |(url, copy): (&String, Option<PagePreview>)| Some((url.clone(), self.copy(copy?.picture?).url));
@@ -228,7 +229,7 @@ impl PreviewReader<'_> {
         })
     }
 
-    async fn of_link(&self, url: String) -> Result<Option<Preview>, Problem> {
+    async fn of_link(&self, url: String, written_at: Millis) -> Result<Option<Preview>, Problem> {
         let own = url
             .strip_prefix(&self.rest.settings.public_url)
             .filter(|rest| rest.is_empty() || rest.starts_with(['/', '#']));
@@ -236,7 +237,7 @@ impl PreviewReader<'_> {
             let Some((room, seq)) = message_in(own) else { return Ok(None) };
             return self.of_own_message(url, room, seq).await;
         }
-        Ok(self.fetch(&url).await?.map(|PagePreview { title, text, site, picture }| {
+        Ok(self.fetch(&url, written_at).await?.map(|PagePreview { title, text, site, picture }| {
             let picture = picture.map(|picture| self.copy(picture));
             Preview { kind: "page", url, title: Some(title), text, site, picture, ..Preview::default() }
         }))
@@ -271,11 +272,16 @@ impl PreviewReader<'_> {
         }))
     }
 
-    async fn fetch(&self, url: &str) -> Result<Option<PagePreview>, Problem> {
+    async fn fetch(&self, url: &str, written_at: Millis) -> Result<Option<PagePreview>, Problem> {
         let Self { rest, user, room } = *self;
         let Some(previews) = &rest.integrations.previews else { return Ok(None) };
-        let request =
-            PreviewRequest { user, room, url, pictures: rest.files.get().map(|files| &files.storage) };
+        let request = PreviewRequest {
+            user,
+            room,
+            url,
+            written_at,
+            pictures: rest.files.get().map(|files| &files.storage),
+        };
         Ok(previews.get(request, || rest.rates.previews.take(&user).is_ok()).await?)
     }
 
