@@ -1,18 +1,21 @@
 //! Which rooms have changed, for whoever derives something from their logs in the background.
 
 use std::{
-    collections::{BTreeSet, HashMap},
+    collections::{BTreeSet, HashMap, VecDeque},
     sync::{
         Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering},
     },
 };
 
-use protocol::RoomId;
+use protocol::{RoomId, Seq};
+use telemetry::TraceContext;
 use tokio::sync::{Notify, watch};
 
 /// Rooms that are remembered one by one. When more have changed before somebody asks, all count as changed.
 const MAX_ROOMS: usize = 100_000;
+/// Traces that are kept for a watched room. A newer one replaces the oldest.
+const MAX_TRACES: usize = 256;
 
 /// Rooms whose logs have new entries, or have lost old ones.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -21,6 +24,13 @@ pub struct RoomChanges {
     pub rooms: BTreeSet<RoomId>,
     /// Any room: there were too many.
     pub all: bool,
+}
+
+#[derive(Debug, Default)]
+struct WatchedRoom {
+    changed: watch::Sender<()>,
+    /// The log does not store traces.
+    traces: VecDeque<(Seq, TraceContext)>,
 }
 
 /// Collects the changes on this node. Rooms never wait for it.
@@ -34,7 +44,7 @@ pub struct ChangedRooms {
     changed: Notify,
     /// Whether [`Self::watch`] was ever called.
     is_watched: AtomicBool,
-    watched: Mutex<HashMap<RoomId, watch::Sender<()>>>,
+    watched: Mutex<HashMap<RoomId, WatchedRoom>>,
 }
 
 impl ChangedRooms {
@@ -47,16 +57,33 @@ impl ChangedRooms {
     pub fn watch(&self, room: RoomId) -> watch::Receiver<()> {
         self.is_watched.store(true, Ordering::SeqCst);
         let mut watched = self.watched();
-        watched.retain(|_, sender| !sender.is_closed());
-        watched.entry(room).or_default().subscribe()
+        watched.retain(|_, room| !room.changed.is_closed());
+        watched.entry(room).or_default().changed.subscribe()
+    }
+
+    /// Remembers the traces of new entries, if their room is watched.
+    pub(crate) fn keep_traces(&self, room: RoomId, traces: Vec<(Seq, TraceContext)>) {
+        if !traces.is_empty()
+            && let Some(watched) = self.watched().get_mut(&room)
+        {
+            watched.traces.extend(traces);
+            watched.traces.drain(..watched.traces.len().saturating_sub(MAX_TRACES));
+        }
+    }
+
+    /// The trace of a recent entry of a watched room; none if it was not traced.
+    pub fn trace_of(&self, room: RoomId, seq: Seq) -> TraceContext {
+        let watched = self.watched();
+        let found = watched.get(&room).and_then(|room| room.traces.iter().find(|(traced, _)| *traced == seq));
+        found.map_or(TraceContext::NONE, |(_, trace)| *trace)
     }
 
     /// A room has changed.
     pub fn add(&self, room: RoomId) {
         if self.is_watched.load(Ordering::SeqCst)
-            && let Some(sender) = self.watched().get(&room)
+            && let Some(watched) = self.watched().get(&room)
         {
-            sender.send_replace(());
+            watched.changed.send_replace(());
         }
         if !self.is_wanted.load(Ordering::Relaxed) {
             return;
@@ -98,7 +125,7 @@ impl ChangedRooms {
         }
     }
 
-    fn watched(&self) -> MutexGuard<'_, HashMap<RoomId, watch::Sender<()>>> {
+    fn watched(&self) -> MutexGuard<'_, HashMap<RoomId, WatchedRoom>> {
         self.watched.lock().unwrap_or_else(PoisonError::into_inner)
     }
 

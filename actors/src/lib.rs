@@ -32,6 +32,7 @@ mod admission;
 mod audience;
 #[cfg(feature = "bench")]
 pub mod bench;
+mod bot_owners;
 pub mod changed_rooms;
 mod children;
 pub mod counters;
@@ -56,8 +57,6 @@ mod test_support;
 mod tests;
 pub mod users;
 
-use store::groups;
-
 pub use changed_rooms::ChangedRooms;
 pub use environment::{Clock, Environment, Now, SecureRandom};
 pub use flush_scheduler::{FlushScheduler, PausedSocket};
@@ -67,4 +66,5 @@ pub use recent::recent_entries_bytes;
 pub use rooms::Rooms;
 pub use session::{FrameEncoder, Notice, Outbox, Session};
 pub use start::Actors;
+use store::groups;
 pub use users::Users;

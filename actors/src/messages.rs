@@ -1,6 +1,8 @@
 //! What actors send each other. A message is built once and passed on whole. This module only holds data, and every
 //! actor may import it.
 
+use std::collections::BTreeMap;
+
 use protocol::{
     Body, Entry, ErrorCode, FileId, Incarnation, Kind, Millis, RoomId, Seq, UserId, WriterId,
     client::{HistoryFrom, RequestId},
@@ -206,11 +208,13 @@ pub(crate) struct SendRequest {
     pub(crate) permit: Option<AdmissionPermit>,
     /// Covers the send from its arrival in the room until it is durable; empty if it is not traced.
     pub(crate) span: Span,
+    /// For a bot in a direct room: whether the store has said that its owner is not blocked.
+    pub(crate) is_block_checked: bool,
 }
 
 impl SendRequest {
     pub(crate) fn new(entry: NewEntry, reply: ReplyTo, permit: Option<AdmissionPermit>) -> Self {
-        Self { entry, reply, permit, span: Span::NONE }
+        Self { entry, reply, permit, span: Span::NONE, is_block_checked: false }
     }
 }
 
@@ -264,9 +268,14 @@ pub(crate) struct RecentRequest {
 pub(crate) struct CommandRequest {
     pub(crate) by: UserId,
     pub(crate) command: RoomCommand,
+    /// The bot that joins or is invited, if it has an owner.
+    pub(crate) bots: BotOwners,
     pub(crate) reply: CommandResponder,
     pub(crate) trace: TraceContext,
 }
+
+/// Users' bots, each with its owner. The bots of webhooks and commands have none.
+pub(crate) type BotOwners = BTreeMap<UserId, UserId>;
 
 /// The way to answer a request. Dropped without an answer if the room ends first. Holds the mailbox permit until
 /// then.
@@ -364,6 +373,8 @@ pub(crate) struct Delivery {
     pub(crate) trace: TraceContext,
     /// Spans that end when the group is handed on: those of the room first, then those of the audience.
     pub(crate) spans: Vec<Span>,
+    /// The traced entries. Only on the room's node.
+    pub(crate) entry_traces: Vec<(Seq, TraceContext)>,
 }
 
 impl Delivery {
@@ -378,6 +389,7 @@ impl Delivery {
             room_deleted: false,
             trace: TraceContext::NONE,
             spans: Vec::new(),
+            entry_traces: Vec::new(),
         }
     }
 }

@@ -55,7 +55,7 @@ use crate::{
     children::Children,
     environment::Environment,
     messages::{
-        CommandRequest, CommandResponder, CommittedMessages, NewRoom, OpenAttempt, OpenRequest,
+        BotOwners, CommandRequest, CommandResponder, CommittedMessages, NewRoom, OpenAttempt, OpenRequest,
         RecentRequest, ReplyTo, Responder, RetentionOutcome, SendRequest,
     },
     peers::PeerId,
@@ -87,7 +87,7 @@ pub(crate) enum RoomMessage {
     /// A user changes the room or its members.
     Command(Box<CommandRequest>),
     /// A user creates the room.
-    Create(Box<NewRoom>, CommandResponder),
+    Create(Box<NewRoom>, BotOwners, CommandResponder),
     /// A user reads the newest entries of an ephemeral room.
     Recent(RecentRequest),
     /// The store has answered the claim.
@@ -100,6 +100,8 @@ pub(crate) enum RoomMessage {
     WriterLoaded { writer: WriterId, mark: Result<Option<WriterMark>, StoreError> },
     /// The store has looked up the entry that a send refers to.
     TargetLoaded { writer: WriterId, target: Seq, found: Result<Option<TargetEntry>, StoreError> },
+    /// Whether the owner of a bot is blocked.
+    BlockLoaded { writer: WriterId, is_blocked: Result<bool, StoreError> },
     /// Apply the retention policy now.
     Retain(Responder<RetentionOutcome>),
     /// The store has finished a part of the retention run.
@@ -284,10 +286,12 @@ impl Actor for RoomActor {
                 self.take(&myself, actor, RoomInput::Send(*send));
             }
             RoomMessage::Command(request) => {
-                let CommandRequest { by, command, reply, trace } = *request;
-                self.take(&myself, actor, RoomInput::Command { by, command, reply, trace });
+                let CommandRequest { by, command, bots, reply, trace } = *request;
+                self.take(&myself, actor, RoomInput::Command { by, command, bots, reply, trace });
             }
-            RoomMessage::Create(new, reply) => self.take(&myself, actor, RoomInput::Create { new, reply }),
+            RoomMessage::Create(new, bots, reply) => {
+                self.take(&myself, actor, RoomInput::Create { new, bots, reply })
+            }
             RoomMessage::Typing { user } => self.typing(actor, user),
             RoomMessage::Recent(recent) => self.take(&myself, actor, RoomInput::Recent(recent)),
             RoomMessage::Claimed(result) => self.claimed(&myself, actor, *result),
@@ -301,6 +305,9 @@ impl Actor for RoomActor {
             }
             RoomMessage::TargetLoaded { writer, target, found } => {
                 self.take(&myself, actor, RoomInput::TargetLoaded { writer, target, found });
+            }
+            RoomMessage::BlockLoaded { writer, is_blocked } => {
+                self.take(&myself, actor, RoomInput::BlockLoaded { writer, is_blocked });
             }
             RoomMessage::Retain(reply) => self.take(&myself, actor, RoomInput::Retain { reply: Some(reply) }),
             RoomMessage::RetentionPartDone(part) => {
@@ -369,6 +376,7 @@ impl RoomActor {
             }
             RoomOutput::LoadWriter(writer) => self.load_writer(myself, writer),
             RoomOutput::LoadTarget { writer, target } => self.load_target(myself, writer, target),
+            RoomOutput::LoadBlock { writer, person, owner } => self.load_block(myself, writer, person, owner),
             RoomOutput::Deliver(delivery) => self.deliver(actor, delivery),
             RoomOutput::Ack { to, ack } => self.context.audiences.ack(to, ack),
             RoomOutput::Refuse { to, writer, n, refusal, mut span, permit: _permit } => {
@@ -448,6 +456,7 @@ impl RoomActor {
             RoomInput::Retain { reply } => _ = reply.map(|reply| reply.send(Err(refusal.clone()))),
             RoomInput::WriterLoaded { .. }
             | RoomInput::TargetLoaded { .. }
+            | RoomInput::BlockLoaded { .. }
             | RoomInput::AppendPermitted
             | RoomInput::RetentionPartDone(_)
             | RoomInput::ErasurePartDone(_)

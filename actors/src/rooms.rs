@@ -25,6 +25,7 @@ use store::{
     members::RoomRecord,
     reader::{self, ReadAs, ReadError},
 };
+use telemetry::TraceContext;
 use tokio::{
     sync::{mpsc, watch},
     time::Instant,
@@ -394,6 +395,11 @@ impl Rooms {
     /// Signals new entries of a room while this node owns it.
     pub fn watch(&self, room: RoomId) -> watch::Receiver<()> {
         self.context.changed_rooms.watch(room)
+    }
+
+    /// The trace of a recent entry of a room that is [watched](Self::watch) on this node.
+    pub fn trace_of(&self, room: RoomId, seq: Seq) -> TraceContext {
+        self.context.changed_rooms.trace_of(room, seq)
     }
 
     /// This node may own other rooms now, whose changes it has not seen.

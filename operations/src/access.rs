@@ -1,10 +1,10 @@
 //! Who may read what of a room, by the members table. Changes are checked by the room itself.
 
-use protocol::{
-    ErrorCode, Millis, RoomId, UserId,
-    entry::{Role, Visibility},
+use protocol::{ErrorCode, Millis, RoomId, UserId, entry::Visibility};
+use store::{
+    bots::owner_of,
+    members::{MemberRecord, MemberState, RoomRecord},
 };
-use store::members::{MemberRecord, MemberState, RoomRecord};
 
 use crate::{context::Operations, error::Error};
 
@@ -12,7 +12,7 @@ use crate::{context::Operations, error::Error};
 pub struct RoomAccess {
     /// The room.
     pub room: RoomRecord,
-    /// Also for users who never were members.
+    /// Also for users who never were members. That of a bot is [limited by its owner's](MemberRecord::limited_by).
     pub member: MemberRecord,
 }
 
@@ -53,7 +53,7 @@ impl RoomAccess {
     /// Administrators and owners.
     pub fn may_administer(self) -> Result<Self, Error> {
         require_joined(self.member.state)?;
-        if self.member.role < Role::Admin {
+        if !self.member.administers() {
             return Err(Error::new(ErrorCode::Forbidden, "only administrators of this room may do this"));
         }
         Ok(self)
@@ -79,7 +79,12 @@ impl Operations {
         let found =
             found.filter(|room| !room.deleted && (room.visibility == Visibility::Public || member.is_some()));
         let room = found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such room"))?;
-        Ok(RoomAccess { room, member: member.unwrap_or(MemberRecord::non_member(user)) })
+        let mut member = member.unwrap_or(MemberRecord::non_member(user));
+        if let Some(owner) = owner_of(&*self.store, user).await? {
+            let owner = self.store.member(room.room, owner).await?.unwrap_or(MemberRecord::non_member(owner));
+            member = member.limited_by(&owner, &room);
+        }
+        Ok(RoomAccess { room, member })
     }
 
     /// Refuses everybody who is not a member, in the same way for rooms that don't exist.

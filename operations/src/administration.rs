@@ -2,7 +2,7 @@
 
 use actors::{rooms::RoomCommand, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, RoomId, UserId, entry::Role};
-use store::{members::MemberState, paging::Pager, restores};
+use store::{bots::is_bot, members::MemberState, paging::Pager, restores};
 
 use crate::{audit::Action, context::Operations, error::Error, principal::Principal, validate::Validator};
 
@@ -55,14 +55,16 @@ impl Operations {
         Ok(count)
     }
 
-    /// Makes a member owner of a room, in the name of an owner whose account is disabled or erased.
+    /// Makes a member owner of a room, in the name of an owner who is disabled, erased or a bot.
     ///
     /// # Errors
     /// `conflict` if the room has an owner who could do that.
     pub async fn set_room_owner(&self, by: Principal, room: RoomId, user: UserId) -> Result<(), Error> {
         self.require_administrator(by)?;
         let owners = self.owners_of(room).await?;
-        if let Some(active) = self.store.users(&owners).await?.iter().find(|account| !account.disabled) {
+        if let Some(active) =
+            self.store.users(&owners).await?.iter().find(|account| !account.disabled && !is_bot(account.user))
+        {
             let reason = format!("{} owns this room and can make others owners", active.name);
             return Err(Error::new(ErrorCode::Conflict, reason));
         }

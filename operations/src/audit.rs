@@ -65,6 +65,7 @@ actions! {
     BotDeleted = "bot.deleted", "A bot was deleted.";
     BotTokenCreated = "bot.token_created", "A bot got a token.";
     BotTokenRevoked = "bot.token_revoked", "A token of a bot was revoked.";
+    BotRestored = "bot.restored", "The bot of a webhook or command may write in its room again.";
     HookCreated = "hook.created", "An incoming webhook was created.";
     HookRenewed = "hook.renewed", "An incoming webhook got a new URL.";
     HookDeleted = "hook.deleted", "An incoming webhook was deleted.";

@@ -40,17 +40,19 @@ impl Operations {
         rules.finish()?;
         wish.scopes.sort_unstable();
         wish.scopes.dedup();
+        let check =
+            |count| Error::limit(count, MAX_TOKENS, format!("a bot can have at most {MAX_TOKENS} tokens"));
+        let turn = self.counting.lock().await;
         let (valid, expired) = self.tokens_of(bot).await?;
-        if valid.len() >= MAX_TOKENS {
-            return Err(Error::new(
-                ErrorCode::TooMany,
-                format!("a bot can have at most {MAX_TOKENS} tokens"),
-            ));
-        }
-        for token in expired {
-            self.delete_token(&token).await?;
-        }
+        check(valid.len() + 1)?;
         let (token, text) = self.auth.create_bot_token(bot, caller.user, wish).await?;
+        // Another server may have added one meanwhile.
+        let checked = check(self.tokens_of(bot).await?.0.len());
+        drop(turn);
+        for token in expired.iter().chain(checked.is_err().then_some(&token)) {
+            self.delete_token(token).await?;
+        }
+        checked?;
         self.audit(caller.action(Action::BotTokenCreated, bot).with_detail(token.id)).await;
         Ok((token, text))
     }

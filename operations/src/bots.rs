@@ -1,15 +1,12 @@
-//! The accounts of bots: those that users own, and those behind the webhooks and commands of rooms.
+//! The accounts of bots, and what their owners can do with them.
 
-use actors::{
-    rooms::{RoomCommand, is_group},
-    users::SignOutScope,
-};
-use protocol::{CloseCode, ErrorCode, RoomId, UserId, entry::Visibility};
+use actors::{rooms::RoomCommand, users::SignOutScope};
+use protocol::{CloseCode, ErrorCode, RoomId, UserId};
 use store::{
     accounts::{ProfileChange, UserRecord},
-    bots::{Bot, OwnedBot, bot_id},
+    bots::{Bot, DeletedBot, OwnedBot, bot_id},
     documents::Record,
-    members::RoomRecord,
+    files::FileOwner,
     ownership,
     paging::Pager,
 };
@@ -21,8 +18,6 @@ use crate::{
 
 /// Most bots of one user.
 const MAX_BOTS: usize = 20;
-/// Most incoming webhooks, outgoing webhooks and commands of a room, each.
-const PER_ROOM: usize = 50;
 /// Rooms of a bot that are read at once.
 const PAGE: usize = 100;
 
@@ -45,12 +40,17 @@ impl Operations {
         let name = rules.user_name(name);
         let display_name = display_name.map_or_else(|| name.clone(), |name| rules.display_name(name));
         rules.finish()?;
-        if self.bots_of(owner).await?.len() >= MAX_BOTS {
-            return Err(Error::new(ErrorCode::TooMany, format!("you can have at most {MAX_BOTS} bots")));
-        }
+        let check = |count| Error::limit(count, MAX_BOTS, format!("you can have at most {MAX_BOTS} bots"));
+        check(self.bots_of(owner).await?.len() + 1)?;
         self.rates.integrations.take(&owner)?;
-        let account = self.store_bot(owner, None, name, display_name).await?;
-        self.records().create(&OwnedBot { owner, bot: account.user }).await?;
+        let account = self.new_bot_account(name, display_name).await?;
+        // Before the account, whose name would stay taken after a refusal.
+        let owned = OwnedBot { owner, bot: account.user };
+        self.create_within_limit(&owned, |all| check(all.len())).await?;
+        if let Err(error) = self.store_bot(&account, owner, None).await {
+            self.records::<OwnedBot>().delete(owned.key()).await?;
+            return Err(error);
+        }
         self.audit(caller.action(Action::BotCreated, account.user)).await;
         Ok(account)
     }
@@ -76,7 +76,7 @@ impl Operations {
 
     /// Revokes a bot's tokens, and takes it out of its rooms. Its disabled account stays as the author of its messages.
     pub async fn delete_bot(&self, caller: SignedIn, bot: UserId) -> Result<(), Error> {
-        self.own_bot(caller, bot).await?;
+        let owner = self.own_bot(caller, bot).await?.owner;
         self.store.set_disabled(bot, true).await?;
         self.revoke_sessions(bot, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
         self.audit(caller.action(Action::BotDeleted, bot)).await;
@@ -86,6 +86,8 @@ impl Operations {
                 self.remove_bot_from(one.room.room, bot).await?;
             }
         }
+        let has_files = self.store.file_space(FileOwner::User(bot)).await?.files > 0;
+        self.records().create(&DeletedBot { owner, bot, has_files }).await?;
         // Last, so that the request can be repeated after a failure.
         self.delete_documents_of(bot).await
     }
@@ -98,44 +100,6 @@ impl Operations {
             self.records::<OwnedBot>().delete(OwnedBot { owner, bot: user }.key()).await?;
         }
         Ok(ownership::delete_of_user(&*self.store, user).await?)
-    }
-
-    /// The room, if `user` may add one more record of this type to it.
-    pub async fn room_for_integration<R: Record>(
-        &self,
-        room: RoomId,
-        user: UserId,
-    ) -> Result<RoomRecord, Error> {
-        let found =
-            self.access(room, user).await?.may_administer()?.not_encrypted("webhooks and commands")?.room;
-        if found.visibility == Visibility::Direct || is_group(room) {
-            return Err(Error::new(
-                ErrorCode::Forbidden,
-                "direct rooms and group conversations have no webhooks and commands",
-            ));
-        }
-        if self.records::<R>().list(room.as_u128()).await?.len() >= PER_ROOM {
-            return Err(Error::new(
-                ErrorCode::TooMany,
-                format!("a room can have at most {PER_ROOM} of these"),
-            ));
-        }
-        self.rates.integrations.take(&user)?;
-        Ok(found)
-    }
-
-    /// Creates the bot of a webhook or command, as a member of its room.
-    pub async fn create_room_bot(
-        &self,
-        by: UserId,
-        room: RoomId,
-        display_name: String,
-    ) -> Result<UserId, Error> {
-        let name = format!("bot-{:016x}", self.random.bits() as u64);
-        let bot = self.store_bot(by, Some(room), name, display_name).await?.user;
-        self.rooms.command(room, by, RoomCommand::Invite(bot)).await?;
-        self.rooms.command(room, bot, RoomCommand::Join { invite: None }).await?;
-        Ok(bot)
     }
 
     /// Takes a bot out of a room. It stays if it is the last owner.
@@ -163,25 +127,31 @@ impl Operations {
         Some(self.managed_bot(caller, bot).await?).filter(|bot| bot.room.is_none()).ok_or_else(no_such_bot)
     }
 
-    pub(crate) async fn bot(&self, account: UserId) -> Result<Option<Bot>, Error> {
-        Ok(self.records().get((account.as_u128(), 0)).await?)
-    }
-
-    /// With a `room`, it is the bot of a webhook or command.
-    async fn store_bot(
+    pub(crate) async fn new_bot_account(
         &self,
-        owner: UserId,
-        room: Option<RoomId>,
         name: String,
         display_name: String,
     ) -> Result<UserRecord, Error> {
         // Every account has a password hash. Nobody knows this password.
         let account =
             self.new_record(bot_id, name, &RandomSecret::<32>::random(&*self.random).text()).await?;
-        let account = UserRecord { display_name, disabled: room.is_some(), ..account };
-        self.store_account(&account).await?;
+        Ok(UserRecord { display_name, ..account })
+    }
+
+    /// With a `room`, it is the bot of a webhook or command.
+    pub(crate) async fn store_bot(
+        &self,
+        account: &UserRecord,
+        owner: UserId,
+        room: Option<RoomId>,
+    ) -> Result<(), Error> {
+        self.store_account(account).await?;
         self.records().create(&Bot { id: account.user, owner, room }).await?;
-        Ok(account)
+        Ok(())
+    }
+
+    pub(crate) async fn bot(&self, account: UserId) -> Result<Option<Bot>, Error> {
+        Ok(self.records().get((account.as_u128(), 0)).await?)
     }
 }
 

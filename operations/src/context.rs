@@ -98,6 +98,8 @@ pub struct Operations {
     pub(crate) rates: RateLimiters,
     /// Held while an account is created with an invitation to the server, so that its uses are counted exactly.
     pub(crate) server_invites: Mutex<()>,
+    /// Held while a new record is stored and counted, so that simultaneous requests don't refuse each other.
+    pub(crate) counting: Mutex<()>,
 }
 
 pub(crate) struct RateLimiters {
@@ -132,12 +134,43 @@ impl Operations {
         let keys = KeyService::new(store.clone(), rooms.clone(), clock.clone());
         let jobs = JobQueue::new(store.clone(), clock.clone(), random.clone());
         let key_limits = KeyLimits::new(clock);
-        Arc::new(Self { parts, keys, key_limits, jobs, rates, server_invites: Mutex::default() })
+        Arc::new(Self {
+            parts,
+            keys,
+            key_limits,
+            jobs,
+            rates,
+            server_invites: Mutex::default(),
+            counting: Mutex::default(),
+        })
     }
 
     /// The stored records of one type.
     pub fn records<R: Record>(&self) -> Records<'_, R> {
         Records::new(&*self.store)
+    }
+
+    /// Stores a new record, unless `check` refuses the records of its parent, which include the new one. Because the record counts while
+    /// it is checked, simultaneous requests can't exceed a limit together, even on several servers. `false` if its key exists.
+    pub async fn create_within_limit<R: Record>(
+        &self,
+        record: &R,
+        check: impl FnOnce(&[R]) -> Result<(), Error>,
+    ) -> Result<bool, Error> {
+        let (records, _turn) = (self.records::<R>(), self.counting.lock().await);
+        if !records.create(record).await? {
+            return Ok(false);
+        }
+        let checked = records.list(record.key().0).await.map_err(Error::from).and_then(|all| check(&all));
+        if checked.is_err() {
+            records.delete(record.key()).await?;
+        }
+        checked.map(|()| true)
+    }
+
+    /// The user whose quotas an account uses: the owner of a bot, or else the account itself.
+    pub async fn quota_holder(&self, account: UserId) -> Result<UserId, Error> {
+        Ok(store::bots::quota_holder(&*self.store, account).await?)
     }
 
     /// Whether this is the operator or an administrator of the server.

@@ -6,6 +6,7 @@ use protocol::{ErrorCode, RoomId, UserId};
 use search::index::Forget;
 use serde::Serialize;
 use store::{
+    bots::DeletedBot,
     erasure::Erased,
     notifications::{RoomNotifications, UserNotifications},
     strangers::rooms_ever_of,
@@ -73,6 +74,8 @@ impl Operations {
     ) -> Result<(), Error> {
         let mut totals = ErasureTotals { user, rooms: 0, erased: 0, already_erased: 0, failures: 0 };
         let mut accounts = self.bots_of(user).await?;
+        let deleted = self.records::<DeletedBot>().list(user.as_u128()).await?;
+        accounts.extend(deleted.iter().map(|deleted| deleted.bot));
         accounts.insert(0, user);
         for &account in &accounts {
             self.erase_profile(account).await?;

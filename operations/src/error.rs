@@ -43,6 +43,11 @@ impl Error {
         Self::Refused(Refusal::new(code, message))
     }
 
+    /// Refuses a `count` above `most` as `too_many`. `rule` states the limit.
+    pub fn limit(count: usize, most: usize, rule: String) -> Result<(), Self> {
+        if count > most { Err(Self::new(ErrorCode::TooMany, rule)) } else { Ok(()) }
+    }
+
     pub(crate) fn invalid(fields: Vec<FieldError>) -> Self {
         Self::Fields { refusal: Refusal::new(ErrorCode::Invalid, "some fields are invalid"), fields }
     }

@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use actors::SecureRandom;
-use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId, entry::Role};
+use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId};
 use store::{
     accounts::SERVER_INVITES,
     members::{InviteRecord, revoke_invites_of},
@@ -35,7 +35,7 @@ impl Operations {
     /// Whether the invitation links of this user are valid: only those of administrators whose account is not disabled are.
     pub async fn may_invite(&self, room: RoomId, user: UserId) -> Result<bool, Error> {
         let (member, account) = tokio::try_join!(self.store.member(room, user), self.store.user(user))?;
-        let administers = member.is_some_and(|member| member.is_joined() && member.role >= Role::Admin);
+        let administers = member.is_some_and(|member| member.administers());
         Ok(administers && account.is_some_and(|account| !account.disabled))
     }
 

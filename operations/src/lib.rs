@@ -8,7 +8,7 @@
 //! * [`validate`]: the rules for input; [`access`]: who may see a room; [`audit`]: the activity log; [`rate_limits`];
 //! * [`accounts`], with [`invitations`]; [`sessions`], on top of [`auth`] (passwords and tokens);
 //! * `emails` and `password_reset`, with `mail_links`; [`mail`]: the outgoing queue; [`digest`]: mails about unread messages;
-//! * `bots` and `bot_tokens`;
+//! * `bots` and `bot_tokens`; `room_integrations`: webhooks and commands;
 //! * [`file_service`]: uploaded files and pictures;
 //! * `own_keys` and `room_keys`, on top of `key_service`: public keys and MLS commits of encrypted rooms;
 //! * `administration`, [`erasure`] (with `erased_names`), [`retention`] and `room_deletion`;
@@ -49,6 +49,7 @@ mod progress;
 pub mod rate_limits;
 pub mod retention;
 mod room_deletion;
+mod room_integrations;
 mod room_keys;
 pub mod sessions;
 #[cfg(test)]
@@ -59,3 +60,4 @@ pub use context::{OperationParts, Operations, Policy, Registration};
 pub use error::{Error, FieldError};
 pub use principal::{Principal, SignedIn};
 pub use progress::Progress;
+pub use room_integrations::RoomBotState;

@@ -47,7 +47,7 @@ impl Operations {
         SignedIn { user, device, .. }: SignedIn,
         new: NewKeyBox,
     ) -> Result<(), Error> {
-        self.key_limits.key_boxes.take(&user)?;
+        self.key_limits.key_boxes.take(&self.quota_holder(user).await?)?;
         self.records().create(&KeyOwner { user }).await?;
         self.schedule_key_check(user).await?;
         let mut outcome = Ok(());

@@ -92,7 +92,7 @@ impl Operations {
         if new.number != found.record.commits() + 1 {
             return Err(lost_race());
         }
-        admit(self, caller, &new, bytes)?;
+        admit(self, caller, &new, bytes).await?;
         let name =
             CommitName { room, number: new.number, id: self.random.bits() as u64 % limits::MAX_COUNTER };
         let directory = self.keys.directory(found.members.clone()).await?;
@@ -140,7 +140,7 @@ impl Operations {
         users: &[UserId],
     ) -> Result<Packages, Error> {
         let mut members = GroupRoom::read(self, room, caller.user).await?.members;
-        self.key_limits.package_claims.take(&caller.user)?;
+        self.key_limits.package_claims.take(&self.quota_holder(caller.user).await?)?;
         members.retain(|member| users.contains(member));
         Ok(Packages { packages: self.keys.claim_packages(members, caller.device).await? })
     }
@@ -246,15 +246,21 @@ fn lost_race() -> Error {
     Error::new(ErrorCode::Conflict, "another commit came first")
 }
 
-fn admit(operations: &Operations, caller: SignedIn, new: &NewCommit, bytes: usize) -> Result<(), Error> {
+async fn admit(
+    operations: &Operations,
+    caller: SignedIn,
+    new: &NewCommit,
+    bytes: usize,
+) -> Result<(), Error> {
     if new.number == 1 {
         caller.rights.require(Scope::Write)?;
     }
+    let holder = operations.quota_holder(caller.user).await?;
     if new.message.is_none() {
-        operations.key_limits.group_starts.take(&caller.user)?;
+        operations.key_limits.group_starts.take(&holder)?;
     }
-    operations.key_limits.commits.take(&caller.user)?;
-    Ok(operations.key_limits.commit_kib.take_many(&caller.user, bytes.div_ceil(1024) as u32)?)
+    operations.key_limits.commits.take(&holder)?;
+    Ok(operations.key_limits.commit_kib.take_many(&holder, bytes.div_ceil(1024) as u32)?)
 }
 
 async fn check(

@@ -4,7 +4,11 @@
 use protocol::{DeviceId, Millis, RoomId, Seq, UserId, WriterId};
 use serde::{Deserialize, Serialize};
 
-use crate::{documents::Record, kinds::Kind};
+use crate::{
+    Store, StoreError,
+    documents::{Record, Records},
+    kinds::Kind,
+};
 
 /// The first 48 bits of a bot's id.
 const MARK: u128 = 0xb07a_cc00_17ed;
@@ -55,6 +59,45 @@ impl Record for OwnedBot {
     fn key(&self) -> (u128, u128) {
         (self.owner.as_u128(), self.bot.as_u128())
     }
+}
+
+/// A bot that its owner has deleted. Its messages are erased with the owner's, and its files still count for the owner.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedBot {
+    /// The owner.
+    pub owner: UserId,
+    /// The bot.
+    pub bot: UserId,
+    /// Whether it had files when it was deleted.
+    pub has_files: bool,
+}
+
+impl Record for DeletedBot {
+    const KIND: Kind = Kind::DeletedBot;
+
+    fn key(&self) -> (u128, u128) {
+        (self.owner.as_u128(), self.bot.as_u128())
+    }
+}
+
+/// The user who owns this bot. `None` for the bot of a webhook or command, and for a person, for whom nothing is read.
+///
+/// # Errors
+/// When the store fails.
+pub async fn owner_of(store: &dyn Store, account: UserId) -> Result<Option<UserId>, StoreError> {
+    if !is_bot(account) {
+        return Ok(None);
+    }
+    let bot = Records::<Bot>::new(store).get((account.as_u128(), 0)).await?;
+    Ok(bot.filter(|bot| bot.room.is_none()).map(|bot| bot.owner))
+}
+
+/// The user whose quotas an account uses: its [owner](owner_of), or else the account itself.
+///
+/// # Errors
+/// When the store fails.
+pub async fn quota_holder(store: &dyn Store, account: UserId) -> Result<UserId, StoreError> {
+    Ok(owner_of(store, account).await?.unwrap_or(account))
 }
 
 /// Something that a token allows.

@@ -213,6 +213,12 @@ pub struct CommandRun {
     pub answers_left: u32,
     /// The answers that only the user sees.
     pub answers: Vec<Body>,
+    /// The root of the thread in which the command was used.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub thread: Option<Seq>,
+    /// The newest answer, if that is a message in the room.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub posted: Option<Seq>,
     /// For how long it takes answers.
     pub lifetime: Lifetime,
 }

@@ -67,6 +67,7 @@ macro_rules! kinds {
 kinds! {
     Bot = "bot", User, Permanent;
     OwnedBot = "owned_bot", User, Permanent;
+    DeletedBot = "deleted_bot", User, Permanent;
     BotToken = "bot_token", User, Permanent;
     Position = "position", UserAndRoom, Permanent;
 

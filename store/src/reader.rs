@@ -13,7 +13,7 @@ use protocol::{
 };
 
 use crate::{
-    Store, StoreError,
+    Store, StoreError, bots,
     log::{Row, newest_bucket},
     members::{DerivedUpdates, MemberRecord, MemberState, RoomRecord},
     openings::{self, Opening},
@@ -267,11 +267,17 @@ async fn access_of(
         .is_some_and(|room| room.history == HistoryAccess::All && room.visibility != Visibility::Direct);
     let openings = async { if has_openings { store.openings(room).await } else { Ok(Vec::new()) } };
     let (member, openings) = tokio::try_join!(store.member(room, user), openings)?;
-    let members = member.map(|member| (user, member)).into_iter().collect();
+    let mut members: BTreeMap<_, _> = member.map(|member| (user, member)).into_iter().collect();
+    let owner = bots::owner_of(store, user).await?;
+    if let Some(owner) = owner {
+        members.extend(store.member(room, owner).await?.map(|member| (owner, member)));
+    }
     let mut replay = StateReplay { room, record, members, openings };
     replay.catch_up(store, member_seq).await?;
     let record = replay.record.ok_or(ReadError::NotFound)?;
-    let member = replay.members.remove(&user).unwrap_or_else(|| MemberRecord::non_member(user));
+    let member_of = |user| replay.members.get(&user).copied().unwrap_or(MemberRecord::non_member(user));
+    let own = member_of(user);
+    let member = owner.map_or(own, |owner| own.limited_by(&member_of(owner), &record));
     Ok(UserAccess { record, member, openings: replay.openings })
 }
 

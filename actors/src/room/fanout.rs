@@ -182,6 +182,7 @@ impl RoomActor {
         if state.durability() == Durability::Durable {
             self.tell_users(&delivery.entries, ownership.as_ref().map_or(0, |owner| owner.marks_upto()));
             self.index(&mut actor.bucket_indexer, &delivery.entries);
+            self.context.changed_rooms.keep_traces(self.id, std::mem::take(&mut delivery.entry_traces));
             self.context.changed_rooms.add(self.id);
         }
         let update = HeadUpdate { head, mentioned, deletions };

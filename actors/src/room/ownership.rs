@@ -18,6 +18,7 @@ use super::{
     state::{Recovery, RoomState, io::RoomInput},
 };
 use crate::{
+    bot_owners,
     environment::Environment,
     messages::ReplyTo,
     peers::PeerId,
@@ -344,6 +345,7 @@ impl Claim {
         }
         let deleted =
             deleted::deleted_entries_for_owner(store, ownership.room(), &rows).await.map_err(unavailable)?;
+        let bot_owners = bot_owners::of_members(store, roster.as_ref()).await.map_err(unavailable)?;
         let (epoch, log_head) = (ownership.epoch(), ownership.head());
         let recovery = Recovery {
             incarnation_offset: store.incarnation_offset(),
@@ -353,6 +355,7 @@ impl Claim {
             rows,
             marks,
             roster,
+            bot_owners,
             deleted,
             first_kept,
         };

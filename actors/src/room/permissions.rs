@@ -4,7 +4,10 @@ use protocol::{
     ErrorCode, Millis, UserId,
     entry::{HistoryAccess, Role, Visibility},
 };
-use store::members::{InviteRecord, MemberRecord, MemberState, RoomRecord};
+use store::{
+    bots::is_bot,
+    members::{InviteRecord, MemberRecord, MemberState, RoomRecord},
+};
 
 use crate::{
     groups::{GROUP_MEMBERS, is_group},
@@ -45,7 +48,7 @@ pub(crate) fn may_delete(member: &MemberRecord, author: UserId, is_moderated: bo
     if !is_moderated {
         return Err(forbidden("only the author may delete an entry of this conversation"));
     }
-    if member.role >= Role::Admin {
+    if member.administers() {
         return Ok(());
     }
     Err(forbidden("only the author and administrators may delete an entry"))
@@ -64,8 +67,10 @@ pub(crate) struct CommandContext<'a> {
     pub(crate) actor: &'a MemberRecord,
     /// The member whom it concerns, if that is another one.
     pub(crate) subject: Option<&'a MemberRecord>,
-    /// How many owners the room has.
-    pub(crate) owners: usize,
+    /// Whether anybody else is a member. Bots don't count.
+    pub(crate) has_other_people: bool,
+    /// Whether one of these people is an owner.
+    pub(crate) has_other_owner: bool,
     /// The member who has created the invitation.
     pub(crate) inviter: Option<&'a MemberRecord>,
     /// When the one who gives the command was kicked or banned, if this owner has seen it.
@@ -116,7 +121,7 @@ pub(crate) fn may_command(command: &RoomCommand, at: &CommandContext<'_>) -> Res
     }
 }
 
-/// All members of a group conversation are its owners, and none of them decides about the others.
+/// All members of a group conversation are its owners, and none of them decides about the other people.
 fn may_command_in_group(command: &RoomCommand, at: &CommandContext<'_>) -> Result<(), Refusal> {
     let adds_member = match command {
         RoomCommand::Join { .. } => !at.actor.is_joined(),
@@ -130,6 +135,7 @@ fn may_command_in_group(command: &RoomCommand, at: &CommandContext<'_>) -> Resul
         ));
     }
     match command {
+        RoomCommand::Kick(user) if is_bot(*user) => Ok(()),
         RoomCommand::SetRole { .. }
         | RoomCommand::Kick(_)
         | RoomCommand::Ban(_)
@@ -150,7 +156,7 @@ fn needs(at: &CommandContext<'_>, role: Role) -> Result<(), Refusal> {
 
 /// Whether the invitation links of this member are valid.
 fn may_invite(member: &MemberRecord) -> bool {
-    member.is_joined() && member.role >= Role::Admin
+    member.administers()
 }
 
 fn may_join(invite: Option<&InviteRecord>, at: &CommandContext<'_>) -> Result<bool, Refusal> {
@@ -186,7 +192,7 @@ fn may_leave(at: &CommandContext<'_>, direct: bool) -> Result<bool, Refusal> {
         MemberState::Invited => Ok(true),
         MemberState::Banned => Err(Refusal::new(ErrorCode::Banned, "you are banned from this room")),
         MemberState::Joined if direct || is_group(at.room.room) => Ok(true),
-        MemberState::Joined if at.actor.role == Role::Owner && at.owners == 1 && at.room.joined > 1 => {
+        MemberState::Joined if at.actor.role == Role::Owner && !at.has_other_owner && at.has_other_people => {
             Err(Refusal::new(
                 ErrorCode::Conflict,
                 "the last owner has to make another member owner before leaving",
@@ -203,7 +209,7 @@ fn may_concern(
     subject: &MemberRecord,
 ) -> Result<bool, Refusal> {
     let own = subject.user == at.actor.user;
-    let outranked = subject.is_joined() && subject.role >= at.actor.role && !own;
+    let outranked = subject.is_joined() && subject.role >= at.actor.role && !own && !is_bot(subject.user);
     match command {
         RoomCommand::Invite(_) => match subject.state {
             MemberState::Joined | MemberState::Invited => Ok(false),
@@ -228,7 +234,7 @@ fn may_concern(
         RoomCommand::Mute { until, .. } => Ok(subject.muted_until != Some(until.unwrap_or(Millis::MAX))),
         RoomCommand::Unmute(_) => Ok(subject.muted_until.is_some()),
         RoomCommand::SetRole { role, .. } => {
-            if own && subject.role == Role::Owner && *role < Role::Owner && at.owners == 1 {
+            if own && subject.role == Role::Owner && *role < Role::Owner && !at.has_other_owner {
                 return Err(conflict("a room needs at least one owner"));
             }
             Ok(subject.role != *role)
@@ -287,7 +293,8 @@ mod tests {
                 room: &room,
                 actor: &actor,
                 subject: None,
-                owners: GROUP_MEMBERS,
+                has_other_people: true,
+                has_other_owner: true,
                 inviter: None,
                 removed_at: None,
                 invite_uses: 0,

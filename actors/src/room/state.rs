@@ -5,6 +5,7 @@
 //! only. If the store refuses a group, the state at the end of the queue was wrong: the room refuses everything
 //! unanswered and ends, and its next use claims it again.
 
+mod bots;
 mod commands;
 pub(crate) mod commit;
 mod deleted;
@@ -42,7 +43,7 @@ use self::{
 use super::{dedup::Writers, pending::PendingEntry, permissions};
 use crate::{
     environment::Now,
-    messages::{AdmittedSession, OpenAttempt, RecentRequest, SendRequest},
+    messages::{AdmittedSession, BotOwners, OpenAttempt, RecentRequest, SendRequest},
     recent::RecentEntries,
     session::Refusal,
 };
@@ -63,6 +64,7 @@ pub(crate) struct Recovery {
     pub(crate) rows: Vec<Row>,
     pub(crate) marks: Vec<WriterMark>,
     pub(crate) roster: Option<RoomMembers>,
+    pub(crate) bot_owners: BotOwners,
     /// The entries among `rows` that are deleted.
     pub(crate) deleted: HashSet<Seq>,
     /// The oldest entry that is stored.
@@ -80,6 +82,8 @@ pub(crate) struct RoomState {
     /// `None` until the room is created.
     record: Option<RoomRecord>,
     members: HashMap<UserId, MemberRecord>,
+    /// Has every user's bot that has joined or is invited.
+    bot_owners: BotOwners,
     /// The newest entries that opened the room to more readers, in order.
     openings: Vec<Opening>,
     /// When users were kicked or banned, as far as this owner has seen it.
@@ -109,7 +113,7 @@ pub(crate) struct RoomState {
     writers: Writers,
     parked: HashMap<WriterId, ParkedSends>,
     invite_uses: HashMap<InviteId, u32>,
-    /// The uptime at which members last sent something; used in slow mode only.
+    /// The uptime of the last entry that has counted for each user in slow mode.
     last_sent: HashMap<UserId, Duration>,
     /// The monotonic clock at the input that is being handled.
     uptime: Duration,
@@ -156,6 +160,7 @@ impl RoomState {
             epoch: recovery.epoch,
             record,
             members,
+            bot_owners: recovery.bot_owners,
             openings,
             removed_at: HashMap::new(),
             head,
@@ -188,10 +193,13 @@ impl RoomState {
         match input {
             RoomInput::Open(opening) => self.open(opening, out),
             RoomInput::Send(send) => self.send(send, now, out),
-            RoomInput::Command { by, command, reply, trace } => {
-                self.command(by, command, reply, trace, now, out)
+            RoomInput::Command { by, command, bots, reply, trace } => {
+                self.with_bots(bots, |room| room.command(by, command, reply, trace, now, out));
             }
-            RoomInput::Create { new, reply } => self.create(*new, reply, now, out),
+            RoomInput::Create { new, bots, reply } => {
+                self.with_bots(bots, |room| room.create(*new, reply, now, out));
+            }
+            RoomInput::BlockLoaded { writer, is_blocked } => self.block_loaded(writer, is_blocked, now, out),
             RoomInput::WriterLoaded { writer, mark } => self.writer_loaded(writer, mark, now, out),
             RoomInput::TargetLoaded { writer, target, found } => {
                 self.target_loaded(writer, target, found, now, out)
@@ -332,7 +340,7 @@ impl RoomState {
             });
             return;
         };
-        let member = self.member(open.session.user);
+        let member = self.limited_member(open.session.user);
         if let Err(code) = permissions::may_open(&member) {
             guard.disarm();
             out.push(RoomOutput::RefuseOpen { session: open.session, id: open.id, code });
@@ -372,7 +380,7 @@ impl RoomState {
             return out.push(RoomOutput::Confirm { what, upto });
         }
         let page = self.visible_record(recent.user).and_then(|record| {
-            let member = self.member(recent.user);
+            let member = self.limited_member(recent.user);
             permissions::may_open(&member)
                 .map_err(|code| Refusal::new(code, "only members may read this room"))?;
             let first = self.first_readable(record, &member);

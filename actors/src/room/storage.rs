@@ -128,6 +128,20 @@ impl RoomActor {
         });
     }
 
+    pub(super) fn load_block(
+        &self,
+        myself: &ActorRef<RoomMessage>,
+        writer: WriterId,
+        person: UserId,
+        owner: UserId,
+    ) {
+        let (store, myself) = (Arc::clone(&self.context.environment.store), myself.clone());
+        tokio::spawn(async move {
+            let is_blocked = store.blocked_by(person).await.map(|blocked| blocked.contains(&owner));
+            myself.cast(RoomMessage::BlockLoaded { writer, is_blocked })
+        });
+    }
+
     pub(super) fn load_target(&self, myself: &ActorRef<RoomMessage>, writer: WriterId, target: Seq) {
         let (store, id, myself) = (Arc::clone(&self.context.environment.store), self.id, myself.clone());
         tokio::spawn(async move {

@@ -9,6 +9,7 @@ use tokio::{
 
 use super::{ANSWER_DEADLINE, LONG_DEADLINE, OPEN_BYTES, RETRY_PAUSE, Rooms, room_restarts};
 use crate::{
+    bot_owners,
     messages::{CommandRequest, NewEntry, RecentRequest, ReplyTo, Responder, RoomCommand, SendRequest},
     peers::{PeerId, Priority},
     remote::{
@@ -129,6 +130,7 @@ impl Rooms {
         room: RoomId,
         request: RoomRequest,
     ) -> Result<RoomResponse, Refusal> {
+        let (store, unavailable) = (&*self.context.environment.store, |error| Refusal::unavailable(&error));
         match request {
             RoomRequest::Post(draft) => {
                 let (reply, answer) = oneshot::channel();
@@ -136,17 +138,20 @@ impl Rooms {
                 answered(answer).await.map(|(seq, at)| RoomResponse::Posted(seq, at))
             }
             RoomRequest::Create(new) => {
+                let accounts = new.peer.into_iter().chain([new.by]).collect();
+                let bots = bot_owners::of_accounts(store, accounts).await.map_err(unavailable)?;
                 let (reply, answer) = oneshot::channel();
                 self.cast(room, OPEN_BYTES, |permit| {
-                    RoomMessage::Create(Box::new(new), Responder::new(reply, Some(permit)))
+                    RoomMessage::Create(Box::new(new), bots, Responder::new(reply, Some(permit)))
                 })?;
                 answered(answer).await.map(|record| RoomResponse::Room(Box::new(record)))
             }
             RoomRequest::Command { by, command } => {
+                let bots = bot_owners::of_command(store, by, &command).await.map_err(unavailable)?;
                 let (reply, answer) = oneshot::channel();
                 self.cast(room, OPEN_BYTES, |permit| {
                     let (reply, trace) = (Responder::new(reply, Some(permit)), TraceContext::NONE);
-                    RoomMessage::Command(Box::new(CommandRequest { by, command, reply, trace }))
+                    RoomMessage::Command(Box::new(CommandRequest { by, command, bots, reply, trace }))
                 })?;
                 answered(answer).await.map(|record| RoomResponse::Room(Box::new(record)))
             }

@@ -80,6 +80,11 @@ pub(crate) struct Profile {
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<String>)]
     pub(crate) owner: Option<UserId>,
+    /// Whether it is the bot of a webhook or command, for which only the server writes. Only in answers about a few users, and absent
+    /// otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) room_bot: bool,
     /// What the user wants others to know now. Only in answers about a few users.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) status: Option<StatusView>,
@@ -102,6 +107,7 @@ impl From<UserRecord> for Profile {
             disabled: disabled && !bot,
             bot,
             owner: None,
+            room_bot: false,
             status: None,
         }
     }
@@ -132,6 +138,7 @@ impl RestContext {
             profiles.map(|(profile, status)| Profile { status, ..profile }).collect();
         for profile in profiles.iter_mut().filter(|profile| profile.bot) {
             let bot = self.records::<Bot>().get((profile.id.as_u128(), 0)).await?;
+            profile.room_bot = bot.as_ref().is_some_and(|bot| bot.room.is_some());
             profile.owner = bot.filter(|bot| bot.room.is_none()).map(|bot| bot.owner);
         }
         Ok(profiles)
@@ -342,6 +349,10 @@ pub(crate) struct MemberView {
     pub(crate) muted_until: Option<Millis>,
     /// The sequence number of the entry that last changed this membership.
     pub(crate) since_seq: Seq,
+    /// Whether it is a bot whose owner is not a member. Only administrators of the room see it. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) without_owner: bool,
 }
 
 /// An invitation link, without its secret.

@@ -10,6 +10,7 @@ mod auth_released;
 mod rest_accounts;
 mod rest_answers;
 mod rest_authorisation;
+mod rest_bot_owners;
 mod rest_bots;
 mod rest_commands;
 mod rest_contract;

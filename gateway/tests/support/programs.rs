@@ -1,9 +1,11 @@
 //! Creates bots and incoming webhooks, and reads what they have sent.
 
+use std::fmt::Display;
+
 use protocol::RoomId;
 use serde_json::{Value, json};
 
-use super::rest::{ORIGIN, RestServer, SignedInUser};
+use super::rest::{ORIGIN, RestServer, SignedInUser, TestResponse};
 
 impl RestServer {
     /// Ann, who owns a private room.
@@ -62,6 +64,25 @@ impl RestServer {
 
     pub async fn add_bot(&self, owner: &SignedInUser, bot: &SignedInUser, room: RoomId) {
         self.put(&format!("/v1/bots/{}/rooms/{room}", bot.id)).by(owner).send().await.expect(204);
+    }
+
+    /// Kicks, bans or mutes a member, or undoes that.
+    pub async fn moderate(
+        &self,
+        by: &SignedInUser,
+        room: RoomId,
+        user: impl Display,
+        action: &str,
+    ) -> TestResponse {
+        self.post(&format!("/v1/rooms/{room}/members/{user}/{action}")).by(by).send().await
+    }
+
+    pub async fn change_room(&self, by: &SignedInUser, room: RoomId, change: Value) {
+        self.patch(&format!("/v1/rooms/{room}")).by(by).json(change).send().await.expect(200);
+    }
+
+    pub async fn send_entry(&self, by: &SignedInUser, room: RoomId, entry: Value) -> TestResponse {
+        self.post(&format!("/v1/rooms/{room}/entries")).by(by).json(entry).send().await
     }
 
     /// The newest entries of this kind.

@@ -1,13 +1,17 @@
 //! Limits of space and number. Every new file passes [`FileService::create`].
 //!
-//! An upload counts for its user with the length that was announced. For the others in its room only the bytes count that have
+//! The files of a bot count for its owner. An upload counts for its user with the length that was announced. For the others in its room only the bytes count that have
 //! arrived, so that nobody fills a room with announcements. Of uploads that don't fit together, the one that ends first is kept.
 
-use std::time::Duration;
+use std::{collections::BTreeSet, time::Duration};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{RoomId, UserId};
-use store::files::{FileOwner, FilePurpose, FileRecord, FileState, UNUSED};
+use store::{
+    bots::{DeletedBot, OwnedBot, quota_holder},
+    documents::Records,
+    files::{FileOwner, FilePurpose, FileRecord, FileState, FileUsage, UNUSED},
+};
 
 use super::{FileService, FileServiceError, upload_of};
 
@@ -45,7 +49,11 @@ impl FileService {
     pub async fn left_bytes(&self, user: UserId, room: RoomId) -> Result<Option<u64>, FileServiceError> {
         let mut left = Vec::new();
         if let Some(limit) = self.settings.user_bytes {
-            left.push(limit.saturating_sub(self.store.file_space(FileOwner::User(user)).await?.bytes));
+            left.push(
+                limit.saturating_sub(
+                    self.usage_of(quota_holder(&*self.store, user).await?).await?.space.bytes,
+                ),
+            );
         }
         if let Some(limit) = self.settings.room_bytes {
             left.push(
@@ -62,22 +70,44 @@ impl FileService {
             let most = limit_name(self.settings.file_bytes);
             return Err(FileServiceError::TooLarge(format!("a file may have {most} at most")));
         }
-        self.new_files.take(&new.user)?;
+        let holder = quota_holder(&*self.store, new.user).await?;
+        self.new_files.take(&holder)?;
         self.store.create_file(new, new.created_at + UNUSED).await?;
         // A user has one picture, which replaces the last.
         if new.purpose == FilePurpose::UserAvatar {
             return Ok(());
         }
-        let checked = self.require_space(new).await;
+        let checked = self.require_space(new, holder).await;
         if checked.is_err() {
             self.store.delete_file(new).await?;
         }
         checked
     }
 
-    async fn require_space(&self, new: &FileRecord) -> Result<(), FileServiceError> {
+    /// The files of a user and of their bots, including deleted bots.
+    async fn usage_of(&self, user: UserId) -> Result<FileUsage, FileServiceError> {
+        let (bots, deleted) =
+            (Records::<OwnedBot>::new(&*self.store), Records::<DeletedBot>::new(&*self.store));
+        let (bots, deleted) = tokio::try_join!(bots.list(user.as_u128()), deleted.list(user.as_u128()))?;
+        let deleted = deleted.into_iter().filter(|deleted| deleted.has_files).map(|deleted| deleted.bot);
+        let accounts: BTreeSet<UserId> =
+            bots.into_iter().map(|owned| owned.bot).chain(deleted).chain([user]).collect();
+        let mut usages = stream::iter(accounts)
+            .map(|account| self.store.file_usage(FileOwner::User(account)))
+            .buffer_unordered(CONCURRENT);
+        let mut sum = FileUsage::default();
+        while let Some(usage) = usages.try_next().await? {
+            sum.space.files += usage.space.files;
+            sum.space.bytes += usage.space.bytes;
+            sum.empty += usage.empty;
+            sum.unchanged.extend(usage.unchanged);
+        }
+        Ok(sum)
+    }
+
+    async fn require_space(&self, new: &FileRecord, holder: UserId) -> Result<(), FileServiceError> {
         let too_many = |message: String| Err(FileServiceError::TooMany(message));
-        let usage = self.store.file_usage(FileOwner::User(new.user)).await?;
+        let usage = self.usage_of(holder).await?;
         if let Some(limit) = self.settings.user_bytes {
             if usage.space.bytes > limit {
                 return Err(FileServiceError::TooLarge(no_space("your files", limit)));

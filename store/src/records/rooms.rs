@@ -6,7 +6,7 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 
-use crate::groups;
+use crate::{bots::is_bot, groups};
 
 /// A room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -119,6 +119,32 @@ pub struct MemberRecord {
 }
 
 impl MemberRecord {
+    /// Whether this member may administer the room. A bot never may, whatever its role.
+    pub fn administers(&self) -> bool {
+        self.is_joined() && self.role >= Role::Admin && !is_bot(self.user)
+    }
+
+    /// The membership of a user's bot as it counts for reading and sending: the bot may do no more than its `owner`. A direct room is
+    /// the bot's own. A bot that has joined stays joined, because the room removes a bot together with its owner.
+    #[must_use]
+    pub fn limited_by(self, owner: &Self, room: &RoomRecord) -> Self {
+        if room.visibility == Visibility::Direct {
+            return self;
+        }
+        let is_banned = owner.state == MemberState::Banned;
+        Self {
+            state: if is_banned && !self.is_joined() { MemberState::Banned } else { self.state },
+            role: self.role.min(owner.role),
+            muted_until: if is_banned { Some(Millis::MAX) } else { self.muted_until.max(owner.muted_until) },
+            joined_seq: if owner.is_joined() {
+                self.joined_seq.max(owner.joined_seq)
+            } else {
+                self.joined_seq
+            },
+            ..self
+        }
+    }
+
     /// A user who does not appear in the room's log.
     pub const fn non_member(user: UserId) -> Self {
         Self {

@@ -83,6 +83,7 @@ impl RoomState {
     ) {
         let result = match self.check_command(by, &command, now) {
             Ok(true) => {
+                self.remove_bots_before(by, &command, now, trace);
                 self.apply_command(by, command, now, trace);
                 return self.respond_when_durable(reply);
             }
@@ -103,22 +104,26 @@ impl RoomState {
         let room = if invite.is_some() { self.existing_record()? } else { self.visible_record(by)? };
         let invite_uses =
             invite.and_then(|invite| self.invite_uses.get(&invite.invite)).copied().unwrap_or(0);
-        let owners =
-            self.members.values().filter(|member| member.is_joined() && member.role == Role::Owner).count();
+        let others = || self.joined_people().filter(|member| member.user != by);
         let is_change = permissions::may_command(
             command,
             &permissions::CommandContext {
                 room,
                 actor: &actor,
                 subject: subject.as_ref(),
-                owners,
+                has_other_people: others().next().is_some(),
+                has_other_owner: others().any(|member| member.role == Role::Owner),
                 inviter: invite.and_then(|invite| self.members.get(&invite.created_by)),
                 removed_at: self.removed_at.get(&by).copied(),
                 invite_uses,
                 now,
             },
         )?;
-        Ok(is_change && self.check_encryption(room, by, command, now)?)
+        if !is_change {
+            return Ok(false);
+        }
+        self.check_bot_admission(room, by, command)?;
+        self.check_encryption(room, by, command, now)
     }
 
     /// The member whom a command concerns, if that is not the one who gives it.

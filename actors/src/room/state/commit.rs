@@ -64,6 +64,7 @@ impl RoomState {
                 .find(TraceContext::is_sampled)
                 .unwrap_or_default(),
             spans: Vec::new(),
+            entry_traces: Vec::new(),
         };
         let mut after = Vec::new();
         for waiting in group {
@@ -94,6 +95,9 @@ impl RoomState {
         delivery.entries.push(entry);
         if waiting.entry.n > 0 {
             self.writers.commit(waiting.entry.writer, waiting.entry.n, waiting.seq, waiting.at);
+        }
+        if waiting.entry.trace.is_sampled() {
+            delivery.entry_traces.push((waiting.seq, waiting.entry.trace));
         }
         if waiting.span.is_some() {
             delivery.spans.push(waiting.span);

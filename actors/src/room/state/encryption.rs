@@ -4,7 +4,7 @@
 use protocol::{
     ErrorCode, Kind, Millis, Seq, UserId,
     encryption::{CommitEntry, MAX_PEOPLE, SealedBody},
-    entry::{Role, Visibility},
+    entry::Visibility,
 };
 use store::members::RoomRecord;
 
@@ -67,12 +67,12 @@ impl RoomState {
 
     fn may_encrypt(&self, record: &RoomRecord, by: UserId, now: Millis) -> Result<(), Refusal> {
         let forbidden = |message| Err(Refusal::new(ErrorCode::Forbidden, message));
-        let member = self.member(by);
+        let member = self.limited_member(by);
         permissions::may_send(&member, now)?;
         if !record.is_encryptable() {
             return forbidden("public and ephemeral rooms can't be encrypted");
         }
-        if self.is_moderated() && member.role < Role::Admin {
+        if self.is_moderated() && !member.administers() {
             return forbidden("only administrators of this room may switch encryption on");
         }
         self.check_size(record, by)

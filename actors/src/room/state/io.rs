@@ -17,8 +17,8 @@ use telemetry::{Span, TraceContext};
 use crate::{
     admission::AdmissionPermit,
     messages::{
-        AdmittedSession, CommandResponder, Delivery, NewRoom, OpenAttempt, RecentRequest, ReplyTo, Responder,
-        RetentionOutcome, RoomCommand, SendRequest,
+        AdmittedSession, BotOwners, CommandResponder, Delivery, NewRoom, OpenAttempt, RecentRequest, ReplyTo,
+        Responder, RetentionOutcome, RoomCommand, SendRequest,
     },
     session::{Refusal, Session},
 };
@@ -39,13 +39,21 @@ pub(crate) enum RoomInput {
     /// A user sends an entry.
     Send(SendRequest),
     /// A user changes the room or its members.
-    Command { by: UserId, command: RoomCommand, reply: CommandResponder, trace: TraceContext },
+    Command {
+        by: UserId,
+        command: RoomCommand,
+        bots: BotOwners,
+        reply: CommandResponder,
+        trace: TraceContext,
+    },
     /// A user creates the room.
-    Create { new: Box<NewRoom>, reply: CommandResponder },
+    Create { new: Box<NewRoom>, bots: BotOwners, reply: CommandResponder },
     /// How far the store knows a writer to have counted.
     WriterLoaded { writer: WriterId, mark: Result<Option<WriterMark>, StoreError> },
     /// The entry that a waiting send refers to.
     TargetLoaded { writer: WriterId, target: Seq, found: Result<Option<TargetEntry>, StoreError> },
+    /// Whether the owner of a bot whose send waits is blocked.
+    BlockLoaded { writer: WriterId, is_blocked: Result<bool, StoreError> },
     /// A user reads the newest entries of an ephemeral room.
     Recent(RecentRequest),
     /// The append that was requested may start now.
@@ -114,6 +122,7 @@ impl RoomInput {
             | Self::Erase { .. } => true,
             Self::WriterLoaded { .. }
             | Self::TargetLoaded { .. }
+            | Self::BlockLoaded { .. }
             | Self::AppendPermitted
             | Self::Retain { reply: None }
             | Self::RetentionPartDone(_)
@@ -136,6 +145,8 @@ pub(crate) enum RoomOutput {
     LoadWriter(WriterId),
     /// Look up the entry that a send refers to.
     LoadTarget { writer: WriterId, target: Seq },
+    /// Look up whether `person` has blocked `owner`.
+    LoadBlock { writer: WriterId, person: UserId, owner: UserId },
     /// Pass a committed group to everybody who receives the room, with the answers.
     Deliver(Delivery),
     /// Answer a repeated send.

@@ -28,17 +28,6 @@ use crate::{
 /// Sends of one writer that may wait for an answer of the store: twice a session's window.
 const MAX_PARKED: usize = limits::WINDOW_SENDS * 2;
 
-fn check_mentions(entry: &NewEntry, record: &RoomRecord, member: &MemberRecord) -> Result<(), Refusal> {
-    let Some(mentioned) = Mentions::of(&entry.kind, &entry.body) else { return Ok(()) };
-    if mentioned.users.len() > mentions::MAX_USERS {
-        return Err(Refusal::new(ErrorCode::Invalid, "too many users are mentioned"));
-    }
-    if mentioned.room && member.role < Role::Admin && record.joined > mentions::FREE_ROOM_MEMBERS {
-        return Err(Refusal::new(ErrorCode::Forbidden, "only administrators may mention everybody here"));
-    }
-    Ok(())
-}
-
 /// Sending.
 impl RoomState {
     pub(super) fn send(&mut self, mut send: SendRequest, now: Millis, out: &mut Vec<RoomOutput>) {
@@ -126,6 +115,13 @@ impl RoomState {
             refusal.definite = false;
             return self.refuse(send, refusal, out);
         }
+        if !send.is_block_checked
+            && let Some(question) = self.block_question(&send.entry)
+        {
+            out.push(question);
+            self.park(send);
+            return;
+        }
         match self.check(&send, now) {
             Err(refusal) => {
                 self.refuse(send, refusal, out);
@@ -135,8 +131,10 @@ impl RoomState {
                 if self.is_direct() {
                     self.before_direct_entry(&send.entry, now);
                 }
-                if self.record.as_ref().is_some_and(|record| record.slow_mode_s > 0) {
-                    self.last_sent.insert(send.entry.user, self.uptime);
+                if self.record.as_ref().is_some_and(|record| record.slow_mode_s > 0)
+                    && let Some(user) = self.slow_mode_subject(&send.entry)
+                {
+                    self.last_sent.insert(user, self.uptime);
                 }
                 self.enqueue(send, now);
             }
@@ -151,19 +149,19 @@ impl RoomState {
     }
 
     /// Refuses a send for a reason that the room knows from memory.
-    fn refuse(&self, send: SendRequest, refusal: Refusal, out: &mut Vec<RoomOutput>) {
+    pub(super) fn refuse(&self, send: SendRequest, refusal: Refusal, out: &mut Vec<RoomOutput>) {
         self.answer(refused(send, refusal), out);
     }
 
     fn check(&self, send: &SendRequest, now: Millis) -> Result<SendCheck, Refusal> {
         let entry = &send.entry;
         let record = self.visible_record(entry.user)?;
-        let member = self.member(entry.user);
+        let member = self.limited_member(entry.user);
         permissions::may_send(&member, now)?;
         // Only the REST API creates these, with bodies of its own. A client could hide text in them from an erasure.
         let moderates = matches!(send.reply, ReplyTo::Request(_))
             && moderation::is_for_administrators(&entry.kind)
-            && member.role >= Role::Admin;
+            && member.administers();
         if !entry.kind.is_sendable() && !moderates {
             return Err(Refusal::new(ErrorCode::Unsupported, "clients can't send entries of this kind"));
         }
@@ -174,10 +172,13 @@ impl RoomState {
             ));
         }
         encryption::check_body(entry, record)?;
-        check_mentions(entry, record, &member)?;
-        self.check_slow_mode(record, &member)?;
+        self.check_bot_body(entry)?;
+        self.check_mentions(entry, &member)?;
+        self.check_slow_mode(record, entry)?;
         let Some(target) = entry.target else { return Ok(SendCheck::Allowed) };
-        let first = self.first_readable(record, &member);
+        // A command can be used in a thread that is older than its bot.
+        let joined_seq = if self.is_room_bot(entry.user) { 0 } else { member.joined_seq };
+        let first = self.first_readable(record, &MemberRecord { joined_seq, ..member });
         if target < first || target > self.head {
             return Err(Refusal::new(ErrorCode::NotFound, "the target does not exist"));
         }
@@ -192,6 +193,18 @@ impl RoomState {
             Some(None) => Err(Refusal::new(ErrorCode::NotFound, "the target does not exist")),
             None => Ok(SendCheck::NeedsTarget(target)),
         }
+    }
+
+    fn check_mentions(&self, entry: &NewEntry, member: &MemberRecord) -> Result<(), Refusal> {
+        let Some(mentioned) = Mentions::of(&entry.kind, &entry.body) else { return Ok(()) };
+        if mentioned.users.len() > mentions::MAX_USERS {
+            return Err(Refusal::new(ErrorCode::Invalid, "too many users are mentioned"));
+        }
+        let is_large = || self.joined_people().nth(mentions::FREE_ROOM_MEMBERS as usize).is_some();
+        if mentioned.room && member.role < Role::Admin && is_large() {
+            return Err(Refusal::new(ErrorCode::Forbidden, "only administrators may mention everybody here"));
+        }
+        Ok(())
     }
 
     /// Whether `member` may delete, edit or react to an entry.
@@ -234,12 +247,14 @@ impl RoomState {
                 .any(|entry| entry.kind == Kind::Deletion && entry.target == Some(target))
     }
 
-    fn check_slow_mode(&self, record: &RoomRecord, member: &MemberRecord) -> Result<(), Refusal> {
+    fn check_slow_mode(&self, record: &RoomRecord, entry: &NewEntry) -> Result<(), Refusal> {
         let pause = Millis::from(record.slow_mode_s) * 1_000;
-        if pause == 0 || member.role >= Role::Admin {
+        if pause == 0 {
             return Ok(());
         }
-        let Some(last) = self.last_sent.get(&member.user) else { return Ok(()) };
+        let Some(last) = self.slow_mode_subject(entry).and_then(|user| self.last_sent.get(&user)) else {
+            return Ok(());
+        };
         let passed = self.uptime.saturating_sub(*last).as_millis() as Millis;
         if passed < pause {
             return Err(Refusal::new(ErrorCode::RateLimited, "slow mode").retry_after(pause - passed));
@@ -329,7 +344,7 @@ impl RoomState {
 
     /// Continues with a writer's sends until one has to wait again. The first one is decided with the looked-up
     /// entry.
-    fn unpark(&mut self, writer: WriterId, now: Millis, out: &mut Vec<RoomOutput>) {
+    pub(super) fn unpark(&mut self, writer: WriterId, now: Millis, out: &mut Vec<RoomOutput>) {
         let Some(mut parked) = self.parked.remove(&writer) else { return };
         if let Some(asked) = parked.target.take()
             && let Some(first) = parked.sends.pop_front()
@@ -349,7 +364,7 @@ impl RoomState {
         self.writers.forget_unused(writer);
     }
 
-    fn refuse_parked(&mut self, writer: WriterId, error: &StoreError, out: &mut Vec<RoomOutput>) {
+    pub(super) fn refuse_parked(&mut self, writer: WriterId, error: &StoreError, out: &mut Vec<RoomOutput>) {
         let Some(parked) = self.parked.remove(&writer) else { return };
         out.extend(parked.sends.into_iter().map(|send| refused(send, Refusal::unavailable(error))));
     }
@@ -378,7 +393,7 @@ impl TargetEntry {
 
 /// The answer to a refused send.
 pub(super) fn refused(send: SendRequest, refusal: Refusal) -> RoomOutput {
-    let SendRequest { entry: NewEntry { writer, n, .. }, reply: to, permit, span } = send;
+    let SendRequest { entry: NewEntry { writer, n, .. }, reply: to, permit, span, .. } = send;
     RoomOutput::Refuse { to, writer, n, refusal, span, permit }
 }
 
@@ -409,6 +424,7 @@ mod tests {
     impl TestRoom {
         fn new() -> Self {
             let recovery = Recovery {
+                bot_owners: Default::default(),
                 incarnation_offset: 0,
                 epoch: 1,
                 log_head: 0,
@@ -421,7 +437,11 @@ mod tests {
             };
             let mut room = Self { state: RoomState::new(ROOM, recovery), out: Vec::new(), sent: 0 };
             let reply = Responder::new(oneshot::channel().0, None);
-            room.take(RoomInput::Create { new: Box::new(public_room(Durability::Durable)), reply });
+            room.take(RoomInput::Create {
+                bots: Default::default(),
+                new: Box::new(public_room(Durability::Durable)),
+                reply,
+            });
             room
         }
 

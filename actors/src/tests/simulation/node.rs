@@ -129,8 +129,11 @@ impl Node {
     fn create(&mut self) {
         let new = public_room(Durability::Durable);
         let (reply, _) = oneshot::channel();
-        self.to_room
-            .push_back(RoomInput::Create { new: Box::new(new), reply: CommandResponder::new(reply, None) });
+        self.to_room.push_back(RoomInput::Create {
+            bots: Default::default(),
+            new: Box::new(new),
+            reply: CommandResponder::new(reply, None),
+        });
         for number in 1..self.clients.len() {
             self.command(self.clients[number].user, RoomCommand::Join { invite: None });
         }
@@ -140,6 +143,7 @@ impl Node {
         let (reply, answer) = oneshot::channel();
         self.commands.push(answer);
         self.to_room.push_back(RoomInput::Command {
+            bots: Default::default(),
             by,
             command,
             reply: CommandResponder::new(reply, None),
@@ -454,6 +458,7 @@ impl Node {
 
     fn perform(&mut self, output: RoomOutput) {
         match output {
+            RoomOutput::LoadBlock { .. } => unreachable!("the simulation has no bots"),
             RoomOutput::RequestAppendPermit => self.to_room.push_back(RoomInput::AppendPermitted),
             RoomOutput::Append { rows, derived, .. } => {
                 let write_id = u128::from(self.random.next());
@@ -608,6 +613,7 @@ fn claim(runtime: &Runtime, store: &MemoryStore) -> (RoomState, Box<Ownership>) 
     let deleted =
         runtime.block_on(deleted::deleted_entries(store, ROOM, &recovered.rows, ownership.head())).unwrap();
     let recovery = Recovery {
+        bot_owners: Default::default(),
         incarnation_offset: 0,
         epoch: ownership.epoch(),
         log_head: ownership.head(),

@@ -8,7 +8,11 @@ use http::StatusCode;
 use operations::SignedIn;
 use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Deserialize;
-use store::{accounts::MAX_BLOCKS, bots::Scope, paging::joined_rooms};
+use store::{
+    accounts::MAX_BLOCKS,
+    bots::{Scope, owner_of},
+    paging::joined_rooms,
+};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -154,9 +158,10 @@ impl RestContext {
         Ok(self.store.blocked_by(user).await?.contains(&other))
     }
 
-    /// Refuses `caller` if `user` has blocked them.
+    /// Refuses `caller` if `user` has blocked them, or the owner of a calling bot.
     pub(crate) async fn require_not_blocked(&self, user: UserId, caller: UserId) -> Result<(), Problem> {
-        let is_blocked = self.blocks(user, caller).await?;
+        let (blocked, owner) = tokio::try_join!(self.store.blocked_by(user), owner_of(&*self.store, caller))?;
+        let is_blocked = blocked.iter().any(|one| *one == caller || Some(*one) == owner);
         if is_blocked { Err(Problem::new(ErrorCode::Blocked, "this user has blocked you")) } else { Ok(()) }
     }
 

@@ -107,7 +107,7 @@ async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Add your bot to a public room, or to a private room that you administer.
+/// Add your bot to a public room, or to a private room that you administer. It leaves the room when you do.
 #[utoipa::path(put, path = "/v1/bots/{bot}/rooms/{room}", tag = "bots", operation_id = "add_bot_to_room",
     params(("bot" = String, Path), ("room" = String, Path)), responses((status = 204)))]
 async fn add_to_room(

@@ -12,6 +12,7 @@ use protocol::{
 };
 use serde::Deserialize;
 use store::{
+    bots::{is_bot, owner_of},
     group_names,
     members::{MemberState, RoomRecord},
 };
@@ -134,6 +135,12 @@ impl RestContext {
         let others: Vec<UserId> = ids.into_iter().filter(|user| *user != by).collect();
         for user in &others {
             self.require_not_blocked(*user, by).await?;
+            if owner_of(&*self.store, *user).await?.is_some_and(|owner| !people.contains(&owner)) {
+                return Err(Problem::new(
+                    ErrorCode::Forbidden,
+                    "a bot can only be in a group conversation with its owner",
+                ));
+            }
         }
         self.rates.new_rooms.take(&by)?;
         // Before the room exists, so that a refusal leaves none behind.
@@ -154,11 +161,16 @@ impl RestContext {
             Err(refusal) if refusal.code == ErrorCode::Conflict => return Ok(room),
             created => created?,
         };
-        let added = stream::iter(others.into_iter().zip(admissions)).map(|(user, admission)| {
-            let admission = if left.contains(&user) { Admission::ByInvitation } else { admission };
-            self.add_to_group(by, room, user, admission)
-        });
-        added.buffer_unordered(CONCURRENT).try_collect::<()>().await?;
+        let (bots, persons): (Vec<_>, Vec<_>) =
+            others.into_iter().zip(admissions).partition(|(user, _)| is_bot(*user));
+        // A bot is admitted only after its owner.
+        for users in [persons, bots] {
+            let added = stream::iter(users).map(|(user, admission)| {
+                let admission = if left.contains(&user) { Admission::ByInvitation } else { admission };
+                self.add_to_group(by, room, user, admission)
+            });
+            added.buffer_unordered(CONCURRENT).try_collect::<()>().await?;
+        }
         Ok(room)
     }
 
@@ -186,10 +198,14 @@ impl RestContext {
         admission: Admission,
     ) -> Result<(), Problem> {
         self.rooms.command(room, by, RoomCommand::Invite(user)).await?;
-        if admission == Admission::Direct {
-            self.rooms.command(room, user, RoomCommand::Join { invite: None }).await?;
+        if admission == Admission::ByInvitation {
+            return Ok(());
         }
-        Ok(())
+        match self.rooms.command(room, user, RoomCommand::Join { invite: None }).await {
+            // The bot stays invited while its owner is.
+            Err(refusal) if is_bot(user) && refusal.code == ErrorCode::Forbidden => Ok(()),
+            joined => Ok(joined.map(drop)?),
+        }
     }
 
     /// The others in a group conversation.

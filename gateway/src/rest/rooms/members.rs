@@ -4,16 +4,17 @@ use std::collections::HashMap;
 
 use actors::rooms::{RoomCommand, is_group};
 use axum::{Json as Answer, extract::State};
+use futures_util::future::try_join_all;
 use http::StatusCode;
 use operations::{SignedIn, audit::Action, validate::Validator};
 use protocol::{
     Millis, RoomId, UserId, WriterId,
-    entry::{Durability, Role},
+    entry::{Durability, Role, Visibility},
     moderation::{BAN_REASON, BanReason},
 };
 use serde::Deserialize;
 use store::{
-    bots::Scope,
+    bots::{Scope, owner_of},
     members::{InviteRecord, MemberState},
 };
 use utoipa::{IntoParams, ToSchema};
@@ -109,7 +110,7 @@ async fn join(
     show_room(&rest, room, caller).await.map(Answer)
 }
 
-/// Leave a room. Your invitation links to it end. In a direct room, the next message of the other user brings you back.
+/// Leave a room, with your bots. Your invitation links to it end. In a direct room, the next message of the other user brings you back.
 #[utoipa::path(post, path = "/v1/rooms/{room}/leave", tag = "members", operation_id = "leave_room",
     params(("room" = String, Path)), responses((status = 204)))]
 async fn leave(
@@ -132,12 +133,13 @@ async fn list(
     Query(query): Query<MembersQuery>,
 ) -> Result<Answer<Items<MemberView>>, Problem> {
     let access = rest.access(room, caller.user).await?.may_read()?;
-    let administers = access.member.is_joined() && access.member.role >= Role::Admin;
+    let administers = access.member.administers();
     let state = match query.state.unwrap_or(ListedState::Joined) {
         ListedState::Joined => MemberState::Joined,
         ListedState::Invited => MemberState::Invited,
         ListedState::Banned => MemberState::Banned,
     };
+    let shows_owners = administers && access.room.visibility != Visibility::Direct;
     if state != MemberState::Joined {
         access.may_administer()?;
     }
@@ -145,6 +147,7 @@ async fn list(
     let members = rest.store.members(room, Some(state), cursor, page_size(query.limit)).await?;
     let ids: Vec<UserId> = members.items.iter().map(|member| member.user).collect();
     let users = rest.store.users(&ids).await?;
+    let without_owner = if shows_owners { bots_without_owner(&rest, room, &ids).await? } else { Vec::new() };
     let mut profiles: HashMap<UserId, Profile> =
         users.into_iter().map(|user| (user.user, user.into())).collect();
     let now = rest.clock.now();
@@ -156,9 +159,19 @@ async fn list(
             state: MembershipState::of(member.state),
             muted_until: member.muted_until.filter(|until| is_shown && *until > now).map(safe_in_json),
             since_seq: member.changed_seq,
+            without_owner: without_owner.contains(&member.user),
         })
     });
     Ok(Answer(Items { items: items.collect(), next: members.next }))
+}
+
+/// Those of these accounts that are bots of users who are not members of the room.
+async fn bots_without_owner(rest: &Rest, room: RoomId, accounts: &[UserId]) -> Result<Vec<UserId>, Problem> {
+    let check = |account: UserId| async move {
+        let Some(owner) = owner_of(&*rest.store, account).await? else { return Ok::<_, Problem>(None) };
+        Ok(rest.store.member(room, owner).await?.is_none_or(|owner| !owner.is_joined()).then_some(account))
+    };
+    Ok(try_join_all(accounts.iter().copied().map(check)).await?.into_iter().flatten().collect())
 }
 
 /// Muted forever is stored as the highest number, which JavaScript can't represent: limits it to one that it can.
@@ -188,8 +201,8 @@ async fn invite(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Remove a member from a room, without a ban. Their invitation links end, and they need a new invitation to come back,
-/// unless the room is public.
+/// Remove a member and their bots from a room, without a ban. Their invitation links end, and they need a new invitation to come back,
+/// unless the room is public. In a group conversation, every member can remove bots, and only bots.
 #[utoipa::path(post, path = "/v1/rooms/{room}/members/{user}/kick", tag = "members", operation_id = "kick_member",
     params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
 async fn kick(

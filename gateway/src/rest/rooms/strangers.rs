@@ -31,11 +31,12 @@ impl RestContext {
             // An invitation would change nothing.
             return Ok(Admission::ByInvitation);
         }
-        self.rates.invitations.take(&by)?;
+        let holder = self.quota_holder(by).await?;
+        self.rates.invitations.take(&holder)?;
         if know_each_other(&*self.store, by, user).await? {
             return Ok(if member.is_none() { Admission::Direct } else { Admission::ByInvitation });
         }
-        self.count_request(by, room, user, member.map_or(0, |member| member.changed_seq)).await?;
+        self.count_request(holder, room, user, member.map_or(0, |member| member.changed_seq)).await?;
         Ok(Admission::ByInvitation)
     }
 
