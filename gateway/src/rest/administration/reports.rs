@@ -13,6 +13,7 @@ use protocol::{
     files,
 };
 use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value};
 use store::{
     Listing, StoreError,
     paging::{Listed, visible_page},
@@ -35,8 +36,6 @@ use crate::rest::{
 const LISTED: usize = 200;
 /// The maximum number of reports by one user in one list. Further ones don't go there until some are closed.
 const PER_REPORTER: usize = 50;
-/// Characters of the message that a report keeps.
-const TEXT_CHARS: usize = 4_000;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -85,7 +84,7 @@ struct ReportView {
     room: RoomId,
     /// Its sequence number.
     seq: Seq,
-    /// What it said when it was reported. Edits and its deletion don't change this. Empty if it is encrypted.
+    /// What it said when it was reported, with the words of its cards. Edits and its deletion don't change this. Empty if it is encrypted.
     text: String,
     /// Who has written it.
     author: Profile,
@@ -250,9 +249,28 @@ impl RestContext {
     }
 }
 
-/// The text of a message, or its whole body if that has none.
+/// All words of a message, or its whole body if that has no text. Cards, the sender's name and the names of files follow the text, each in a
+/// line, because clients show them instead of the text or beside it.
 fn text_of(message: &Entry) -> String {
     let Some(body) = message.body.as_ref().filter(|body| !is_sealed(body)) else { return String::new() };
-    let text = files::text_of(body).unwrap_or_else(|| body.as_json().to_owned());
-    text.chars().take(TEXT_CHARS).collect()
+    let Some(mut text) = files::text_of(body) else { return body.as_json().to_owned() };
+    let mut fields: Map<String, Value> = body.parse().unwrap_or_default();
+    fields.remove("mentions");
+    for file in fields.get_mut("files").and_then(Value::as_array_mut).into_iter().flatten() {
+        *file = file.get("name").cloned().unwrap_or_default();
+    }
+    fields.values().for_each(|value| add_words(&mut text, value));
+    text
+}
+
+/// Appends the strings of `value` that `text` lacks.
+fn add_words(text: &mut String, value: &Value) {
+    match value {
+        Value::String(words) if !text.contains(words) => text.extend(["\n", words]),
+        Value::Array(items) => items.iter().for_each(|item| add_words(text, item)),
+        Value::Object(fields) => {
+            fields.iter().filter(|(key, _)| *key != "colour").for_each(|(_, field)| add_words(text, field))
+        }
+        _ => {}
+    }
 }
