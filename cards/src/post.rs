@@ -29,6 +29,8 @@ pub struct Post {
     pub message: CardMessage,
     /// Whether it mentions everybody in the room.
     pub mentions_room: bool,
+    /// Whether it is a reply in a thread.
+    pub in_thread: bool,
     /// The members that it mentions.
     pub mentioned: Vec<UserId>,
     /// The users that the payload refers to, known or not: at most [`protocol::mentions::MAX_USERS`], without duplicates. If there
@@ -44,7 +46,7 @@ impl Post {
         message.text = words.collect::<Vec<_>>().join("\n\n");
         message.lead = lead.filter(|_| !cards.is_empty());
         message.cards = cards;
-        Self { message, mentions_room: false, mentioned: Vec::new(), wanted: Vec::new() }
+        Self { message, mentions_room: false, in_thread: false, mentioned: Vec::new(), wanted: Vec::new() }
     }
 
     /// Like [`Post::new`], with a note at the end that a part was left out.
@@ -135,6 +137,9 @@ impl Post {
         let mentions = Mentions { users: self.mentioned.clone(), room: self.mentions_room };
         if mentions != Mentions::default() {
             fields.insert("mentions".to_owned(), json!(mentions));
+        }
+        if self.in_thread {
+            fields.insert("thread".to_owned(), json!(true));
         }
         Body::new(&Value::Object(fields)).ok()
     }

@@ -1,6 +1,6 @@
 //! Middleware around every route: authentication, rate limits, deadlines and tracing.
 
-use std::time::Duration;
+use std::{borrow::Cow, time::Duration};
 
 use axum::{
     extract::{MatchedPath, Request, State},
@@ -79,8 +79,8 @@ pub(crate) async fn throttle(
     request: Request,
     next: Next,
 ) -> Result<Response, Problem> {
-    if let Some(token) = senders::token_in(request.uri().path()) {
-        return Ok(rest.serve_sender(token.to_owned(), request, next).await);
+    if let Some(token) = senders::token_in(request.uri().path()).map(Cow::into_owned) {
+        return Ok(rest.serve_sender(token, request, next).await);
     }
     rest.rates.addresses.take(&network_of(address(request.extensions())))?;
     Ok(next.run(request).await)

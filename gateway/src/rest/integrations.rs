@@ -3,11 +3,13 @@
 mod answers;
 mod bot_tokens;
 mod bots;
+mod command_answers;
 mod command_runs;
 mod commands;
 mod feed;
 mod hooks;
 mod outgoing_hooks;
+mod posting;
 mod previews;
 
 use super::context::Routes;

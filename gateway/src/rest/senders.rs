@@ -1,9 +1,9 @@
 //! What programs that were written for Slack expect when they post: `ok`, or a plain word for an error. They drop what gets 429,
 //! and repeat what gets 503.
 
-use std::{sync::Arc, time::Duration};
+use std::{borrow::Cow, sync::Arc, time::Duration};
 
-use actors::{rooms::NewEntry, session::Refusal};
+use actors::session::Refusal;
 use axum::{
     body::{Body as RequestBody, Bytes, HttpBody, to_bytes},
     extract::Request,
@@ -13,10 +13,9 @@ use axum::{
 use cards::PayloadError;
 use http::{HeaderMap, StatusCode, Uri, header};
 use operations::rate_limits::{RateLimited, network_of};
-use protocol::{Body, ErrorCode, Kind, RoomId, UserId, WriterId};
-use serde_json::Value;
+use percent_encoding::percent_decode_str;
+use protocol::ErrorCode;
 use store::StoreError;
-use telemetry::TraceContext;
 use tokio::{sync::SemaphorePermit, task::spawn_blocking, time::timeout};
 
 use crate::rest::{context::RestContext, extract::address, problem::Problem};
@@ -97,10 +96,10 @@ impl IntoResponse for SenderError {
     }
 }
 
-/// The token in the path of a sender's request; `None` for other requests.
-pub(crate) fn token_in(path: &str) -> Option<&str> {
+/// The token in the path of a sender's request, decoded as its handler gets it; `None` for other requests.
+pub(crate) fn token_in(path: &str) -> Option<Cow<'_, str>> {
     let rest = path.strip_prefix("/v1/hooks/").or_else(|| path.strip_prefix("/v1/command-responses/"))?;
-    rest.split('/').next()
+    rest.split('/').next().map(|token| percent_decode_str(token).decode_utf8_lossy())
 }
 
 /// The address of a sender's request without the slash that some add at its end; `None` if there is nothing to change.
@@ -175,26 +174,4 @@ impl RestContext {
         });
         converted.await.map_err(|_| Refusal::new(ErrorCode::Internal, "the payload could not be read"))
     }
-
-    /// Adds a message of a bot. If the bot may not mention everybody, it is sent without that.
-    pub(crate) async fn post_as_bot(&self, room: RoomId, bot: UserId, body: Body) -> Result<(), Refusal> {
-        let writer = WriterId::from_u128(self.random.bits());
-        let post = |body| {
-            let (kind, trace) = (Kind::Message, TraceContext::current());
-            self.rooms.post(room, NewEntry { user: bot, writer, n: 1, kind, target: None, body, trace })
-        };
-        match post(body.clone()).await {
-            Err(refusal) if refusal.code == ErrorCode::Forbidden => {
-                post(without_mentions(&body).ok_or(refusal)?).await
-            }
-            posted => posted,
-        }
-        .map(drop)
-    }
-}
-
-fn without_mentions(body: &Body) -> Option<Body> {
-    let mut fields: Value = body.parse().ok()?;
-    fields.as_object_mut()?.remove("mentions")?;
-    Body::new(&fields).ok()
 }

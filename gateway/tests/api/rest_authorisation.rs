@@ -89,7 +89,9 @@ fn expected_of_proof(route: &Route, caller: Caller) -> Outcome {
             | "/v1/preview-pictures/{picture}",
             _,
         ) => Err(&["not_found"]),
-        ("/v1/hooks/{token}" | "/v1/hooks/{token}/github", _) => Err(&["no_service"]),
+        ("/v1/hooks/{token}" | "/v1/hooks/{token}/github" | "/v1/hooks/{token}/slack", _) => {
+            Err(&["no_service"])
+        }
         ("/v1/command-responses/{token}", _) => Err(&["expired_url"]),
         (_, Caller::Anonymous) => Err(&["unauthenticated"]),
         ("/v1/sessions/current", Caller::Disabled) => Err(&["unauthenticated"]),

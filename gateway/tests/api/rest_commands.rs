@@ -65,7 +65,10 @@ impl Scene {
 async fn the_program_gets_slacks_form_and_answers_one_person_or_the_room() {
     let scene = scene().await;
     let run = scene.run("main & ü=1").await.expect(201).json();
-    assert_eq!((&run["answers"], scene.messages().await.len()), (&json!([{ "text": "Only for @bob" }]), 0));
+    assert_eq!(
+        (&run["answers"], scene.messages().await.len()),
+        (&json!([{ "text": "Only for @bob", "mentions": { "users": [scene.bob.id] } }]), 0)
+    );
     let request = &scene.program.received()[0];
     let fields = ["command", "text", "user_name", "channel_name"].map(|name| form(request)[name].clone());
     assert_eq!(fields, ["/deploy", "main & ü=1", "bob", "Ovens"]);
@@ -130,4 +133,58 @@ async fn a_slow_program_may_answer_later_and_a_failure_is_an_error() {
     let failed = scene.run("fail").await.expect(502).refused("unknown");
     assert!(failed.text.contains("500"), "{}", failed.text);
     assert_eq!(scene.program.received().len(), 2, "a command is never repeated");
+}
+
+#[tokio::test]
+async fn slow_mode_counts_for_each_person_and_a_refused_answer_is_neither_lost_nor_counted() {
+    let scene = scene().await;
+    let Scene { server, ann, room, runs, .. } = &scene;
+    let eve = server.new_member(ann, *room, "eve").await;
+    server.change_room(ann, *room, json!({ "slow_mode_s": 60 })).await;
+    scene.run("to all").await.expect(201);
+    server.post(runs).by(&eve).json(json!({ "text": "to all" })).send().await.expect(201);
+    assert_eq!(scene.messages().await.len(), 2);
+    assert_eq!(scene.run("to all").await.expect(201).json()["answers"][0]["text"], "**Done**");
+    let later = json!({ "text": "Later", "response_type": "in_channel" });
+    for _ in 0..6 {
+        scene.respond(later.clone()).await.expect(503);
+    }
+    server.clock.advance(60_000);
+    scene.respond(later).await.expect(200);
+    assert_eq!(scene.messages().await.len(), 3);
+}
+
+#[tokio::test]
+async fn a_command_in_a_thread_is_answered_there_and_its_answer_can_be_replaced_and_deleted() {
+    let scene = scene().await;
+    let Scene { server, ann, bob, room, runs, .. } = &scene;
+    let run = async |thread: u64| {
+        server.post(runs).by(bob).json(json!({ "text": "to all", "thread": thread })).send().await
+    };
+    run(1_000).await.refused("not_found");
+    let root = server.send_message(ann, *room, "Release").await;
+    run(root).await.expect(201);
+    let only = async |kind| {
+        let [entry] = server.entries_of_kind(ann, *room, kind).await.try_into().unwrap();
+        entry
+    };
+    let answer = only("reply").await;
+    assert_eq!((&answer["target"], &answer["body"]["thread"]), (&json!(root), &json!(true)));
+    scene.respond(json!({ "text": "Deployed", "replace_original": true })).await.expect(200);
+    let edit = only("edit").await;
+    assert_eq!((&edit["target"], &edit["body"]["text"]), (&answer["seq"], &json!("Deployed")));
+    assert_eq!(edit["body"]["command"], answer["body"]["command"]);
+    scene.respond(json!({ "delete_original": true })).await.expect(200);
+    assert_eq!(only("deletion").await["target"], answer["seq"]);
+}
+
+#[tokio::test]
+async fn a_private_answer_can_be_replaced_and_deleted() {
+    let scene = scene().await;
+    let run = format!("{}/{}", scene.runs, scene.run("private").await.json()["id"].as_str().unwrap());
+    let answers = async || scene.server.get(&run).by(&scene.bob).send().await.json()["answers"].clone();
+    scene.respond(json!({ "text": "Half way", "replace_original": true })).await.expect(200);
+    assert_eq!(answers().await, json!([{ "text": "Half way" }]));
+    scene.respond(json!({ "delete_original": true })).await.expect(200);
+    assert_eq!((answers().await, scene.messages().await.len()), (json!([]), 0));
 }

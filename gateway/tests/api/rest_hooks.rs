@@ -2,6 +2,7 @@
 
 use std::{fs, path::Path};
 
+use futures_util::future::join_all;
 use http::header;
 use protocol::{limits, mentions::FREE_ROOM_MEMBERS};
 use rookery_gateway::{limits::Rate, rest::RestSettings};
@@ -162,11 +163,12 @@ async fn an_alert_for_everybody_arrives_also_where_it_may_not_mention_them() {
     for number in 0..FREE_ROOM_MEMBERS {
         server.new_member(&ann, room, &format!("member{number}")).await;
     }
-    assert_word(&say(&server, &hook, "<!channel> fire").await, 200, "ok");
+    assert_word(&say(&server, &hook, "<!channel> <@ann> fire").await, 200, "ok");
     let messages = server.entries_of_kind(&ann, room, "message").await;
     let mentions: Vec<_> =
         messages.iter().map(|message| message["body"]["mentions"]["room"] == true).collect();
     assert_eq!(mentions, [true, false]);
+    assert_eq!(messages[1]["body"]["mentions"]["users"], json!([ann.id]));
 }
 
 #[tokio::test]
@@ -176,4 +178,118 @@ async fn a_direct_room_has_no_webhooks() {
     let room = server.put(&format!("/v1/direct/{}", bob.id)).by(&ann).send().await.json();
     let hooks = format!("/v1/rooms/{}/hooks", room["id"].as_str().unwrap());
     server.post(&hooks).by(&ann).json(json!({ "name": "Alerts" })).send().await.refused("forbidden");
+}
+
+#[tokio::test]
+async fn an_alert_mentions_members_by_id_and_by_name_also_in_slow_mode() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let (bob, eve) = (server.new_member(&ann, room, "bob").await, server.sign_up("eve").await);
+    let hook = server.create_hook(&ann, room).await;
+    server.change_room(&ann, room, json!({ "slow_mode_s": 60 })).await;
+    assert_word(&say(&server, &hook, &format!("<@{}> <@{}>", bob.id, eve.id)).await, 200, "ok");
+    assert_word(&say(&server, &format!("{hook}/slack"), "<@Ann> <@nobody>").await, 200, "ok");
+    let messages = server.entries_of_kind(&ann, room, "message").await;
+    assert_eq!(messages[0]["body"], json!({ "text": "@bob @eve", "mentions": { "users": [bob.id] } }));
+    assert_eq!(messages[1]["body"], json!({ "text": "@ann @nobody", "mentions": { "users": [ann.id] } }));
+}
+
+#[tokio::test]
+async fn a_webhook_whose_bot_was_removed_or_muted_says_so_and_can_be_restored() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let (hook, hooks) = (server.create_hook(&ann, room).await, format!("/v1/rooms/{room}/hooks"));
+    let listed = async || server.get(&hooks).by(&ann).send().await.json()["items"][0].clone();
+    let bot = listed().await["bot"].as_str().unwrap().to_owned();
+    for (action, state) in [("kick", "removed"), ("ban", "removed"), ("mute", "muted")] {
+        server.moderate(&ann, room, &bot, action).await.expect(204);
+        assert_eq!(listed().await["state"], state);
+        let restored = server.post(&format!("{hooks}/{bot}/restore")).by(&ann).send().await.expect(200);
+        assert_eq!(restored.json()["state"], "active");
+        assert_word(&say(&server, &hook, "Back").await, 200, "ok");
+    }
+}
+
+#[tokio::test]
+async fn every_spelling_of_an_address_has_the_same_limit() {
+    let (auth, mut rest) = lenient();
+    rest.per_hook = rookery_gateway::limits::Rate { per_second: 1, burst: 1 };
+    let server = server_with(auth, rest).await;
+    let (ann, room) = server.ann_and_room().await;
+    let hook = server.create_hook(&ann, room).await;
+    let (start, last) = hook.split_at(hook.len() - 1);
+    assert_word(&say(&server, &format!("{start}%{:x}", last.as_bytes()[0]), "One").await, 200, "ok");
+    assert_word(&say(&server, &hook, "Two").await, 503, "rate_limited");
+}
+
+#[tokio::test]
+async fn webhooks_do_not_count_as_people() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let bob = server.new_member(&ann, room, "bob").await;
+    for _ in 0..FREE_ROOM_MEMBERS {
+        server.create_hook(&ann, room).await;
+    }
+    let everybody = json!({ "kind": "message", "body": { "text": "@room", "mentions": { "room": true } } });
+    server.send_entry(&bob, room, everybody).await.expect(201);
+    let hooks = server.get(&format!("/v1/rooms/{room}/hooks")).by(&ann).send().await.json();
+    let set_role = async |user: &str, role| {
+        server
+            .put(&format!("/v1/rooms/{room}/members/{user}/role"))
+            .by(&ann)
+            .json(json!({ "role": role }))
+            .send()
+            .await
+    };
+    set_role(hooks["items"][0]["bot"].as_str().unwrap(), "owner").await.expect(204);
+    set_role(&ann.id.to_string(), "member").await.refused("conflict");
+    let leave = async |user| server.post(&format!("/v1/rooms/{room}/leave")).by(user).send().await;
+    leave(&ann).await.refused("conflict");
+    leave(&bob).await.expect(204);
+    leave(&ann).await.expect(204);
+}
+
+#[tokio::test]
+async fn a_report_keeps_the_words_of_cards() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let bot = server.create_bot(&ann, "troll", json!({ "scopes": ["write"] })).await;
+    server.add_bot(&ann, &bot, room).await;
+    let cards =
+        json!([{ "colour": "#ff0000", "title": { "text": "Insult" }, "fields": [{ "value": "Threat" }] }]);
+    let body = json!({ "text": "a".repeat(5_000), "cards": cards, "sender": { "name": "The boss" } });
+    let seq =
+        server.send_entry(&bot, room, json!({ "kind": "message", "body": body })).await.json()["seq"].clone();
+    server.post(&format!("/v1/rooms/{room}/entries/{seq}/report")).by(&ann).send().await.expect(204);
+    let reports = server.get(&format!("/v1/rooms/{room}/reports")).by(&ann).send().await.json();
+    let mut lines: Vec<_> = reports["items"][0]["text"].as_str().unwrap().lines().collect();
+    lines.sort_unstable();
+    assert_eq!(lines, ["Insult", "The boss", "Threat", &"a".repeat(5_000)]);
+}
+
+#[tokio::test]
+async fn simultaneous_requests_do_not_exceed_a_limit() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let bot = server.create_bot(&ann, "first", json!({ "scopes": ["read"] })).await;
+    for (path, left) in [
+        ("/v1/bots".to_owned(), 19),
+        (format!("/v1/bots/{}/tokens", bot.id), 19),
+        (format!("/v1/rooms/{room}/hooks"), 50),
+        (format!("/v1/rooms/{room}/commands"), 50),
+        (format!("/v1/rooms/{room}/outgoing-hooks"), 50),
+    ] {
+        let create = |number| {
+            let wish =
+                json!({ "name": format!("name{number}"), "scopes": ["read"], "url": "http://127.0.0.1:9/" });
+            server.post(&path).by(&ann).json(wish).send()
+        };
+        for number in 0..left - 2 {
+            create(number).await.expect(201);
+        }
+        let statuses = join_all((left..left + 6).map(create)).await;
+        assert_eq!(statuses.iter().filter(|response| response.status == 201).count(), 2, "{path}");
+    }
+    let members = server.get(&format!("/v1/rooms/{room}")).by(&ann).send().await.json();
+    assert_eq!(members["member_count"], 101, "the bots of refused requests have left");
 }

@@ -6,17 +6,11 @@ use axum::{
     body::{Body as RequestBody, Bytes},
     extract::{Path as RawPath, State},
 };
-use cards::{
-    PayloadError,
-    slack::{CommandAnswer, parse_command_answer},
-};
+use cards::PayloadError;
 use http::{HeaderMap, Response, StatusCode};
 use integrations::commands::{CommandCall, CommandError};
-use operations::{
-    SignedIn,
-    auth::{refusals::store_failed, secret::KeyedSecret},
-};
-use protocol::{Body, ErrorCode, Millis, RoomId, cards::AnsweredCommand, limits};
+use operations::{SignedIn, auth::secret::KeyedSecret};
+use protocol::{Body, Entry, ErrorCode, Millis, RoomId, Seq, limits, threads::ThreadReply};
 use serde::{Deserialize, Serialize};
 use store::{
     documents::{Lifetime, Record},
@@ -31,7 +25,7 @@ use crate::rest::{
     problem::Problem,
     routes::{Access, Permission},
     schema,
-    senders::{OK, SenderError, header_text, payload},
+    senders::{OK, SenderError, payload},
 };
 
 /// How many later answers a program may send, and for how long: as at Slack.
@@ -50,6 +44,8 @@ pub(super) fn routes() -> Routes {
 struct RunRequest {
     /// What follows its name: at most 16 KiB.
     text: Option<String>,
+    /// The message that began the thread in which the command is used. Answers to the room are then replies in that thread.
+    thread: Option<Seq>,
 }
 
 /// A use of a command, with the answers that only you see. Answers to the room are messages.
@@ -85,6 +81,10 @@ async fn run(
     }
     let room_name = rest.access(room, caller.user).await?.may_send(now)?.not_encrypted("commands")?.room.name;
     let command = rest.command(room, &name).await?;
+    let thread = match request.thread {
+        Some(seq) => Some(root_of(&rest.message(caller.user, room, seq).await?.entry)),
+        None => None,
+    };
     rest.rates.commands.take(&caller.user)?;
     let id = RecordId::from_u128(rest.random.bits());
     let token = KeyedSecret::new((id.as_u128(), room.as_u128()), &*rest.random);
@@ -98,6 +98,8 @@ async fn run(
         hash: token.hash(),
         answers_left: LATER_ANSWERS,
         answers: Vec::new(),
+        thread,
+        posted: None,
         lifetime: Lifetime { from: now, until: now + LIFETIME },
     };
     rest.records().create(&run).await?;
@@ -123,7 +125,8 @@ async fn show(
     view(&rest, caller, (run.as_u128(), room.as_u128())).await
 }
 
-/// Answer a command later, at its `response_url`: five times within 30 minutes, in Slack's format. Errors are plain words.
+/// Answer a command later, at its `response_url`: five times within 30 minutes, in Slack's format. `replace_original` and
+/// `delete_original` change the newest answer. Errors are plain words, and a refused request does not count.
 #[utoipa::path(post, path = "/v1/command-responses/{token}", tag = "commands", operation_id = "answer_command",
     params(("token" = String, Path)), request_body = serde_json::Value, security(()),
     responses((status = 200, description = "`ok`", body = String, content_type = "text/plain")))]
@@ -139,83 +142,34 @@ async fn respond(
         .await?
         .filter(|run| run.hash == token.hash())
         .ok_or_else(|| ended("expired_url"))?;
-    let payload = payload(body).await?;
-    let Some(answer) = read_answer(&rest, &run, headers.clone(), payload.clone()).await?? else {
-        // Answers are never deleted, but Slack's libraries throw if they get an error for that.
-        let is_deletion = move |payload: &[u8]| {
-            parse_command_answer(header_text(&headers, "content-type"), payload)
-                .is_ok_and(|response| response.deletes)
-        };
-        return if rest.convert(payload, is_deletion).await? {
-            Ok(OK)
-        } else {
-            Err(PayloadError::NoText.into())
-        };
-    };
-    // A private answer is stored together with its count. Otherwise a client might see the run closed without it.
-    let used = |run: Option<CommandRun>| {
-        let mut run = run?;
-        run.answers_left = run.answers_left.checked_sub(1)?;
-        run.answers.extend((!answer.in_channel).then(|| answer.body.clone()));
-        Some(run)
-    };
-    rest.records().change(run.key(), used).await?.ok_or_else(|| ended("used_url"))?;
-    if answer.in_channel {
-        rest.post_as_bot(run.room, run.bot, answer.body).await?;
+    let response = rest.read_response(&run, headers, payload(body).await?).await??;
+    if response.is_empty() {
+        return Err(PayloadError::NoText.into());
     }
-    Ok(OK)
+    if rest.apply_response(&run, &response, true).await? { Ok(OK) } else { Err(ended("used_url")) }
 }
 
-/// What a program has answered.
-struct ProgramAnswer {
-    body: Body,
-    /// For the room, and not only for the user.
-    in_channel: bool,
-}
-
-async fn read_answer(
-    rest: &Rest,
-    run: &CommandRun,
-    headers: HeaderMap,
-    payload: Bytes,
-) -> Result<Result<Option<ProgramAnswer>, PayloadError>, Refusal> {
-    let command = AnsweredCommand { name: run.name.clone(), user: run.user };
-    let (mention, name) = (format!("@{}", run.user), run.user_name.clone());
-    rest.convert(payload, move |payload| {
-        // Programs write `<@user_id>`. Some encoders of JSON escape the bracket.
-        let named = |text: String, end: &str| {
-            text.replace(&format!("{mention}{end}"), &format!("{mention}|{name}{end}"))
-        };
-        let payload = [">", "\\u003e"].into_iter().fold(String::from_utf8_lossy(payload).into_owned(), named);
-        let answer = parse_command_answer(
-            header_text(&headers, "content-type"),
-            payload.as_bytes(),
-            &cards::People::default(),
-        )?;
-        Ok(answer.answer.map(|CommandAnswer { mut post, in_channel, .. }| {
-            post.message.command = in_channel.then_some(command);
-            ProgramAnswer { body: post.body(), in_channel }
-        }))
-    })
-    .await
+/// The root of the thread that an entry is in or begins.
+fn root_of(entry: &Entry) -> Seq {
+    let reply = entry.body.as_ref().and_then(|body| ThreadReply::of(&entry.kind, entry.target, body));
+    reply.map_or(entry.seq, |reply| reply.root)
 }
 
 async fn show_first_answer(rest: &Rest, run: &CommandRun, response: Response<Bytes>) -> Result<(), Problem> {
     let (head, payload) = response.into_parts();
-    let read = read_answer(rest, run, head.headers, payload).await.map_err(not_shown)?;
-    let read = read.map_err(|error| {
+    let read = rest.read_response(run, head.headers, payload).await.map_err(not_shown)?;
+    let response = read.map_err(|error| {
         program_failed(format!("the answer of this command's program can't be read: {error}"))
     })?;
-    let Some(ProgramAnswer { body, in_channel }) = read else { return Ok(()) };
-    if in_channel {
-        return rest.post_as_bot(run.room, run.bot, body).await.map_err(not_shown);
+    match rest.apply_response(run, &response, false).await {
+        // The program can't repeat this answer, so in slow mode at least its user gets it.
+        Err(refusal) if refusal.code == ErrorCode::RateLimited => {
+            rest.apply_response(run, &response.into_private(), false).await
+        }
+        applied => applied,
     }
-    let answered = |run: Option<CommandRun>| {
-        let mut run = run?;
-        run.answers.push(body.clone());
-        Some(run)
-    };
-    rest.records().change(run.key(), answered).await.map(drop).map_err(|error| not_shown(store_failed(error)))
+    .map(drop)
+    .map_err(not_shown)
 }
 
 async fn valid_run(rest: &Rest, key: (u128, u128)) -> Result<Option<CommandRun>, store::StoreError> {

@@ -1,9 +1,10 @@
 //! The commands of a room, such as `/deploy`. [`crate::rest::integrations::command_runs`] uses them.
 
 use axum::{Json as Answer, extract::State};
+use futures_util::future::try_join_all;
 use http::StatusCode;
 use integrations::receivers::host_of;
-use operations::{SignedIn, audit::Action, validate::Validator};
+use operations::{RoomBotState, SignedIn, audit::Action, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{documents::Record, integrations::Command};
@@ -26,6 +27,7 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(list), Access::of(Permission::Member))
         .add(routes!(create), Access::of(Permission::Admin))
+        .add(routes!(restore), Access::of(Permission::Admin))
         .add(routes!(delete), Access::of(Permission::Admin))
 }
 
@@ -64,17 +66,18 @@ struct CommandView {
     created_by: UserId,
     /// When, in milliseconds since 1970.
     created_at: Millis,
+    /// `active`; or `removed` or `muted`, if its bot can't write in the room until an administrator restores it.
+    #[schema(value_type = String)]
+    state: RoomBotState,
     /// The secret that signs requests. Only in the answer that creates it.
     #[serde(skip_serializing_if = "Option::is_none")]
     secret: Option<String>,
 }
 
-impl From<Command> for CommandView {
-    fn from(
-        Command { name, description, usage, receiver, bot, created_by, created_at, .. }: Command,
-    ) -> Self {
-        Self { name, description, usage, bot, host: host_of(&receiver), created_by, created_at, secret: None }
-    }
+async fn view(rest: &Rest, command: Command) -> Result<CommandView, Problem> {
+    let Command { room, name, description, usage, receiver, bot, created_by, created_at } = command;
+    let (host, state) = (host_of(&receiver), rest.room_bot_state(room, bot).await?);
+    Ok(CommandView { name, description, usage, bot, host, created_by, created_at, state, secret: None })
 }
 
 /// Create a command. Its program gets the form that Slack sends.
@@ -115,15 +118,14 @@ async fn create(
         created_by: caller.user,
         created_at: rest.clock.now(),
     };
-    if !rest.records().create(&command).await? {
-        rest.remove_bot_from(room, bot).await?;
+    if !rest.store_integration(&command, room, Some(bot)).await? {
         return Err(taken());
     }
     let detail = format!("{room} {}", host_of(&command.receiver));
     rest.audit(caller.action(Action::CommandCreated, bot).with_detail(detail)).await;
     Ok((
         StatusCode::CREATED,
-        Answer(CommandView { secret: Some(command.receiver.secret.clone()), ..command.into() }),
+        Answer(CommandView { secret: Some(command.receiver.secret.clone()), ..view(&rest, command).await? }),
     ))
 }
 
@@ -138,7 +140,21 @@ async fn list(
     rest.require_member(room, caller.user).await?;
     let mut commands = rest.records::<Command>().list(room.as_u128()).await?;
     commands.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(Answer(All { items: commands.into_iter().map(CommandView::from).collect() }))
+    Ok(Answer(All { items: try_join_all(commands.into_iter().map(|command| view(&rest, command))).await? }))
+}
+
+/// Put the bot of a command back into its room, and unmute it.
+#[utoipa::path(post, path = "/v1/rooms/{room}/commands/{command}/restore", tag = "commands", operation_id = "restore_command",
+    params(("room" = String, Path), ("command" = String, Path)), responses((status = 200, body = CommandView)))]
+async fn restore(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, name)): Path<(RoomId, String)>,
+) -> Result<Answer<CommandView>, Problem> {
+    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("commands")?;
+    let command = rest.command(room, &name).await?;
+    rest.restore_room_bot(caller, room, command.bot).await?;
+    view(&rest, command).await.map(Answer)
 }
 
 /// Delete a command.

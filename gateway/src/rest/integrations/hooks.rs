@@ -6,13 +6,14 @@ use axum::{
     extract::{Path as RawPath, State},
 };
 use cards::{
-    PayloadError, Post,
+    PayloadError, People, Post,
     github::{self, Forge},
     slack,
 };
+use futures_util::future::try_join_all;
 use http::{HeaderMap, StatusCode};
-use operations::{SignedIn, audit::Action, auth::secret::KeyedSecret, validate::Validator};
-use protocol::{ErrorCode, Millis, RoomId, UserId};
+use operations::{RoomBotState, SignedIn, audit::Action, auth::secret::KeyedSecret, validate::Validator};
+use protocol::{ErrorCode, Kind, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{documents::Record, integrations::IncomingHook};
 use utoipa::ToSchema;
@@ -33,6 +34,8 @@ pub(super) fn routes() -> Routes {
         .add(routes!(create), Access::of(Permission::Admin))
         .add(routes!(delete), Access::of(Permission::Admin))
         .add(routes!(renew), Access::of(Permission::Admin))
+        .add(routes!(restore), Access::of(Permission::Admin))
+        .add(routes!(from_discord_sender), Access::of(Permission::Proof))
         .add(routes!(from_slack_sender), Access::of(Permission::Proof))
         .add(routes!(from_github), Access::of(Permission::Proof))
 }
@@ -60,22 +63,19 @@ struct Hook {
     created_by: UserId,
     /// When, in milliseconds since 1970.
     created_at: Millis,
+    /// `active`; or `removed` or `muted`, if its bot can't write in the room until an administrator restores it.
+    #[schema(value_type = String)]
+    state: RoomBotState,
     /// Its address, which is a secret. Only in the answers that create and renew it.
     #[serde(skip_serializing_if = "Option::is_none")]
     url: Option<String>,
 }
 
-impl From<IncomingHook> for Hook {
-    fn from(IncomingHook { bot, name, created_by, created_at, .. }: IncomingHook) -> Self {
-        Self { id: bot, name, bot, created_by, created_at, url: None }
-    }
-}
-
-fn with_url(rest: &Rest, hook: IncomingHook, token: KeyedSecret) -> Answer<Hook> {
-    Answer(Hook {
-        url: Some(format!("{}/v1/hooks/{}", rest.settings.public_url, token.text())),
-        ..hook.into()
-    })
+/// With a `token`, the view has the webhook's address.
+async fn view(rest: &Rest, hook: IncomingHook, token: Option<KeyedSecret>) -> Result<Hook, Problem> {
+    let IncomingHook { room, bot, name, created_by, created_at, .. } = hook;
+    let url = token.map(|token| format!("{}/v1/hooks/{}", rest.settings.public_url, token.text()));
+    Ok(Hook { id: bot, name, bot, created_by, created_at, state: rest.room_bot_state(room, bot).await?, url })
 }
 
 /// Create an incoming webhook.
@@ -99,9 +99,9 @@ async fn create(
         created_by: caller.user,
         created_at: rest.clock.now(),
     };
-    rest.records().create(&hook).await?;
+    rest.store_integration(&hook, room, Some(bot)).await?;
     rest.audit(caller.action(Action::HookCreated, bot).with_detail(room)).await;
-    Ok((StatusCode::CREATED, with_url(&rest, hook, token)))
+    Ok((StatusCode::CREATED, Answer(view(&rest, hook, Some(token)).await?)))
 }
 
 /// List the incoming webhooks of a room, the oldest first.
@@ -115,7 +115,7 @@ async fn list(
     rest.access(room, caller.user).await?.may_administer()?;
     let mut hooks = rest.records::<IncomingHook>().list(room.as_u128()).await?;
     hooks.sort_by_key(|hook| hook.created_at);
-    Ok(Answer(All { items: hooks.into_iter().map(Hook::from).collect() }))
+    Ok(Answer(All { items: try_join_all(hooks.into_iter().map(|hook| view(&rest, hook, None))).await? }))
 }
 
 /// Give an incoming webhook a new address. The old one ends at once.
@@ -131,7 +131,22 @@ async fn renew(
     let renewed = |hook: Option<IncomingHook>| hook.map(|hook| IncomingHook { hash: token.hash(), ..hook });
     let hook = rest.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;
     rest.audit(caller.action(Action::HookRenewed, id).with_detail(room)).await;
-    Ok(with_url(&rest, hook, token))
+    Ok(Answer(view(&rest, hook, Some(token)).await?))
+}
+
+/// Put the bot of an incoming webhook back into its room, and unmute it. The address stays the same.
+#[utoipa::path(post, path = "/v1/rooms/{room}/hooks/{hook}/restore", tag = "webhooks", operation_id = "restore_hook",
+    params(("room" = String, Path), ("hook" = String, Path)), responses((status = 200, body = Hook)))]
+async fn restore(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, id)): Path<(RoomId, UserId)>,
+) -> Result<Answer<Hook>, Problem> {
+    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("webhooks")?;
+    let hook =
+        rest.records::<IncomingHook>().get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
+    rest.restore_room_bot(caller, room, hook.bot).await?;
+    view(&rest, hook, None).await.map(Answer)
 }
 
 /// Delete an incoming webhook. Its messages stay.
@@ -151,8 +166,8 @@ async fn delete(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Post a message in the format of Slack's incoming webhooks: JSON, or a form with the field `payload`. Errors are plain words:
-/// repeat the request after 503.
+/// Post a message in the webhook format of Slack, Mattermost, Discord or Teams: JSON, or a form with the field `payload`. Errors are
+/// plain words: repeat the request after 503.
 #[utoipa::path(post, path = "/v1/hooks/{token}", tag = "webhooks", operation_id = "post_to_hook",
     params(("token" = String, Path)), request_body = serde_json::Value, security(()),
     responses((status = 200, description = "`ok`", body = String, content_type = "text/plain")))]
@@ -163,16 +178,29 @@ async fn from_slack_sender(
     body: Body,
 ) -> Result<&'static str, SenderError> {
     let hook = hook_of(&rest, &token).await?;
-    let convert = move |payload: &[u8]| {
-        slack::parse(header_text(&headers, "content-type"), payload, &cards::People::default())
-            .map(|post| post.body())
+    let convert = move |payload: &[u8], people: &People| {
+        slack::parse(header_text(&headers, "content-type"), payload, people)
+            .map(|post| (post.body(), post.wanted))
     };
-    let message = rest.convert(payload(body).await?, convert).await??;
-    rest.post_as_bot(hook.room, hook.bot, message).await?;
+    let message = rest.convert_with_people(hook.room, payload(body).await?, convert).await??;
+    rest.post_as_bot(hook.room, hook.bot, Kind::Message, None, message).await?;
     Ok(OK)
 }
 
-/// Post an event in the format of GitHub's repositories. Events that are not shown are accepted, too.
+/// The same as without `/slack`, which some senders append to the address of a Discord webhook.
+#[utoipa::path(post, path = "/v1/hooks/{token}/slack", tag = "webhooks", operation_id = "post_slack_message",
+    params(("token" = String, Path)), request_body = serde_json::Value, security(()),
+    responses((status = 200, description = "`ok`", body = String, content_type = "text/plain")))]
+async fn from_discord_sender(
+    rest: State<Rest>,
+    token: RawPath<String>,
+    headers: HeaderMap,
+    body: Body,
+) -> Result<&'static str, SenderError> {
+    from_slack_sender(rest, token, headers, body).await
+}
+
+/// Post an event in the format of GitHub or Gitea. Events that are not shown are accepted, too.
 #[utoipa::path(post, path = "/v1/hooks/{token}/github", tag = "webhooks", operation_id = "post_github_event",
     params(("token" = String, Path), ("X-GitHub-Event" = String, Header)), request_body = serde_json::Value, security(()),
     responses((status = 200, description = "`ok`", body = String, content_type = "text/plain")))]
@@ -191,7 +219,7 @@ async fn from_github(
     };
     let (payload, _permit) = rest.github_payload(body).await?;
     if let Some(message) = rest.convert(payload, convert).await?? {
-        rest.post_as_bot(hook.room, hook.bot, message).await?;
+        rest.post_as_bot(hook.room, hook.bot, Kind::Message, None, message).await?;
     }
     Ok(OK)
 }

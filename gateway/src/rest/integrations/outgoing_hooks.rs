@@ -3,7 +3,7 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use integrations::{receivers::host_of, signature};
-use operations::{SignedIn, audit::Action, validate::Validator};
+use operations::{Error, SignedIn, audit::Action, validate::Validator};
 use protocol::{ErrorCode, Kind, Millis, RoomId, Seq, UserId, entry::Durability, moderation};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -157,13 +157,6 @@ async fn create(
     if rest.room_for_integration::<OutgoingHook>(room, caller.user).await?.durability != Durability::Durable {
         return Err(Problem::new(ErrorCode::Invalid, "an ephemeral room has no log to deliver from"));
     }
-    let all = rest.records::<ListedHook>().list(0).await?;
-    if all.len() >= PER_SERVER
-        || all.iter().filter(|hook| hook.created_by == caller.user).count() >= PER_MAKER
-    {
-        let limits = format!("you can have {PER_MAKER} outgoing webhooks, and this server {PER_SERVER}");
-        return Err(Problem::new(ErrorCode::TooMany, limits));
-    }
     let hook = OutgoingHook {
         room,
         id: RecordId::from_u128(rest.random.bits()),
@@ -177,12 +170,24 @@ async fn create(
         failures: 0,
         deliveries: Vec::new(),
     };
-    rest.records().create(&hook).await?;
-    start(&rest, &hook).await?;
+    rest.store_integration(&hook, room, None).await?;
+    if let Err(error) =
+        rest.create_within_limit(&ListedHook::of(&hook, 0), |all| check_count(all, caller.user)).await
+    {
+        rest.records::<OutgoingHook>().delete(hook.key()).await?;
+        return Err(error.into());
+    }
+    rest.integrations.outgoing.list_changed();
     let detail = format!("{room} {}", host_of(&hook.receiver));
     rest.audit(caller.action(Action::OutgoingHookCreated, hook.id).with_detail(detail)).await;
     let secret = Some(hook.receiver.secret.clone());
     Ok((StatusCode::CREATED, Answer(OutgoingHookView { secret, ..OutgoingHookView::new(hook, caller.user) })))
+}
+
+fn check_count(all: &[ListedHook], maker: UserId) -> Result<(), Error> {
+    let own = all.iter().filter(|hook| hook.created_by == maker).count();
+    Error::limit(own, PER_MAKER, format!("you can have {PER_MAKER} outgoing webhooks"))?;
+    Error::limit(all.len(), PER_SERVER, format!("this server can have {PER_SERVER} outgoing webhooks"))
 }
 
 fn events(rules: &mut Validator, chosen: Option<Vec<Kind>>, format: EventFormat) -> Vec<Kind> {

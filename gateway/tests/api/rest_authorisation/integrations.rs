@@ -69,7 +69,10 @@ pub(super) fn body(route: &str) -> Option<Value> {
         | "/v1/hooks/{token}"
         | "/v1/hooks/{token}/github"
         | "/v1/command-responses/{token}"
+        | "/v1/hooks/{token}/slack"
         | "/hooks/{hook}/renew"
+        | "/hooks/{hook}/restore"
+        | "/commands/{command}/restore"
         | "/outgoing-hooks/{hook}/resume"
         | "/commands/{command}/runs" => json!({}),
         _ => return None,
