@@ -6,6 +6,7 @@ use bytes::Bytes;
 use http::Response;
 use outbound::RequestError;
 use store::integrations::{Command, CommandRun};
+use telemetry::TraceContext;
 use tokio::time::timeout;
 use url::form_urlencoded;
 
@@ -54,6 +55,7 @@ impl Receivers {
             id: &id,
             content_type: "application/x-www-form-urlencoded",
             body: form(run, call),
+            trace: TraceContext::current(),
         };
         let response = timeout(ANSWER_DEADLINE, self.post(run.user, &command.receiver, request)).await;
         let failed = |error: RequestError| CommandError::Failed(reason(&error));

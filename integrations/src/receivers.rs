@@ -9,6 +9,7 @@ use http::{Request, Response, Uri, header};
 use outbound::{AddressFilter, GuardedClient, OutboundSettings, RequestError};
 use percent_encoding::percent_decode_str;
 use store::integrations::Receiver;
+use telemetry::TraceContext;
 use url::Url;
 
 use crate::{USER_AGENT, signature};
@@ -24,6 +25,8 @@ pub(crate) struct SignedRequest<'a> {
     pub(crate) id: &'a str,
     pub(crate) content_type: &'static str,
     pub(crate) body: String,
+    /// The trace of the message or command, if it has one.
+    pub(crate) trace: TraceContext,
 }
 
 /// Sends signed requests. Cheap to clone.
@@ -75,7 +78,7 @@ impl Receivers {
         &self,
         sender: impl Hash,
         receiver: &Receiver,
-        SignedRequest { id, content_type, body }: SignedRequest<'_>,
+        SignedRequest { id, content_type, body, trace }: SignedRequest<'_>,
     ) -> Result<Response<Bytes>, RequestError> {
         let (url, authorization) = split_credentials(&receiver.url).ok_or(RequestError::Url)?;
         let mut request = Request::post(url)
@@ -83,6 +86,9 @@ impl Receivers {
             .header(header::USER_AGENT, USER_AGENT);
         if let Some(authorization) = authorization {
             request = request.header(header::AUTHORIZATION, authorization);
+        }
+        if trace.is_some() {
+            request = request.header("traceparent", trace.to_string());
         }
         for (name, value) in
             signature::headers(&receiver.secret, id, self.clock.now() / 1_000, body.as_bytes())

@@ -197,6 +197,11 @@ async fn a_receiver_for_slack_gets_a_message_event() {
         (&event["event"]["text"], &event["event"]["user"]),
         (&json!("a &lt; b &amp; c"), &json!(scene.ann.id))
     );
+    scene.server.clock.advance(5_000);
+    let reply = json!({ "kind": "reply", "target": event["event"]["seq"], "body": { "text": "Yes", "thread": true } });
+    scene.server.send_entry(&scene.ann, scene.room, reply).await.expect(201);
+    let reply = self::event(&scene.receiver.wait_for(2).await[1]);
+    assert_eq!(reply["event"]["thread_ts"], event["event"]["ts"]);
 }
 
 #[tokio::test]

@@ -1,13 +1,17 @@
 //! The events that a receiver gets.
 
-use std::time::{Duration, UNIX_EPOCH};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, UNIX_EPOCH},
+};
 
 use cards::slack;
-use protocol::{Entry, Kind, Millis, Seq, threads::ThreadReply};
+use protocol::{Entry, Millis, Seq, threads::ThreadReply};
 use serde_json::{Value, json};
 use store::{
     bots::is_bot,
     integrations::{EventFormat, OutgoingHook},
+    log::Row,
 };
 
 /// One event of a room.
@@ -19,8 +23,17 @@ pub(super) struct Event {
     pub(super) body: Value,
 }
 
+/// The roots of threads whose rows [`events`] needs for these entries.
+pub(super) fn thread_roots(hook: &OutgoingHook, entries: &[Entry]) -> BTreeSet<Seq> {
+    entries.iter().filter(|_| hook.format == EventFormat::Slack).filter_map(thread_root).collect()
+}
+
+fn thread_root(entry: &Entry) -> Option<Seq> {
+    Some(ThreadReply::of(&entry.kind, entry.target, entry.body.as_ref()?)?.root)
+}
+
 /// The events of a page that begins behind the webhook's position.
-pub(super) fn events(hook: &OutgoingHook, entries: &[Entry]) -> Vec<Event> {
+pub(super) fn events(hook: &OutgoingHook, entries: &[Entry], roots: &[Row]) -> Vec<Event> {
     let gap =
         entries.first().filter(|first| first.seq > hook.after + 1 && hook.format == EventFormat::Rookery);
     let gap = gap.map(|first| {
@@ -29,10 +42,10 @@ pub(super) fn events(hook: &OutgoingHook, entries: &[Entry]) -> Vec<Event> {
         Event { id, seq: upto, body: envelope("gap", first.at, &data) }
     });
     let wanted = entries.iter().filter(|entry| hook.events.contains(&entry.kind));
-    gap.into_iter().chain(wanted.filter_map(|entry| event(hook, entry))).collect()
+    gap.into_iter().chain(wanted.filter_map(|entry| event(hook, entry, roots))).collect()
 }
 
-fn event(hook: &OutgoingHook, entry: &Entry) -> Option<Event> {
+fn event(hook: &OutgoingHook, entry: &Entry, roots: &[Row]) -> Option<Event> {
     // With the time: after a backup was restored, a sequence number may belong to another entry.
     let id = format!("msg_{}_{}_{}", hook.id, entry.seq, entry.at);
     let body = match hook.format {
@@ -43,7 +56,7 @@ fn event(hook: &OutgoingHook, entry: &Entry) -> Option<Event> {
             envelope(entry.kind.as_str(), entry.at, &data)
         }
         EventFormat::Slack => {
-            let event = slack_message(hook, entry)?;
+            let event = slack_message(hook, entry, roots)?;
             json!({ "type": "event_callback", "team_id": hook.room, "event_id": id, "event_time": entry.at / 1_000, "event": event })
         }
     };
@@ -56,20 +69,26 @@ fn envelope(kind: &str, at: Millis, data: &Value) -> Value {
 }
 
 /// `None` for a deleted message.
-fn slack_message(hook: &OutgoingHook, entry: &Entry) -> Option<Value> {
+fn slack_message(hook: &OutgoingHook, entry: &Entry, roots: &[Row]) -> Option<Value> {
     let body = entry.body.as_ref()?;
     let text = slack::escape(body.parse::<Value>().ok()?["text"].as_str().unwrap_or_default());
-    // Receivers take it as a time and as the id of the message.
-    let ts = format!("{}.{:03}{:03}", entry.at / 1_000, entry.at % 1_000, entry.seq % 1_000);
+    let ts = slack_time(entry.at, entry.seq);
     let mut event = json!({
         "type": "message", "channel": hook.room, "channel_type": "channel", "user": entry.from, "text": text,
         "ts": ts, "event_ts": ts, "seq": entry.seq,
     });
-    if let Some(reply) = ThreadReply::of(&Kind::Reply, entry.target, body) {
-        event["thread_seq"] = reply.root.into();
+    if let Some(root) = thread_root(entry) {
+        // Retention may have removed the root.
+        let at = roots.iter().find(|row| row.seq == root).map_or(0, |row| row.at);
+        (event["thread_ts"], event["thread_seq"]) = (slack_time(at, root).into(), root.into());
     }
     if is_bot(entry.from) {
         event["bot_id"] = json!(entry.from);
     }
     Some(event)
+}
+
+/// Receivers take it as a time and as the id of the message.
+fn slack_time(at: Millis, seq: Seq) -> String {
+    format!("{}.{:03}{:03}", at / 1_000, at % 1_000, seq % 1_000)
 }

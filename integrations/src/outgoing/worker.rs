@@ -4,7 +4,7 @@ use std::{sync::Arc, time::Duration};
 
 use actors::{Clock, Rooms, session::Refusal};
 use outbound::{RequestError, retry_after};
-use protocol::{ErrorCode, encryption::changes_keys, entry::Role};
+use protocol::{ErrorCode, encryption::changes_keys};
 use store::{
     Store, StoreError,
     documents::{Record, Records},
@@ -13,7 +13,7 @@ use store::{
 use tokio::time::{sleep, timeout};
 
 use super::{
-    event::{Event, events},
+    event::{Event, events, thread_roots},
     retry::{RetryPolicy, is_success},
 };
 use crate::{
@@ -118,7 +118,8 @@ impl HookWorker {
         if !self.is_maker_allowed(&hook).await? {
             return self.stop(&hook, HookState::Forbidden).await;
         }
-        for event in events(&hook, &page.entries) {
+        let roots = self.parts.store.rows_at(hook.room, &thread_roots(&hook, &page.entries)).await?;
+        for event in events(&hook, &page.entries, &roots) {
             let Some((attempt, asked)) = self.attempt(&hook, event).await else {
                 return Ok(Next::Pause(OWN_PAUSE));
             };
@@ -148,8 +149,10 @@ impl HookWorker {
         hook: &OutgoingHook,
         Event { id, seq, body }: Event,
     ) -> Option<(Delivery, Duration)> {
-        let OutgoingParts { receivers, clock, counters, .. } = &self.parts;
-        let request = SignedRequest { id: &id, content_type: "application/json", body: body.to_string() };
+        let OutgoingParts { rooms, receivers, clock, counters, .. } = &self.parts;
+        let trace = rooms.trace_of(hook.room, seq);
+        let request =
+            SignedRequest { id: &id, content_type: "application/json", body: body.to_string(), trace };
         let (status, answer, asked) = match receivers.post(hook.created_by, &hook.receiver, request).await {
             Ok(response) => (
                 Some(response.status().as_u16()),
@@ -169,7 +172,7 @@ impl HookWorker {
         let store = &self.parts.store;
         let (member, user) =
             tokio::try_join!(store.member(hook.room, hook.created_by), store.user(hook.created_by))?;
-        let administers = member.is_some_and(|member| member.is_joined() && member.role >= Role::Admin);
+        let administers = member.is_some_and(|member| member.administers());
         Ok(administers && user.is_some_and(|user| !user.disabled))
     }
 

@@ -5,11 +5,20 @@ use std::{
     net::TcpStream,
 };
 
-use client::{Client, Rest, record::Outcome};
+use client::{Client, Rest, record::Outcome, rest::HttpMethod};
 use protocol::{Body, Encoding, Kind, RoomId};
 use rookery_test_collector::{Collector, Span, paths};
+use serde_json::json;
+use tokio::{
+    io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
+    net::TcpListener,
+};
 
-use crate::support::{CANARY, Server, TestRandom, connect, within};
+use crate::support::{
+    CANARY, Server, TestRandom, connect,
+    programs::{ALLOW_LOOPBACK, NO_CONTENT, create},
+    within,
+};
 
 const TRACE: &str = "4bf92f3577b34da6a3ce929d0e0e4736";
 const SPAN: &str = "00f067aa0ba902b7";
@@ -96,6 +105,45 @@ async fn a_message_with_a_trace_context_is_traced_to_its_receivers() {
         assert_eq!(span.resource.get("service.name").map(String::as_str), Some("rookery"));
     }
     traced.assert_quiet(&spans);
+}
+
+/// Answers the next request to a receiver, and returns its `traceparent`.
+async fn next_traceparent(receiver: &TcpListener) -> Option<String> {
+    let mut stream = BufReader::new(within("a request", receiver.accept()).await.unwrap().0);
+    let mut head = String::new();
+    while !head.ends_with("\r\n\r\n") {
+        assert_ne!(stream.read_line(&mut head).await.unwrap(), 0);
+    }
+    let header = |name| head.lines().find_map(|line| line.strip_prefix(name)).map(str::to_owned);
+    stream.read_exact(&mut vec![0; header("content-length: ").unwrap().parse().unwrap()]).await.unwrap();
+    stream.write_all(NO_CONTENT).await.unwrap();
+    header("traceparent: ")
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn outgoing_webhooks_and_commands_carry_the_trace() {
+    let collector = Collector::start();
+    let traced =
+        TracedRoom::start(&collector.http(), "http", &[("TELEMETRY__RATIO", "1"), ALLOW_LOOPBACK]).await;
+    let (receiver, alice) = (TcpListener::bind("127.0.0.1:0").await.unwrap(), &traced.people[0]);
+    let wish = json!({ "name": "deploy", "url": format!("http://{}/", receiver.local_addr().unwrap()) });
+    for route in ["outgoing-hooks", "commands"] {
+        create(alice, &format!("/v1/rooms/{}/{route}", traced.room), wish.clone()).await;
+    }
+    // After its first event, the webhook certainly watches the room.
+    traced.say(None).await;
+    next_traceparent(&receiver).await;
+    traced.say(Some(&format!("00-{TRACE}-{SPAN}-01"))).await;
+    assert!(next_traceparent(&receiver).await.unwrap().starts_with(&format!("00-{TRACE}-")));
+    let runs = format!("/v1/rooms/{}/commands/deploy/runs", traced.room);
+    let (_, of_command) =
+        tokio::join!(alice.call(HttpMethod::POST, &runs, Some(json!({}))), next_traceparent(&receiver));
+    let trace = of_command.unwrap()[3..35].to_owned();
+    collector
+        .until("the command's span", |spans| {
+            spans.iter().any(|span| span.trace == trace && span.name.ends_with("/runs"))
+        })
+        .await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
