@@ -36,7 +36,9 @@ export type {
   TextPart, ThreadPage, ThreadSummary,
 } from "./resources.js";
 export { BOT_SCOPES, HOOK_EVENTS } from "./integrations.js";
-export type { Bot, BotScope, BotToken, CommandRun, HookDelivery, HookEvent, HookFormat, IncomingHook, OutgoingHook, RoomCommand } from "./integrations.js";
+export type {
+  Bot, BotScope, BotToken, CommandRun, HookDelivery, HookEvent, HookFormat, IncomingHook, OutgoingHook, RoomBotState, RoomCommand,
+} from "./integrations.js";
 export type { ListedRoom } from "./roomlist.js";
 export { LocalLocks, steadyClock, type Channel, type Clock, type Locks, type Platform, type Socket } from "./platform.js";
 export { MemoryStore, type Store } from "./storage/store.js";

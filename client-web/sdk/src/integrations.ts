@@ -25,12 +25,17 @@ export interface BotToken {
   expires_at?: Millis;
 }
 
+/** Whether the bot behind an incoming webhook or a command can post. `removed`: it was kicked or banned. Later versions may add states. */
+export type RoomBotState = "active" | "removed" | "muted" | (string & {});
+
 /** A URL to which other systems post messages for a room. */
 export interface IncomingHook {
   id: Id;
   name: string;
   /** The account that appears as the author of these messages. */
   bot: Id;
+  /** Older servers omit this field. */
+  state?: RoomBotState;
   created_by: Id;
   created_at: Millis;
 }
@@ -84,6 +89,8 @@ export interface RoomCommand {
   usage: string;
   /** The account that replies. */
   bot: Id;
+  /** Older servers omit this field. */
+  state?: RoomBotState;
   /** The host of its URL. */
   host: string;
   created_by: Id;
@@ -93,7 +100,10 @@ export interface RoomCommand {
 /** One invocation of a command. */
 export interface CommandRun {
   id: string;
-  /** The replies that only the user sees, oldest first. The command's program wrote them, so check their fields. */
+  /**
+   * The replies that only the user sees, oldest first. The command's program wrote them, so check their fields. While the run is open,
+   * the program can replace or delete its last reply.
+   */
   answers: Body[];
   /** Whether more replies may follow. */
   is_open: boolean;
@@ -124,6 +134,8 @@ export const incomingHookRequests = (ask: Ask) => ({
   create: (room: Id, name: string) => ask<IncomingHook & { url: string }>("POST", `/v1/rooms/${room}/hooks`, { name }),
   /** Replaces the webhook's URL. The old URL stops working. */
   renew: (room: Id, hook: Id) => ask<IncomingHook & { url: string }>("POST", `/v1/rooms/${room}/hooks/${hook}/renew`, {}),
+  /** Returns the webhook's bot to the room, and unmutes it. The URL stays the same. */
+  restore: (room: Id, hook: Id) => ask<IncomingHook>("POST", `/v1/rooms/${room}/hooks/${hook}/restore`, {}),
   delete: (room: Id, hook: Id) => ask<void>("DELETE", `/v1/rooms/${room}/hooks/${hook}`),
 });
 
@@ -143,8 +155,14 @@ export const commandRequests = (ask: Ask) => ({
   create: (room: Id, command: { name: string; url: string; description?: string; usage?: string; secret?: string }) =>
     ask<RoomCommand & { secret: string }>("POST", `/v1/rooms/${room}/commands`, command),
   delete: (room: Id, name: string) => ask<void>("DELETE", `/v1/rooms/${room}/commands/${encodeURIComponent(name)}`),
-  /** Runs a command. It may have effects, so don't repeat a failed request without asking the user. */
-  run: (room: Id, name: string, text = "") => ask<CommandRun>("POST", `/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs`, { text }),
+  /** Returns the command's bot to the room, and unmutes it. */
+  restore: (room: Id, name: string) => ask<RoomCommand>("POST", `/v1/rooms/${room}/commands/${encodeURIComponent(name)}/restore`, {}),
+  /**
+   * Runs a command. It may have effects, so don't repeat a failed request without asking the user. `thread`: the first message of the
+   * thread that receives the command's public replies.
+   */
+  run: (room: Id, name: string, text = "", options: { thread?: Seq } = {}) =>
+    ask<CommandRun>("POST", `/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs`, { text, ...options }),
   /** Reads a run again, for later replies. */
   getRun: (room: Id, name: string, run: string) => ask<CommandRun>("GET", `/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs/${run}`),
 });

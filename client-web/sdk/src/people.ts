@@ -26,6 +26,9 @@ export interface PeopleEvents {
   typing: { room: Id; users: Id[] };
 }
 
+/** Lists of members don't say whether a bot belongs to a user or to a room, so its profile still has to be requested. */
+const isBotOfUnknownKind = ({ bot, owner, room_bot }: Profile): boolean => !!bot && !owner && !room_bot;
+
 /** See the top of this file. */
 export class People extends Emitter<PeopleEvents> {
   #profiles = new Map<Id, Profile>();
@@ -63,14 +66,14 @@ export class People extends Emitter<PeopleEvents> {
     const profiles = told.map((profile) => this.#complete(profile));
     const news = profiles.filter((profile) => !isEqual(this.#profiles.get(profile.id), profile));
     for (const profile of news) this.#profiles.set(profile.id, profile);
-    for (const profile of profiles) this.#askedAt.set(profile.id, this.platform.clock.now());
+    for (const profile of profiles) if (!isBotOfUnknownKind(profile)) this.#askedAt.set(profile.id, this.platform.clock.now());
     if (news.length) this.emit("profiles", news);
   }
 
-  /** With the known status and owner, if the answer did not say them. */
+  /** With the known values of the fields that some responses omit. */
   #complete(profile: Profile): Profile {
-    const { status, owner } = this.#profiles.get(profile.id) ?? {};
-    return { ...defined({ status, owner }), ...profile };
+    const { status, owner, room_bot } = this.#profiles.get(profile.id) ?? {};
+    return { ...defined({ status, owner, room_bot }), ...profile };
   }
 
   presence(user: Id): UserPresence | undefined {

@@ -21,6 +21,8 @@ export interface Profile {
   bot?: true;
   /** The bot's owner. Only `rest.user` returns this field. */
   owner?: Id;
+  /** The bot of a webhook or command: only the server writes its messages. Only `rest.user` and `rest.users` return this field. */
+  room_bot?: boolean;
   /** Null for none. Some responses omit this field, such as lists of members. */
   status?: StatusText | null;
 }
@@ -87,6 +89,8 @@ export interface Member {
   state: "joined" | "invited" | "banned";
   /** Only visible to administrators and to the member. */
   muted_until?: Millis | null;
+  /** A user's bot whose owner is not a member. Only visible to administrators, and to all members of a group conversation. */
+  without_owner?: boolean;
   /** The entry that led to this state. */
   since_seq: Seq;
 }
@@ -113,7 +117,7 @@ export interface InvitePreview {
 export interface MessageReport {
   room: Id;
   seq: Seq;
-  /** Its text at the time of the report, even if it was edited or deleted since. */
+  /** Its words at the time of the report, even if it was edited or deleted since. Cards, the sender's name and file names have their own lines. */
   text: string;
   author: Profile;
   reporter: Profile;

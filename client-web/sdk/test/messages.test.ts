@@ -70,6 +70,15 @@ describe("what others do", () => {
     await until(() => last().from.name === "Robert", "the new name");
   });
 
+  test("a list of members neither hides nor erases that a bot belongs to a room", async () => {
+    const listed = { id: id("hook"), name: "hook", display_name: "Alerts", colour: "#000000", bot: true as const };
+    world.server.profiles.set(listed.id, { ...listed, room_bot: true });
+    alice.people.learn([listed]);
+    await until(() => !!alice.people.profile(listed.id)?.room_bot, "the whole profile");
+    alice.people.learn([listed]);
+    expect(alice.people.profile(listed.id)?.room_bot).toBe(true);
+  });
+
   test("a reply to an entry that is not loaded gets its quote, once", async () => {
     const first = say("bob", { text: "an old question" });
     for (let i = 0; i < 120; i++) room.append(id("bob"), `m${i}`);
