@@ -25,6 +25,7 @@ const PREVIEWS = /\/v1\/rooms\/\w+\/previews$/;
 
 let server: Server;
 let ada: Person;
+let adaId: Id;
 let bob: Rookery;
 let room: Id;
 let receiverUrl: string;
@@ -56,6 +57,7 @@ beforeAll(async () => {
   ada.page.on("request", (request) => new URL(request.url()).hostname === "127.0.0.1" || foreign.push(request.url()));
   room = await ada.createRoom("Kitchen");
   bob.learnRoom(await bob.rest.join(room));
+  adaId = bob.room(room)!.created_by;
 });
 afterEach(async ({ task }) => {
   if (task.result?.state === "fail") await ada.shot(`failed-integrations-${task.id}`);
@@ -81,6 +83,19 @@ async function excuse(status: number): Promise<void> {
   const isMeant = (complaint: string) => complaint.includes(`status of ${status}`);
   await until(() => ada.complaints.some(isMeant), "the browser's report");
   ada.complaints.push(...ada.complaints.splice(0).filter((one) => !isMeant(one)));
+}
+
+async function showRoom(id: Id, title: string): Promise<void> {
+  await ada.page.goto(`${server.page}/#/room/${id}`);
+  await ada.page.getByRole("heading", { name: title, level: 1 }).waitFor();
+}
+
+/** Bob creates a room, and Ada joins it. */
+async function visitRoom(name: string): Promise<Id> {
+  const created = await bob.rest.createRoom({ name, visibility: "public", history: "all" });
+  bob.learnRoom({ ...created, role: "owner" });
+  await ada.joinRoom(name);
+  return created.id;
 }
 
 async function openSection(name: string): Promise<Locator> {
@@ -199,6 +214,33 @@ test("a room's command answers its user, the room, or later, and keeps the draft
   await ada.page.keyboard.press("Escape");
   await own.waitFor({ state: "detached" });
   expect(runs.map((form) => form.get("text"))).toEqual(["quietly", "loudly", "fail"]);
+});
+
+test("the lists say that a webhook's bot was removed or a command's bot is muted, and restore both", async () => {
+  const yard = await visitRoom("Yard");
+  await bob.rest.setRole(yard, adaId, "admin");
+  const hook = await bob.rest.incomingHooks.create(yard, "Gate");
+  const command = await bob.rest.commands.create(yard, { name: "open", url: `${receiverUrl}/open` });
+  await bob.rest.ban(yard, hook.bot);
+  await bob.rest.mute(yard, command.bot, Date.now() + 3_600_000);
+  expect((await post(hook.url, { text: "lost" })).status).toBe(403);
+
+  const hooks = await openSection("Incoming webhooks");
+  const commands = ada.page.getByRole("region", { name: "Commands", exact: true });
+  await hooks.getByText("its bot was removed").waitFor();
+  await commands.getByText("its bot is muted").waitFor();
+  await ada.isAccessible("bots that can't post");
+  await ada.shot("integrations-restore");
+  for (const [section, name] of [[hooks, "Gate"], [commands, "/open"]] as const) {
+    await section.getByRole("button", { name: `Restore: ${name}` }).press("Enter");
+    await section.getByRole("status").getByText(`${name} can post again.`).waitFor();
+    await section.locator(".heading:focus").waitFor();
+    expect(await section.getByText("It can't post").count()).toBe(0);
+  }
+  await closeDialogs();
+  await post(hook.url, { text: "The gate is open" });
+  await ada.hears("The gate is open");
+  await showRoom(room, "Kitchen");
 });
 
 test("built-in commands work, an unknown one is sent only on request, and paths and edits are text", async () => {

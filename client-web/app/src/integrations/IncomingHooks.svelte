@@ -6,6 +6,7 @@
   import { integrationTexts as words } from "../texts/integrations.js";
   import BotFace from "./BotFace.svelte";
   import BotPicture from "./BotPicture.svelte";
+  import BotState from "./BotState.svelte";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
   import Secret from "./Secret.svelte";
@@ -31,6 +32,10 @@
 
   const renew = ({ id, name }: IncomingHook) =>
     (listing.question = { title: words.askRenew(name), text: words.askRenewWhy, act: words.renew, work: async () => learn(await incomingHooks.renew(room, id)) });
+  const restore = ({ id, name }: IncomingHook) => listing.change(async () => {
+    listing.include(await incomingHooks.restore(room, id));
+    listing.told = words.restored(name);
+  });
   const remove = ({ id, name }: IncomingHook) =>
     (listing.question = { title: words.askDelete(name), text: words.askDeleteHookWhy, act: t.delete, work: () => incomingHooks.delete(room, id) });
 </script>
@@ -39,6 +44,7 @@
   {#snippet item(hook)}
     {@const url = addresses[hook.id]}
     <BotFace bot={hook.bot} name={hook.name} about={words.madeBy(isolated(chat.name(hook.created_by)), moment(hook.created_at))} />
+    <BotState name={hook.name} state={hook.state} onrestore={() => restore(hook)} />
     {#if url}<Secret values={[{ label: words.address, value: url, help: words.addressHelp }, { label: words.githubAddress, value: `${url}/github`, help: words.githubHelp }]} />{/if}
     <div class="actions">
       <BotPicture bot={hook.bot} />

@@ -7,6 +7,7 @@
   import { integrationTexts as words } from "../texts/integrations.js";
   import BotFace from "./BotFace.svelte";
   import BotPicture from "./BotPicture.svelte";
+  import BotState from "./BotState.svelte";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
   import Secret from "./Secret.svelte";
@@ -31,6 +32,10 @@
     form = { ...EMPTY };
   }
 
+  const restore = ({ name }: Command) => listing.change(async () => {
+    listing.include(await commands.restore(room, name));
+    listing.told = words.restored(`/${name}`);
+  });
   const remove = ({ name }: Command) => (listing.question = {
     title: words.askDelete(`/${name}`), text: words.askDeleteCommandWhy, act: t.delete, work: () => commands.delete(room, name).then(() => catalogue.forget(room)),
   });
@@ -41,6 +46,7 @@
     {@const secret = secrets.get(command.name)}
     <BotFace bot={command.bot!} name="/{command.name}" about={[command.usage, command.description, command.host].filter(Boolean).join(" · ")} />
     {#if isBuiltIn(command.name)}<p class="note danger">{words.isBuiltIn(command.name)}</p>{/if}
+    <BotState name="/{command.name}" state={command.state} onrestore={() => restore(command)} />
     {#if secret}<Secret values={[{ label: words.secret, value: secret, help: words.commandSecretHelp }]} />{/if}
     <div class="actions">
       <BotPicture bot={command.bot!} />

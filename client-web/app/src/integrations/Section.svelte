@@ -33,7 +33,7 @@
     void listing.change(async () => {
       await oncreate();
       isAdding = false;
-    }).then(keepFocus);
+    });
   }
 
   async function cancel() {
@@ -44,10 +44,16 @@
 
   function confirm({ work }: Question) {
     listing.question = null;
-    void listing.change(work).then(keepFocus);
+    void listing.change(work);
   }
 
-  /** The element that had the keyboard may be gone. */
+  // A change may remove the element that had the keyboard.
+  let wasBusy = false;
+  $effect(() => {
+    if (wasBusy && !listing.busy) void keepFocus();
+    wasBusy = listing.busy;
+  });
+
   async function keepFocus() {
     await tick();
     if (document.activeElement === document.body) heading?.focus();

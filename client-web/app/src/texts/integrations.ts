@@ -9,6 +9,9 @@ const en = {
   copyNamed: (what: string) => `Copy: ${what}`,
   copyYourself: "The browser does not let this page copy. The text is selected: copy it yourself.",
   secret: "Signing secret",
+  botStates: { removed: "It can't post: its bot was removed from this room.", muted: "It can't post: its bot is muted in this room." } as Record<string, string>,
+  restore: "Restore",
+  restored: (name: string) => `${name} can post again.`,
 
   // Incoming webhooks
   incoming: "Incoming webhooks",
@@ -113,6 +116,9 @@ const de: typeof en = {
   copyNamed: (what) => `Kopieren: ${what}`,
   copyYourself: "Der Browser lässt diese Seite nicht kopieren. Der Text ist markiert: Kopiere ihn selbst.",
   secret: "Signaturschlüssel",
+  botStates: { removed: "Kann nicht schreiben: Sein Bot wurde aus diesem Raum entfernt.", muted: "Kann nicht schreiben: Sein Bot ist in diesem Raum stummgeschaltet." },
+  restore: "Wiederherstellen",
+  restored: (name) => `${name} kann wieder schreiben.`,
 
   incoming: "Eingehende Webhooks",
   incomingHelp: "Adressen, über die Programme wie Alertmanager, Grafana oder GitLab in diesen Raum schreiben.",
