@@ -1,4 +1,5 @@
 /** Programs in a room, as a user sets them up and sees them: webhooks, bots, commands and link previews. All receivers are on loopback. */
+import { createHmac } from "node:crypto";
 import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
@@ -21,6 +22,7 @@ const ALERT = {
     footer: "", color: "danger", mrkdwn_in: ["fallback", "pretext", "text"],
   }],
 };
+const SECRET = `whsec_${btoa("a secret of more than 24 bytes")}`;
 const PREVIEWS = /\/v1\/rooms\/\w+\/previews$/;
 
 let server: Server;
@@ -33,11 +35,15 @@ let receiverUrl: string;
 const runs: URLSearchParams[] = [];
 const events: string[] = [];
 let eventStatus = 200;
+/** The paths of the requests that were signed with `SECRET`. */
+const signed = new Set<string>();
 /** What the page has asked other hosts for. */
 const foreign: string[] = [];
 
 const receiver = createServer((asked, answer) => void readText(asked).then((body) => {
-  if (asked.url === "/events") {
+  const signature = createHmac("sha256", SECRET).update(`v0:${asked.headers["x-slack-request-timestamp"]}:${body}`).digest("hex");
+  if (asked.headers["x-slack-signature"] === `v0=${signature}`) signed.add(asked.url!);
+  if (asked.url!.startsWith("/events")) {
     events.push(body);
     return answer.writeHead(eventStatus).end("noted");
   }
@@ -240,6 +246,19 @@ test("the lists say that a webhook's bot was removed or a command's bot is muted
   await closeDialogs();
   await post(hook.url, { text: "The gate is open" });
   await ada.hears("The gate is open");
+  await showRoom(room, "Kitchen");
+});
+
+test("a command and an outgoing webhook sign with a secret that their program has already", async () => {
+  await ada.createRoom("Cellar");
+  const commands = await openSection("Commands");
+  await create(commands, "New command", { Name: "stock", Address: `${receiverUrl}/stock`, "Existing secret": ` ${SECRET} ` });
+  await create(ada.page.getByRole("region", { name: "Outgoing webhooks" }), "New outgoing webhook", { Address: `${receiverUrl}/events/cellar`, "Existing secret": SECRET });
+  expect(await ada.page.getByRole("textbox", { name: "Signing secret" }).count()).toBe(0);
+  expect(await stored()).not.toContain(SECRET);
+  await closeDialogs();
+  await ada.say("/stock loudly");
+  await until(() => signed.has("/stock") && signed.has("/events/cellar"), "both signed requests");
   await showRoom(room, "Kitchen");
 });
 

@@ -8,6 +8,7 @@
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
   import Secret from "./Secret.svelte";
+  import SecretField from "./SecretField.svelte";
   import Section from "./Section.svelte";
 
   const { outgoingHooks } = chat.rookery.rest;
@@ -17,9 +18,10 @@
   const LOAD_EVERY_MS = 3_000;
   const id = $props.id();
   const listing = new Listing(() => outgoingHooks.list(room), ({ id }) => id);
-  /** Of the webhooks that were made in this dialog. */
+  /** Those that the server has generated in this dialog. */
   let secrets = $state.raw<Record<Id, string>>({});
   let url = $state("");
+  let existingSecret = $state("");
   let events = $state<HookEvent[]>(["message", "reply"]);
   let format = $state<HookFormat>("rookery");
   /** Slack's format has only messages. */
@@ -37,10 +39,11 @@
   });
 
   async function create() {
-    const hook = await outgoingHooks.create(room, { url: url.trim(), events: chosen, format });
-    secrets = { ...secrets, [hook.id]: hook.secret };
+    const secret = existingSecret.trim();
+    const hook = await outgoingHooks.create(room, { url: url.trim(), events: chosen, format, ...(secret && { secret }) });
+    if (!secret) secrets = { ...secrets, [hook.id]: hook.secret };
     listing.include(hook);
-    url = "";
+    url = existingSecret = "";
   }
 
   const resume = ({ id }: OutgoingHook) => listing.change(async () => {
@@ -94,6 +97,7 @@
       <legend>{words.whatToSend}</legend>
       <div class="events">{#each offered as kind (kind)}<label class="check"><input type="checkbox" value={kind} bind:group={events} />{words.events[kind]}</label>{/each}</div>
     </fieldset>
+    <SecretField bind:value={existingSecret} />
   {/snippet}
 </Section>
 

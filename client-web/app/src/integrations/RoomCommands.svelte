@@ -11,22 +11,24 @@
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";
   import Secret from "./Secret.svelte";
+  import SecretField from "./SecretField.svelte";
   import Section from "./Section.svelte";
 
   const { commands } = chat.rookery.rest;
 
   let { room }: { room: Id } = $props();
-  const EMPTY = { name: "", url: "", description: "", usage: "" };
+  const EMPTY = { name: "", url: "", description: "", usage: "", secret: "" };
   const listing = new Listing(() => commands.list(room), ({ name }) => name);
-  /** Of the commands that were made in this dialog. */
+  /** Those that the server has generated in this dialog. */
   let secrets = $state.raw<ReadonlyMap<string, string>>(new Map());
   let form = $state({ ...EMPTY });
   const name = $derived(form.name.trim().replace(/^\//, "").toLowerCase());
   const mistake = $derived(isBuiltIn(name) ? words.isBuiltIn(name) : /^[\w-]{0,32}$/.test(name) ? "" : words.commandNameHelp);
 
   async function create() {
-    const command = await commands.create(room, { name, url: form.url.trim(), description: form.description.trim(), usage: form.usage.trim() });
-    secrets = new Map(secrets).set(command.name, command.secret);
+    const secret = form.secret.trim();
+    const command = await commands.create(room, { name, url: form.url.trim(), description: form.description.trim(), usage: form.usage.trim(), ...(secret && { secret }) });
+    secrets = new Map(secrets).set(command.name, secret ? "" : command.secret);
     listing.include(command);
     catalogue.forget(room);
     form = { ...EMPTY };
@@ -60,5 +62,6 @@
       <Field label={words.description} bind:value={form.description} maxlength={100} />
       <Field label={words.usage} bind:value={form.usage} maxlength={100} placeholder={words.usageExample} autocapitalize="none" />
     </div>
+    <SecretField bind:value={form.secret} />
   {/snippet}
 </Section>
