@@ -23,6 +23,7 @@ const ALERT = {
   }],
 };
 const SECRET = `whsec_${btoa("a secret of more than 24 bytes")}`;
+const MEMBERS = /\/v1\/rooms\/\w+\/members(\?.*)?$/;
 const PREVIEWS = /\/v1\/rooms\/\w+\/previews$/;
 
 let server: Server;
@@ -260,6 +261,53 @@ test("a command and an outgoing webhook sign with a secret that their program ha
   await ada.say("/stock loudly");
   await until(() => signed.has("/stock") && signed.has("/events/cellar"), "both signed requests");
   await showRoom(room, "Kitchen");
+});
+
+test("any member of a group conversation sees a bot without its owner, and removes it", async () => {
+  const bot = await bob.rest.bots.create({ name: "listener" });
+  const carol = await connectUser(server, "carol");
+  const group = await bob.rest.group([adaId, carol.me]);
+  carol.close();
+  await bob.rest.bots.addTo(bot.id, group.id);
+  // Only older servers leave a bot behind, so the test adds the mark to the response.
+  const members = await bob.rest.members(group.id);
+  const items = members.items.map((member) => ({ ...member, without_owner: member.user.bot }));
+  await ada.page.route(MEMBERS, (route) => route.fulfill({ json: { items } }));
+  await ada.page.reload();
+  await showRoom(group.id, "listener");
+  await ada.page.getByRole("button", { name: "Join", exact: true }).click();
+  await ada.page.getByRole("button", { name: "About this conversation" }).click();
+  const list = ada.page.getByRole("list", { name: "Members" });
+  await list.getByRole("listitem").filter({ hasText: "listener" }).getByText("without owner").waitFor();
+  expect(await list.getByRole("button").count()).toBe(1);
+  await ada.isAccessible("a group with a bot");
+  await ada.shot("integrations-group");
+
+  await list.getByRole("button", { name: "Remove the bot listener" }).press("Enter");
+  await press(ada.page.getByRole("dialog", { name: "Remove listener?" }), "Remove");
+  await list.and(ada.page.locator(":focus")).waitFor();
+  expect(await list.textContent()).not.toContain("listener");
+  await closeDialogs();
+  await ada.page.getByText("listener was removed by ada").waitFor();
+  await ada.page.unroute(MEMBERS);
+  await showRoom(room, "Kitchen");
+});
+
+test("the member list marks a bot without its owner, and the timeline says that a bot has left with its owner", async () => {
+  const dora = await connectUser(server, "dora");
+  const bot = await dora.rest.bots.create({ name: "sweeper" });
+  await dora.rest.join(room);
+  await dora.rest.bots.addTo(bot.id, room);
+  await dora.rest.leave(room);
+  await ada.page.getByText(/(dora and sweeper|sweeper and dora) left/).waitFor();
+  // Anybody can read this room, so the bot may come back alone.
+  await dora.rest.bots.addTo(bot.id, room);
+  dora.close();
+  await ada.page.getByRole("button", { name: "Members", exact: true }).click();
+  await ada.page.getByRole("button", { name: /sweeper Bot without owner/ }).waitFor();
+  expect(await ada.page.getByText("without owner").count()).toBe(1);
+  await ada.shot("integrations-members");
+  await ada.page.getByRole("button", { name: "Close the member list" }).click();
 });
 
 test("built-in commands work, an unknown one is sent only on request, and paths and edits are text", async () => {

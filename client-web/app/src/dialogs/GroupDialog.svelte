@@ -5,13 +5,13 @@
   import { chat } from "../lib/chat.svelte.js";
   import { chosenName, MOST_OTHERS } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
-  import Avatar from "../parts/Avatar.svelte";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
   import PeopleSearch from "../parts/PeopleSearch.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import AvatarField from "./AvatarField.svelte";
+  import GroupMembers from "./GroupMembers.svelte";
   import RoomIntegrations from "./RoomIntegrations.svelte";
   import RoomNotifications from "./RoomNotifications.svelte";
 
@@ -40,14 +40,7 @@
 
 <Dialog title={t.about(chat.title(room))} {onclose}>
   <section class="form" aria-label={t.people}>
-    <ul class="people">
-      {#each chat.me ? [chat.me, ...people] : people as one (one.id)}
-        <li class="line">
-          <Avatar size="small" name={one.display_name} colour={one.colour} avatar={one.avatar} />
-          <span class="cut" dir="auto">{one.display_name}{one.id === chat.me?.id ? t.isYou : ""}</span><span class="soft tiny">@{one.name}</span>
-        </li>
-      {/each}
-    </ul>
+    <GroupMembers {room} />
     {#if added}
       <div class="note form" role="group" aria-label={t.addNamed(added.display_name)}>
         <p>{t.howToAdd(added.display_name)}</p>
@@ -80,7 +73,6 @@
 </Dialog>
 
 <style>
-  .people { display: grid; gap: var(--s2); }
   .choice { display: grid; gap: 2px; padding: var(--s2) var(--s3); border: 1px solid var(--line-strong); border-radius: var(--radius); background: var(--raised); text-align: start; }
   .choice:hover { border-color: var(--accent); }
   .low { align-self: flex-end; }

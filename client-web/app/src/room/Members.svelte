@@ -15,6 +15,7 @@
   import BotBadge from "../parts/BotBadge.svelte";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
+  import WithoutOwner from "../parts/WithoutOwner.svelte";
 
   let { room, onclose, oninvite }: { room: ListedRoom; onclose: () => void; oninvite: () => void } = $props();
 
@@ -139,6 +140,7 @@
               <Avatar size="small" name={member.user.display_name} colour={member.user.colour} avatar={member.user.avatar} status={member.state === "banned" ? undefined : me ? chat.status : (chat.presence.get(member.user.id) ?? "offline")} />
               <span class="cut" dir="auto">{member.user.display_name}{me ? t.isYou : ""}</span>
               {#if member.user.bot}<BotBadge />{/if}
+              {#if member.without_owner}<WithoutOwner />{/if}
               {#if member.role !== "member" && member.state !== "banned"}<span class="role">{t.roles[member.role]}</span>{/if}
               {#if isMuted(member)}<span class="soft tiny" title={t.mutedUntil(moment(member.muted_until!))}>{t.muted}</span>{/if}
             </button>
@@ -187,7 +189,7 @@
   {#if asking.act === "ban"}
     <BanDialog {name} {onclose} onconfirm={(why) => void act(() => (why ? rest.banBecause(room.id, id, why) : rest.ban(room.id, id)))} />
   {:else if asking.act === "kick"}
-    <ConfirmDialog title={t.askRemove(name)} text={t.askRemoveWhy} act={t.remove} {onclose} onconfirm={() => void act(() => rest.kick(room.id, id))} />
+    <ConfirmDialog title={t.askRemove(name)} text={asking.member.user.bot ? t.askRemoveBotWhy : t.askRemoveWhy} act={t.remove} {onclose} onconfirm={() => void act(() => rest.kick(room.id, id))} />
   {:else}
     <ConfirmDialog title={t.askOwner(name)} text={t.askOwnerWhy} act={t.makeOwner} {onclose} onconfirm={() => void act(() => rest.setRole(room.id, id, "owner"))} />
   {/if}

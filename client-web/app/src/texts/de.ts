@@ -173,6 +173,10 @@ export const de: Texts = {
 
   bot: "Bot",
   bots: "Bots",
+  withoutOwner: "ohne Besitzer",
+  withoutOwnerHelp: "Die Person, der dieser Bot gehört, ist hier nicht Mitglied.",
+  removeBot: (name) => `Den Bot ${name} entfernen`,
+  askRemoveBotWhy: "Der Bot ist hier dann nicht mehr Mitglied. Seine Nachrichten bleiben.",
   ownedBy: (name) => `Gehört ${name}`,
   usedCommand: (name, command) => `${name} hat /${command} verwendet`,
   botsHelp: "Konten für deine Programme. Sie melden sich mit Tokens an.",

@@ -180,6 +180,10 @@ export const en = {
   // Bots and link previews
   bot: "Bot",
   bots: "Bots",
+  withoutOwner: "without owner",
+  withoutOwnerHelp: "This bot's owner is not a member here.",
+  removeBot: (name: string) => `Remove the bot ${name}`,
+  askRemoveBotWhy: "The bot is then no longer a member here. Its messages stay.",
   ownedBy: (name: string) => `Owner: ${name}`,
   usedCommand: (name: string, command: string) => `${name} used /${command}`,
   botsHelp: "Accounts for your programs. They sign in with tokens.",
