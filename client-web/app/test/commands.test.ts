@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { revised, type Answer } from "../src/lib/commands/revisions.js";
 import { commandToComplete, escaped, pauseOf, pollPause, readTyped } from "../src/lib/commands/syntax.js";
 
 test.each([
@@ -39,4 +40,23 @@ test("a pause has a unit, and lasts at most a week", () => {
 
 test("later answers are asked for soon at first, and then every 30 seconds", () => {
   expect([0, 1, 5, 13, 100].map(pollPause)).toEqual([1_000, 1_300, 3_713, 30_000, 30_000]);
+});
+
+const revise = (shown: readonly Answer[], run: string, before: string[], after: string[]) =>
+  revised(shown, { run, command: "deploy", before: before.map((text) => ({ text })), after: after.map((text) => ({ text })) });
+const textsOf = (shown: readonly Answer[]) => shown.map(({ body }) => (body === "help" ? body : body["text"]));
+
+test("a replaced answer keeps its place, and a deleted one disappears", () => {
+  const shown = revise(revise([], "a", [], ["started", "10 %"]), "b", [], ["other"]);
+  const replaced = revise(shown, "a", ["started", "10 %"], ["started", "90 %"]);
+  expect(textsOf(replaced)).toEqual(["started", "90 %", "other"]);
+  expect(replaced.map(({ key }) => key)).toEqual(shown.map(({ key }) => key));
+  const deleted = revise(replaced, "a", ["started", "90 %"], ["started"]);
+  expect(textsOf(deleted)).toEqual(["started", "other"]);
+  expect(textsOf(revise(deleted, "a", ["started"], ["started", "done"]))).toEqual(["started", "other", "done"]);
+});
+
+test("a dismissed answer comes back only if it has changed", () => {
+  expect(revise([], "a", ["10 %"], ["10 %"])).toEqual([]);
+  expect(textsOf(revise([], "a", ["10 %"], ["failed"]))).toEqual(["failed"]);
 });

@@ -310,6 +310,30 @@ test("the member list marks a bot without its owner, and the timeline says that 
   await ada.page.getByRole("button", { name: "Close the member list" }).click();
 });
 
+test("a command that is used in a thread is answered there, and its program replaces and deletes the answers", async () => {
+  bob.send(room, "Ready to ship?");
+  await ada.stored("Ready to ship?").hover();
+  await press(ada.stored("Ready to ship?"), "Thread");
+  const thread = ada.page.getByRole("complementary", { name: "Thread" });
+  const answersInRoom = () => ada.page.getByRole("region", { name: "Kitchen" }).getByRole("log").getByText("Deploying").count();
+  const before = await answersInRoom();
+  for (const [text, response_type] of [["loudly", "in_channel"], ["softly", "ephemeral"]] as const) {
+    await thread.getByRole("textbox").fill(`/deploy ${text}`);
+    await ada.page.keyboard.press("Enter");
+    await thread.getByText(`Deploying ${text}`).waitFor();
+    expect(await answersInRoom()).toBeLessThanOrEqual(before);
+    const url = runs.at(-1)!.get("response_url")!;
+    await post(url, { response_type, replace_original: true, attachments: [{ title: `Shipped ${text}` }] });
+    const card = thread.locator(".card").getByText(`Shipped ${text}`);
+    await card.waitFor();
+    expect(await thread.getByText(`Deploying ${text}`).count()).toBe(0);
+    expect(await thread.getByText("ada used /deploy").count()).toBe(text === "loudly" ? 1 : 0);
+    await post(url, { delete_original: true });
+    await card.waitFor({ state: "detached" });
+  }
+  await press(thread, "Close the thread");
+});
+
 test("built-in commands work, an unknown one is sent only on request, and paths and edits are text", async () => {
   await ada.say("/topic Bread and butter");
   await ada.page.getByText("ada set the topic: Bread and butter").waitFor();

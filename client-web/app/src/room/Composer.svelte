@@ -48,7 +48,7 @@
   let picker = $state<HTMLElement | null>(null);
   const people = new RoomPeople(() => room);
   const suggester = new Suggester(() => room, people, complete);
-  const commandLine = new CommandLine(() => room, () => place);
+  const commandLine = new CommandLine(() => room, () => place, () => thread);
   /** Indentation belongs to the text; empty lines around it do not. */
   const said = $derived(isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd());
   /** A message that is being corrected is text, whatever it begins with. */

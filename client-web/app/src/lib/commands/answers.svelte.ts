@@ -1,20 +1,13 @@
 /** Runs the commands of rooms, and has the answers that only the user sees. They are kept in memory, for one account. */
-import { Refusal, type Body, type CommandRun, type Id } from "@rookery/sdk";
+import { Refusal, type Body, type CommandRun, type Id, type Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import { account } from "../account.js";
 import { objectOf } from "../cards.js";
 import { chat } from "../chat.svelte.js";
 import { steadyNow } from "../steady.js";
 import type { Command } from "./catalogue.svelte.js";
+import { revised, type Answer } from "./revisions.js";
 import { pollPause } from "./syntax.js";
-
-export interface Answer {
-  key: number;
-  /** The name of the command. */
-  command: string;
-  /** A message as bots write it, or the list of commands. */
-  body: Body | "help";
-}
 
 /** Answers above one writing field. A further one replaces the oldest. */
 const SHOWN_MOST = 10;
@@ -42,7 +35,7 @@ class Answers {
   }
 
   add(place: string, command: string, body: Answer["body"]): void {
-    this.#shown.set(place, [...this.of(place), { key: ++this.#keys, command, body }].slice(-SHOWN_MOST));
+    this.#shown.set(place, [...this.of(place), { key: String(++this.#keys), command, body }].slice(-SHOWN_MOST));
   }
 
   /** The list of commands has done its work when the user goes on. */
@@ -50,39 +43,52 @@ class Answers {
     for (const { key, body } of this.of(place)) if (body === "help") this.dismiss(place, key);
   }
 
-  dismiss(place: string, key: number): void {
+  dismiss(place: string, key: string): void {
     this.#shown.set(place, this.of(place).filter((one) => one.key !== key));
   }
 
-  /** Runs a command once: it may have effects, so a failure is never repeated. Says whether the program has answered, and to whom. */
-  async run(room: Id, place: string, { name }: Command, text: string): Promise<"private" | "done" | "working"> {
+  /**
+   * Runs a command once: it may have effects, so a failure is never repeated. Says whether the program has answered, and to whom.
+   * `thread`: the first message of the thread that the writing field belongs to.
+   */
+  async run(room: Id, place: string, { name }: Command, text: string, thread?: Seq): Promise<"private" | "done" | "working"> {
     const [path, { user }] = [`/v1/rooms/${room}/commands/${encodeURIComponent(name)}/runs`, account];
     let isWorking = false;
-    const run = await chat.rookery.auth.ask<CommandRun>("POST", path, { text }, {
+    const run = await chat.rookery.auth.ask<CommandRun>("POST", path, { text, thread }, {
       read: (response, read) => {
         isWorking = response.status === 202;
         return read(response);
       },
     });
     if (account.user !== user) return "private";
-    for (const body of run.answers) this.add(place, name, objectOf(body));
-    if (run.is_open) void this.#follow(`${path}/${run.id}`, run.answers.length, (body) => this.add(place, name, body));
+    const show = this.#tracker(place, name, run.id);
+    show(run);
+    if (run.is_open) void this.#follow(`${path}/${run.id}`, show);
     return run.answers.length ? "private" : isWorking ? "working" : "done";
   }
 
-  /** Asks for the answers behind the first `seen`, with growing pauses. */
-  async #follow(path: string, seen: number, show: (body: Body) => void): Promise<void> {
+  /** Returns a function that shows what has changed in a run since its last call. */
+  #tracker(place: string, command: string, run: string): (now: CommandRun) => void {
+    let before: Body[] = [];
+    return ({ answers }) => {
+      const after = answers.map(objectOf);
+      this.#shown.set(place, revised(this.of(place), { run, command, before, after }).slice(-SHOWN_MOST));
+      before = after;
+    };
+  }
+
+  /** Polls a run until it closes, with growing pauses. */
+  async #follow(path: string, show: (run: CommandRun) => void): Promise<void> {
     this.#open.add(path);
     if (this.#open.size > OPEN_MOST) this.#open.delete(this.#open.values().next().value!);
     for (let [asked, end] = [0, steadyNow() + OPEN_MS]; steadyNow() < end; asked++) {
       await new Promise((resolve) => setTimeout(resolve, pollPause(asked)));
       if (!this.#open.has(path)) return;
       try {
-        const { answers, is_open } = await chat.rookery.auth.request<CommandRun>("GET", path);
+        const run = await chat.rookery.auth.request<CommandRun>("GET", path);
         if (!this.#open.has(path)) return;
-        for (const body of answers.slice(seen)) show(objectOf(body));
-        seen = Math.max(seen, answers.length);
-        if (!is_open) break;
+        show(run);
+        if (!run.is_open) break;
       } catch (error) {
         if (error instanceof Refusal && [401, 403, 404].includes(error.status)) break;
       }

@@ -1,5 +1,5 @@
 /** What happens when a command is entered in a writing field: it is carried out, or the user is asked or told what is wrong. */
-import { Refusal, type ListedRoom } from "@rookery/sdk";
+import { Refusal, type ListedRoom, type Seq } from "@rookery/sdk";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
 import { drafts } from "../drafts.svelte.js";
@@ -25,11 +25,11 @@ export class CommandLine {
   #isLookingUp = false;
   #isGone = false;
 
-  constructor(private readonly room: () => ListedRoom, private readonly place: () => string) {}
+  constructor(private readonly room: () => ListedRoom, private readonly place: () => string, private readonly thread: () => Seq | undefined) {}
 
   /** The field has this command. It keeps it, or gets it back, unless the command succeeds. */
   async enter(typed: TypedCommand): Promise<void> {
-    const [room, place, { name, text }] = [this.room(), this.place(), typed];
+    const [room, place, thread, { name, text }] = [this.room(), this.place(), this.thread(), typed];
     const written = drafts.get(place).text;
     this.remark = null;
     if (isBuiltIn(name)) {
@@ -45,7 +45,7 @@ export class CommandLine {
     if (!command) return void (this.remark = { text: failure ? words.cantLookUp(name, reason(failure)) : words.unknown(name), offer: "send" });
     await this.#run(place, name, written, async () => {
       if (await chat.rookery.isEncrypted(room.id)) throw new Misuse(chat.encryption?.whyNot("commands") ?? words.unknown(name));
-      const outcome = await answers.run(room.id, place, command, text).catch((error: unknown) => {
+      const outcome = await answers.run(room.id, place, command, text, thread).catch((error: unknown) => {
         if (error instanceof Refusal && error.status === 404) catalogue.forget(room.id);
         throw new Misuse(whyNot(name, error));
       });
