@@ -3,7 +3,6 @@
   import { onMount } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
-  import { plain } from "../lib/markup.js";
   import { roomHref, router } from "../lib/route.svelte.js";
   import ConfirmDialog from "./ConfirmDialog.svelte";
 
@@ -43,10 +42,15 @@
     <h3>{t.reportedMessages}</h3>
     <ul>
       {#each messages as about (about[0]!.seq)}
-        {@const { seq, author, text } = about[0]!}
+        {@const { seq, author } = about[0]!}
         <li>
           <p dir="auto"><strong>{author.display_name}</strong></p>
-          <p class="text" dir="auto">{plain(text) || (room.encrypted ? chat.encryption?.whyNot("reports") : t.files(1))}</p>
+          <!-- The message may have been edited between two reports. -->
+          {#each new Set(about.map(({ text }) => text)) as text (text)}
+            <!-- A long text scrolls, so the keyboard must reach it. -->
+            <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+            <p class="text" tabindex="0">{text || (room.encrypted ? chat.encryption?.whyNot("reports") : t.files(1))}</p>
+          {/each}
           {#each about as { reporter, at, reason: why } (reporter.id)}<p class="soft tiny" dir="auto">{t.reportedBy(reporter.display_name, shortMoment(at))}{why ? `: ${why}` : ""}</p>{/each}
           <div class="line">
             <button class="button small" type="button" onclick={() => show(seq)}>{t.showInRoom}</button>
@@ -64,6 +68,6 @@
 <style>
   ul { display: grid; gap: var(--s3); max-height: 320px; overflow-y: auto; }
   li { display: grid; gap: var(--s1); padding: var(--s3); border: 1px solid var(--line); border-radius: var(--radius); overflow-wrap: anywhere; }
-  .text { display: -webkit-box; overflow: hidden; -webkit-box-orient: vertical; -webkit-line-clamp: 4; line-clamp: 4; }
+  .text { max-height: 10rem; overflow-y: auto; white-space: pre-wrap; unicode-bidi: plaintext; }
   .line { margin-top: var(--s1); }
 </style>

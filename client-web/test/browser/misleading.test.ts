@@ -1,0 +1,40 @@
+/** Messages that are meant to mislead, as readers and moderators see them. */
+import type { Id, Rookery } from "@rookery/sdk";
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { Server, WITHOUT_LIMITS } from "../server.js";
+import { connectUser, fill } from "../users.js";
+import { Person } from "./person.js";
+
+let server: Server;
+let ada: Person;
+let bob: Rookery;
+let room: Id;
+
+beforeAll(async () => {
+  server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
+  [ada, bob] = await Promise.all([Person.arrive("ada", server.page).then((one) => one.register()), connectUser(server, "bob")]);
+  room = await ada.createRoom("Kitchen");
+  bob.learnRoom(await bob.rest.join(room));
+});
+afterEach(async ({ task }) => {
+  if (task.result?.state === "fail") await ada.shot(`failed-misleading-${task.id}`);
+  expect(ada.complaints.splice(0)).toEqual([]);
+});
+afterAll(async () => {
+  await ada.leave();
+  bob.close();
+  await server.stop();
+});
+
+test("a report shows all lines of a message as text", async () => {
+  const text = "harmless\n[click](https://evil.example) <b>now</b>\n3\n4\n5\nabusive";
+  const carol = await connectUser(server, "carol");
+  await carol.rest.join(room);
+  await carol.rest.report(room, await fill(bob, room, [text]));
+  carol.close();
+  await ada.page.getByRole("button", { name: "About this room" }).click();
+  const shown = ada.page.getByRole("region", { name: "Reported messages" }).getByText("harmless");
+  expect(await shown.innerText()).toBe(text);
+  await ada.isAccessible("a report");
+  await ada.page.keyboard.press("Escape");
+});
