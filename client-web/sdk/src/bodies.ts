@@ -7,7 +7,7 @@ import type { Body, Entry, Id, MembershipChange, RoomChange } from "./wire.js";
 export interface Mentions {
   /** At most 50 users. */
   users: Id[];
-  /** Everybody in the room, as `@room`. In rooms of more than 20 members only administrators may send it. */
+  /** Everybody in the room, as `@room`. In rooms of more than 20 people (bots don't count), only administrators may send it. */
   room: boolean;
 }
 

@@ -334,6 +334,27 @@ test("a command that is used in a thread is answered there, and its program repl
   await press(thread, "Close the thread");
 });
 
+test("mentions are highlighted in a webhook's cards, and bots don't keep members from mentioning the room", async () => {
+  const hall = await visitRoom("Hall");
+  const hook = await bob.rest.incomingHooks.create(hall, "Pager");
+  await post(hook.url, { attachments: [{ text: `<!here> and <!channel>: <@${adaId}> is on duty`, fields: [{ title: "Backup", value: "<@bob>" }] }] });
+  const card = ada.stored("is on duty").locator(".card");
+  await card.locator(".mention").getByText("@bob").waitFor();
+  expect(await card.locator(".mention.me").allTextContents()).toEqual(["@here", "@channel", "@ada"]);
+  bob.send(hall, "@here is only a word");
+  await ada.hears("is only a word");
+  expect(await ada.stored("is only a word").locator(".mention").count()).toBe(0);
+
+  for (let count = 0; count < 20; count++) await bob.rest.incomingHooks.create(hall, `Sensor ${count}`);
+  await ada.page.reload();
+  await field().pressSequentially("@roo");
+  await ada.page.getByRole("option", { name: /Everybody in this room/ }).waitFor();
+  await ada.page.keyboard.press("Enter");
+  await ada.page.keyboard.type("lunch\n");
+  await ada.stored("lunch").locator(".mention").waitFor();
+  await showRoom(room, "Kitchen");
+});
+
 test("built-in commands work, an unknown one is sent only on request, and paths and edits are text", async () => {
   await ada.say("/topic Bread and butter");
   await ada.page.getByText("ada set the topic: Bread and butter").waitFor();

@@ -1,5 +1,22 @@
-/** Finds `@name` in texts. Functions without side effects. */
+/** Finds `@name` in texts, and decides whom it can stand for. Functions without side effects. */
+import type { Profile } from "@rookery/sdk";
 import { parseMarkup, type Block, type Inline } from "./markup.js";
+
+/** Stands for everybody, as in `@room`. */
+export const EVERYBODY = "room";
+/** Webhooks write Slack's words for it. */
+export const NAMES_OF_EVERYBODY = [EVERYBODY, "here", "channel", "everyone"];
+/** In rooms with more people, only administrators mention everybody. */
+const SMALL_ROOM = 20;
+
+/**
+ * Whether all members may mention everybody. Bots don't count. `count`: the server's number of all members, which may be a minute old.
+ * `others`: the known members, without the user.
+ */
+export function isSmallRoom(count: number, others: readonly Pick<Profile, "bot">[]): boolean {
+  const bots = others.filter(({ bot }) => bot).length;
+  return Math.max(count, others.length + 1) - bots <= SMALL_ROOM;
+}
 
 /**
  * Whom `text` begins with, and how long that is. Names may end with a dot or a dash; so may the sentence: the longest name that

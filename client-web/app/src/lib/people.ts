@@ -2,20 +2,16 @@
 import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "./chat.svelte.js";
 import { fold } from "./fold.js";
-import { namesIn, personIn } from "./mentions.js";
+import { EVERYBODY, isSmallRoom, namesIn, personIn } from "./mentions.js";
 
 /** The server takes no more in one message. */
 const MOST_MENTIONED = 50;
-/** In larger rooms, only administrators mention everybody. */
-const SMALL_ROOM = 20;
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
 const RECENT_ENTRIES = 200;
 /** Names in one message that are looked up among all people. */
 const MOST_LOOKED_UP = 5;
 /** After these changes, somebody is no member. */
 const OUTSIDE = ["left", "kicked", "banned", "unbanned", "invited"];
-/** Stands for everybody, as in `@room`. */
-export const EVERYBODY = "room";
 
 export class RoomPeople {
   #members: Profile[] = [];
@@ -34,7 +30,7 @@ export class RoomPeople {
   /** Whether the user may mention everybody. */
   get mayCallAll(): boolean {
     const { visibility, role, member_count } = this.room();
-    return visibility !== "direct" && (role !== "member" || (member_count ?? Infinity) <= SMALL_ROOM);
+    return visibility !== "direct" && (role !== "member" || isSmallRoom(member_count ?? Infinity, this.#all()));
   }
 
   /** Whose name, or a word of it, begins like `text`. */

@@ -4,7 +4,8 @@ import { chat } from "./chat.svelte.js";
 import { catalogue, type Command } from "./commands/catalogue.svelte.js";
 import { isMeant } from "./completion.js";
 import { emojiGroups, findEmoji, type Emoji } from "./emoji.svelte.js";
-import { EVERYBODY, type RoomPeople } from "./people.js";
+import { EVERYBODY } from "./mentions.js";
+import type { RoomPeople } from "./people.js";
 
 /** `room`: everybody in it. */
 export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room" } | { type: "command"; command: Command };

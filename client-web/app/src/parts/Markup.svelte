@@ -4,8 +4,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup.js";
-  import { personIn } from "../lib/mentions.js";
-  import { EVERYBODY } from "../lib/people.js";
+  import { NAMES_OF_EVERYBODY, personIn } from "../lib/mentions.js";
   import Code from "./Code.svelte";
 
   /** `mentions`: whose names are highlighted. `stop`: the `tabindex` of links and buttons. */
@@ -15,11 +14,12 @@
   /** What to say about each name, and whether it is the user's. */
   const people = $derived.by(() => {
     const all = new Map<string, { title: string; me: boolean }>();
+    if (mentions?.room) for (const name of NAMES_OF_EVERYBODY) all.set(name, { title: t.everybodyHere, me: true });
     for (const user of mentions?.users ?? []) {
       const profile = chat.profile(user);
       if (profile) all.set(profile.name, { title: profile.display_name, me: user === chat.me?.id });
     }
-    return mentions?.room ? all.set(EVERYBODY, { title: t.everybodyHere, me: true }) : all;
+    return all;
   });
 </script>
 

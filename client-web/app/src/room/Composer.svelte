@@ -15,8 +15,9 @@
   import { t } from "../lib/language.svelte.js";
   import type { Intent, MessageLine } from "../lib/lines.js";
   import { isBlank, isInOpenCode } from "../lib/markup.js";
+  import { EVERYBODY } from "../lib/mentions.js";
   import { pasted } from "../lib/paste.js";
-  import { EVERYBODY, RoomPeople } from "../lib/people.js";
+  import { RoomPeople } from "../lib/people.js";
   import { Suggester, type Suggestion } from "../lib/suggestions.svelte.js";
   import { editOf, hidesPreviews } from "../lib/unfurls.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";

@@ -2,7 +2,7 @@
   import { likes } from "../lib/emoji.svelte.js";
   import { inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { EVERYBODY } from "../lib/people.js";
+  import { EVERYBODY } from "../lib/mentions.js";
   import type { Suggestion } from "../lib/suggestions.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import BotBadge from "../parts/BotBadge.svelte";
