@@ -145,7 +145,7 @@ test("an alert that is posted to a new webhook appears as a card, and the addres
   await closeDialogs();
   await ada.page.setViewportSize(size);
 
-  const alert = ada.page.getByRole("article", { name: /^Alertmanager, Bot/ });
+  const alert = ada.page.getByRole("article", { name: /^Alertmanager, Bot, via Alerts/ });
   expect(await alert.locator(".card").getByRole("link", { name: "[FIRING:2] OvenTooHot (critical)" }).getAttribute("href")).toBe(ALERT.attachments[0]!.title_link);
   expect(await alert.getByRole("link", { name: "Runbook" }).getAttribute("href")).toBe("https://wiki.example/runbooks/oven?a=1&b=2");
   expect(await alert.locator("strong").allTextContents()).toEqual(["Alertmanager", "Oven 1 is > 250 °C & rising", "Oven 2 is > 250 °C"]);

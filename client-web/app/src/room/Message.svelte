@@ -18,8 +18,9 @@
 
 <script lang="ts">
   import Files from "../files/Files.svelte";
-  import { cardsOf, commandOf, foreignPictures, leadOf, senderOf } from "../lib/cards.js";
+  import { foreignPictures, leadOf } from "../lib/cards.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { claimsOf } from "../lib/claims.js";
   import { isolated, isRightToLeft } from "../lib/direction.js";
   import { likes } from "../lib/emoji.svelte.js";
   import { gist } from "../lib/gist.js";
@@ -47,13 +48,10 @@
   let article: HTMLElement;
   const me = $derived(chat.me?.id ?? "");
   const answers = $derived(Math.max(replies, line.thread?.replies ?? 0));
-  /** People can write the same fields into a body, and so could pose as somebody else. */
-  const isBot = $derived(!!chat.profile(line.from)?.bot);
-  const cards = $derived(isBot ? cardsOf(line.body) : []);
-  /** As the message was sent: that has decided about its heading. */
-  const sender = $derived(isBot ? senderOf(line.entry.body) : null);
-  const command = $derived(isBot && !line.masked ? commandOf(line.entry.body) : null);
+  const author = $derived(chat.profile(line.from));
+  const { cards, sender, account, command } = $derived(claimsOf(author, line.entry.body, line.body));
   const name = $derived(sender?.name || chat.name(line.from));
+  const via = $derived(account && t.via(isolated(account)));
   const mayHavePreviews = $derived(!cards.length && !hidesPreviews(line.body) && hasLinks(line.text));
   /** What its previews and pictures depend on; empty if it can't have any. The server reads only stored messages. */
   const subject = $derived.by(() => {
@@ -79,17 +77,17 @@
   }
 </script>
 
-<article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label="{name}, {isBot ? `${t.bot}, ` : ""}{clockTime(line.at)}"
+<article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label={[name, author?.bot && t.bot, via, clockTime(line.at)].filter(Boolean).join(", ")}
   bind:this={article} {@attach watched}>
   <div class="gutter">
-    {#if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={chat.profile(line.from)?.avatar} />{/if}</button>
+    {#if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} />{/if}</button>
     {:else}<time class="soft" datetime={new Date(line.at).toISOString()}>{bareTime(line.at)}</time>{/if}
   </div>
   <div class="content">
     {#if line.heading}
-      <p class="head"><button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><strong class="name" dir="auto">{name}</strong></button> {#if isBot}<BotBadge />{/if} <time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time></p>
+      <p class="head"><button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><strong class="name" dir="auto">{name}</strong></button> {#if author?.bot}<BotBadge />{/if}{#if via}{" "}<span class="via soft tiny">{via}</span>{/if} <time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time></p>
     {/if}
-    {#if command}<p class="used soft">{t.usedCommand(isolated(chat.name(command.user)), command.name)}</p>{/if}
+    {#if command && !line.masked}<p class="used soft">{t.usedCommand(isolated(chat.name(command.user)), command.name)}</p>{/if}
     {#if line.replyTo !== null}
       <a class="quoted" href={roomHref(room, line.replyTo)} tabindex={stop}>
         <span class="cut"><span class="unseen">{t.inReplyTo}</span>{#if quotation}<strong dir="auto">{chat.name(quotation.from)}</strong> <span dir="auto">{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</span>{:else}{t.originalMissing}{/if}</span>
@@ -145,6 +143,7 @@
   .who { height: fit-content; padding: 0; border: 0; background: none; text-align: start; }
   .who:hover .name { text-decoration: underline; }
   .name { font-weight: 650; overflow-wrap: anywhere; }
+  .via { overflow-wrap: anywhere; }
   .used { font-size: var(--text-m); overflow-wrap: anywhere; }
   .text { max-width: var(--measure); }
   .masked { color: var(--soft); font-style: italic; }

@@ -178,6 +178,7 @@ export const de: Texts = {
   removeBot: (name) => `Den Bot ${name} entfernen`,
   askRemoveBotWhy: "Der Bot ist hier dann nicht mehr Mitglied. Seine Nachrichten bleiben.",
   ownedBy: (name) => `Gehört ${name}`,
+  via: (account) => `über ${account}`,
   usedCommand: (name, command) => `${name} hat /${command} verwendet`,
   botsHelp: "Konten für deine Programme. Sie melden sich mit Tokens an.",
   manageBots: "Bots verwalten",

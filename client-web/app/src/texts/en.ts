@@ -185,6 +185,7 @@ export const en = {
   removeBot: (name: string) => `Remove the bot ${name}`,
   askRemoveBotWhy: "The bot is then no longer a member here. Its messages stay.",
   ownedBy: (name: string) => `Owner: ${name}`,
+  via: (account: string) => `via ${account}`,
   usedCommand: (name: string, command: string) => `${name} used /${command}`,
   botsHelp: "Accounts for your programs. They sign in with tokens.",
   manageBots: "Manage bots",
