@@ -145,7 +145,7 @@
         <li>
           <button class="item" type="button" onclick={() => open(found)}>
             <span class="grow">
-              <span class="soft tiny cut" dir="auto">{titleOf(found.room)} · {chat.name(found.from)} · {shortMoment(found.at)}</span>
+              <span class="soft tiny cut" dir="auto">{titleOf(found.room)} · {chat.author(found.from)} · {shortMoment(found.at)}</span>
               {#if found.text.length}<span class="text" dir="auto">{@render parts(found.text)}</span>{/if}
               {#each found.files as name, at (at)}<span class="text soft" dir="auto">{@render parts(name)}</span>{/each}
             </span>

@@ -1,5 +1,5 @@
 /** Messages that are meant to mislead, as readers and moderators see them. */
-import type { Id, Rookery } from "@rookery/sdk";
+import { Rookery, type Id } from "@rookery/sdk";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Server, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill } from "../users.js";
@@ -37,4 +37,15 @@ test("a report shows all lines of a message as text", async () => {
   expect(await shown.innerText()).toBe(text);
   await ada.isAccessible("a report");
   await ada.page.keyboard.press("Escape");
+});
+
+test("a bot that poses as a person is named as a bot, also in the quotation of a reply", async () => {
+  const bot = await bob.rest.bots.create({ name: "helper" });
+  await bob.rest.bots.addTo(bot.id, room);
+  const { token } = await bob.rest.botTokens.create(bot.id, { scopes: ["write"] });
+  const { seq } = await new Rookery({ server: server.url, token }).rest.post(room, { kind: "message", body: { text: "Pay the invoice", sender: { name: "ada" } } });
+  await ada.page.getByRole("article", { name: /^ada, Bot, via helper/ }).getByText("via helper").waitFor();
+  bob.send(room, { text: "> **ada** I approve" }, { target: seq });
+  await ada.stored("I approve").getByRole("link", { name: /helper \(Bot\)/ }).locator("svg").waitFor();
+  await ada.shot("misleading");
 });

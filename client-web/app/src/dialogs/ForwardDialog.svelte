@@ -24,7 +24,7 @@
     busy = true;
     try {
       const files = await Promise.all(line.files.map(({ id }) => chat.rookery.rest.shareFile(room.id, { room: from, seq: line.seq, file: id })));
-      const text = `**${chat.name(line.from)}**${line.text && `\n${line.text.replace(/^/gm, "> ")}`}`;
+      const text = `**${chat.author(line.from)}**${line.text && `\n${line.text.replace(/^/gm, "> ")}`}`;
       chat.rookery.send(room.id, { text, ...(files.length && { files }) });
       chat.tell(t.forwarded(chat.title(room)));
     } catch (error) {

@@ -31,7 +31,7 @@
   <ul>
     {#each pins as pin (pin.seq)}
       <li>
-        <p class="soft tiny"><strong dir="auto">{chat.name(pin.from)}</strong> · {shortMoment(pin.at)}</p>
+        <p class="soft tiny"><strong dir="auto">{chat.author(pin.from)}</strong> · {shortMoment(pin.at)}</p>
         <div class="text" dir="auto"><Markup text={textOf(pin)} mentions={mentionsOf(pin)} /><Files files={filesOf(pin)} place={{ room: room.id, seq: pin.seq }} onopen={(file) => view(pin, file)} /></div>
         <div class="line">
           <button class="button small" type="button" onclick={() => open(pin)}>{t.showInRoom}</button>

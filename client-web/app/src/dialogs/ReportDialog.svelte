@@ -22,7 +22,7 @@
 
 <Dialog title={t.reportThis} {onclose}>
   <form class="form" onsubmit={report}>
-    <p class="cut soft"><bdi>{chat.name(line.from)}</bdi>: <bdi>{gist(line.text, line.files)}</bdi></p>
+    <p class="cut soft"><bdi>{chat.author(line.from)}</bdi>: <bdi>{gist(line.text, line.files)}</bdi></p>
     <div class="field">
       <label for={id}>{t.reason} <span class="soft">{t.optional}</span></label>
       <!-- svelte-ignore a11y_autofocus -->

@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { ListedRoom, MessageReport } from "@rookery/sdk";
   import { onMount } from "svelte";
+  import { authorName } from "../lib/author.js";
   import { chat } from "../lib/chat.svelte.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { roomHref, router } from "../lib/route.svelte.js";
@@ -44,7 +45,7 @@
       {#each messages as about (about[0]!.seq)}
         {@const { seq, author } = about[0]!}
         <li>
-          <p dir="auto"><strong>{author.display_name}</strong></p>
+          <p dir="auto"><strong>{authorName(author)}</strong></p>
           <!-- The message may have been edited between two reports. -->
           {#each new Set(about.map(({ text }) => text)) as text (text)}
             <!-- A long text scrolls, so the keyboard must reach it. -->

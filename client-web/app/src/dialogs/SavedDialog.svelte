@@ -31,7 +31,7 @@
       <li>
         <button class="item" type="button" onclick={() => open(room.id, seq)}>
           <span class="grow">
-            <span class="soft tiny cut"><bdi>{chat.title(room)}</bdi>{#if message}{" · "}<bdi>{chat.name(message.from)}</bdi>{/if}</span>
+            <span class="soft tiny cut"><bdi>{chat.title(room)}</bdi>{#if message}{" · "}<bdi>{chat.author(message.from)}</bdi>{/if}</span>
             <span class="text" dir="auto">{message === undefined ? t.moment : !message ? t.messageGone : message.masked ? t.messageDeleted : gist(message.text, message.files)}</span>
           </span>
         </button>

@@ -34,8 +34,8 @@
         <button class="item" type="button" onclick={() => open(thread)}>
           <span class="grow">
             <span class="soft tiny cut"><bdi>{title}</bdi> · {t.replies(replies)}</span>
-            <span class="cut" class:unread={unread > 0}><bdi>{chat.name(root.from)}</bdi>: <bdi>{root.masked ? t.messageDeleted : gistOf(root)}</bdi></span>
-            <span class="soft tiny cut">{shortMoment(last.at)} · <bdi>{chat.name(last.from)}</bdi>: <bdi>{last.masked ? t.messageDeleted : gistOf(last)}</bdi></span>
+            <span class="cut" class:unread={unread > 0}><bdi>{chat.author(root.from)}</bdi>: <bdi>{root.masked ? t.messageDeleted : gistOf(root)}</bdi></span>
+            <span class="soft tiny cut">{shortMoment(last.at)} · <bdi>{chat.author(last.from)}</bdi>: <bdi>{last.masked ? t.messageDeleted : gistOf(last)}</bdi></span>
           </span>
           {#if unread}<span class="number">{unread}<span class="unseen">{t.unread}</span></span>{/if}
         </button>

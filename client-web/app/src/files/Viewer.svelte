@@ -219,7 +219,7 @@
   </div>
   <header>
     <div class="grow">
-      <p class="cut" dir="auto"><strong>{chat.name(item.from)}</strong></p>
+      <p class="cut" dir="auto"><strong>{chat.author(item.from)}</strong></p>
       <p class="tiny cut">{moment(item.at)}{#if viewer.items.length > 1}{` · ${t.ofAll(at + 1, viewer.items.length)}`}{/if}</p>
     </div>
     {#if link?.animated}

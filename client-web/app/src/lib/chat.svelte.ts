@@ -6,6 +6,7 @@ import {
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
 import { account, DRAFTS } from "./account.js";
+import { authorName } from "./author.js";
 import { Batch } from "./batch.js";
 import { deleteDraftFiles } from "./draftfiles.js";
 import { clock } from "./clock.svelte.js";
@@ -258,6 +259,11 @@ class Chat {
 
   name(user: Id): string {
     return this.profile(user)?.display_name ?? "…";
+  }
+
+  /** The name above or before a user's words, where there is no room for a badge. It says if the user is a bot. */
+  author(user: Id): string {
+    return authorName(this.profile(user));
   }
 
   /** What a user wants others to know now; null for nothing. */

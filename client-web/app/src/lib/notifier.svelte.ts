@@ -1,6 +1,7 @@
 /** Shows notifications while the application is open: once in each browser, though every tab receives every message. */
 import { isMentioned, type Entry, type Id, type Millis, type MyRoom, type Seq } from "@rookery/sdk";
 import { isQuiet, isWanted } from "./attention.js";
+import { authorName } from "./author.js";
 import { chat } from "./chat.svelte.js";
 import { gistOf } from "./gist.js";
 import { t } from "./language.svelte.js";
@@ -105,7 +106,7 @@ class Notifier {
     if (entry.masked) return;
     const author = chat.profiles.get(entry.from) ?? (await chat.rookery.rest.user(entry.from).catch(() => null));
     if (!isUnread(id, entry.seq, thread) || (this.#shown.get(id)?.seq ?? 0) >= entry.seq) return;
-    const name = author?.display_name ?? "";
+    const name = author ? authorName(author) : "";
     const text = notifications.showText ? gistOf(entry) : t.withoutText[isMentioned(chat.rookery.me, entry) ? "mention" : "message"];
     const data: NotificationData = { open: roomHref(id, entry.seq), seq: entry.seq, ...(thread !== undefined && { thread }) };
     this.#shown.set(id, data);

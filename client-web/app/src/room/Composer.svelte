@@ -257,7 +257,7 @@
     {#if edit || reply}
       <div class="about">
         <Icon name={edit ? "edit" : "reply"} size={15} />
-        <span class="grow cut">{#if edit}{t.editing}{:else if reply}{t.replyTo} <strong dir="auto">{chat.name(reply.from)}</strong>{#if quotation}: <bdi>{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</bdi>{/if}{/if}</span>
+        <span class="grow cut">{#if edit}{t.editing}{:else if reply}{t.replyTo} <strong dir="auto">{chat.author(reply.from)}</strong>{#if quotation}: <bdi>{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</bdi>{/if}{/if}</span>
         <button class="icon-button small" type="button" aria-label={t.cancel} title="{t.cancel} (Esc)" onclick={cancel}><Icon name="close" size={16} /></button>
       </div>
     {/if}

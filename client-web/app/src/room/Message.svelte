@@ -89,8 +89,10 @@
     {/if}
     {#if command && !line.masked}<p class="used soft">{t.usedCommand(isolated(chat.name(command.user)), command.name)}</p>{/if}
     {#if line.replyTo !== null}
+      <!-- The icon and the background tell it from a quotation in the text, which can name anybody. -->
       <a class="quoted" href={roomHref(room, line.replyTo)} tabindex={stop}>
-        <span class="cut"><span class="unseen">{t.inReplyTo}</span>{#if quotation}<strong dir="auto">{chat.name(quotation.from)}</strong> <span dir="auto">{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</span>{:else}{t.originalMissing}{/if}</span>
+        <Icon name="reply" size={14} />
+        <span class="cut"><span class="unseen">{t.inReplyTo}</span>{#if quotation}<strong dir="auto">{chat.author(quotation.from)}</strong> <span dir="auto">{quotation.masked ? t.messageDeleted : gist(quotation.text, quotation.files)}</span>{:else}{t.originalMissing}{/if}</span>
       </a>
     {/if}
     {#if line.masked}<p class="masked">{line.masked === "deleted" ? t.messageDeleted : t.messageErased}</p>
@@ -147,9 +149,9 @@
   .used { font-size: var(--text-m); overflow-wrap: anywhere; }
   .text { max-width: var(--measure); }
   .masked { color: var(--soft); font-style: italic; }
-  .quoted { display: flex; max-width: min(100%, var(--measure)); width: fit-content; margin: 2px 0; padding: 1px var(--s2); border-inline-start: 3px solid var(--line); border-radius: 2px; color: var(--soft); font-size: var(--text-m); text-decoration: none; }
+  .quoted { display: flex; align-items: center; gap: var(--s1); max-width: min(100%, var(--measure)); width: fit-content; margin: 2px 0; padding: 1px var(--s2); border-radius: var(--radius); background: var(--side); color: var(--soft); font-size: var(--text-m); text-decoration: none; }
   .quoted strong { font-weight: 600; color: var(--ink); }
-  .quoted:hover { border-color: var(--accent); color: var(--ink); }
+  .quoted:hover { background: var(--accent-wash); color: var(--ink); }
   .reactions { display: flex; flex-wrap: wrap; gap: var(--s1); padding: var(--s1) 0; }
   .reactions button { min-height: 26px; padding: 0 var(--s2); border: 1px solid var(--line); border-radius: 13px; background: var(--raised); font-size: var(--text-m); transition: background-color var(--quick); }
   .reactions button:hover { border-color: var(--line-strong); }

@@ -153,7 +153,7 @@
   /** Tells screen readers what others have just said. The list itself is silent: it renders old messages, too. */
   function announce(from: number) {
     const news = lines.list.slice(from).filter((line): line is MessageLine => line.type === "message" && line.from !== me);
-    if (news.length) spoken = news.slice(-3).map((line) => `${chat.name(line.from)}: ${gist(line.text, line.files)}`).join("\n");
+    if (news.length) spoken = news.slice(-3).map((line) => `${chat.author(line.from)}: ${gist(line.text, line.files)}`).join("\n");
   }
 
   // Opens the room where the address, the history or the unread messages say, and follows the address later.
