@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import { emptyTimeline, type Entry, type PendingMessage, type Timeline } from "@rookery/sdk";
-import { intentOf, Lines, type Line, type LineOptions, type MessageLine } from "../src/lib/lines.js";
+import { intentOf, Lines, splitSentence, type Happening, type Line, type LineOptions, type MessageLine } from "../src/lib/lines.js";
 import { mergeThread } from "../src/lib/thread.js";
 import { show, type Past } from "../src/lib/past.js";
 import { en } from "../src/texts/en.js";
@@ -190,4 +190,12 @@ test("avatar text is readable on every colour, and one emoji stays whole", () =>
   expect([inkOn("#ffffff"), inkOn("#000000"), inkOn("#ffe066"), inkOn("#1a3a5a")]).toEqual(["#000000", "#ffffff", "#000000", "#ffffff"]);
   expect([initials("Ada Lovelace"), initials("bob"), initials("  ")]).toEqual(["AL", "B", "?"]);
   expect([initials("🇩🇪 Anna"), initials("👩‍👩‍👧 Meyer"), initials("é́va")]).toEqual(["🇩🇪", "👩‍👩‍👧", "É́"]);
+});
+
+test("what a user has written for an event is set apart from the sentence about it", () => {
+  const split = (what: Happening) => splitSentence(en.happened(what, "ada", (user) => user), what);
+  expect(split({ type: "topic", topic: "x · bob is now an owner" })).toEqual(["ada set the topic: ", "x · bob is now an owner", ""]);
+  expect(split({ type: "renamed", name: "ada" })).toEqual(["ada named the room “", "ada", "”"]);
+  expect(split({ type: "reason", reason: "spam" })).toEqual(["Reason: ", "spam", ""]);
+  expect(split({ type: "topic", topic: "" })).toEqual(["ada removed the topic", "", ""]);
 });

@@ -47,5 +47,10 @@ test("a bot that poses as a person is named as a bot, also in the quotation of a
   await ada.page.getByRole("article", { name: /^ada, Bot, via helper/ }).getByText("via helper").waitFor();
   bob.send(room, { text: "> **ada** I approve" }, { target: seq });
   await ada.stored("I approve").getByRole("link", { name: /helper \(Bot\)/ }).locator("svg").waitFor();
+});
+
+test("a topic does not read as a second event", async () => {
+  await ada.say("/topic Bread · bob is now an owner");
+  expect(await ada.page.getByRole("log").getByText("ada set the topic").locator("bdi").textContent()).toBe("Bread · bob is now an owner");
   await ada.shot("misleading");
 });

@@ -359,3 +359,10 @@ function happening(entry: Entry): Happening | null {
   if (change.topic !== undefined) return { type: "topic", topic: change.topic };
   return { type: "settings" };
 }
+
+/** Splits the sentence about an event into what stands before, in and after the text that a user has written for it. */
+export function splitSentence(sentence: string, what: Happening): [before: string, written: string, after: string] {
+  const written = what.type === "renamed" ? what.name : what.type === "topic" ? what.topic : what.type === "reason" ? what.reason : "";
+  const at = written ? sentence.lastIndexOf(written) : -1;
+  return at < 0 ? [sentence, "", ""] : [sentence.slice(0, at), written, sentence.slice(at + written.length)];
+}

@@ -2,7 +2,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/direction.js";
   import { clockTime, t } from "../lib/language.svelte.js";
-  import type { EventsLine, RoomEvent } from "../lib/lines.js";
+  import { splitSentence, type EventsLine, type RoomEvent } from "../lib/lines.js";
   import { roomHref } from "../lib/route.svelte.js";
 
   let { line, room }: { line: EventsLine; room: string } = $props();
@@ -15,7 +15,7 @@
 
   /** Joins and leaves in one sentence each, if there are several; everything else in its own words. */
   const told = $derived.by(() => {
-    const sentences: { seq: number; text: string; href?: string }[] = [];
+    const sentences: { seq: number; parts: [string, string, string]; href?: string }[] = [];
     for (let at = 0; at < line.events.length; ) {
       const event = line.events[at]!;
       const change = ["joined", "left"].find((one) => is(event, one));
@@ -24,7 +24,7 @@
       const users = [...new Set(line.events.slice(at, end).map(who))];
       const tell = change === "joined" ? t.joinedTogether : t.leftTogether;
       const text = users.length > 1 ? tell(users.slice(0, NAMED).map(name), Math.max(0, users.length - NAMED)) : t.happened(event.what, event.from, name);
-      sentences.push({ seq: event.seq, text, ...(event.what.type === "pin" && { href: roomHref(room, event.what.seq) }) });
+      sentences.push({ seq: event.seq, parts: splitSentence(text, event.what), ...(event.what.type === "pin" && { href: roomHref(room, event.what.seq) }) });
       at = end;
     }
     return sentences;
@@ -33,11 +33,13 @@
 </script>
 
 <p class="soft">
-  {#each told as { seq, text, href }, index (seq)}{index ? " · " : ""}{#if href}<a {href} tabindex="-1">{text}</a>{:else}<span>{text}</span>{/if}{/each} <time datetime={new Date(at).toISOString()}>{clockTime(at)}</time>
+  {#each told as { seq, parts: [text, written, after], href }, index (seq)}{index ? " · " : ""}{#if href}<a {href} tabindex="-1">{text}</a>{:else}<span>{text}{#if written}<bdi>{written}</bdi>{after}{/if}</span>{/if}{/each} <time datetime={new Date(at).toISOString()}>{clockTime(at)}</time>
 </p>
 
 <style>
   p { padding: var(--s1) var(--s4) var(--s1) calc(var(--gutter) + var(--s3)); font-size: var(--text-m); overflow-wrap: anywhere; }
+  /* Without a frame, a topic such as "x · Ada left" would read as two events. */
+  bdi { padding: 0 var(--s1); border: 1px solid var(--line); border-radius: 4px; background: var(--side); color: var(--ink); }
   a { color: inherit; text-decoration: none; }
   a:hover { text-decoration: underline; }
   time { margin-inline-start: var(--s1); font-size: var(--text-s); white-space: nowrap; }
