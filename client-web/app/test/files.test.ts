@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { columnsOf, durationName, fit, heightOf, kindOf, limitName, problemOf, sizeName } from "../src/lib/files.js";
+import { columnsOf, durationName, fit, heightOf, kindOf, limitName, otherNameOf, problemOf, sizeName } from "../src/lib/files.js";
 import { contained, covering, moved, partIn, WHOLE, zoomed } from "../src/lib/zoom.js";
 
 const picture = (width: number, height: number) => ({ id: `${width}x${height}`, name: "a.png", type: "image/png", size: 1, width, height });
@@ -67,4 +67,13 @@ describe("a picture in its frame", () => {
     expect(partIn(square, source, shown, WHOLE)).toEqual({ left: 500, top: 0, width: 1000, height: 1000 });
     expect(partIn(square, source, shown, { scale: 2, x: 150, y: 50 })).toEqual({ left: 0, top: 0, width: 500, height: 500 });
   });
+});
+
+test("a file whose message shows another name than it was uploaded with is recognised", () => {
+  const other = (shown: string, stored: string) => otherNameOf(shown, `https://chat.example/v1/files/token/${encodeURIComponent(stored)}`);
+  expect(other("план 100%.pdf", "план 100%.pdf")).toBeNull();
+  expect(other("plan.pdf", "plan.exe")).toBe("plan.exe");
+  expect(other("plan.exe.pdf", "plan.exe")).toBe("plan.exe");
+  expect(other(`${"я".repeat(60)}.pdf`, "я".repeat(50)), "the URL has only the beginning of a long name").toBeNull();
+  expect(other("plan.pdf", `${"a".repeat(96)}.pdf`)).not.toBeNull();
 });

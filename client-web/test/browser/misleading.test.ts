@@ -1,7 +1,7 @@
 /** Messages that are meant to mislead, as readers and moderators see them. */
-import { Rookery, type Id } from "@rookery/sdk";
+import { filesOf, Rookery, type Id } from "@rookery/sdk";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
-import { Server, WITHOUT_LIMITS } from "../server.js";
+import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill } from "../users.js";
 import { Person } from "./person.js";
 
@@ -53,4 +53,17 @@ test("a topic does not read as a second event", async () => {
   await ada.say("/topic Bread · bob is now an owner");
   expect(await ada.page.getByRole("log").getByText("ada set the topic").locator("bdi").textContent()).toBe("Bread · bob is now an owner");
   await ada.shot("misleading");
+});
+
+test("a file that its message gives another name is saved only after a warning", async () => {
+  bob.files.send(room, [new File(["MZ"], "plan.exe")], "the original");
+  const file = await until(async () => filesOf((await bob.rest.entries(room)).entries.at(-1)!)[0], "the upload");
+  bob.send(room, { text: "the disguise", files: [{ ...file, name: "plan.pdf" }] });
+  const button = ada.page.getByRole("button", { name: "Download plan.pdf" });
+  const saved: string[] = [];
+  ada.page.on("download", (download) => saved.push(download.suggestedFilename()));
+  await button.dblclick();
+  await ada.page.getByText("real name is “plan.exe”").waitFor();
+  expect(saved).toEqual([]);
+  expect(await until(() => button.click().then(() => saved[0]), "the download")).toBe("plan.exe");
 });

@@ -70,6 +70,19 @@ export function durationName(ms: number): string {
   return (parts[0] ? parts : parts.slice(1)).map((part, at) => (at ? String(part).padStart(2, "0") : part)).join(":");
 }
 
+/** The server cuts the name in a file's URL to 100 bytes, at the end of a character. */
+const CUT_NAME_BYTES = 97;
+
+/**
+ * The name with which a file was uploaded, if its message shows another; otherwise null. Browsers save a file under the former, and the
+ * sender can write anything as the latter. `url`: the file's download URL, which ends with its name.
+ */
+export function otherNameOf(shown: string, url: string): string | null {
+  const stored = decodeURIComponent(new URL(url).pathname.split("/").at(-1)!);
+  const mayBeCut = new TextEncoder().encode(stored).length >= CUT_NAME_BYTES;
+  return shown === stored || (mayBeCut && shown.startsWith(stored)) ? null : stored;
+}
+
 /** Why a file can't be sent. */
 export type Problem = "empty" | "too_large" | "no_space" | "type" | "too_many";
 

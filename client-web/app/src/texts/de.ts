@@ -230,6 +230,7 @@ export const de: Texts = {
   downloadNamed: (name) => `${name} herunterladen`,
   uploading: (name) => `${name} wird hochgeladen`,
   waitsForFiles: "Wartet auf die Dateien darüber",
+  hasOtherName: (name) => `Diese Datei heißt in Wirklichkeit „${name}“. Um sie trotzdem zu speichern, lade sie noch einmal herunter.`,
   fileGone: "Diese Datei gibt es nicht mehr.",
   cantPlay: "Diese Datei kann hier nicht abgespielt werden. Du kannst sie herunterladen.",
   cantShow: "Dieses Bild kann gerade nicht gezeigt werden.",

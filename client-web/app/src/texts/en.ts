@@ -240,6 +240,7 @@ export const en = {
   downloadNamed: (name: string) => `Download ${name}`,
   uploading: (name: string) => `Uploading ${name}`,
   waitsForFiles: "Waiting for the files above",
+  hasOtherName: (name: string) => `This file's real name is “${name}”. To save it anyway, download it again.`,
   fileGone: "This file no longer exists.",
   cantPlay: "This file can't be played here. You can download it.",
   cantShow: "This picture can't be shown now.",
