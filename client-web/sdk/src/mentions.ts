@@ -18,6 +18,15 @@ export function mentionsOf(entry: Pick<Entry, "kind" | "body">): Mentions {
   return { users, room: mentions.room === true };
 }
 
+/**
+ * A decrypted body that mentions the room only if its sealed body does. The server decides who may mention everybody, and reads only the
+ * sealed body's unencrypted copy of `mentions`.
+ */
+export function withCheckedMentions(body: Body, sealed: Body | undefined): Body {
+  const mentionsRoom = (one: Body = {}) => mentionsOf({ kind: "message", body: one }).room;
+  return mentionsRoom(body) && !mentionsRoom(sealed) ? { ...body, mentions: { ...(body["mentions"] as object), room: false } } : body;
+}
+
 /** Whether an entry mentions this user, by name or with everybody in the room. Nobody mentions themselves. */
 export function isMentioned(user: Id, entry: Pick<Entry, "kind" | "body" | "from">): boolean {
   const { users, room } = mentionsOf(entry);

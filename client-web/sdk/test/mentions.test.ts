@@ -1,6 +1,7 @@
 /** Whom messages mention, and which messages are news: the functions, and the client against the fake server. */
 import { beforeEach, expect, test } from "vitest";
 import { isMentioned, mentionsOf, withMentions, type Rookery } from "@rookery/sdk";
+import { withCheckedMentions } from "../src/mentions.js";
 import { id, World, type FakeRoom } from "./fake.js";
 
 let world: World;
@@ -29,6 +30,12 @@ test("only messages and replies of others mention somebody, and anything may be 
   expect(isMentioned("dora", entry({ users: ["bob"] }))).toBe(false);
   expect(isMentioned("bob", entry({ users: ["bob"] }, "edit"))).toBe(false);
   expect(isMentioned("carol", entry({ room: true }))).toBe(false);
+});
+
+test("an encrypted message mentions the room only if the server has seen that", () => {
+  const body = withMentions("@room @bob", { users: ["bob"], room: true });
+  expect(withCheckedMentions(body, { sealed: "…", mentions: body["mentions"] })).toBe(body);
+  expect(mentionsOf({ kind: "message", body: withCheckedMentions(body, { sealed: "…" }) })).toEqual({ users: ["bob"], room: false });
 });
 
 test("an edited message still mentions the same people", async () => {

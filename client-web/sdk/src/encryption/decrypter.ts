@@ -2,6 +2,7 @@
 import { isMessage } from "../bodies.js";
 import { within } from "../deadline.js";
 import { defined } from "../defined.js";
+import { withCheckedMentions } from "../mentions.js";
 import { isEqual } from "../snapshots.js";
 import type { Entry, Id } from "../wire.js";
 import type { Context } from "./context.js";
@@ -28,7 +29,10 @@ const asReceived = ({ encryption: _, sealed, ...entry }: Entry): Entry => ({ ...
 /** An entry for the application. Its marks are beside the body, and come from nowhere else. */
 function toShown({ encryption: _, sealed: __, ...entry }: Entry, opened: Opened): Entry {
   if (opened.state === "unchanged" || !hasContent(entry)) return entry;
-  if (opened.state === "decrypted") return { ...entry, body: opened.body, encryption: opened.is_out_of_place ? "out_of_place" : "decrypted" };
+  if (opened.state === "decrypted") {
+    const body = isMessage(entry) ? withCheckedMentions(opened.body, entry.body) : opened.body;
+    return { ...entry, body, encryption: opened.is_out_of_place ? "out_of_place" : "decrypted" };
+  }
   const { body: sealed = {}, ...bare } = entry;
   const { mentions, thread, also_in_room } = sealed;
   return { ...bare, sealed, encryption: opened.state, ...(isMessage(entry) && { body: defined({ text: LOCK, mentions, thread, also_in_room }) }) };
