@@ -355,6 +355,15 @@ test("mentions are highlighted in a webhook's cards, and bots don't keep members
   await showRoom(room, "Kitchen");
 });
 
+test("an administrator learns why a bot can't be invited without its owner", async () => {
+  await bob.rest.bots.create({ name: "stray" });
+  await ada.createRoom("Pantry", "Private");
+  await ada.say("/invite @stray");
+  await ada.page.getByRole("alert").getByText("only where its owner is a member").waitFor();
+  await excuse(403);
+  await showRoom(room, "Kitchen");
+});
+
 test("built-in commands work, an unknown one is sent only on request, and paths and edits are text", async () => {
   await ada.say("/topic Bread and butter");
   await ada.page.getByText("ada set the topic: Bread and butter").waitFor();

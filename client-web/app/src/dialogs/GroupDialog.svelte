@@ -4,6 +4,7 @@
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { chosenName, MOST_OTHERS } from "../lib/conversations.js";
+  import { inviteUser } from "../lib/invite.js";
   import { t } from "../lib/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -26,8 +27,8 @@
   const attempt = new Attempt(() => onclose());
 
   const rename = attempt.submit(async () => chat.rookery.learnRoom({ ...room, ...(await rest.changeRoom(room.id, { name: name.trim() })), role: room.role }));
-  const addHere = ({ id }: Profile) => attempt.run(async () => {
-    await rest.invite(room.id, id);
+  const addHere = (profile: Profile) => attempt.run(async () => {
+    await inviteUser(room.id, profile);
     chat.rookery.learnRoom(await rest.room(room.id));
   });
   const beginAnew = ({ id }: Profile) => attempt.run(async () => {

@@ -2,6 +2,7 @@
   import type { Invite, ListedRoom, NewInvite, Profile } from "@rookery/sdk";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { inviteUser } from "../lib/invite.js";
   import { moment, t } from "../lib/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -23,7 +24,7 @@
 
   const list = () => attempt.run(async () => (invites = (await rest.invites(room.id)).items));
   const invite = (profile: Profile) => attempt.run(async () => {
-    await rest.invite(room.id, profile.id);
+    await inviteUser(room.id, profile);
     told = t.wasInvited(profile.display_name);
   });
   const make = () => attempt.run(async () => {

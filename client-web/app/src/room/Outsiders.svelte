@@ -3,6 +3,7 @@
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/direction.js";
+  import { inviteUser } from "../lib/invite.js";
   import { t } from "../lib/language.svelte.js";
   import type { RoomPeople } from "../lib/people.js";
   import { roomHref } from "../lib/route.svelte.js";
@@ -26,7 +27,7 @@
   const dismiss = (profile: Profile) => (outsiders = outsiders.filter((one) => one !== profile));
 
   async function invite(profile: Profile) {
-    await chat.rookery.rest.invite(room.id, profile.id);
+    await inviteUser(room.id, profile);
     chat.tell(t.wasInvited(isolated(profile.display_name)));
     dismiss(profile);
   }

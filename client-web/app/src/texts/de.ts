@@ -177,6 +177,7 @@ export const de: Texts = {
   withoutOwnerHelp: "Die Person, der dieser Bot gehört, ist hier nicht Mitglied.",
   removeBot: (name) => `Den Bot ${name} entfernen`,
   askRemoveBotWhy: "Der Bot ist hier dann nicht mehr Mitglied. Seine Nachrichten bleiben.",
+  botNeedsOwner: "Dieser Bot kann nicht eingeladen werden. Ein Bot kann nur dort beitreten, wo die Person Mitglied ist, der er gehört.",
   ownedBy: (name) => `Gehört ${name}`,
   via: (account) => `über ${account}`,
   usedCommand: (name, command) => `${name} hat /${command} verwendet`,

@@ -184,6 +184,7 @@ export const en = {
   withoutOwnerHelp: "This bot's owner is not a member here.",
   removeBot: (name: string) => `Remove the bot ${name}`,
   askRemoveBotWhy: "The bot is then no longer a member here. Its messages stay.",
+  botNeedsOwner: "This bot can't be invited. A bot can join only where its owner is a member.",
   ownedBy: (name: string) => `Owner: ${name}`,
   via: (account: string) => `via ${account}`,
   usedCommand: (name: string, command: string) => `${name} used /${command}`,

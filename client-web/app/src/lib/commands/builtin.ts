@@ -5,6 +5,7 @@ import { chat } from "../chat.svelte.js";
 import { isConversation } from "../conversations.js";
 import { isolated } from "../direction.js";
 import { fold } from "../fold.js";
+import { inviteUser } from "../invite.js";
 import { moment, t } from "../language.svelte.js";
 import { notifications } from "../notifications.svelte.js";
 import { presence } from "../presence.js";
@@ -65,7 +66,7 @@ export const BUILT_INS: Record<BuiltIn, (call: Call) => void | Promise<void>> = 
     if (!names.length || names.length > INVITED_MOST) misused("invite");
     // All are looked up first, so that a wrong name invites nobody.
     const people = await Promise.all(names.map(personNamed));
-    for (const { id } of people) await rest.invite(room.id, id);
+    for (const profile of people) await inviteUser(room.id, profile);
     chat.tell(people.map((one) => t.wasInvited(isolated(one.display_name))).join(" "));
   },
 
