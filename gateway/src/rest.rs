@@ -2,7 +2,7 @@
 //!
 //! In reading order:
 //!
-//! * [`routes`]: how a route is declared, with who may use it; `guard` and `rates`: middleware around every request; `senders`: the
+//! * [`routes`]: how a route is declared, with who may use it; `guard`, `rates` and `compression`: middleware around every request; `senders`: the
 //!   same for webhooks;
 //! * `context`: what handlers share; `extract`: their input; `views`, `file_descriptor`, `schema` and `problem`: their output;
 //! * the handlers: `accounts`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `administration` and `server`;
@@ -41,6 +41,7 @@ use crate::web::{self, Sources};
 mod accounts;
 mod administration;
 pub mod advice;
+mod compression;
 mod context;
 mod encryption;
 mod extract;
@@ -83,6 +84,7 @@ pub fn router(parts: RestParts) -> Router {
         openapi,
     });
     let routes = Router::from(router)
+        .route_layer(from_fn_with_state(rest.clone(), compression::compress))
         .route_layer(from_fn_with_state(rest.clone(), guard::authenticate))
         .route_layer(from_fn_with_state(rest.clone(), guard::observe))
         .method_not_allowed_fallback(method_not_allowed)

@@ -108,8 +108,8 @@ pub(crate) fn serve(path: &str, headers: &HeaderMap, sources: Sources<'_>) -> Op
     Some(response)
 }
 
-/// Whether the browser can unpack files. A quality of 0 says that it does not want them.
-fn takes_gzip(headers: &HeaderMap) -> bool {
+/// Whether the client accepts gzip. A quality of 0 says that it does not.
+pub(crate) fn takes_gzip(headers: &HeaderMap) -> bool {
     let lines = headers.get_all(header::ACCEPT_ENCODING).iter().filter_map(|line| line.to_str().ok());
     lines.flat_map(|line| line.split(',')).any(|coding| {
         let (name, quality) = coding.split_once(';').unwrap_or((coding, ""));

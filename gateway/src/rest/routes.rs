@@ -48,12 +48,13 @@ pub struct Access {
     scopes: Option<&'static [Scope]>,
     in_all_rooms: bool,
     pub(crate) is_transfer: bool,
+    pub(crate) is_compressed: bool,
 }
 
 impl Access {
     /// A route for people only.
     pub(crate) const fn of(permission: Permission) -> Self {
-        Self { permission, scopes: None, in_all_rooms: false, is_transfer: false }
+        Self { permission, scopes: None, in_all_rooms: false, is_transfer: false, is_compressed: false }
     }
 
     /// Also admits bots whose token has these scopes. A token that is limited to one room is refused for other rooms under
@@ -65,6 +66,11 @@ impl Access {
     /// The route can reach any room of the account, so it refuses tokens that are limited to one room.
     pub(crate) const fn in_all_rooms(self) -> Self {
         Self { in_all_rooms: true, ..self }
+    }
+
+    /// Large responses are compressed. Never for a response with a secret, which its compressed length could reveal.
+    pub(crate) const fn compressed(self) -> Self {
+        Self { is_compressed: true, ..self }
     }
 
     /// The route moves files, so each part of the body has a deadline instead of the whole request.

@@ -29,8 +29,8 @@ const QUERY_IDS: usize = 100;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(find), Access::of(Permission::SignedIn).for_bots(&[]))
-        .add(routes!(query), Access::of(Permission::SignedIn).for_bots(&[]))
+        .add(routes!(find), Access::of(Permission::SignedIn).for_bots(&[]).compressed())
+        .add(routes!(query), Access::of(Permission::SignedIn).for_bots(&[]).compressed())
         .add(routes!(show), Access::of(Permission::SignedIn).for_bots(&[]))
         .add(routes!(shared), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms())
         .add(routes!(blocks), Access::of(Permission::SignedIn))

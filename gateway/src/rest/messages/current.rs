@@ -20,7 +20,7 @@ use crate::rest::{
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+    Routes::default().add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
 }
 
 /// Which messages to read.

@@ -24,7 +24,7 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(page), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(page), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
         .add(routes!(post), Access::of(Permission::Send).for_bots(&[Scope::Write]))
         .add(routes!(read), Access::of(Permission::Member).for_bots(&[Scope::Read]))
 }

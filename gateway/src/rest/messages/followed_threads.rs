@@ -34,8 +34,10 @@ const LISTED: usize = 100;
 const CONCURRENT: usize = 4;
 
 pub(super) fn routes() -> Routes {
-    Routes::default()
-        .add(routes!(mine), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms())
+    Routes::default().add(
+        routes!(mine),
+        Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms().compressed(),
+    )
 }
 
 /// Which page of your threads.

@@ -31,7 +31,7 @@ const ATTEMPTS: usize = 5;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
         .add(routes!(pin), Access::of(Permission::Admin))
         .add(routes!(unpin), Access::of(Permission::Admin))
 }

@@ -28,8 +28,10 @@ use crate::rest::{
 const RETRY_MS: u64 = 5_000;
 
 pub(super) fn routes() -> Routes {
-    Routes::default()
-        .add(routes!(find), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms())
+    Routes::default().add(
+        routes!(find),
+        Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms().compressed(),
+    )
 }
 
 /// What to look for.

@@ -32,8 +32,8 @@ const QUERIES: usize = 10;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(in_range), Access::of(Permission::Read).for_bots(&[Scope::Read]))
-        .add(routes!(show), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(in_range), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+        .add(routes!(show), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
         .add(routes!(change), Access::of(Permission::Member).for_bots(&[Scope::Read]))
 }
 

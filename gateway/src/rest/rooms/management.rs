@@ -33,9 +33,12 @@ const CONCURRENT: usize = 8;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
+        .add(routes!(list), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).compressed())
         .add(routes!(create), Access::of(Permission::SignedIn))
-        .add(routes!(public), Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms())
+        .add(
+            routes!(public),
+            Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms().compressed(),
+        )
         .add(routes!(direct), Access::of(Permission::SignedIn).for_bots(&[Scope::Write]).in_all_rooms())
         .add(routes!(show), Access::of(Permission::See).for_bots(&[Scope::Read]))
         .add(routes!(update), Access::of(Permission::Admin))

@@ -26,7 +26,7 @@ const ASYNCAPI: &str = include_str!("../../../../docs/asyncapi.yaml");
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(openapi_json), Access::of(Permission::Anyone))
+        .add(routes!(openapi_json), Access::of(Permission::Anyone).compressed())
         .add(routes!(asyncapi), Access::of(Permission::Anyone))
         .add(routes!(jwks), Access::of(Permission::Anyone))
 }
