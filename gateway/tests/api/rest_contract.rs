@@ -1,12 +1,13 @@
 //! What holds for every answer: headers, refusals, documents, the web client.
 
-use std::collections::BTreeSet;
+use std::{collections::BTreeSet, io::read_to_string};
 
+use flate2::read::GzDecoder;
 use futures_util::FutureExt;
 use http::{Method, header};
 use protocol::limits;
 use rookery_gateway::rest::{Advice, RestSettings};
-use rookery_test_surface::{assert_kept_as, documents, rest::promises};
+use rookery_test_surface::{assert_kept, assert_kept_as, documents, rest::promises};
 use serde_json::{Value, json};
 
 use crate::support::rest::{ORIGIN, RestServer, lenient, server, server_with};
@@ -130,6 +131,46 @@ async fn a_server_under_a_path_gives_addresses_under_it() {
 }
 
 #[tokio::test]
+async fn lists_and_pages_are_compressed_and_responses_with_secrets_are_not() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let bot = server.create_bot(&ann, "scribe", json!({ "scopes": ["read"] })).await;
+    // English that does not repeat itself, and does not change.
+    for line in
+        include_str!("../../../LICENSE").lines().map(str::trim).filter(|line| line.len() > 60).take(30)
+    {
+        server.send_message(&ann, room, line).await;
+        let other = server.create_room(&ann, json!({ "name": &line[..20], "visibility": "private" })).await;
+        server.send_message(&ann, other, line).await;
+    }
+    for path in ["/v1/rooms".to_owned(), format!("/v1/rooms/{room}/entries")] {
+        let get = async |coding| {
+            server.get(&path).by(&ann).header("accept-encoding", coding).send().await.expect(200)
+        };
+        let (plain, compressed) = (get("gzip;q=0").await, get("gzip, br").await);
+        assert_eq!(compressed.headers[header::CONTENT_ENCODING], "gzip");
+        assert_eq!(plain.headers[header::VARY], "accept-encoding");
+        assert_eq!(read_to_string(GzDecoder::new(&compressed.bytes[..])).unwrap(), plain.text);
+        assert!(
+            compressed.bytes.len() * 100 <= plain.bytes.len() * 40,
+            "{path}: {} of {}",
+            compressed.bytes.len(),
+            plain.bytes.len()
+        );
+    }
+    for _ in 0..10 {
+        server.create_token(&ann, &bot, json!({ "scopes": ["read"] })).await;
+    }
+    let tokens = server
+        .get(&format!("/v1/bots/{}/tokens", bot.id))
+        .by(&ann)
+        .header("accept-encoding", "gzip")
+        .send()
+        .await;
+    assert!(tokens.bytes.len() > 1024 && !tokens.headers.contains_key(header::CONTENT_ENCODING));
+}
+
+#[tokio::test]
 async fn documents_are_served() {
     let server = server().await;
     let yaml = server.get("/v1/asyncapi.yaml").send().await.expect(200);
@@ -175,6 +216,7 @@ async fn the_document_describes_and_names_everything() {
 async fn public_surface_of_rest_is_kept() {
     let api = server().await.get("/v1/openapi.json").send().await.expect(200).json();
     assert_kept_as("openapi", &documents::openapi(&api), promises);
+    assert_kept("openapi-names", &documents::openapi_names(&api));
 }
 
 /// The document's copies of the protocol's shapes against a fixture of the protocol.

@@ -41,6 +41,22 @@ pub fn openapi(document: &Value) -> Lines {
     reader.finish()
 }
 
+/// Lists the names in an OpenAPI document from which generators make methods and types.
+pub fn openapi_names(document: &Value) -> Lines {
+    let mut names: Lines =
+        entries(&document["components"]["schemas"]).map(|(name, _)| format!("schema {name}")).collect();
+    for (path, item) in entries(&document["paths"]) {
+        for (method, operation) in entries(item) {
+            names.extend(
+                operation["operationId"]
+                    .as_str()
+                    .map(|name| format!("{} {path} is {name}", method.to_uppercase())),
+            );
+        }
+    }
+    names
+}
+
 /// Lists the messages of an AsyncAPI document, whose names begin with who sends them: `client.` or `server.`.
 pub fn asyncapi(document: &Value) -> Lines {
     let mut reader = Reader::new(document);
