@@ -2,20 +2,13 @@
 
 use std::{
     cmp::Reverse,
-    collections::{BTreeSet, HashMap, HashSet},
+    collections::{BTreeMap, BTreeSet, HashMap, HashSet},
     sync::Arc,
 };
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::{
-    Entry, Kind, Millis, RoomId, Seq, UserId, client::HistoryFrom, limits::MAX_COUNTER, threads::ThreadReply,
-};
-use store::{
-    Store, StoreError,
-    history::page_on_reader,
-    readable::Readable,
-    reader::{ReadAs, ReadError},
-};
+use protocol::{Entry, Kind, Millis, RoomId, Seq, UserId, limits::MAX_COUNTER, threads::ThreadReply};
+use store::{Store, StoreError, readable::Readable, reader::ReadAs};
 
 use crate::{
     document::{Content, content, mentions_of},
@@ -29,7 +22,7 @@ use crate::{
 pub const BEST_OF: usize = 200;
 /// How often the index is asked for one page, if the log has none of what it found.
 const MAX_ROUNDS: usize = 4;
-/// Messages that are read from the log at the same time.
+/// Rooms that are read at the same time.
 const CONCURRENT: usize = 3;
 /// Up to so many rooms, the user's rights are looked up before the index is asked at all. So not even the time of an answer
 /// tells strangers what a room has.
@@ -110,8 +103,19 @@ pub struct Finder {
     index: Arc<dyn MessageIndex>,
 }
 
-/// The edits that the index may not know yet: the newest of each message.
+/// The newest edit of each message.
 type Edits = HashMap<Seq, Seq>;
+
+/// The candidates of one room, as the user may read them.
+#[derive(Default)]
+struct CandidateEntries {
+    /// The messages and their newest edits.
+    entries: BTreeMap<Seq, Entry>,
+    edits: Edits,
+}
+
+/// What the user may read of the rooms that were looked up; `None`: nothing.
+type Rights<'a> = HashMap<RoomId, Option<Readable<'a>>>;
 
 /// What the index finds, as the log has it.
 struct Confirmed {
@@ -132,7 +136,7 @@ impl Finder {
     /// # Errors
     /// When the index or the store fails.
     pub async fn find(&self, mut search: Search) -> Result<Hits, SearchError> {
-        let mut checked = HashSet::new();
+        let mut checked = Rights::new();
         if search.query.rooms.len() <= FEW_ROOMS {
             let rooms = search.query.rooms.clone();
             self.restrict(&mut search, rooms, &mut checked).await?;
@@ -143,7 +147,7 @@ impl Finder {
         }
     }
 
-    async fn newest(&self, mut search: Search, mut checked: HashSet<RoomId>) -> Result<Hits, SearchError> {
+    async fn newest<'a>(&'a self, mut search: Search, mut checked: Rights<'a>) -> Result<Hits, SearchError> {
         let wanted = search.query.limit.max(1);
         let mut page = Hits::default();
         for _ in 0..MAX_ROUNDS {
@@ -165,7 +169,7 @@ impl Finder {
         Ok(page)
     }
 
-    async fn best(&self, mut search: Search, mut checked: HashSet<RoomId>) -> Result<Hits, SearchError> {
+    async fn best<'a>(&'a self, mut search: Search, mut checked: Rights<'a>) -> Result<Hits, SearchError> {
         let wanted = search.query.limit.max(1);
         search.query.limit = BEST_OF;
         let Confirmed { hits, is_partial, .. } = self.confirmed(&mut search, &mut checked).await?;
@@ -180,33 +184,37 @@ impl Finder {
     }
 
     /// Restricts the query to what the user may read of these rooms, unless they are `checked` already.
-    async fn restrict(
-        &self,
+    async fn restrict<'a>(
+        &'a self,
         search: &mut Search,
         mut rooms: Vec<RoomId>,
-        checked: &mut HashSet<RoomId>,
+        checked: &mut Rights<'a>,
     ) -> Result<(), StoreError> {
         let user = search.user;
-        rooms.retain(|room| checked.insert(*room));
+        rooms.retain(|room| !checked.contains_key(room));
         let read =
-            |room: RoomId| async move { Ok::<_, StoreError>((room, self.first_readable(user, room).await?)) };
-        let readable: Vec<(RoomId, Option<Seq>)> =
-            stream::iter(rooms).map(read).buffer_unordered(CONCURRENT).try_collect().await?;
-        for (room, first) in readable {
-            match first {
+            |room: RoomId| async move { Ok::<_, StoreError>((room, self.readable(user, room).await?)) };
+        let rights: Rights<'a> = stream::iter(BTreeSet::from_iter(rooms))
+            .map(read)
+            .buffer_unordered(CONCURRENT)
+            .try_collect()
+            .await?;
+        for (room, readable) in rights {
+            match readable.map(|readable| readable.first()) {
                 Some(first) => search.query.first.extend((first > 1).then_some((room, first))),
                 None => search.query.rooms.retain(|other| *other != room),
             }
+            checked.insert(room, readable);
         }
         Ok(())
     }
 
     /// What the index finds among the messages that the user may read. An answer with others is not used, because its length and
     /// its end tell of them: the index is asked again, each time with the rights of at least one more room.
-    async fn candidates(
-        &self,
+    async fn candidates<'a>(
+        &'a self,
         search: &mut Search,
-        checked: &mut HashSet<RoomId>,
+        checked: &mut Rights<'a>,
     ) -> Result<Candidates, SearchError> {
         loop {
             let answer = self.index.find(search.query.clone()).await?;
@@ -222,10 +230,10 @@ impl Finder {
         }
     }
 
-    async fn confirmed(
-        &self,
+    async fn confirmed<'a>(
+        &'a self,
         search: &mut Search,
-        checked: &mut HashSet<RoomId>,
+        checked: &mut Rights<'a>,
     ) -> Result<Confirmed, SearchError> {
         // Asked first: what the index gets meanwhile can only be newer.
         let rooms = &search.query.rooms;
@@ -235,23 +243,38 @@ impl Finder {
         let Candidates { found, next } = self.candidates(search, checked).await?;
         let search = &*search;
         let places: BTreeSet<RoomId> = found.iter().map(|candidate| candidate.room).collect();
-        let tails = stream::iter(places).map(|room| async move {
-            Ok::<_, StoreError>((room, self.edits_after(room, positions_of(positions, room)).await?))
-        });
-        let tails: HashMap<RoomId, Option<Edits>> = tails.buffer_unordered(CONCURRENT).try_collect().await?;
-        let hits = stream::iter(found).map(|candidate| {
-            let edits = tails.get(&candidate.room).and_then(Option::as_ref);
-            async move {
-                let hit = match edits {
-                    Some(edits) => self.confirm(search, candidate, edits).await?,
-                    None => None,
-                };
-                Ok::<_, StoreError>(hit.map(|hit| (candidate.place, hit)))
-            }
-        });
-        let hits: Vec<Option<(Place, Hit)>> = hits.buffered(CONCURRENT).try_collect().await?;
-        let is_partial = tails.values().any(Option::is_none) || self.lacks_a_room(search, positions).await?;
-        Ok(Confirmed { hits: hits.into_iter().flatten().collect(), next, is_partial })
+        let (checked, found) = (&*checked, &found);
+        let read = |room: RoomId| async move {
+            let readable = checked.get(&room).copied().flatten();
+            Ok::<_, StoreError>((
+                room,
+                self.read_candidates(readable, found, positions_of(positions, room)).await?,
+            ))
+        };
+        let logs: HashMap<RoomId, Option<CandidateEntries>> =
+            stream::iter(places).map(read).buffer_unordered(CONCURRENT).try_collect().await?;
+        let hit = |candidate: &Candidate| {
+            Some((candidate.place, confirm(&search.query, candidate, logs.get(&candidate.room)?.as_ref()?)?))
+        };
+        let hits = found.iter().filter_map(hit).collect();
+        let is_partial = logs.values().any(Option::is_none) || self.lacks_a_room(search, positions).await?;
+        Ok(Confirmed { hits, next, is_partial })
+    }
+
+    /// Reads the candidates of one room together. `None` if the index lacks too much of the room, which it has up to `position`.
+    async fn read_candidates(
+        &self,
+        readable: Option<Readable<'_>>,
+        found: &[Candidate],
+        position: Seq,
+    ) -> Result<Option<CandidateEntries>, StoreError> {
+        let Some(readable) = readable else { return Ok(Some(CandidateEntries::default())) };
+        let Some(newer) = self.edits_after(readable.room(), position).await? else { return Ok(None) };
+        let own = || found.iter().filter(|candidate| candidate.room == readable.room());
+        let edits: Edits =
+            own().filter_map(|one| Some((one.seq, newer.get(&one.seq).copied().max(one.edit)?))).collect();
+        let seqs: Vec<Seq> = own().map(|candidate| candidate.seq).chain(edits.values().copied()).collect();
+        Ok(Some(CandidateEntries { entries: readable.entries(&seqs).await?, edits }))
     }
 
     /// Whether a shared index has nothing of a room that the user may read, or only what older servers have found in it. Of an
@@ -268,7 +291,7 @@ impl Finder {
         let current = self.index.current_positions(rooms).await?;
         for (room, current) in rooms.iter().zip(current) {
             if (current == 0 || current < positions_of(positions, *room))
-                && self.first_readable(search.user, *room).await?.is_some()
+                && self.readable(search.user, *room).await?.is_some()
             {
                 return Ok(true);
             }
@@ -293,50 +316,28 @@ impl Finder {
         Ok(None)
     }
 
-    /// The message as it is now, if the user may read it and it still has what is looked for.
-    async fn confirm(
-        &self,
-        search: &Search,
-        candidate: Candidate,
-        edits: &Edits,
-    ) -> Result<Option<Hit>, StoreError> {
-        let Candidate { room, seq, edit, place: _ } = candidate;
-        let Some(message) = self.entry(search.user, room, seq).await? else { return Ok(None) };
-        let Some(said) = message.body.as_ref().filter(|_| message.kind.is_message()) else { return Ok(None) };
-        let edit = edits.get(&seq).copied().max(edit);
-        let content = match edit {
-            Some(edit) => self.entry(search.user, room, edit).await?.as_ref().and_then(content),
-            None => content(&message),
-        };
-        let Some(content) = content else { return Ok(None) };
-        let query = &search.query;
-        let mentions = mentions_of(&message.kind, said);
-        let is_wanted = (query.from.is_empty() || query.from.contains(&message.from))
-            && !query.not_from.contains(&message.from)
-            && query.mentions.is_none_or(|user| mentions.room || mentions.users.contains(&user))
-            && query.has_file.is_none_or(|has| has != content.files.is_empty())
-            && query.has_link.is_none_or(|has| has == content.has_link());
-        let Some((text, files)) = highlighted(query, &content).filter(|_| is_wanted) else { return Ok(None) };
-        let thread = ThreadReply::of(&message.kind, message.target, said).map(|reply| reply.root);
-        let (at, from, is_edited) = (message.at, message.from, edit.is_some());
-        Ok(Some(Hit { room, seq, at, from, thread, is_edited, text, files }))
-    }
-
     /// `None` if the user may read nothing of the room.
-    async fn first_readable(&self, user: UserId, room: RoomId) -> Result<Option<Seq>, StoreError> {
-        let readable = Readable::if_any(&*self.store, user, ReadAs::Anybody, room).await?;
-        Ok(readable.map(|readable| readable.first()))
+    async fn readable(&self, user: UserId, room: RoomId) -> Result<Option<Readable<'_>>, StoreError> {
+        Readable::if_any(&*self.store, user, ReadAs::Anybody, room).await
     }
+}
 
-    /// An entry as the user may read it.
-    async fn entry(&self, user: UserId, room: RoomId, seq: Seq) -> Result<Option<Entry>, StoreError> {
-        let from = Some(HistoryFrom::Around(seq));
-        match page_on_reader(Arc::clone(&self.store), user, ReadAs::Anybody, room, from, 1).await {
-            Ok(page) => Ok(page.entries.into_iter().find(|entry| entry.seq == seq)),
-            Err(ReadError::NotFound | ReadError::NotAMember | ReadError::Banned) => Ok(None),
-            Err(ReadError::Store(error)) => Err(error),
-        }
-    }
+/// The message as it is now, if the user may read it and it still has what is looked for.
+fn confirm(query: &IndexQuery, candidate: &Candidate, log: &CandidateEntries) -> Option<Hit> {
+    let Candidate { room, seq, .. } = *candidate;
+    let (message, edit) = (log.entries.get(&seq)?, log.edits.get(&seq));
+    let said = message.body.as_ref().filter(|_| message.kind.is_message())?;
+    let content = content(log.entries.get(edit.unwrap_or(&seq))?)?;
+    let mentions = mentions_of(&message.kind, said);
+    let is_wanted = (query.from.is_empty() || query.from.contains(&message.from))
+        && !query.not_from.contains(&message.from)
+        && query.mentions.is_none_or(|user| mentions.room || mentions.users.contains(&user))
+        && query.has_file.is_none_or(|has| has != content.files.is_empty())
+        && query.has_link.is_none_or(|has| has == content.has_link());
+    let (text, files) = highlighted(query, &content).filter(|_| is_wanted)?;
+    let thread = ThreadReply::of(&message.kind, message.target, said).map(|reply| reply.root);
+    let (at, from, is_edited) = (message.at, message.from, edit.is_some());
+    Some(Hit { room, seq, at, from, thread, is_edited, text, files })
 }
 
 fn positions_of(positions: &HashMap<RoomId, Seq>, room: RoomId) -> Seq {

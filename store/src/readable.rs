@@ -101,6 +101,20 @@ impl<'a> Readable<'a> {
         Ok(seqs.iter().filter_map(|seq| messages.remove(seq)).collect())
     }
 
+    /// Those of these entries that the user may read, by sequence number. One that is deleted itself has no body. An edit or a reaction
+    /// keeps its body if only its target is deleted, so ask for the target too.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn entries(&self, seqs: &[Seq]) -> Result<BTreeMap<Seq, Entry>, StoreError> {
+        let rows = self.rows(seqs).await?;
+        let deleted =
+            deleted_among(self.store, self.room, rows.iter().map(|row| row.seq).collect(), self.head).await?;
+        let shown =
+            |row: &Row| restricted(withhold_deleted(to_entry(row, Some(self.user)), &deleted), self.first);
+        Ok(rows.iter().map(|row| (row.seq, shown(row))).collect())
+    }
+
     /// The newest message that the room shows and the user may read, as it is now.
     ///
     /// # Errors

@@ -2,6 +2,7 @@
 //!
 //! * [`crash`]: killed at random moments under load, it loses, doubles and reorders nothing that was acknowledged;
 //! * [`sends`]: what writer ids and counters mean;
+//! * [`costs`]: requests to the database for what a web client does;
 //! * [`overload`]: the order in which a server sheds load;
 //! * [`stopped`]: a client that reads nothing while 100 MB pass;
 //! * [`invalid_input`]: input that no correct client sends;
@@ -36,6 +37,7 @@ mod bots;
 mod clocks;
 mod configuration;
 mod copy_store;
+mod costs;
 mod crash;
 mod diagnostics;
 mod encrypted_clients;
