@@ -32,6 +32,7 @@ use self::{
 };
 pub use crate::local_sessions::{Allowance, SignOutScope};
 use crate::{
+    bot_owners,
     environment::Environment,
     local_sessions::Added,
     peers::Priority,
@@ -147,8 +148,9 @@ impl Users {
             return Err(Refusal::new(ErrorCode::TooMany, "too many users are watched"));
         }
         let (store, since) = (&self.environment.store, Instant::now());
-        let sharing =
-            store.sharing_a_room(session.user, users).await.map_err(|error| store_is_away(&error))?;
+        let sharing = bot_owners::visible_to(&**store, session.user, users)
+            .await
+            .map_err(|error| store_is_away(&error))?;
         let last_seen = store.last_seen(users).await.map_err(|error| store_is_away(&error))?;
         let visible = users.iter().zip(last_seen).map(|(user, last_seen)| {
             let may_see = *user == session.user || sharing.contains(user);

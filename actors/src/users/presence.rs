@@ -15,6 +15,7 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::{sync::oneshot, time::Instant};
 
 use crate::{
+    bot_owners,
     environment::Environment,
     session::{FrameClass, Session},
 };
@@ -214,7 +215,7 @@ impl PresenceActor {
         let (store, myself) = (Arc::clone(&self.environment.store), myself.clone());
         tokio::spawn(async move {
             // If the store fails, nobody is shown.
-            let sharing = store.sharing_a_room(user, &others).await.unwrap_or_default();
+            let sharing = bot_owners::visible_to(&*store, user, &others).await.unwrap_or_default();
             let others = others.into_iter().filter(|other| !sharing.contains(other)).collect();
             let _ = myself.cast(PresenceMessage::StopWatching { user, others }); // fails only while the node stops
         });
