@@ -171,6 +171,7 @@ async fn a_bot_with_the_role_of_an_administrator_administers_nothing_and_forges_
     let own = server.send_message(&bot, room, "Its own").await;
     server.get(&format!("/v1/rooms/{room}/members?state=banned")).by(&bot).send().await.refused("forbidden");
     let forged = json!({ "text": "Done", "command": { "name": "resign", "user": ann.id } });
+    server.send_entry(&ann, room, json!({ "kind": "message", "body": forged })).await.refused("forbidden");
     server.send_entry(&bot, room, json!({ "kind": "message", "body": forged })).await.refused("forbidden");
     server
         .send_entry(&bot, room, json!({ "kind": "edit", "target": own, "body": forged }))
@@ -191,6 +192,8 @@ async fn a_bot_shares_its_owners_turn_in_slow_mode() {
     server.join(&bob, room).await;
     server.join(&bot, room).await;
     set_role(&server, &ann, room, &bot, "admin").await;
+    let members = server.get(&format!("/v1/rooms/{room}/members")).by(&bob).send().await;
+    assert!(!members.text.contains(r#""role":"admin""#), "the list shows the role that counts");
     server.change_room(&ann, room, json!({ "slow_mode_s": 60 })).await;
     say(&server, &bob, room).await.expect(201);
     say(&server, &bot, room).await.refused("rate_limited");
@@ -215,5 +218,16 @@ async fn a_bot_that_an_earlier_release_has_left_without_its_owner_stays_and_is_s
     for (viewer, shown) in [(&ann, 1), (&eve, 0)] {
         let members = server.get(&format!("/v1/rooms/{room}/members")).by(viewer).send().await.expect(200);
         assert_eq!(members.text.matches(r#""without_owner":true"#).count(), shown);
+    }
+}
+
+#[tokio::test]
+async fn refused_invitations_of_a_bot_use_up_no_allowance() {
+    let server = server().await;
+    let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
+    let bot = bot_of(&server, &bob, "scribe").await;
+    for _ in 0..21 {
+        let room = server.create_room(&ann, json!({ "name": "Ovens", "visibility": "private" })).await;
+        server.moderate(&ann, room, bot.id, "invite").await.refused("forbidden");
     }
 }

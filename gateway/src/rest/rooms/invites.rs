@@ -187,7 +187,7 @@ async fn preview(
     Ok(Answer(InvitePreview { room, expires_at: invite.expires_at, invited_by }))
 }
 
-/// As [`valid_invite`], for a user who wants to join. Somebody who was kicked or banned needs an invitation that was made
+/// As [`Operations::valid_invite`](operations::Operations::valid_invite), for a user who wants to join. Somebody who was kicked or banned needs an invitation that was made
 /// after that, unless the room is public.
 pub(crate) async fn invite_for(
     rest: &Rest,

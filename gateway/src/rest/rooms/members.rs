@@ -15,7 +15,7 @@ use protocol::{
 use serde::Deserialize;
 use store::{
     bots::{Scope, owner_of},
-    members::{InviteRecord, MemberState},
+    members::{InviteRecord, MemberRecord, MemberState, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
@@ -34,7 +34,7 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(join), Access::of(Permission::Enter).for_bots(&[Scope::Join]))
         .add(routes!(leave), Access::of(Permission::Leave).for_bots(&[Scope::Join]))
-        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]))
+        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
         .add(routes!(invite), Access::of(Permission::Admin))
         .add(routes!(kick), Access::of(Permission::Admin))
         .add(routes!(ban), Access::of(Permission::Admin))
@@ -139,7 +139,7 @@ async fn list(
         ListedState::Invited => MemberState::Invited,
         ListedState::Banned => MemberState::Banned,
     };
-    let shows_owners = administers && access.room.visibility != Visibility::Direct;
+    let record = access.room.clone();
     if state != MemberState::Joined {
         access.may_administer()?;
     }
@@ -147,31 +147,40 @@ async fn list(
     let members = rest.store.members(room, Some(state), cursor, page_size(query.limit)).await?;
     let ids: Vec<UserId> = members.items.iter().map(|member| member.user).collect();
     let users = rest.store.users(&ids).await?;
-    let without_owner = if shows_owners { bots_without_owner(&rest, room, &ids).await? } else { Vec::new() };
+    let owners = owners_of_bots(&rest, &record, &ids).await?;
     let mut profiles: HashMap<UserId, Profile> =
         users.into_iter().map(|user| (user.user, user.into())).collect();
     let now = rest.clock.now();
     let items = members.items.into_iter().filter_map(|member| {
         let is_shown = administers || member.user == caller.user;
+        let owner = owners.get(&member.user);
         Some(MemberView {
             user: profiles.remove(&member.user)?,
-            role: member.role,
+            role: owner.map_or(member, |owner| member.limited_by(owner, &record)).role,
             state: MembershipState::of(member.state),
             muted_until: member.muted_until.filter(|until| is_shown && *until > now).map(safe_in_json),
             since_seq: member.changed_seq,
-            without_owner: without_owner.contains(&member.user),
+            without_owner: administers && owner.is_some_and(|owner| !owner.is_joined()),
         })
     });
     Ok(Answer(Items { items: items.collect(), next: members.next }))
 }
 
-/// Those of these accounts that are bots of users who are not members of the room.
-async fn bots_without_owner(rest: &Rest, room: RoomId, accounts: &[UserId]) -> Result<Vec<UserId>, Problem> {
-    let check = |account: UserId| async move {
+/// For each user's bot among these accounts, the membership of its owner. In a direct room, a bot needs no owner.
+async fn owners_of_bots(
+    rest: &Rest,
+    room: &RoomRecord,
+    accounts: &[UserId],
+) -> Result<HashMap<UserId, MemberRecord>, Problem> {
+    let find = |account: UserId| async move {
         let Some(owner) = owner_of(&*rest.store, account).await? else { return Ok::<_, Problem>(None) };
-        Ok(rest.store.member(room, owner).await?.is_none_or(|owner| !owner.is_joined()).then_some(account))
+        Ok(Some((
+            account,
+            rest.store.member(room.room, owner).await?.unwrap_or(MemberRecord::non_member(owner)),
+        )))
     };
-    Ok(try_join_all(accounts.iter().copied().map(check)).await?.into_iter().flatten().collect())
+    let accounts = accounts.iter().copied().filter(|_| room.visibility != Visibility::Direct);
+    Ok(try_join_all(accounts.map(find)).await?.into_iter().flatten().collect())
 }
 
 /// Muted forever is stored as the highest number, which JavaScript can't represent: limits it to one that it can.

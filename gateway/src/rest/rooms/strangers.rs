@@ -1,7 +1,9 @@
 //! Invitations and new direct rooms: limits for who sends them, and for who gets them from strangers.
 
+use actors::rooms::direct_room;
 use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
+    bots::is_bot,
     members::MemberState,
     strangers::{Request, RequestOutcome, know_each_other},
 };
@@ -35,6 +37,10 @@ impl RestContext {
         self.rates.invitations.take(&holder)?;
         if know_each_other(&*self.store, by, user).await? {
             return Ok(if member.is_none() { Admission::Direct } else { Admission::ByInvitation });
+        }
+        // The room decides where a bot may be, and an invitation that it refuses must not count.
+        if is_bot(user) && room != direct_room(by, user) {
+            return Ok(Admission::ByInvitation);
         }
         self.count_request(holder, room, user, member.map_or(0, |member| member.changed_seq)).await?;
         Ok(Admission::ByInvitation)
