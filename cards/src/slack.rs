@@ -69,6 +69,8 @@ pub struct CommandAnswer {
     pub post: Post,
     /// Whether it is for the room. Otherwise it is only for the person who used the command.
     pub in_channel: bool,
+    /// Whether it says that it is only for that person. An answer that says neither and replaces another keeps that one's readers.
+    pub is_ephemeral: bool,
     /// Whether it replaces the earlier answer (`replace_original`). Never set if that answer is to be deleted.
     pub replaces: bool,
 }
@@ -88,6 +90,7 @@ pub fn parse_command_answer(
     let answer = post_of(&message, payload::has_file(content_type, body), people).map(|post| CommandAnswer {
         post,
         in_channel: message.text("response_type") == "in_channel",
+        is_ephemeral: message.text("response_type") == "ephemeral",
         replaces: !deletes && message.flag("replace_original") == Some(true),
     });
     Ok(CommandResponse { deletes, answer })

@@ -34,6 +34,16 @@ pub(crate) enum Visibility {
     Direct,
 }
 
+/// Whether the bot of a webhook or command can write in its room. `removed`: it was kicked or banned. After that and `muted`, an
+/// administrator can restore it.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum RoomBotState {
+    Active,
+    Removed,
+    Muted,
+}
+
 /// What mails about unread messages have. `off`: none are sent. `rooms`: the names of rooms. `messages`: the texts, too.
 #[derive(ToSchema)]
 #[schema(rename_all = "snake_case")]

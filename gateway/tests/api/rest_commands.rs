@@ -161,7 +161,7 @@ async fn a_command_in_a_thread_is_answered_there_and_its_answer_can_be_replaced_
     let run = async |thread: u64| {
         server.post(runs).by(bob).json(json!({ "text": "to all", "thread": thread })).send().await
     };
-    run(1_000).await.refused("not_found");
+    assert_eq!(run(1_000).await.refused("invalid").fields(), ["thread"]);
     let root = server.send_message(ann, *room, "Release").await;
     run(root).await.expect(201);
     let only = async |kind| {
@@ -187,4 +187,39 @@ async fn a_private_answer_can_be_replaced_and_deleted() {
     assert_eq!(answers().await, json!([{ "text": "Half way" }]));
     scene.respond(json!({ "delete_original": true })).await.expect(200);
     assert_eq!((answers().await, scene.messages().await.len()), (json!([]), 0));
+}
+
+#[tokio::test]
+async fn a_command_whose_bot_was_removed_answers_its_user_alone_until_it_is_restored() {
+    let scene = scene().await;
+    let Scene { server, ann, room, .. } = &scene;
+    let commands = format!("/v1/rooms/{room}/commands");
+    let listed = async || server.get(&commands).by(ann).send().await.json()["items"][0].clone();
+    server.moderate(ann, *room, listed().await["bot"].as_str().unwrap(), "kick").await.expect(204);
+    assert_eq!(listed().await["state"], "removed");
+    assert_eq!(scene.run("to all").await.expect(201).json()["answers"][0]["text"], "**Done**");
+    server.post(&format!("{commands}/deploy/restore")).by(ann).send().await.expect(200);
+    scene.run("to all").await.expect(201);
+    assert_eq!(scene.messages().await.len(), 1);
+}
+
+#[tokio::test]
+async fn a_refused_or_private_replacement_shows_the_room_nothing() {
+    let scene = scene().await;
+    let Scene { server, ann, bob, room, .. } = &scene;
+    let count = async |kind| server.entries_of_kind(ann, *room, kind).await.len();
+    scene.run("to all").await.expect(201);
+    server.moderate(ann, *room, bob.id, "mute").await.expect(204);
+    for flag in ["replace_original", "delete_original"] {
+        let refused =
+            scene.respond(json!({ "text": "Muted", "response_type": "in_channel", flag: true })).await;
+        assert_eq!(refused.expect(403).text, "action_prohibited");
+    }
+    assert_eq!([count("message").await, count("edit").await, count("deletion").await], [1, 0, 0]);
+    server.moderate(ann, *room, bob.id, "unmute").await.expect(204);
+    scene
+        .respond(json!({ "text": "Private", "response_type": "ephemeral", "replace_original": true }))
+        .await
+        .expect(200);
+    assert_eq!([count("message").await, count("edit").await, count("deletion").await], [1, 0, 1]);
 }

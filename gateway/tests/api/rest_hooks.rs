@@ -293,3 +293,16 @@ async fn simultaneous_requests_do_not_exceed_a_limit() {
     let members = server.get(&format!("/v1/rooms/{room}")).by(&ann).send().await.json();
     assert_eq!(members["member_count"], 101, "the bots of refused requests have left");
 }
+
+#[tokio::test]
+async fn a_sender_for_discord_that_waits_gets_json() {
+    let server = server().await;
+    let (ann, room) = server.ann_and_room().await;
+    let hook = server.create_hook(&ann, room).await;
+    let posted =
+        server.post(&format!("{hook}?wait=True")).json(json!({ "content": "Up" })).send().await.expect(200);
+    assert_eq!(
+        posted.json()["id"],
+        server.entries_of_kind(&ann, room, "message").await[0]["seq"].to_string()
+    );
+}

@@ -16,6 +16,7 @@ use telemetry::TraceContext;
 use super::{RoomState, io::RoomOutput};
 use crate::{
     messages::{BotOwners, NewEntry, RoomCommand},
+    room::permissions,
     session::Refusal,
 };
 
@@ -121,12 +122,16 @@ impl RoomState {
         }
     }
 
-    /// Only the server can state that a user has run a command.
-    pub(super) fn check_bot_body(&self, entry: &NewEntry) -> Result<(), Refusal> {
-        if self.bot_owners.contains_key(&entry.user) && command_user(&entry.body).is_some() {
+    /// Only the server can state that a user has run a command. It posts no answer for a user who has been silenced since.
+    pub(super) fn check_command_claim(&self, entry: &NewEntry, now: Millis) -> Result<(), Refusal> {
+        let Some(user) = command_user(&entry.body) else { return Ok(()) };
+        if !self.is_room_bot(entry.user) {
             return Err(Refusal::new(ErrorCode::Forbidden, "only the server can say who has run a command"));
         }
-        Ok(())
+        match user.as_str().and_then(|user| user.parse().ok()).map(|user| self.member(user)) {
+            Some(member) if member.state != MemberState::Left => permissions::may_send(&member, now),
+            Some(_) | None => Ok(()),
+        }
     }
 
     /// The user for whom an entry counts in slow mode; `None` if the entry is exempt. A bot's entries count for its owner, and the

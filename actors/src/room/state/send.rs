@@ -172,7 +172,7 @@ impl RoomState {
             ));
         }
         encryption::check_body(entry, record)?;
-        self.check_bot_body(entry)?;
+        self.check_command_claim(entry, now)?;
         self.check_mentions(entry, &member)?;
         self.check_slow_mode(record, entry)?;
         let Some(target) = entry.target else { return Ok(SendCheck::Allowed) };

@@ -41,7 +41,7 @@ impl ProgramResponse {
         Self { answer: self.answer.map(|(_, body)| (Placement::Private, body)), ..self }
     }
 
-    /// The entries that it adds to the room: kind, target and body.
+    /// The entries that it adds to the room: kind, target and body. A deletion comes last, so that a refusal of the new answer leaves the old one.
     fn entries(&self, run: &CommandRun) -> Vec<(Kind, Option<Seq>, Body)> {
         let deletion =
             run.posted.filter(|_| self.removes_newest).map(|seq| (Kind::Deletion, Some(seq), Body::empty()));
@@ -49,7 +49,7 @@ impl ProgramResponse {
             Some((Placement::Edit(seq), body)) => vec![(Kind::Edit, Some(seq), body)],
             Some((Placement::Message, body)) => {
                 let kind = if run.thread.is_some() { Kind::Reply } else { Kind::Message };
-                deletion.into_iter().chain([(kind, run.thread, body)]).collect()
+                [(kind, run.thread, body)].into_iter().chain(deletion).collect()
             }
             Some((Placement::Private, _)) | None => deletion.into_iter().collect(),
         }
@@ -68,10 +68,10 @@ impl RestContext {
         let convert = move |payload: &[u8], people: &People| {
             let CommandResponse { deletes, answer } =
                 parse_command_answer(header_text(&headers, "content-type"), payload, people)?;
-            let Some(CommandAnswer { mut post, in_channel, replaces }) = answer else {
+            let Some(CommandAnswer { mut post, in_channel, is_ephemeral, replaces }) = answer else {
                 return Ok((ProgramResponse { removes_newest: deletes, answer: None }, Vec::new()));
             };
-            let placement = match posted.filter(|_| replaces) {
+            let placement = match posted.filter(|_| replaces && !is_ephemeral) {
                 Some(seq) => Placement::Edit(seq),
                 None if in_channel => Placement::Message,
                 None => Placement::Private,
@@ -104,17 +104,17 @@ impl RestContext {
         if !self.count_answers(run, |left| left.checked_sub(cost)).await? {
             return Ok(false);
         }
-        let mut newest = None;
+        let mut added = None;
         for (kind, target, body) in entries {
             match self.post_as_bot(run.room, run.bot, kind, target, body).await {
-                Ok(seq) => newest = Some(seq),
+                Ok(seq) => added = added.or(Some(seq)),
                 Err(refusal) => {
                     return self.count_answers(run, |left| Some(left + cost)).await.and(Err(refusal));
                 }
             }
         }
         // The room has the answer, so a failure now must not make the program repeat it. It is logged.
-        Ok(self.note_response(run, response, newest, 0).await.unwrap_or(true))
+        Ok(self.note_response(run, response, added, 0).await.unwrap_or(true))
     }
 
     /// Changes the number of remaining answers. `false` if `left` gives none.
@@ -129,12 +129,12 @@ impl RestContext {
         Ok(self.records().change(run.key(), count).await.map_err(store_failed)?.is_some())
     }
 
-    /// Updates the run's answers. `newest` is the last entry that the response has added.
+    /// Updates the run's answers. `added` is the first entry that the response has added.
     async fn note_response(
         &self,
         run: &CommandRun,
         response: &ProgramResponse,
-        newest: Option<Seq>,
+        added: Option<Seq>,
         cost: u32,
     ) -> Result<bool, Refusal> {
         let note = |stored: Option<CommandRun>| {
@@ -145,7 +145,7 @@ impl RestContext {
             }
             run.posted = match &response.answer {
                 Some((Placement::Edit(seq), _)) => Some(*seq),
-                Some((Placement::Message, _)) => newest,
+                Some((Placement::Message, _)) => added,
                 Some((Placement::Private, body)) => {
                     run.answers.push(body.clone());
                     None

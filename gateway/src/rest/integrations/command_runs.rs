@@ -82,7 +82,10 @@ async fn run(
     let room_name = rest.access(room, caller.user).await?.may_send(now)?.not_encrypted("commands")?.room.name;
     let command = rest.command(room, &name).await?;
     let thread = match request.thread {
-        Some(seq) => Some(root_of(&rest.message(caller.user, room, seq).await?.entry)),
+        Some(seq) => {
+            let message = rest.messages(caller.user, room, &[seq]).await?.pop();
+            Some(root_of(&message.ok_or_else(|| Problem::field("thread", "no such message"))?.entry))
+        }
         None => None,
     };
     rest.rates.commands.take(&caller.user)?;
@@ -146,7 +149,13 @@ async fn respond(
     if response.is_empty() {
         return Err(PayloadError::NoText.into());
     }
-    if rest.apply_response(&run, &response, true).await? { Ok(OK) } else { Err(ended("used_url")) }
+    match rest.apply_response(&run, &response, true).await {
+        Ok(true) => Ok(OK),
+        Ok(false) => Err(ended("used_url")),
+        // Somebody has deleted the answer that it would replace.
+        Err(refusal) if refusal.code == ErrorCode::Invalid => Err(ended("message_not_found")),
+        Err(refusal) => Err(refusal.into()),
+    }
 }
 
 /// The root of the thread that an entry is in or begins.
@@ -162,8 +171,13 @@ async fn show_first_answer(rest: &Rest, run: &CommandRun, response: Response<Byt
         program_failed(format!("the answer of this command's program can't be read: {error}"))
     })?;
     match rest.apply_response(run, &response, false).await {
-        // The program can't repeat this answer, so in slow mode at least its user gets it.
-        Err(refusal) if refusal.code == ErrorCode::RateLimited => {
+        // The program can't repeat this answer, so its user gets it if the room takes none now.
+        Err(refusal)
+            if matches!(
+                refusal.code,
+                ErrorCode::RateLimited | ErrorCode::NotAMember | ErrorCode::Banned | ErrorCode::Muted
+            ) =>
+        {
             rest.apply_response(run, &response.into_private(), false).await
         }
         applied => applied,

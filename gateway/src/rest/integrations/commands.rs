@@ -16,6 +16,7 @@ use crate::rest::{
     extract::{Json, Path},
     problem::Problem,
     routes::{Access, Permission},
+    schema,
     views::All,
 };
 
@@ -66,8 +67,8 @@ struct CommandView {
     created_by: UserId,
     /// When, in milliseconds since 1970.
     created_at: Millis,
-    /// `active`; or `removed` or `muted`, if its bot can't write in the room until an administrator restores it.
-    #[schema(value_type = String)]
+    /// Whether its bot can write in the room.
+    #[schema(value_type = schema::RoomBotState)]
     state: RoomBotState,
     /// The secret that signs requests. Only in the answer that creates it.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -3,7 +3,8 @@
 use axum::{
     Json as Answer,
     body::Body,
-    extract::{Path as RawPath, State},
+    extract::{Path as RawPath, RawQuery, State},
+    response::{IntoResponse, Response},
 };
 use cards::{
     PayloadError, People, Post,
@@ -15,6 +16,7 @@ use http::{HeaderMap, StatusCode};
 use operations::{RoomBotState, SignedIn, audit::Action, auth::secret::KeyedSecret, validate::Validator};
 use protocol::{ErrorCode, Kind, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 use store::{documents::Record, integrations::IncomingHook};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
@@ -24,6 +26,7 @@ use crate::rest::{
     extract::{Json, Path},
     problem::Problem,
     routes::{Access, Permission},
+    schema,
     senders::{OK, SenderError, header_text, payload},
     views::All,
 };
@@ -63,8 +66,8 @@ struct Hook {
     created_by: UserId,
     /// When, in milliseconds since 1970.
     created_at: Millis,
-    /// `active`; or `removed` or `muted`, if its bot can't write in the room until an administrator restores it.
-    #[schema(value_type = String)]
+    /// Whether its bot can write in the room.
+    #[schema(value_type = schema::RoomBotState)]
     state: RoomBotState,
     /// Its address, which is a secret. Only in the answers that create and renew it.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -174,17 +177,23 @@ async fn delete(
 async fn from_slack_sender(
     State(rest): State<Rest>,
     RawPath(token): RawPath<String>,
+    query: RawQuery,
     headers: HeaderMap,
     body: Body,
-) -> Result<&'static str, SenderError> {
+) -> Result<Response, SenderError> {
     let hook = hook_of(&rest, &token).await?;
     let convert = move |payload: &[u8], people: &People| {
         slack::parse(header_text(&headers, "content-type"), payload, people)
             .map(|post| (post.body(), post.wanted))
     };
     let message = rest.convert_with_people(hook.room, payload(body).await?, convert).await??;
-    rest.post_as_bot(hook.room, hook.bot, Kind::Message, None, message).await?;
-    Ok(OK)
+    let seq = rest.post_as_bot(hook.room, hook.bot, Kind::Message, None, message).await?;
+    // Discord's libraries ask for the message in this way, and fail unless they get JSON.
+    let waits = |pair: &str| pair.eq_ignore_ascii_case("wait=true") || pair == "wait=1";
+    if query.0.is_some_and(|query| query.split('&').any(waits)) {
+        return Ok(Answer(json!({ "id": seq.to_string(), "channel_id": hook.room })).into_response());
+    }
+    Ok(OK.into_response())
 }
 
 /// The same as without `/slack`, which some senders append to the address of a Discord webhook.
@@ -194,10 +203,11 @@ async fn from_slack_sender(
 async fn from_discord_sender(
     rest: State<Rest>,
     token: RawPath<String>,
+    query: RawQuery,
     headers: HeaderMap,
     body: Body,
-) -> Result<&'static str, SenderError> {
-    from_slack_sender(rest, token, headers, body).await
+) -> Result<Response, SenderError> {
+    from_slack_sender(rest, token, query, headers, body).await
 }
 
 /// Post an event in the format of GitHub or Gitea. Events that are not shown are accepted, too.
