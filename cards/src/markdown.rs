@@ -6,7 +6,7 @@ mod table;
 
 use protocol::markup;
 
-pub(crate) use address::{picture_url, target, url};
+pub(crate) use address::{is_address, picture_url, target, url, with_address};
 pub(crate) use inline::{Kind, Run, Style, inline};
 pub(crate) use table::table;
 

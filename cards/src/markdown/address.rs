@@ -22,6 +22,24 @@ pub(crate) fn picture_url(text: &str) -> Option<String> {
     url(text).filter(|url| url.starts_with(['h', 'H']))
 }
 
+/// Whether a text was meant as an address, unlike the `<no value>` or `#` that a template leaves in place of one.
+pub(crate) fn is_address(text: &str) -> bool {
+    text.contains([':', '/', '.'])
+}
+
+/// The plain text for a link that can't be clickable: `label (address)`, unless the label already shows the address.
+pub(crate) fn with_address(label: &str, address: &str) -> String {
+    let address =
+        encoded(address.trim(), |char| char != ' ' && (char.is_control() || markup::is_invisible(char)));
+    if !is_address(&address) || label.contains(&address) {
+        label.to_owned()
+    } else if markup::is_blank(label) {
+        address
+    } else {
+        format!("{} ({address})", label.trim_end())
+    }
+}
+
 /// The address as it can stand between the parentheses of a link.
 pub(crate) fn target(url: &str) -> String {
     encoded(url, |char| matches!(char, '(' | ')' | '`'))

@@ -58,6 +58,14 @@ impl Run {
         Self { kind: url.map_or(Kind::Text, Kind::Link), ..Self::text(text) }
     }
 
+    /// A link to an address that a sender has written. An address that can't be a link is shown as text.
+    pub(crate) fn link_or_text(text: &str, target: &str) -> Self {
+        match address::url(target) {
+            None => Self::text(address::with_address(text, target)),
+            url => Self::link(text, url),
+        }
+    }
+
     pub(crate) fn with(self, style: Style) -> Self {
         Self { style: self.style.with(style), ..self }
     }

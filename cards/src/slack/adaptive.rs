@@ -89,12 +89,13 @@ fn add_runs(inlines: &[Json], stack: &mut Stack, converter: &mut Converter) {
     let mut text = String::new();
     for inline in inlines {
         let words = converter.words(inline);
-        match markdown::url(inline.get("selectAction").text("url")) {
+        let target = inline.get("selectAction").text("url");
+        match markdown::url(target) {
             Some(url) => text.push_str(&markdown::inline(&[Run::link(
                 converter.bounded(words).replace('\n', " "),
                 Some(url),
             )])),
-            None => text.push_str(words),
+            None => text.push_str(&markdown::with_address(words, target)),
         }
     }
     stack.extend(teams_text::text(&Json::Scalar(text), converter).map(Part::Text));

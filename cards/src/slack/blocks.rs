@@ -10,7 +10,11 @@ use super::{
     rich_text,
     stack::{Part, Stack},
 };
-use crate::{json::Json, markdown, plain};
+use crate::{
+    json::Json,
+    markdown::{self, Run},
+    plain,
+};
 
 pub(super) fn add(blocks: &[Json], stack: &mut Stack, converter: &mut Converter) {
     for block in blocks {
@@ -140,9 +144,13 @@ pub(super) fn button(button: &Json, converter: &mut Converter) -> Option<Part> {
     link_button(text, button.text("url"), converter)
 }
 
-/// A button that opens a URL. Any other button would have to call its sender back, and is left out.
+/// A button that opens a URL, or its text and URL if that can't be a link. A button without a URL would have to call its sender
+/// back, and is left out.
 pub(super) fn link_button(text: &str, url: &str, converter: &mut Converter) -> Option<Part> {
     let label = converter.label(text, url).or_else(|| converter.label(url, url))?;
+    if label.url.is_none() && markdown::is_address(url) {
+        return Some(Part::Text(markdown::inline(&[Run::text(label.text)])));
+    }
     converter.is_incomplete |= label.url.is_none();
     label.url.is_some().then_some(Part::Button(label))
 }

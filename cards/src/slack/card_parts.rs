@@ -3,6 +3,7 @@
 use protocol::cards::Field;
 
 use super::{mrkdwn::Converter, stack::Part};
+use crate::markdown;
 
 /// A field with a converted value, unless both its title and its value are blank.
 pub(super) fn named_value(
@@ -11,7 +12,9 @@ pub(super) fn named_value(
     short: bool,
     converter: &mut Converter,
 ) -> Option<Part> {
-    let title = converter.label(title, "").map(|label| label.text);
+    let title = converter
+        .label(title, "")
+        .map(|label| markdown::with_address(&label.text, &label.url.unwrap_or_default()));
     (title.is_some() || value.is_some())
         .then(|| Part::Field(Field { title, value: value.unwrap_or_default(), short }))
 }

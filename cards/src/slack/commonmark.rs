@@ -32,13 +32,18 @@ pub(super) fn convert(text: &str, converter: &mut Converter) -> Option<String> {
     converter.finish(&markdown::foreign(&converted)?)
 }
 
-/// A title without its formatting, in the notation that [`Converter::label`] reads. It keeps its first link.
+/// A title without its formatting, in the notation that [`Converter::label`] reads. It keeps its first link, and shows the
+/// addresses of the others.
 pub(super) fn title(text: &str, converter: &mut Converter) -> String {
     let Some(text) = convert(text, converter) else { return String::new() };
     // The prefix keeps a title such as `# of errors` from being read as a heading or a list.
     let plain = markup::plain(&format!("a {text}"));
-    let shown = super::escape(plain.strip_prefix("a ").unwrap_or(&plain));
-    let link = markup::links(&text).into_iter().next().filter(|url| !plain.contains(url));
+    let plain = plain.strip_prefix("a ").unwrap_or(&plain);
+    let mut hidden = markup::links(&text).into_iter().filter(|url| !plain.contains(url));
+    let link = hidden.next();
+    let others: String =
+        hidden.filter(|url| Some(url) != link.as_ref()).map(|url| format!(" ({url})")).collect();
+    let shown = super::escape(&format!("{plain}{others}"));
     link.map_or_else(|| shown.clone(), |url| format!("<{}|{shown}>", url.replace('|', "%7C")))
 }
 

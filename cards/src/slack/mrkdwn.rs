@@ -140,6 +140,11 @@ impl Converter<'_> {
             Some(("!", name)) if EVERYBODY.contains(&name) => Run::text(self.mentions.everybody(name)),
             Some(("!", "group")) => Run::text(self.mentions.everybody("channel")),
             Some(("!", name)) if name.starts_with("subteam^") => named("@", "@group"),
+            // The fourth part of `<!date^SECONDS^FORMAT^URL|text>` is optional.
+            Some(("!", date)) if date.starts_with("date^") && !label.text.is_empty() => {
+                let url = unescaped(date.splitn(4, '^').nth(3).unwrap_or_default());
+                Run::link_or_text(&label.text, &url).with(label.style)
+            }
             Some(("!", _)) if !label.text.is_empty() => label,
             // Discord writes `<@&ID>` for a role, and `<@!ID>` for a user with a nickname.
             Some(("@", role)) if is_word && role.starts_with('&') => named("@", "@group"),
@@ -149,7 +154,9 @@ impl Converter<'_> {
             Some(("#", id)) if is_word && !id.is_empty() => named("#", target),
             _ => match markdown::url(&unescaped(target)) {
                 Some(url) => Run { kind: Kind::Link(url), ..label },
-                None if is_address(target) && !label.text.is_empty() => label,
+                None if is_address(target) && !label.text.is_empty() => {
+                    Run { text: markdown::with_address(&label.text, &unescaped(target)), ..label }
+                }
                 None => return None,
             },
         };
@@ -163,20 +170,27 @@ impl Converter<'_> {
         Run::text(String::from_iter(runs.into_iter().map(|run| run.text))).with(style)
     }
 
-    /// A title or a name, which has no formatting. It opens `url`, or else the first link in its text.
-    pub(super) fn label(&mut self, text: &str, url: &str) -> Option<Label> {
+    /// A title or a name, which has no formatting. It opens `target`, or else the first link in its text. Any address that it
+    /// does not open is shown as text.
+    pub(super) fn label(&mut self, text: &str, target: &str) -> Option<Label> {
         let text = &text[..text.floor_char_boundary(TEXT_BYTES)];
-        let mut url = markdown::url(url);
+        let mut url = markdown::url(target);
+        let unopened = if url.is_none() { target } else { "" };
         let mut shown = String::new();
         let tokens = self.without_broadcasts(|converter| converter.tokens(text, Syntax::Links));
         for run in runs(&tokens, Syntax::Links) {
-            shown.push_str(&run.text);
-            if let Kind::Link(link) = run.kind {
-                shown.push_str(if run.text.is_empty() { &link } else { "" });
-                url.get_or_insert(link);
+            match run.kind {
+                Kind::Link(link) => {
+                    let is_opened =
+                        markdown::target(url.get_or_insert(link.clone())) == markdown::target(&link);
+                    let address = if is_opened && !run.text.is_empty() { "" } else { &link };
+                    shown.push_str(&markdown::with_address(&run.text, address));
+                }
+                Kind::Text | Kind::Code => shown.push_str(&run.text),
             }
         }
         self.mentions.scan(&shown);
+        let shown = markdown::with_address(&shown, unopened);
         self.is_incomplete |= shown.trim().chars().nth(plain::LABEL_CHARS).is_some();
         plain::label(&shown, url)
     }
@@ -223,7 +237,7 @@ fn split_teams_mention(text: &str) -> Option<(&str, &str)> {
 
 /// Whether a target that can't be opened was meant as an address. A template leaves it empty if it has none.
 fn is_address(target: &str) -> bool {
-    target.is_empty() || (target.contains([':', '/', '.']) && !target.contains(char::is_whitespace))
+    target.is_empty() || (markdown::is_address(target) && !target.contains(char::is_whitespace))
 }
 
 /// The content of code, in which a link is only its text.

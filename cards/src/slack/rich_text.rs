@@ -73,7 +73,7 @@ fn run(element: &Json, converter: &mut Converter) -> Run {
     let mut run = match element.text("type") {
         "link" => match markdown::url(element.text("url")) {
             None if element.text("text").is_empty() => Run::text(text("url")),
-            url => Run::link(text("text"), url),
+            _ => Run::link_or_text(&text("text"), element.text("url")),
         },
         "emoji" => match emoji::icon(element.text("name")) {
             Some(emoji) => {
@@ -87,13 +87,13 @@ fn run(element: &Json, converter: &mut Converter) -> Run {
         "user" => Run::text(converter.mentions.user(element.text("user_id"), "")),
         "usergroup" => Run::text("@group"),
         "channel" => Run::text(format!("#{}", text("channel_id"))),
-        "date" => Run::text(text("fallback")),
+        "date" => Run::link_or_text(&text("fallback"), element.text("url")),
         "color" => Run::text(text("value")),
         "text" => Run::text(text("text")),
         _ => {
             let words = element.first_text(&["text", "label", "url"]);
             converter.is_incomplete |= words.is_empty() && !element.is_blank();
-            Run::link(markdown::without_controls(words), markdown::url(element.text("url")))
+            Run::link_or_text(&markdown::without_controls(words), element.text("url"))
         }
     };
     if has("code") && run.kind == Kind::Text {

@@ -123,3 +123,47 @@ fn a_thumbnail_stands_in_for_an_unusable_image() {
     let found = body(&post(&json!({ "attachments": [attachment] })));
     assert_eq!(found["cards"][0]["picture"]["url"], attachment["thumb_url"]);
 }
+
+#[test]
+fn an_address_that_cannot_be_a_link_stays_visible_in_every_format() {
+    for url in ["ftp://files.example/__a__.zip", "ssh://h", "tel:123", "javascript:go", "https://a@b.example"]
+    {
+        let (slack, markdown) = (format!("<{url}|dump>"), format!("[dump]({url})"));
+        let link = json!({ "type": "link", "url": url, "text": "dump" });
+        let run = json!({ "text": "dump", "selectAction": { "url": url } });
+        for payload in [
+            json!({ "text": slack }),
+            json!({ "text": markdown }),
+            json!({ "text": format!("## Log\n{slack}") }),
+            json!({ "text": format!("<!date^1^{{date}}^{url}|dump>") }),
+            json!({ "attachments": [{ "title": slack }] }),
+            json!({ "attachments": [{ "title": "dump", "title_link": url }] }),
+            json!({ "attachments": [{ "author_name": "dump", "author_link": url }] }),
+            json!({ "blocks": [{ "type": "button", "text": "dump", "url": url }] }),
+            json!({ "blocks": [{ "type": "rich_text", "elements": [link] }] }),
+            json!({ "content": markdown }),
+            json!({ "embeds": [{ "title": markdown }] }),
+            json!({ "embeds": [{ "title": "dump", "url": url }] }),
+            json!({ "sections": [{ "text": format!("<a href='{url}'>dump</a>") }] }),
+            json!({ "potentialAction": [{ "name": "dump", "target": [url] }] }),
+            json!({ "type": "AdaptiveCard", "body": [{ "type": "RichTextBlock", "inlines": [run] }] }),
+        ] {
+            let (words, is_incomplete) = words(&payload);
+            assert!(words.contains("dump") && words.contains(url) && !is_incomplete, "{payload}: {words}");
+            assert!(markup::links(&post(&payload).message.text).is_empty(), "{payload}");
+        }
+    }
+}
+
+#[test]
+fn a_title_shows_the_addresses_that_it_does_not_open() {
+    let title = "[a](https://a.example) [b](https://b.example)";
+    for (payload, expected) in [
+        (json!({ "attachments": [{ "title": title }] }), "a b (https://b.example)"),
+        (json!({ "embeds": [{ "title": title }] }), "a b (https://b.example)"),
+        (json!({ "fields": [{ "title": "<https://a.example|a>", "value": 1 }] }), "a (https://a.example): 1"),
+    ] {
+        let (words, _) = words(&payload);
+        assert!(words.starts_with(expected), "{payload}: {words}");
+    }
+}

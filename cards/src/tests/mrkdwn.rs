@@ -81,7 +81,10 @@ fn links_are_converted() {
         ("<mailto:fern@a.example|Fern>", "{mailto:fern@a.example Fern}"),
         ("https://a.example/_x_/:key:/", "{https://a.example/_x_/:key:/}"),
         ("<https://a.example|bank.example>", "bank.example ({https://a.example})"),
-        ("<javascript:alert(1)|click> <slack://open|app> <|none>", "click app none"),
+        (
+            "<javascript:alert(1)|click> <slack://open|app> <|none>",
+            "click (javascript:alert(1)) app (slack://open) none",
+        ),
     ]);
 }
 

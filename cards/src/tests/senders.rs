@@ -104,9 +104,10 @@ fn a_title_is_plain_text_with_emoji_and_may_hold_its_link() {
     let url = "https://a.example/1";
     assert_eq!(title(":fire: *a* &lt;b&gt;", url), json!({ "text": "🔥 *a* <b>", "url": url }));
     assert_eq!(title("See <https://a.example/1|this>", ""), json!({ "text": "See this", "url": url }));
-    for link in ["javascript:alert(1)", "/relative", "https://bank.example@a.example", "<no value>"] {
-        assert_eq!(title("a", link), json!({ "text": "a" }), "{link}");
+    for link in ["javascript:alert(1)", "/relative", "https://bank.example@a.example"] {
+        assert_eq!(title("a", link), json!({ "text": format!("a ({link})") }));
     }
+    assert_eq!(title("a", "<no value>"), json!({ "text": "a" }));
 }
 
 #[test]
