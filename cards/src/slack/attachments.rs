@@ -14,8 +14,9 @@ use super::{
 use crate::json::Json;
 
 /// The members that may have a value in an attachment that shows nothing else, without anything being left out.
-const HARMLESS: [&str; 13] = [
+const HARMLESS: [&str; 14] = [
     "attachment_type",
+    "attachments",
     "author_icon",
     "author_link",
     "blocks",
@@ -45,11 +46,18 @@ pub(super) fn cards_of(attachment: &Json, converter: &mut Converter) -> Vec<Card
         stack.extend(text.map(Part::Text));
     }
     let has_content = |(key, value): &(String, Json)| !HARMLESS.contains(&key.as_str()) && !value.is_blank();
+    // Discord's attachments describe files.
+    converter.is_incomplete |= attachment.has("filename");
     let is_object = matches!(attachment, Json::Object(_));
     if stack.is_empty() && (!is_object || attachment.members().iter().any(has_content)) {
+        // The words of nested attachments are among those that this adds.
         unknown::add(attachment, &mut stack, converter);
+        return finished(attachment, pretext, stack, converter);
     }
-    finished(attachment, pretext, stack, converter)
+    let mut cards = finished(attachment, pretext, stack, converter);
+    // Rocket.Chat nests the attachments of a quoted message.
+    cards.extend(attachment.list("attachments").iter().flat_map(|nested| cards_of(nested, converter)));
+    cards
 }
 
 /// The cards for members of an attachment, such as `fields`, that stand in the message itself. A title takes the `lead` into its
@@ -78,6 +86,10 @@ fn content_of(attachment: &Json, text: Option<String>, blocks: &[Json], converte
     stack.extend(label("author_name", "author_link").map(Part::Author));
     stack.extend(label("title", "title_link").map(Part::Title));
     stack.extend(text.map(Part::Text));
+    if attachment.text("description").is_empty() || attachment.text("description") != attachment.text("text")
+    {
+        stack.extend(part(attachment, "description", converter).map(Part::Text));
+    }
     let syntax = syntax_of(attachment, "fields");
     for field in attachment.list("fields") {
         add_field(field, syntax, &mut stack, converter);
@@ -89,8 +101,8 @@ fn content_of(attachment: &Json, text: Option<String>, blocks: &[Json], converte
             .find_map(|key| blocks::picture(attachment.text(key), "", converter)),
     );
     stack.extend(attachment.list("actions").iter().filter_map(|one| blocks::button(one, converter)));
-    // Rocket.Chat plays these within the attachment.
-    for (text, key) in [("Video", "video_url"), ("Audio", "audio_url")] {
+    // Rocket.Chat plays the first two within the attachment, and links its time to the third.
+    for (text, key) in [("Video", "video_url"), ("Audio", "audio_url"), ("Message", "message_link")] {
         if !attachment.text(key).is_empty() {
             stack.extend(blocks::link_button(text, attachment.text(key), converter));
         }

@@ -99,7 +99,7 @@ fn what_has_an_unexpected_form_is_reported() {
     for (attachment, expected) in [
         (json!({ "fields": [{ "title": "Tags", "value": ["a", "b"] }] }), "Hot Tags:"),
         (json!({ "image_url": "attachment://chart.png" }), "Hot"),
-        (json!({ "description": "Rye" }), "Hot Rye"),
+        (json!({ "caption": "Rye" }), "Hot Rye"),
         (json!({ "title": "a".repeat(1_025) }), &format!("Hot {}…", "a".repeat(1_023))),
     ] {
         assert_eq!(
@@ -166,4 +166,13 @@ fn a_title_shows_the_addresses_that_it_does_not_open() {
         let (words, _) = words(&payload);
         assert!(words.starts_with(expected), "{payload}: {words}");
     }
+}
+
+#[test]
+fn an_attachment_of_rocket_chat_keeps_its_description_link_and_quotation() {
+    let url = "https://a.example/1";
+    let attachment = json!({ "text": "Rye", "description": "Dark", "message_link": url, "attachments": [{ "text": "Salt" }] });
+    let payload = json!({ "attachments": [attachment] });
+    assert_eq!(words(&payload), ("Rye Dark Message Salt".to_owned(), false));
+    assert_eq!(markup::links(&post(&payload).message.text), [url]);
 }
