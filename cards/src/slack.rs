@@ -153,7 +153,7 @@ fn content_of(message: &Json, converter: &mut Converter) -> (Option<String>, Vec
     (lead, cards)
 }
 
-/// The `text` and Discord's `content`. The blocks were converted before.
+/// The `text`, and Discord's `thread_name` and `content`. The blocks were converted before.
 fn lead_of(message: &Json, shows_blocks: bool, converter: &mut Converter) -> Option<String> {
     let is_repeated = shows_blocks && blocks::have_text(message.list("blocks"));
     let (mentioned, was_incomplete) = (converter.mentions.count(), converter.is_incomplete);
@@ -163,7 +163,9 @@ fn lead_of(message: &Json, shows_blocks: bool, converter: &mut Converter) -> Opt
     if is_repeated && converter.mentions.count() == mentioned {
         (text, converter.is_incomplete) = (None, was_incomplete);
     }
-    text.into_iter()
+    discord::thread_name(message, converter)
+        .into_iter()
+        .chain(text)
         .chain(discord::content(message, converter))
         .reduce(|text, content| format!("{text}\n\n{content}"))
 }

@@ -95,11 +95,7 @@ fn content_of(attachment: &Json, text: Option<String>, blocks: &[Json], converte
         add_field(field, syntax, &mut stack, converter);
     }
     blocks::add(blocks, &mut stack, converter);
-    stack.extend(
-        ["image_url", "thumb_url"]
-            .iter()
-            .find_map(|key| blocks::picture(attachment.text(key), "", converter)),
-    );
+    blocks::add_pictures(attachment.text("image_url"), attachment.text("thumb_url"), &mut stack, converter);
     stack.extend(attachment.list("actions").iter().filter_map(|one| blocks::button(one, converter)));
     // Rocket.Chat plays the first two within the attachment, and links its time to the third.
     for (text, key) in [("Video", "video_url"), ("Audio", "audio_url"), ("Message", "message_link")] {

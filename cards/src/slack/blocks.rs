@@ -138,6 +138,19 @@ pub(super) fn picture(url: &str, description: &str, converter: &mut Converter) -
     Some(Part::Picture(Label { text, url: Some(url) }))
 }
 
+/// The picture of a card. A card has only one, so a thumbnail beside an image becomes a button.
+pub(super) fn add_pictures(image: &str, thumbnail: &str, stack: &mut Stack, converter: &mut Converter) {
+    match picture(image, "", converter) {
+        None => stack.extend(picture(thumbnail, "", converter)),
+        Some(part) => {
+            stack.push(part);
+            if thumbnail != image && picture(thumbnail, "", converter).is_some() {
+                stack.extend(link_button("Thumbnail", thumbnail, converter));
+            }
+        }
+    }
+}
+
 /// A button of a block or of an attachment.
 pub(super) fn button(button: &Json, converter: &mut Converter) -> Option<Part> {
     let text = converter.words(button.get("text"));

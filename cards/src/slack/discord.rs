@@ -10,7 +10,17 @@ use super::{
     stack::{Part, Stack},
     time,
 };
-use crate::json::Json;
+use crate::{
+    json::Json,
+    markdown::{self, Run, Style},
+};
+
+/// The title of a forum post, as a bold line of Markdown.
+pub(super) fn thread_name(message: &Json, converter: &mut Converter) -> Option<String> {
+    let name = converter.words(message.get("thread_name"));
+    let label = converter.without_broadcasts(|converter| converter.label(name, ""))?;
+    Some(markdown::inline(&[Run::link(label.text, label.url).with(Style::BOLD)]))
+}
 
 /// The message's `content` as Markdown; `None` if it is blank or repeats `text`.
 pub(super) fn content(message: &Json, converter: &mut Converter) -> Option<String> {
@@ -60,9 +70,12 @@ fn embed(embed: &Json, converter: &mut Converter) -> Vec<Card> {
         let (value, short) = (text(field.get("value"), converter), field.flag("inline") == Some(true));
         stack.extend(card_parts::named_value(&title, value, short, converter));
     }
-    let picture =
-        ["image", "thumbnail"].into_iter().map(|key| embed.get(key).text("url")).find(|url| !url.is_empty());
-    stack.extend(blocks::picture(picture.unwrap_or_default(), "", converter));
+    blocks::add_pictures(
+        embed.get("image").text("url"),
+        embed.get("thumbnail").text("url"),
+        &mut stack,
+        converter,
+    );
     stack.extend(text(embed.get("footer").get("text"), converter).map(Part::Footer));
     if !stack.is_empty() {
         stack.extend(time::parse(embed.text("timestamp")).map(Part::Time));

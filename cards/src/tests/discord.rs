@@ -68,3 +68,21 @@ fn the_sender_may_restrict_whom_it_notifies() {
         assert_eq!((post.message.text.as_str(), post.mentioned.len()), ("@fern", count));
     }
 }
+
+#[test]
+fn a_thumbnail_beside_an_image_becomes_a_button() {
+    let (image, thumbnail) = ("https://a.example/i.png", "https://a.example/t.png");
+    for payload in [
+        json!({ "embeds": [{ "image": { "url": image }, "thumbnail": { "url": thumbnail } }] }),
+        json!({ "attachments": [{ "image_url": image, "thumb_url": thumbnail }] }),
+    ] {
+        let buttons = json!([{ "text": "Thumbnail", "url": thumbnail }]);
+        let card = json!({ "picture": { "text": "", "url": image }, "buttons": buttons });
+        assert_eq!(body(&post(&payload))["cards"], json!([card]));
+    }
+}
+
+#[test]
+fn the_name_of_a_thread_is_the_first_line() {
+    assert_eq!(post(&json!({ "thread_name": "Oven", "content": "Hot" })).message.text, "**Oven**\n\nHot");
+}
