@@ -34,22 +34,22 @@ use self::{
 };
 use crate::{
     json::Json,
-    markdown,
-    payload::{self, PayloadError},
+    markdown::{self, Run},
+    payload::{self, PayloadError, Request},
     people::People,
     plain,
     post::Post,
 };
 
-/// Reads the request to an incoming webhook: JSON, or a form with JSON in its field `payload`.
+/// Reads the request to an incoming webhook: JSON, a form with JSON in its field `payload` or `payload_json`, or Discord's form
+/// with a `content` or files. Only the names of files are posted.
 ///
 /// Only `people` can be mentioned. [`Post::wanted`] says which users the payload refers to.
 ///
 /// # Errors
-/// When it is neither, or has nothing to show.
+/// When it is none of these, or has nothing to show.
 pub fn parse(content_type: Option<&str>, body: &[u8], people: &People) -> Result<Post, PayloadError> {
-    post_of(&payload::read(content_type, body)?, payload::has_file(content_type, body), people)
-        .ok_or(PayloadError::NoText)
+    post_of(&payload::read_request(content_type, body)?, people).ok_or(PayloadError::NoText)
 }
 
 /// What a program asks for in its response to a command, or in a request to the command's `response_url`. With neither an answer
@@ -85,9 +85,11 @@ pub fn parse_command_answer(
     body: &[u8],
     people: &People,
 ) -> Result<CommandResponse, PayloadError> {
-    let message = payload::read(content_type, body).or_else(|_| plain_answer(content_type, body))?;
+    let request = payload::read_request(content_type, body)
+        .or_else(|_| plain_answer(content_type, body).map(Request::from))?;
+    let message = &request.message;
     let deletes = message.flag("delete_original") == Some(true);
-    let answer = post_of(&message, payload::has_file(content_type, body), people).map(|post| CommandAnswer {
+    let answer = post_of(&request, people).map(|post| CommandAnswer {
         post,
         in_channel: message.text("response_type") == "in_channel",
         is_ephemeral: message.text("response_type") == "ephemeral",
@@ -115,19 +117,21 @@ fn plain_answer(content_type: Option<&str>, body: &[u8]) -> Result<Json, Payload
     Ok(Json::Object(vec![("text".to_owned(), text)]))
 }
 
-/// `None` if there is nothing to show. `has_file`: whether the request also has a file, which is left out.
-fn post_of(message: &Json, has_file: bool, people: &People) -> Option<Post> {
-    let mut converter =
-        Converter { mentions: Mentions::new(people, links_names(message)), is_incomplete: false };
-    let (lead, cards) = content_of(message, &mut converter);
+/// `None` if there is nothing to show.
+fn post_of(request: &Request, people: &People) -> Option<Post> {
+    let message = &request.message;
+    let mut converter = Converter {
+        mentions: Mentions::new(people, links_names(message)),
+        is_incomplete: request.is_incomplete || !request.files.is_empty(),
+    };
+    let mut content = content_of(message, &mut converter);
+    append(&mut content, (names_of(&request.files), Vec::new()));
+    let (lead, cards) = content;
     if lead.is_none() && cards.is_empty() {
         return None;
     }
-    let mut post = if converter.is_incomplete || has_file {
-        Post::incomplete(lead, cards)
-    } else {
-        Post::new(lead, cards)
-    };
+    let mut post =
+        if converter.is_incomplete { Post::incomplete(lead, cards) } else { Post::new(lead, cards) };
     converter.mentions.add_to(&mut post);
     post.mentioned.retain(|user| discord::may_notify(message, *user));
     post.message.sender = sender_of(message);
@@ -136,7 +140,30 @@ fn post_of(message: &Json, has_file: bool, people: &People) -> Option<Post> {
 }
 
 /// The lead and the cards.
-fn content_of(message: &Json, converter: &mut Converter) -> (Option<String>, Vec<Card>) {
+type Content = (Option<String>, Vec<Card>);
+
+/// Adds content at the end. A lead that follows cards becomes a card.
+fn append((lead, cards): &mut Content, (text, more): Content) {
+    if cards.is_empty() {
+        *lead = lead.take().into_iter().chain(text).reduce(|lead, text| lead + "\n\n" + &text);
+    } else {
+        let mut stack = Stack::default();
+        stack.extend(text.map(Part::Text));
+        cards.extend(stack.into_cards());
+    }
+    cards.extend(more);
+}
+
+/// A line of Markdown for each file.
+fn names_of(files: &[String]) -> Option<String> {
+    let line = |name: &String| {
+        let name = plain::line(name, plain::LABEL_CHARS).unwrap_or_else(|| "(no name)".to_owned());
+        markdown::inline(&[Run::text(format!("File: {name}"))])
+    };
+    files.iter().map(line).reduce(|lines, line| lines + "\n" + &line)
+}
+
+fn content_of(message: &Json, converter: &mut Converter) -> Content {
     let mut stack = Stack::default();
     blocks::add(message.list("blocks"), &mut stack, converter);
     let mut lead = None;

@@ -55,7 +55,7 @@ fn a_file_is_left_out_with_a_note() {
     let form = "--b\r\nContent-Disposition: form-data; name=\"payload_json\"\r\n\r\n{\"content\":\"Hot\"}\r\n\
                 --b\r\nContent-Disposition: form-data; name=\"files[0]\"; filename=\"a.png\"\r\n\r\nPNG\r\n--b--\r\n";
     let post = slack::parse(Some("multipart/form-data; boundary=b"), form.as_bytes(), &People::default());
-    assert_eq!(post.unwrap().message.text, format!("Hot\n\n{LEFT_OUT}"));
+    assert_eq!(post.unwrap().message.text, format!("Hot\n\nFile: a.png\n\n{LEFT_OUT}"));
 }
 
 #[test]

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{FORM, JSON};
+use super::{FORM, JSON, LEFT_OUT};
 use crate::{PayloadError, People, slack};
 
 fn text(content_type: Option<&str>, body: &[u8]) -> String {
@@ -116,4 +116,42 @@ fn a_response_may_replace_or_delete_the_earlier_answer() {
         let found = (response.deletes, response.answer.map(|answer| answer.replaces));
         assert_eq!(found, (deletes, replaces), "{payload}");
     }
+}
+
+const MULTIPART: Option<&str> = Some("multipart/form-data; boundary=\"b7\"");
+
+/// A form of parts, each with the parameters of its disposition and its value.
+fn multipart(parts: &[(&str, &str)]) -> Vec<u8> {
+    let part = |(parameters, value): &(&str, &str)| {
+        format!("--b7\r\nContent-Disposition: form-data; {parameters}\r\n\r\n{value}\r\n")
+    };
+    (String::from_iter(parts.iter().map(part)) + "--b7--\r\n").into_bytes()
+}
+
+#[test]
+fn a_form_may_have_the_fields_of_discord() {
+    assert_eq!(text(FORM, b"username=Oven&content=salt+%26+rye"), "salt & rye");
+    assert_eq!(text(FORM, br#"payload_json={"content":"salt & rye"}"#), "salt & rye");
+    assert_eq!(text(FORM, b"content=salt & rye"), format!("salt\n\n{LEFT_OUT}"));
+    assert_eq!(text(FORM, br#"{"text":"a&content=b"}"#), "a&content=b");
+    let form = multipart(&[("name=content", "Hot"), ("name=\"embeds\"", r#"[{"description":"Rye"}]"#)]);
+    assert_eq!(text(MULTIPART, &form), "Hot\n\nRye");
+    assert_eq!(text(MULTIPART, &multipart(&[("name=payload_json", r#"{"content":"Hot"}"#)])), "Hot");
+}
+
+#[test]
+fn a_file_without_a_text_posts_its_name() {
+    let file = ("name=\"file\"; filename=\"a; b.png\"", "PNG");
+    for parts in [&[file][..], &[("name=tts", "False"), file], &[("name=payload_json", "{}"), file]] {
+        assert_eq!(text(MULTIPART, &multipart(parts)), format!("File: a; b.png\n\n{LEFT_OUT}"));
+    }
+    let malformed = multipart(&[("name=payload_json", "{"), file]);
+    assert_eq!(slack::parse(MULTIPART, &malformed, &People::default()), Err(PayloadError::InvalidPayload));
+}
+
+#[test]
+fn a_plain_reply_is_not_read_as_a_form() {
+    let reply = "https://a.example/?a=1&content=2";
+    let response = slack::parse_command_answer(None, reply.as_bytes(), &People::default()).unwrap();
+    assert_eq!(response.answer.unwrap().post.message.text, reply);
 }
