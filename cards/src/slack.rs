@@ -49,7 +49,7 @@ use crate::{
 /// # Errors
 /// When it is none of these, or has nothing to show.
 pub fn parse(content_type: Option<&str>, body: &[u8], people: &People) -> Result<Post, PayloadError> {
-    post_of(&payload::read_request(content_type, body)?, people).ok_or(PayloadError::NoText)
+    post_of(&payload::read_request(content_type, body)?, false, people).ok_or(PayloadError::NoText)
 }
 
 /// What a program asks for in its response to a command, or in a request to the command's `response_url`. With neither an answer
@@ -76,7 +76,8 @@ pub struct CommandAnswer {
 }
 
 /// Reads the response to a slash command, or a request to its `response_url`. Plain text is a private answer. An empty body, `ok`,
-/// and JSON with nothing to show have no answer.
+/// and JSON with nothing to show have no answer. Mattermost's `extra_responses` are appended, except that a reply to the room
+/// leaves out the private ones.
 ///
 /// # Errors
 /// When an object that is declared as JSON is malformed.
@@ -89,9 +90,10 @@ pub fn parse_command_answer(
         .or_else(|_| plain_answer(content_type, body).map(Request::from))?;
     let message = &request.message;
     let deletes = message.flag("delete_original") == Some(true);
-    let answer = post_of(&request, people).map(|post| CommandAnswer {
+    let in_channel = is_in_channel(first_shown(message, people));
+    let answer = post_of(&request, in_channel, people).map(|post| CommandAnswer {
         post,
-        in_channel: message.text("response_type") == "in_channel",
+        in_channel,
         is_ephemeral: message.text("response_type") == "ephemeral",
         replaces: !deletes && message.flag("replace_original") == Some(true),
     });
@@ -117,14 +119,34 @@ fn plain_answer(content_type: Option<&str>, body: &[u8]) -> Result<Json, Payload
     Ok(Json::Object(vec![("text".to_owned(), text)]))
 }
 
-/// `None` if there is nothing to show.
-fn post_of(request: &Request, people: &People) -> Option<Post> {
+fn is_in_channel(response: &Json) -> bool {
+    response.text("response_type") == "in_channel"
+}
+
+/// The response that decides who sees a reply: the message itself, unless only its `extra_responses` have content.
+fn first_shown<'a>(message: &'a Json, people: &People) -> &'a Json {
+    let extras = message.list("extra_responses");
+    let mut converter = Converter { mentions: Mentions::new(people, false), is_incomplete: false };
+    let is_shown =
+        |response: &&Json| extras.is_empty() || content_of(response, &mut converter) != Content::default();
+    std::iter::once(message).chain(extras).find(is_shown).unwrap_or(message)
+}
+
+/// `None` if there is nothing to show. `hides_private`: whether extra responses that are meant for one user are left out.
+fn post_of(request: &Request, hides_private: bool, people: &People) -> Option<Post> {
     let message = &request.message;
     let mut converter = Converter {
         mentions: Mentions::new(people, links_names(message)),
         is_incomplete: request.is_incomplete || !request.files.is_empty(),
     };
     let mut content = content_of(message, &mut converter);
+    for extra in message.list("extra_responses") {
+        if hides_private && !is_in_channel(extra) {
+            converter.is_incomplete |= !extra.is_blank();
+        } else {
+            append(&mut content, content_of(extra, &mut converter));
+        }
+    }
     append(&mut content, (names_of(&request.files), Vec::new()));
     let (lead, cards) = content;
     if lead.is_none() && cards.is_empty() {
@@ -225,7 +247,7 @@ fn links_names(message: &Json) -> bool {
 /// because Slack's senders quote issues and comments in them.
 fn is_for_other_chat(message: &Json) -> bool {
     let text = message.text("text");
-    ["props", "priority", "alias", "avatar", "emoji"].iter().any(|key| message.has(key))
+    ["props", "priority", "extra_responses", "alias", "avatar", "emoji"].iter().any(|key| message.has(key))
         || (!text.contains("<http") && (dialect::is_markdown(text) || dialect::has_link(text)))
 }
 

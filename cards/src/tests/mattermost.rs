@@ -2,8 +2,8 @@
 
 use serde_json::json;
 
-use super::{post, shown};
-use crate::Person;
+use super::{JSON, LEFT_OUT, post, shown};
+use crate::{People, Person, slack};
 
 fn check(cases: &[(&str, &str)]) {
     for (text, expected) in cases {
@@ -61,5 +61,23 @@ fn plain_names_are_mentions_in_a_text_in_markdown() {
     for text in ["## Failed\n@fern", "@fern, see [log](https://a.example)"] {
         assert_eq!(post(&json!({ "text": text })).wanted, [Person::Name("fern".to_owned())]);
         assert_eq!(post(&json!({ "attachments": [{ "text": text }] })).wanted, []);
+    }
+}
+
+#[test]
+fn extra_responses_are_appended_but_private_ones_never_reach_the_room() {
+    let public = |text| json!({ "text": text, "response_type": "in_channel" });
+    let private = |text| json!({ "text": text });
+    for (mut reply, extras, text, in_channel) in [
+        (public("a"), json!([public("b"), public("c")]), "a\n\nb\n\nc", true),
+        (private("a"), json!([{ "attachments": [private("b")] }, public("c")]), "a\n\nb\n\nc", false),
+        (public("a"), json!([private("b"), public("c")]), &format!("a\n\nc\n\n{LEFT_OUT}"), true),
+        (json!({}), json!([public("b")]), "b", true),
+        (public(""), json!([private("b")]), "b", false),
+    ] {
+        reply["extra_responses"] = extras;
+        let response = slack::parse_command_answer(JSON, reply.to_string().as_bytes(), &People::default());
+        let answer = response.unwrap().answer.unwrap();
+        assert_eq!((answer.post.message.text.as_str(), answer.in_channel), (text, in_channel), "{reply}");
     }
 }
