@@ -13,8 +13,8 @@ use crate::{
     post::Post,
 };
 
-/// Most commits that a push lists.
-const COMMITS: usize = 10;
+/// Most commits or wiki pages that a card lists.
+const LISTED: usize = 10;
 /// Longest name, title or subject of a commit, in characters.
 const NAME_CHARS: usize = 200;
 /// About how much of a description or a comment is shown, in bytes.
@@ -73,6 +73,16 @@ pub fn parse(
         "issue_comment" => delivery.comment("issue"),
         "release" => delivery.release(),
         "workflow_run" => delivery.workflow_run(),
+        "action_run_success" => delivery.action_run("succeeded", GREEN),
+        "action_run_recover" => delivery.action_run("recovered", GREEN),
+        // Forgejo reports every other outcome as a failure.
+        "action_run_failure" => match json.get("run").text("status") {
+            "cancelled" => delivery.action_run("was cancelled", GREY),
+            "skipped" => None,
+            _ => delivery.action_run("failed", RED),
+        },
+        "gollum" => delivery.gollum(),
+        "wiki" => delivery.gitea_wiki(),
         _ => None,
     };
     Ok(card.map(|card| Post::new(None, vec![card])))
@@ -89,7 +99,9 @@ struct Delivery<'a> {
 impl<'a> Delivery<'a> {
     fn new(json: &'a Json) -> Self {
         let sender = [json.get("sender").text("login"), json.get("pusher").text("name")];
-        let repository = [json.get("repository").text("full_name"), json.get("organization").text("login")];
+        // Forgejo's events for workflows name the repository only within the run.
+        let owner = if json.has("repository") { json } else { json.get("run") };
+        let repository = [owner.get("repository").text("full_name"), json.get("organization").text("login")];
         Self {
             json,
             action: json.text("action"),
@@ -156,6 +168,7 @@ impl<'a> Delivery<'a> {
     fn pull_request(&self) -> Option<Card> {
         let request = self.json.get("pull_request");
         let (verb, colour, text) = match self.action {
+            "review_requested" => (&*self.review_request(), GREY, None),
             "opened" if request.flag("draft") == Some(true) => ("drafted", GREY, excerpt(request)),
             "opened" => ("opened", GREEN, excerpt(request)),
             "reopened" => ("reopened", GREEN, None),
@@ -165,6 +178,13 @@ impl<'a> Delivery<'a> {
             _ => return None,
         };
         Some(card(&self.about(verb, "pull_request"), request.text("html_url"), colour, text))
+    }
+
+    /// GitHub sends one event for each user or team that is asked.
+    fn review_request(&self) -> String {
+        let asked =
+            [self.json.get("requested_reviewer").text("login"), self.json.get("requested_team").text("name")];
+        first_name(asked).map_or("asks for a review of".to_owned(), |name| format!("asks {name} to review"))
     }
 
     fn review(&self) -> Option<Card> {
@@ -225,9 +245,69 @@ impl<'a> Delivery<'a> {
             _ => return None,
         };
         let workflow = first_name([run.text("name"), self.json.get("workflow").text("name")])?;
-        let place = name(run.text("head_branch")).map_or("in".to_owned(), |branch| format!("on {branch} of"));
-        let sentence = format!("Workflow {workflow} {outcome} {place} {}", self.repository);
+        let sentence = self.about_workflow(&workflow, outcome, run.text("head_branch"));
         Some(card(&titled(sentence, name(run.text("display_title"))), run.text("html_url"), colour, None))
+    }
+
+    /// Forgejo names the outcome in the event, and the workflow by its file.
+    fn action_run(&self, outcome: &str, colour: &str) -> Option<Card> {
+        let run = self.json.get("run");
+        let workflow = first_name([run.text("workflow_id"), run.text("title")])?;
+        let sentence = self.about_workflow(&workflow, outcome, run.text("prettyref"));
+        Some(card(&titled(sentence, name(run.text("title"))), run.text("html_url"), colour, None))
+    }
+
+    fn about_workflow(&self, workflow: &str, outcome: &str, branch: &str) -> String {
+        let place = name(branch).map_or("in".to_owned(), |branch| format!("on {branch} of"));
+        format!("Workflow {workflow} {outcome} {place} {}", self.repository)
+    }
+
+    /// GitHub's event for wiki pages that were created or edited.
+    fn gollum(&self) -> Option<Card> {
+        let title = |page: &Json| first_name([page.text("title"), page.text("page_name")]);
+        let line = |page: &Json| {
+            let link = Run::link(title(page).unwrap_or_default(), markdown::url(page.text("html_url")));
+            let summary = name(page.text("summary")).map(|summary| format!(": {summary}"));
+            markdown::inline(&[link, Run::text(summary.unwrap_or_default())])
+        };
+        match self.json.list("pages") {
+            [] => None,
+            [page] => self.wiki_page(
+                page.text("action"),
+                &title(page)?,
+                page.text("summary"),
+                page.text("html_url"),
+            ),
+            pages => {
+                let sentence =
+                    format!("{} changed {} wiki pages of {}", self.sender, pages.len(), self.repository);
+                Some(card(
+                    &sentence,
+                    &self.wiki_url(),
+                    GREY,
+                    Some(listed(pages.iter().map(line), pages.len())),
+                ))
+            }
+        }
+    }
+
+    /// Gitea does not send the URL of the page.
+    fn gitea_wiki(&self) -> Option<Card> {
+        self.wiki_page(
+            self.action,
+            &name(self.json.text("page"))?,
+            self.json.text("comment"),
+            &self.wiki_url(),
+        )
+    }
+
+    fn wiki_page(&self, action: &str, title: &str, summary: &str, url: &str) -> Option<Card> {
+        let sentence = format!("{} {} wiki page {title} of {}", self.sender, name(action)?, self.repository);
+        Some(card(&titled(sentence, name(summary)), url, GREY, None))
+    }
+
+    fn wiki_url(&self) -> String {
+        format!("{}/wiki", self.home())
     }
 
     /// What the sender did to the issue or pull request under `key`. In comments, a pull request is an issue that links to one.
@@ -274,7 +354,12 @@ fn list_of(commits: &[Json], total: usize) -> String {
         let subject = Run::text(format!(" {}", subject(commit).unwrap_or_default()));
         markdown::inline(&[Run::link(id, markdown::url(commit.text("url"))), subject])
     };
-    let mut lines: Vec<String> = commits.iter().take(COMMITS).map(line).collect();
+    listed(commits.iter().map(line), total)
+}
+
+/// The first lines of a list, and how many more of the `total` there are.
+fn listed(lines: impl Iterator<Item = String>, total: usize) -> String {
+    let mut lines: Vec<String> = lines.take(LISTED).collect();
     if total > lines.len() {
         lines.push(format!("… and {} more", total - lines.len()));
     }

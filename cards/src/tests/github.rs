@@ -174,3 +174,53 @@ fn a_push_from_gitea_counts_the_commits_that_it_does_not_list() {
     let expected = "fern pushed 8 commits to a of bakery/oven 1a2b3c4 Rye … and 7 more";
     assert_eq!(words_of_gitea("push", payload).as_deref(), Some(expected));
 }
+
+#[test]
+fn a_request_for_a_review_names_the_reviewer() {
+    for (mut payload, expected) in [
+        (
+            json!({ "action": "review_requested", "requested_reviewer": { "login": "otto" } }),
+            "otto to review",
+        ),
+        (json!({ "action": "review_requested", "requested_team": { "name": "Bakers" } }), "Bakers to review"),
+        (json!({ "action": "review_requested" }), "for a review of"),
+        (json!({ "action": "ready_for_review" }), "for a review of"),
+    ] {
+        payload["pull_request"] = json!({ "number": 7, "title": "Rye" });
+        let expected = format!("fern asks {expected} pull request #7 of bakery/oven: Rye");
+        assert_eq!(words("pull_request", payload), Some(expected));
+    }
+}
+
+#[test]
+fn changes_of_the_wiki_are_reported() {
+    let page = json!({ "title": "Rye", "action": "edited", "summary": "Salt" });
+    let expected = Some("fern edited wiki page Rye of bakery/oven: Salt".to_owned());
+    assert_eq!(words("gollum", json!({ "pages": [page] })), expected);
+    assert_eq!(
+        words_of_gitea("wiki", json!({ "action": "edited", "page": "Rye", "comment": "Salt" })),
+        expected
+    );
+    let several = words("gollum", json!({ "pages": [page, { "page_name": "Oat" }] }));
+    assert_eq!(several.as_deref(), Some("fern changed 2 wiki pages of bakery/oven Rye: Salt Oat"));
+}
+
+#[test]
+fn forgejo_reports_finished_workflows() {
+    for (event, status, outcome) in [
+        ("action_run_failure", "failure", "failed"),
+        ("action_run_failure", "cancelled", "was cancelled"),
+        ("action_run_success", "success", "succeeded"),
+        ("action_run_recover", "success", "recovered"),
+    ] {
+        let run = json!({
+            "title": "Rye", "workflow_id": "ci.yml", "prettyref": "main", "status": status,
+            "html_url": "https://git.example/1", "repository": { "full_name": "bakery/oven" },
+        });
+        let payload = json!({ "run": run }).to_string();
+        let post = github::parse(github::Forge::Gitea, event, JSON, payload.as_bytes()).unwrap().unwrap();
+        let title = post.message.cards[0].title.clone().unwrap();
+        assert_eq!(title.text, format!("Workflow ci.yml {outcome} on main of bakery/oven: Rye"));
+        assert_eq!(title.url.as_deref(), Some("https://git.example/1"));
+    }
+}
