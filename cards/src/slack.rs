@@ -248,7 +248,15 @@ fn links_names(message: &Json) -> bool {
 fn is_for_other_chat(message: &Json) -> bool {
     let text = message.text("text");
     ["props", "priority", "extra_responses", "alias", "avatar", "emoji"].iter().any(|key| message.has(key))
+        || is_from_apprise_for_mattermost(message)
         || (!text.contains("<http") && (dialect::is_markdown(text) || dialect::has_link(text)))
+}
+
+/// Apprise identifies itself by its default name or icon. It sends Mattermost a `text`, and Slack only attachments.
+fn is_from_apprise_for_mattermost(message: &Json) -> bool {
+    let is_apprise =
+        message.text("username") == "Apprise" || message.text("icon_url").contains("/apprise/assets/");
+    is_apprise && message.has("text") && !message.has("attachments") && !message.has("blocks")
 }
 
 fn sender_of(message: &Json) -> Option<Sender> {

@@ -89,6 +89,10 @@ fn a_plain_name_is_a_mention_if_the_sender_means_it() {
         (json!({ "props": {} }), true),
         (json!({ "alias": "Oven" }), true),
         (json!({ "alias": "Oven", "link_names": false }), false),
+        (json!({ "username": "Apprise", "icon_url": null }), true),
+        (json!({ "username": "Oven", "icon_url": "https://a.example/apprise/assets/info.png" }), true),
+        (json!({ "username": "Apprise", "attachments": [] }), false),
+        (json!({ "username": "Oven", "icon_url": null }), false),
         (json!({}), false),
     ] {
         payload["text"] = json!("@all: ask @Fern.");
