@@ -27,10 +27,20 @@ pub(crate) fn is_address(text: &str) -> bool {
     text.contains([':', '/', '.'])
 }
 
+/// An address whose password, if it has one, is replaced by `…`. The sender meant it for a server, and not for the room.
+fn without_password(address: &str) -> String {
+    let hidden = address.split_once("://").and_then(|(scheme, rest)| {
+        let at = rest[..rest.find('/').unwrap_or(rest.len())].rfind('@')?;
+        Some(format!("{scheme}://{}:…{}", rest[..at].split_once(':')?.0, &rest[at..]))
+    });
+    hidden.unwrap_or_else(|| address.to_owned())
+}
+
 /// The plain text for a link that can't be clickable: `label (address)`, unless the label already shows the address.
 pub(crate) fn with_address(label: &str, address: &str) -> String {
-    let address =
-        encoded(address.trim(), |char| char != ' ' && (char.is_control() || markup::is_invisible(char)));
+    let address = encoded(&without_password(address.trim()), |char| {
+        char != ' ' && (char.is_control() || markup::is_invisible(char))
+    });
     if !is_address(&address) || label.contains(&address) {
         label.to_owned()
     } else if markup::is_blank(label) {

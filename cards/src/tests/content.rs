@@ -176,3 +176,10 @@ fn an_attachment_of_rocket_chat_keeps_its_description_link_and_quotation() {
     assert_eq!(words(&payload), ("Rye Dark Message Salt".to_owned(), false));
     assert_eq!(markup::links(&post(&payload).message.text), [url]);
 }
+
+#[test]
+fn the_password_in_an_address_is_not_shown() {
+    let payload = json!({ "text": "<https://ci:hunter2@b.example/log|log>" }).to_string();
+    let text = crate::slack::parse(None, payload.as_bytes(), &crate::People::default()).unwrap().message.text;
+    assert!(text.contains("b.example/log") && !text.contains("hunter2"), "{text}");
+}
