@@ -37,6 +37,8 @@ export interface ConnectionEvents {
   state: { state: ConnectionState; retryAt?: number; reason?: string };
   ready: Welcome;
   down: void;
+  /** The connection still works after `wake`, for example when a page has become visible. If it does not, `ready` follows instead. */
+  awake: void;
   frame: ServerFrame;
   /** A frame that could not be decoded, and is skipped. */
   unreadable: { error: unknown };
@@ -82,6 +84,9 @@ export class Connection extends Emitter<ConnectionEvents> {
   #heardAt = 0;
   /** A ping has not been answered yet. */
   #probing = false;
+  #probedAt = 0;
+  /** `awake` is emitted with the next frame. */
+  #isWaking = false;
   #identified = "";
   #requests = 0;
   #offs: (() => void)[] = [];
@@ -122,13 +127,19 @@ export class Connection extends Emitter<ConnectionEvents> {
   wake(): void {
     this.auth.wake();
     if (this.#state === "waiting") void this.#connect();
-    else if (this.#state === "ready" && !this.#probing) this.#probe();
+    else if (this.#state === "ready") this.#check();
     else if (this.#state === "connecting") this.#hurry();
   }
 
   /** Sends the frame as soon as the server's rates allow it, unless the connection ends first. False without a connection, or if thousands wait. */
   send(frame: ClientFrame): boolean {
     return this.#pacer?.send(frame) ?? false;
+  }
+
+  #check(): void {
+    if (this.#probing && this.#heardAt >= this.#probedAt) return this.emit("awake", undefined);
+    this.#isWaking = true;
+    if (!this.#probing) this.#probe();
   }
 
   /** An attempt from before the computer slept or lost its network gets no answer any more. */
@@ -205,6 +216,10 @@ export class Connection extends Emitter<ConnectionEvents> {
     const pass = (frame: ServerFrame) => socket === this.#socket && this.emit("frame", frame);
     if (frame.type === "welcome") this.#stands(frame);
     else if (frame.type !== "pong") (this.options.receive ?? pass)(frame, pass);
+    if (this.#isWaking && frame.type !== "goodbye") {
+      this.#isWaking = false;
+      this.emit("awake", undefined);
+    }
   }
 
   #stands(welcome: Welcome): void {
@@ -231,9 +246,9 @@ export class Connection extends Emitter<ConnectionEvents> {
 
   #probe(): void {
     this.#probing = true;
-    const asked = this.platform.clock.now();
+    this.#probedAt = this.platform.clock.now();
     this.send({ type: "ping", id: this.nextId() });
-    this.#after(PONG_MS, () => (this.#heardAt >= asked ? this.#listen() : this.#drop(SILENT)));
+    this.#after(PONG_MS, () => (this.#heardAt >= this.#probedAt ? this.#listen() : this.#drop(SILENT)));
   }
 
   /** Sends the server a token that is newer than the one it knows, and schedules the next refresh. */
@@ -308,6 +323,7 @@ export class Connection extends Emitter<ConnectionEvents> {
   #release(): void {
     this.#pacer?.stop();
     this.#socket = this.#welcome = this.#pacer = null;
+    this.#isWaking = false;
     this.platform.clock.clearTimeout(this.#timer);
   }
 

@@ -3,6 +3,7 @@ import type { Connection } from "./connection.js";
 import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
 import type { Platform } from "./platform.js";
+import { Refreshes } from "./refreshes.js";
 import type { Profile } from "./resources.js";
 import type { Rest } from "./rest.js";
 import { isEqual, snapshots } from "./snapshots.js";
@@ -12,7 +13,7 @@ import type { Id, ServerFrame, UserPresence } from "./wire.js";
 export const TYPING_MS = 5_000;
 /** Most profiles of one request. */
 const PROFILES_AT_ONCE = 100;
-/** People rename themselves: a profile that is used after this time is requested again. */
+/** People rename themselves: a profile that is used after this time is requested again, unless its user is watched. */
 const FRESH_MS = 5 * 60_000;
 /** A profile that has come this short a time before its user is watched is not requested again. */
 const JUST_LOADED_MS = 1_000;
@@ -35,6 +36,9 @@ export class People extends Emitter<PeopleEvents> {
   /** When each profile was requested, or part of another answer. */
   #askedAt = new Map<Id, number>();
   #wished = new Set<Id>();
+  /** Watched users whose profiles could not be loaded. */
+  #failed = new Set<Id>();
+  #refreshes: Refreshes;
   #presence = new Map<Id, UserPresence>();
   #watched = new Map<Id, number>();
   #typing = new Map<string, { room: Id; user: Id; timer: unknown }>();
@@ -44,6 +48,7 @@ export class People extends Emitter<PeopleEvents> {
 
   constructor(private readonly platform: Platform, private readonly connection: Connection, private readonly rest: Rest) {
     super();
+    this.#refreshes = new Refreshes(platform, connection);
     connection.on("ready", () => this.#watchAll());
     // Without a connection, presence is unknown.
     connection.on("down", () => this.#forgetLive());
@@ -52,7 +57,7 @@ export class People extends Emitter<PeopleEvents> {
   /** The profile of a user, if it is loaded. Requests it if it is missing or old; the event `profiles` follows. */
   profile(user: Id): Profile | undefined {
     const askedAt = this.#askedAt.get(user);
-    if (askedAt === undefined || this.platform.clock.now() - askedAt >= FRESH_MS) this.#wish(user);
+    if (askedAt === undefined || (this.platform.clock.now() - askedAt >= FRESH_MS && !this.#isAnnounced(user))) this.#wish(user);
     return this.#profiles.get(user);
   }
 
@@ -112,6 +117,7 @@ export class People extends Emitter<PeopleEvents> {
   clear(): void {
     this.#profiles.clear();
     this.#askedAt.clear();
+    this.#failed.clear();
   }
 
   heard(frame: ServerFrame): void {
@@ -135,10 +141,17 @@ export class People extends Emitter<PeopleEvents> {
     return [...this.#watched.keys()].slice(0, this.#most());
   }
 
+  /** Whether the server announces changes of this user's profile. */
+  #isAnnounced(user: Id): boolean {
+    return this.#watched.has(user) && this.#watched.size <= this.#most();
+  }
+
   #watchAll(): void {
     const users = this.#first();
     this.#tell("watch", users);
     this.#catchUp(users);
+    for (const user of this.#failed) this.#wish(user);
+    this.#failed.clear();
   }
 
   #tell(type: "watch" | "unwatch", users: Id[]): void {
@@ -208,7 +221,17 @@ export class People extends Emitter<PeopleEvents> {
     } catch {
       // The next call of `profile` requests it again.
       for (const id of ids) this.#askedAt.delete(id);
+      for (const id of ids) if (this.#watched.has(id)) this.#failed.add(id);
+      if (this.#failed.size) this.#refreshes.run("profiles", () => this.#askFailed());
     }
     if (this.#wished.size) void this.#askWished();
+  }
+
+  async #askFailed(): Promise<void> {
+    while (this.#failed.size) {
+      const ids = [...this.#failed].slice(0, PROFILES_AT_ONCE);
+      this.learn((await this.rest.users(ids)).items);
+      for (const id of ids) this.#failed.delete(id);
+    }
   }
 }

@@ -18,6 +18,9 @@ export class Refusal extends Error {
 /** Whether an error is a refusal with one of these HTTP statuses. */
 export const hasStatus = (error: unknown, ...statuses: number[]): boolean => error instanceof Refusal && statuses.includes(error.status);
 
+/** Whether a code says that the user is not in a room, or that the room does not exist. */
+export const isRoomGone = (code: ErrorCode): boolean => code === "not_a_member" || code === "banned" || code === "not_found";
+
 /** Returns the JSON of a response, or throws its error. */
 export async function readAnswer<T>(response: Response): Promise<T> {
   if (response.ok) return (response.status === 204 ? undefined : await response.json()) as T;

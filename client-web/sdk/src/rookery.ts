@@ -19,7 +19,7 @@ import { PendingList, type PendingMessage } from "./pendinglist.js";
 import { PlainRooms } from "./plainrooms.js";
 import { detectPlatform, type Platform } from "./platform.js";
 import { Requests } from "./requests.js";
-import { Refusal } from "./refusal.js";
+import { isRoomGone, Refusal } from "./refusal.js";
 import type { MyRoom, OwnProfile, Room } from "./resources.js";
 import { Rest } from "./rest.js";
 import type { ListedRoom } from "./roomlist.js";
@@ -111,7 +111,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   #typedAt = new Map<Id, number>();
   #status: PresenceStatus = "online";
   #started: Promise<void> | null = null;
-  #connectedBefore = false;
+  /** The next `ready` does not follow `start` directly: it is a reconnect, or an attempt to connect has failed. */
+  #reloadsWhenReady = false;
   /** The user whose data is in storage. */
   #user: Id = "";
   /** The user whose data is in memory. */
@@ -150,7 +151,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.#plainRooms = new PlainRooms(this, !!options.encryption);
     this.#wire();
     // Last, so that it hears of frames when the timelines have them.
-    this.#rooms = new Rooms(this.#platform.clock, this, this.#requests, (name, event) => this.emit(name, event));
+    this.#rooms = new Rooms(this.#platform, this, this.#requests, (name, event) => this.emit(name, event));
     void this.#hooks(options.keys || this.#platform.hasKeys?.())?.catch(() => {});
   }
 
@@ -257,7 +258,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.#rooms.drop(room);
   }
 
-  /** Loads the list of rooms again. */
+  /** Loads the list of rooms again. A connected client keeps the list current by itself, so there is no need to poll. */
   loadRooms(): Promise<void> {
     return this.#rooms.load();
   }
@@ -440,7 +441,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.connection.stop();
     this.#sender?.stop();
     this.#sender = this.#started = null;
-    this.#isRestored = this.#connectedBefore = false;
+    this.#isRestored = this.#reloadsWhenReady = false;
   }
 
   /** Ends the present waits. */
@@ -497,6 +498,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.auth.on("signed_out", ({ reason }) => void this.#signedOut(reason));
     this.connection.on("state", (event) => {
       if (event.state === "connecting") this.#end();
+      if (event.state === "waiting") this.#reloadsWhenReady = true;
       this.emit("state", event);
       // Later, so that those who wait for this state get it.
       if (event.state === "stopped") queueMicrotask(() => this.connection.state === "stopped" && this.#end("stopped", event.reason));
@@ -524,9 +526,12 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   }
 
   #ready(welcome: Welcome): void {
-    // The user may have joined or left rooms on another device meanwhile, which the server does not report.
-    if (this.#connectedBefore) void Promise.all([this.loadRooms(), this.#learnMe()]).catch(() => {});
-    this.#connectedBefore = true;
+    // The server does not report invitations and profile changes from the time without a connection.
+    if (this.#reloadsWhenReady) {
+      this.#rooms.reload();
+      void this.#learnMe();
+    }
+    this.#reloadsWhenReady = true;
     if (this.#status !== "online") this.connection.send({ type: "status", status: this.#status });
     this.#sender?.connected(welcome);
   }
@@ -562,7 +567,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   }
 
   #closed(room: Id, code: ErrorCode): void {
-    if (code === "not_a_member" || code === "banned" || code === "not_found") this.forgetRoom(room);
+    if (isRoomGone(code)) this.forgetRoom(room);
     this.emit("closed", { room, code });
   }
 

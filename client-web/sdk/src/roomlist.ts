@@ -1,5 +1,5 @@
 /** The user's rooms with their heads, unread counts and last messages. Functions without side effects. */
-import { isMessage } from "./bodies.js";
+import { bodyOf, isMessage } from "./bodies.js";
 import { defined } from "./defined.js";
 import { applyChange } from "./fold.js";
 import { isMentioned } from "./mentions.js";
@@ -22,8 +22,8 @@ export type RoomMap = ReadonlyMap<Id, ListedRoom>;
 /** Whether the room shows an entry as a message: it may be the last one in the list, and is unread until it is seen. */
 const isSaid = (entry: Entry): boolean => isMessage(entry) && !isOnlyInThread(entry);
 
-/** Rooms with entries whose last message is not loaded. */
-export const withoutLine = (rooms: RoomMap): Id[] => [...rooms.values()].filter((room) => !room.last && room.head > 0).map((room) => room.id);
+/** Joined rooms with entries whose last message is not loaded. */
+export const withoutLine = (rooms: RoomMap): Id[] => [...rooms.values()].filter((room) => room.role && !room.last && room.head > 0).map((room) => room.id);
 
 /** Whether the last message of a room, or an edit of it, may be before this page of its newest entries. */
 export function isLineBefore({ last }: ListedRoom, { entries, first }: PageOfLog): boolean {
@@ -39,7 +39,8 @@ export function listRoom(rooms: RoomMap, room: MyRoom): RoomMap {
   const head = Math.max(room.head ?? 0, known?.head ?? 0);
   const read_seq = Math.max(room.read_seq ?? 0, known?.read_seq ?? 0);
   const told = room.last && isSaid(room.last) ? room.last : null;
-  const last = newer(known?.last ?? null, told);
+  const isLate = (room.head ?? 0) < head && !!known?.last && !!told && isLaterVersion(known.last, told);
+  const last = isLate ? known.last : newer(known?.last ?? null, told);
   const isCurrent = !known || (head === room.head && read_seq === room.read_seq);
   const { unread = 0, mentions = 0 } = isCurrent ? room : known;
   // A missing field means that the value is empty, not that it is unchanged.
@@ -106,6 +107,10 @@ function countUnread(entries: readonly Entry[], read: Seq, me: Id): Required<Unr
 export const deletesUnread = ({ read_seq }: ListedRoom, entries: readonly Entry[]): boolean =>
   entries.some(({ kind, target = 0 }) => kind === "deletion" && target > read_seq);
 
+/** Whether entries may delete an edit of the last message, which brings back an earlier text. */
+export const mayUndoEdit = ({ last }: ListedRoom, entries: readonly Entry[]): boolean =>
+  !!last?.edited_at && !last.masked && entries.some(({ kind, target = 0 }) => kind === "deletion" && target > last.seq);
+
 /** Applies `read_mark`. `counted`: what is known here. The server's numbers may be older than entries that have arrived since. */
 export function applyReadMark(rooms: RoomMap, mark: Pick<ReadMark, "room" | "seq"> & Unread, counted: Unread | null = null): RoomMap {
   const { unread, mentions = 0 } = counted ?? mark;
@@ -127,10 +132,10 @@ export function applyRead(rooms: RoomMap, id: Id, seq: Seq, counted: Unread | nu
   });
 }
 
-/** Applies entries of a room: its last message and, if they are live, also its head, name, topic and the user's role. */
+/** Applies entries of a room: its last message and, if they are live, also its head and unread counts. */
 export function applyEntries(rooms: RoomMap, id: Id, entries: readonly Entry[], me: Id, live: boolean): RoomMap {
   return change(rooms, id, (room) => {
-    const told = entries.reduce((known, entry) => ({ ...known, ...applyEntry(known, entry, me, live) }), room);
+    const told = entries.reduce((known, entry) => ({ ...known, ...applyEntry(known, entry) }), room);
     const head = Math.max(room.head, entries.at(-1)?.seq ?? 0);
     if (!live) return told;
     // Earlier ones are part of the server's count.
@@ -139,13 +144,30 @@ export function applyEntries(rooms: RoomMap, id: Id, entries: readonly Entry[], 
   });
 }
 
-function applyEntry(room: ListedRoom, entry: Entry, me: Id, live: boolean): Partial<ListedRoom> {
+/** Applies the settings and the user's role from entries that are newer than the room's description. */
+export function applySettings(rooms: RoomMap, id: Id, entries: readonly Entry[], me: Id): RoomMap {
+  const settings = settingsIn(entries, me);
+  return Object.keys(settings).length ? change(rooms, id, () => settings) : rooms;
+}
+
+/** Whether another user has joined, left, or was invited or removed. */
+export function changesMembers(entry: Entry, me: Id): boolean {
+  const body = bodyOf(entry, "membership");
+  return !!body && body.user !== me && ["joined", "invited", "left", "kicked", "banned"].includes(body.change);
+}
+
+function applyEntry(room: ListedRoom, entry: Entry): Partial<ListedRoom> {
   if (isSaid(entry)) return { last: newer(room.last, entry) };
   if (entry.kind === "commit") return { encrypted: true };
-  // Older entries contain earlier names and topics.
-  if (live && entry.kind === "room") return named(entry.body as RoomChange | undefined);
-  if (live && entry.kind === "membership") return roleOf(entry.body as MembershipChange | undefined, me);
   return { last: room.last && applyChange(room.last, entry) };
+}
+
+/** The settings and the user's role that these entries set. */
+export function settingsIn(entries: readonly Entry[], me: Id): Partial<ListedRoom> {
+  return entries.reduce((settings, { kind, body }) => {
+    if (kind === "room") return { ...settings, ...named(body as RoomChange | undefined) };
+    return kind === "membership" ? { ...settings, ...roleOf(body as MembershipChange | undefined, me) } : settings;
+  }, {});
 }
 
 function named(change: RoomChange | undefined): Partial<ListedRoom> {
@@ -155,6 +177,11 @@ function named(change: RoomChange | undefined): Partial<ListedRoom> {
 
 function roleOf(change: MembershipChange | undefined, me: Id): Partial<ListedRoom> {
   return change?.user === me && change.role ? { role: change.role } : {};
+}
+
+/** Whether `a` is the message `b` after a deletion or a further edit. */
+function isLaterVersion(a: Entry, b: Entry): boolean {
+  return a.seq === b.seq && !b.masked && (!!a.masked || (a.edited_at ?? 0) > (b.edited_at ?? 0));
 }
 
 function newer(a: Entry | null, b: Entry | null): Entry | null {

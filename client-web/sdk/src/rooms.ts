@@ -2,13 +2,16 @@
 import { bodyOf } from "./bodies.js";
 import type { Client, RookeryEvents } from "./client.js";
 import { News } from "./news.js";
-import type { Clock } from "./platform.js";
+import type { Clock, Platform } from "./platform.js";
+import { Refreshes } from "./refreshes.js";
+import { isRoomGone, Refusal } from "./refusal.js";
 import type { Requests } from "./requests.js";
 import type { MyRoom, Profile, Room } from "./resources.js";
 import { withStatus } from "./rest.js";
+import { RoomChanges } from "./roomchanges.js";
 import {
-  applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, deletesUnread, dropRoom, inOrder, isLineBefore,
-  isLineOutdated, listRoom, unreadIn, withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
+  applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, applySettings, changesMembers, deletesUnread, dropRoom,
+  inOrder, isLineBefore, isLineOutdated, listRoom, mayUndoEdit, settingsIn, unreadIn, withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
 } from "./roomlist.js";
 import { isEqual } from "./snapshots.js";
 import type { TimelinesEvents } from "./timelines.js";
@@ -24,6 +27,18 @@ const LAST_LINES_AT_START = 30;
 const RESUME_BYTES = DEFAULT_LIMITS.frame_bytes - 8 * 1024;
 /** Entries that are searched for a last message. Behind more reactions and other entries than these, REST is asked for it. */
 const LAST_LINE_ENTRIES = 10;
+/** That page grows up to this size to cover all new entries, which may change the room's settings. After more, the room is requested. */
+const MOST_NEW_ENTRIES = 100;
+/** Up to this size, an open room's `member_count` is requested when it changes: it decides who may mention the whole room. */
+const SMALL_ROOM = 30;
+/** The server announces an erased profile before it erases the user's messages. */
+const ERASURE_MS = 5_000;
+/** On waking, a list of this age is loaded again, for the changes that the server does not announce. */
+const LIST_AGE_MS = 30 * 60_000;
+/** On waking, invitations are requested at most this often: the server does not announce that one was withdrawn or declined. */
+const INVITATIONS_AGE_MS = 60_000;
+/** Invitations that are requested then. Further ones wait for the list. */
+const MOST_INVITATIONS = 10;
 
 /** The other people whom the list of rooms names. */
 const othersIn = ({ peer, people = [] }: MyRoom): Profile[] => (peer ? [withStatus(peer), ...people] : people);
@@ -39,27 +54,44 @@ export class Rooms {
   #stale = new Set<Id>();
   /** Open rooms in which unread messages were deleted, and not yet subtracted. */
   #miscounted = new Set<Id>();
-  /** Rooms that are being requested again, and whether something has changed since the request. */
-  #relearning = new Map<Id, boolean>();
+  /** Rooms whose `member_count` is requested when they are opened. */
+  #uncounted = new Set<Id>();
+  /** The head at which a room was last searched for its last message. */
+  #searched = new Map<Id, Seq>();
+  #changes = new RoomChanges();
+  #refreshes: Refreshes;
+  #loadedAt = 0;
+  #invitationsAt = 0;
+  /** Timers that wait for an erasure, by user. */
+  #erasures = new Map<Id, unknown>();
   /** Read marks that wait to be sent. */
   #reads = new Map<Id, Seq>();
   /** Read marks that were sent and have no `read_mark` yet. They are retried after a reconnect or a temporary refusal. */
   #unconfirmed = new Map<Id, Seq>();
   #retryTimer: unknown;
-  /** Rooms that were added since the list was last requested. */
-  #learned = new Set<Id>();
+  /** For each running `load`, the rooms that were added or removed since it began. */
+  #loads = new Set<Set<Id>>();
+  private readonly clock: Clock;
 
-  constructor(private readonly clock: Clock, private readonly client: Client, private readonly requests: Requests, private readonly emit: Emit) {
+  constructor(platform: Platform, private readonly client: Client, private readonly requests: Requests, private readonly emit: Emit) {
     const { connection, timelines, people } = client;
+    this.clock = platform.clock;
+    this.#refreshes = new Refreshes(platform, connection);
     connection.on("ready", () => {
       this.#retryReads();
-      for (const room of withoutLine(this.#rooms).slice(0, LAST_LINES_AT_START)) this.#wantLastLine(room);
+      const unsearched = withoutLine(this.#rooms).filter((room) => this.#searched.get(room) !== this.#rooms.get(room)?.head);
+      for (const room of unsearched.slice(0, LAST_LINES_AT_START)) this.#wantLastLine(room);
     });
-    connection.on("down", () => this.#stale.clear());
+    connection.on("down", () => {
+      this.#stale.clear();
+      for (const timer of this.#erasures.values()) this.clock.clearTimeout(timer);
+      this.#erasures.clear();
+    });
+    connection.on("awake", () => this.#awake());
     connection.on("frame", (frame) => this.#heard(frame));
     timelines.on("timeline", ({ room }) => this.#miscounted.delete(room) && this.#recount(room));
     timelines.on("entries", (event) => this.#entries(event));
-    people.on("profiles", (profiles) => this.#set(applyProfiles(this.#rooms, profiles)));
+    people.on("profiles", (profiles) => this.#profiles(profiles));
   }
 
   /** Newest first. */
@@ -76,13 +108,18 @@ export class Rooms {
     const room = withRole(this.#rooms, told, this.client.me);
     this.client.people.learn(othersIn(room));
     this.client.people.watchAgain();
-    this.#learned.add(room.id);
+    for (const touched of this.#loads) touched.add(room.id);
+    if (room.role) this.#changes.begin(room.id, room.head ?? 0);
     this.#news.begin(room.id, room.head ?? 0);
     if (room.role || room.state === "invited") this.#set(listRoom(this.#rooms, room));
     else this.client.forgetRoom(room.id);
   }
 
   drop(room: Id): void {
+    for (const touched of this.#loads) touched.add(room);
+    this.#changes.forget(room);
+    this.#searched.delete(room);
+    this.#uncounted.delete(room);
     this.#set(dropRoom(this.#rooms, room));
   }
 
@@ -91,28 +128,33 @@ export class Rooms {
     this.#rooms = new Map();
     this.#all = [];
     this.#news.clear();
+    this.#changes.clear();
+    this.#searched.clear();
+    this.#uncounted.clear();
     this.#reads.clear();
     this.#unconfirmed.clear();
   }
 
   async load(): Promise<void> {
-    const learned = new Set<Id>();
-    this.#learned = learned;
-    let rooms: RoomMap = new Map();
-    let cursor: string | null | undefined;
-    do {
-      const page = await this.client.rest.rooms(cursor);
-      for (const room of page.items) {
-        this.#news.begin(room.id, room.head ?? 0);
-        const known = this.#rooms.get(room.id);
-        rooms = listRoom(known ? new Map(rooms).set(room.id, known) : rooms, room);
-      }
-      this.client.people.learn(page.items.flatMap(othersIn));
-      cursor = page.next;
-    } while (cursor);
-    // Rooms that were joined while the list was being loaded are not in it.
-    const entered = [...this.#rooms].filter(([id]) => learned.has(id) && !rooms.has(id));
-    this.#set(new Map([...rooms, ...entered]));
+    const touched = new Set<Id>();
+    this.#loads.add(touched);
+    const items = await this.#requestAll().finally(() => this.#loads.delete(touched));
+    // The response may be older than the moment at which the user joined or left a room.
+    const rooms = new Map([...this.#rooms].filter(([id]) => touched.has(id)));
+    for (const room of items) {
+      const known = this.#rooms.get(room.id);
+      if (touched.has(room.id) && (!known || (known.role && !room.role))) continue;
+      this.#news.begin(room.id, room.head ?? 0);
+      this.#uncounted.delete(room.id);
+      rooms.set(room.id, listRoom(new Map(known && [[room.id, known]]), this.#withNewerSettings(room)).get(room.id)!);
+    }
+    this.#loadedAt = this.#invitationsAt = this.clock.now();
+    this.#set(rooms);
+  }
+
+  /** Loads the list in the background, and retries until that succeeds or the connection is lost. */
+  reload(): void {
+    this.#refreshes.run("list", () => this.load());
   }
 
   markRead(room: Id, seq: Seq): void {
@@ -139,12 +181,60 @@ export class Rooms {
     return Object.fromEntries(resume);
   }
 
+  async #requestAll(): Promise<MyRoom[]> {
+    const items: MyRoom[] = [];
+    let cursor: string | null | undefined;
+    do {
+      const page = await this.client.rest.rooms(cursor);
+      items.push(...page.items);
+      this.client.people.learn(page.items.flatMap(othersIn));
+      cursor = page.next;
+    } while (cursor);
+    return items;
+  }
+
+  /** Applies again the changes that arrived while a response was in flight. */
+  #withNewerSettings(told: MyRoom): MyRoom {
+    return told.role ? { ...told, ...settingsIn(this.#changes.described(told.id, told.head ?? 0), this.client.me) } : told;
+  }
+
+  #awake(): void {
+    const now = this.clock.now();
+    if (now - this.#loadedAt >= LIST_AGE_MS) {
+      // Already now, so that waking again does not queue a second request.
+      this.#loadedAt = this.#invitationsAt = now;
+      this.reload();
+    } else if (now - this.#invitationsAt >= INVITATIONS_AGE_MS) {
+      this.#invitationsAt = now;
+      for (const { id } of this.all.filter(({ role }) => !role).slice(0, MOST_INVITATIONS)) this.#learnAgain(id);
+    }
+  }
+
+  #profiles(profiles: Profile[]): void {
+    this.#set(applyProfiles(this.#rooms, profiles));
+    // An erasure adds no entry. Its only sign is the profile, which is disabled.
+    for (const { id: user, disabled } of profiles) {
+      if (!disabled || this.client.connection.state !== "ready" || !this.#showing(user).length) continue;
+      this.clock.clearTimeout(this.#erasures.get(user));
+      this.#erasures.set(user, this.clock.setTimeout(() => {
+        this.#erasures.delete(user);
+        for (const { id } of this.#showing(user)) this.#learnAgain(id);
+      }, ERASURE_MS));
+    }
+  }
+
+  /** The rooms whose last message is by this user, or whose name may contain the user's name. */
+  #showing(user: Id): ListedRoom[] {
+    return this.all.filter(({ last, people }) => (last?.from === user && !last.masked) || people?.some(({ id }) => id === user));
+  }
+
   #heard(frame: ServerFrame): void {
     switch (frame.type) {
       case "opened":
         if (frame.durability === "ephemeral" && frame.head < (this.#rooms.get(frame.room)?.head ?? 0)) this.#reset(frame.room, frame.head);
         // The server sends no `heads` for an open room, so nothing else would add it to the list.
-        if (!this.#rooms.has(frame.room)) void this.#learnOf(frame.room);
+        if (!this.#rooms.has(frame.room)) this.#learnOf(frame.room);
+        else if (this.#uncounted.has(frame.room)) this.#learnAgain(frame.room);
         return this.#set(applyOpened(this.#rooms, frame.room, frame.role));
       case "heads": return this.#heads(frame.rooms);
       case "reset": return this.#reset(frame.room, frame.head);
@@ -166,16 +256,35 @@ export class Rooms {
     this.#unconfirmed.delete(room);
     this.#news.reset(room, seen);
     this.#set(applyReset(this.#rooms, room, head));
+    this.#restarted(room, head);
+  }
+
+  /** Changes may have been lost with the old log, or undone by a restored backup. */
+  #restarted(room: Id, head: Seq): void {
+    this.#changes.reset(room, head);
+    this.#searched.delete(room);
+    this.#learnAgain(room);
   }
 
   #entries({ room, entries, live }: TimelinesEvents["entries"]): void {
-    this.#set(applyEntries(this.#rooms, room, entries, this.client.me, live));
-    this.#tellNews(room, entries);
+    this.#apply(room, entries, live);
     const listed = this.#rooms.get(room);
     if (live && listed && deletesUnread(listed, entries)) this.#miscounted.add(room);
+  }
+
+  /** Applies consecutive entries, and requests the room if they don't show everything that has changed. */
+  #apply(room: Id, entries: readonly Entry[], live: boolean): void {
+    const { me, timelines } = this.client;
+    const { fresh, hasGap } = this.#changes.advance(room, entries, me);
+    this.#set(applySettings(applyEntries(this.#rooms, room, entries, me, live), room, fresh, me));
+    this.#tellNews(room, entries);
+    const listed = this.#rooms.get(room);
+    if (!listed) return;
+    const hasNewMembers = fresh.some((entry) => changesMembers(entry, me));
+    if (hasNewMembers) this.#uncounted.add(room);
     // The people of a group conversation are its title.
-    const isChanged = entries.some((entry) => (bodyOf(entry, "membership")?.user ?? this.client.me) !== this.client.me);
-    if (live && isChanged && this.#rooms.get(room)?.people) void this.#learnAgain(room);
+    const showsMembers = listed.people || (timelines.isOpen(room) && (listed.member_count ?? Infinity) <= SMALL_ROOM);
+    if (hasGap || (hasNewMembers && showsMembers) || mayUndoEdit(listed, fresh)) this.#learnAgain(room);
   }
 
   #retryReads(): void {
@@ -202,33 +311,46 @@ export class Rooms {
       // A direct room counts as a common one when both have opened it or written in it.
       if (known?.peer) this.client.people.watchAgain(known.peer.id);
       // Who is invited may have become a member.
-      if (!known?.role) void this.#learnOf(room);
+      if (!known?.role) this.#learnOf(room);
       else if (isLineOutdated(known, this.#rooms.get(room) ?? known) && !this.client.timelines.isOpen(room)) this.#wantLastLine(room);
     }
   }
 
   /** Adds a room that the list lacks, such as one that the user was invited to, or has joined on another device. */
-  async #learnOf(room: Id): Promise<void> {
-    const told = await this.client.rest.room(room).catch(() => null);
-    // The answer to an earlier request may arrive late.
-    if (!told || (!told.role && this.#rooms.get(room)?.role)) return;
-    // A new conversation begins with a message to the user; in another room, earlier ones are not new.
-    this.#news.begin(room, (told.visibility === "direct" || told.people ? told.read_seq : told.head) ?? 0);
-    this.learn(told);
-    // Its unread messages are news.
-    if (this.#rooms.has(room) && (!told.last || told.unread)) this.#wantLastLine(room);
+  #learnOf(room: Id): void {
+    this.#refreshes.run(`new ${room}`, async () => {
+      const told = await this.client.rest.room(room);
+      // The answer to an earlier request may arrive late.
+      if (!told.role && this.#rooms.get(room)?.role) return;
+      // A new conversation begins with a message to the user; in another room, earlier ones are not new.
+      this.#news.begin(room, (told.visibility === "direct" || told.people ? told.read_seq : told.head) ?? 0);
+      this.#described(told);
+      // Its unread messages are news.
+      if (told.role && (!told.last || told.unread)) this.#wantLastLine(room);
+    });
   }
 
-  /** One request for each room at a time, and one more for all that has changed meanwhile. */
-  async #learnAgain(room: Id): Promise<void> {
-    const isRunning = this.#relearning.has(room);
-    this.#relearning.set(room, isRunning);
-    if (isRunning) return;
-    const told = await this.client.rest.room(room).catch(() => null);
-    if (told && this.#rooms.has(room)) this.learn(told);
-    const isOutdated = this.#relearning.get(room);
-    this.#relearning.delete(room);
-    if (isOutdated) await this.#learnAgain(room);
+  /** Requests a room of the list again, and removes it if the user is neither a member nor invited any more. */
+  #learnAgain(room: Id): void {
+    this.#refreshes.run(room, async () => {
+      const before = this.#rooms.get(room);
+      if (!before) return;
+      this.#uncounted.delete(room);
+      const told = await this.client.rest.room(room).catch((error: unknown) => {
+        if (error instanceof Refusal && isRoomGone(error.code)) return null;
+        throw error;
+      });
+      const now = this.#rooms.get(room);
+      // The user has left or joined meanwhile.
+      if (!now || (now.role && !before.role)) return;
+      if (told) this.#described(told);
+      else this.client.forgetRoom(room);
+    });
+  }
+
+  /** Accepts a response of the server. Applications also call `learn` with changed copies, whose `head` says nothing about their settings. */
+  #described(told: MyRoom): void {
+    this.learn(this.#withNewerSettings(told));
   }
 
   /** Counts the unread messages of an open room, or asks the server if some are not loaded. */
@@ -236,7 +358,7 @@ export class Rooms {
     const seq = this.#rooms.get(room)?.read_seq ?? 0;
     const counted = this.#unread(room, seq);
     if (counted) this.#set(applyRead(this.#rooms, room, seq, counted));
-    else void this.#learnAgain(room);
+    else this.#learnAgain(room);
   }
 
   #wantLastLine(room: Id): void {
@@ -251,15 +373,20 @@ export class Rooms {
     this.#stale.delete(room);
     if (this.#stale.size) this.clock.setTimeout(() => void this.#readLastLine(), LAST_LINE_EVERY_MS);
     const shown = this.#rooms.get(room)?.last?.seq ?? 0;
-    const page = await this.requests.history(room, undefined, LAST_LINE_ENTRIES).catch(() => null);
-    if (!page) return;
+    const position = this.#changes.position(room) ?? 0;
+    // Twice the known entries: a busy room gets more while the request is in flight.
+    const wanted = 2 * ((this.#rooms.get(room)?.head ?? 0) - position);
+    const page = await this.requests.history(room, undefined, Math.min(Math.max(wanted, LAST_LINE_ENTRIES), MOST_NEW_ENTRIES)).catch(() => null);
+    if (!page) return this.#learnAgain(room);
     const now = this.#rooms.get(room);
     // Unlike a head in `heads`, which may be late, this one proves that the log has begun anew.
     if (now && page.head < shown) this.#reset(room, now.head, Math.min(now.read_seq, page.head));
-    this.#set(applyEntries(this.#rooms, room, page.entries, this.client.me, false));
-    this.#tellNews(room, page.entries);
+    else if (page.head < position) this.#restarted(room, page.head);
+    this.#apply(room, page.entries, false);
     const listed = this.#rooms.get(room);
-    if (listed && isLineBefore(listed, page)) await this.#learnAgain(room);
+    if (!listed) return;
+    this.#searched.set(room, page.head);
+    if (isLineBefore(listed, page)) this.#learnAgain(room);
   }
 
   #tellNews(room: Id, entries: readonly Entry[]): void {

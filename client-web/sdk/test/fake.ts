@@ -1,5 +1,5 @@
 /** A world that tests decide: a clock that stands still, and a small server that obeys the protocol's rules for rooms. */
-import { decodeClient, LocalLocks, MemoryStore, Rookery, type Body, type ClientFrame, type Entry, type Platform, type Profile, type Rates, type SendFrame, type ServerFrame, type Socket } from "@rookery/sdk";
+import { decodeClient, LocalLocks, MemoryStore, Rookery, type Body, type ClientFrame, type Entry, type MyRoom, type Platform, type Profile, type Rates, type SendFrame, type ServerFrame, type Socket } from "@rookery/sdk";
 import { DEFAULT_LIMITS } from "../src/wire.js";
 
 export const id = (name: string): string => Array.from(name, (c) => c.charCodeAt(0).toString(16)).join("").padStart(32, "0").slice(-32);
@@ -92,6 +92,8 @@ class FakeSocket implements Socket {
 export class FakeRoom {
   incarnation = 1;
   encrypted = false;
+  /** Replaces fields of the room in REST responses. */
+  fields: Partial<MyRoom> = {};
   durability: "durable" | "ephemeral" = "durable";
   log: (Entry & { writer: string; n: number })[] = [];
   next = new Map<string, number>();
@@ -234,7 +236,7 @@ export class FakeServer {
     const rooms = [...this.rooms.values()].map((room) => ({
       id: room.id, name: "room", visibility: "public", durability: room.durability, history: "all", slow_mode_s: 0,
       created_at: 0, created_by: id("bob"), role: "member", head: room.head, unread: 0, read_seq: room.head, last: null,
-      ...(room.encrypted && { encrypted: true }),
+      ...(room.encrypted && { encrypted: true }), ...room.fields,
     }));
     if (path.startsWith("/v1/rooms?")) return json({ items: rooms, next: null });
     const room = rooms.find((one) => path === `/v1/rooms/${one.id}`);

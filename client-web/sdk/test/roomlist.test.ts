@@ -1,5 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, inOrder, listRoom, withoutLine, type RoomMap } from "../src/roomlist.js";
+import { applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applySettings, inOrder, listRoom, withoutLine, type RoomMap } from "../src/roomlist.js";
 import type { MyRoom } from "../src/resources.js";
 import type { Entry } from "../src/wire.js";
 
@@ -71,9 +71,9 @@ describe("the list of rooms", () => {
     expect(listRoom(rooms, room({ name: "Looms" })).get(id)).toMatchObject({ name: "Looms", people: rooms.get(id)!.people });
   });
 
-  test("names and the user's role follow live entries, not pages of history", () => {
+  test("names and the user's role follow new entries, not pages of history", () => {
     const renamed = [entry(4, { kind: "room", body: { name: "Looms" } }), entry(5, { kind: "membership", body: { user: me, change: "role", role: "admin" } })];
-    expect(applyEntries(list(room()), id, renamed, me, true).get(id)).toMatchObject({ name: "Looms", role: "admin" });
+    expect(applySettings(list(room()), id, renamed, me).get(id)).toMatchObject({ name: "Looms", role: "admin" });
     expect(applyEntries(list(room()), id, renamed, me, false).get(id)).toMatchObject({ name: "Engines", role: "member" });
     expect(applyOpened(list(room()), id, "owner").get(id)!.role).toBe("owner");
   });
