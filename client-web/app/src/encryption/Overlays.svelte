@@ -16,8 +16,9 @@
   let dismissed = $state.raw<Id[]>([]);
   const request = $derived(keys.requests.find((device) => !dismissed.includes(device)));
   const isNeeded = $derived(chat.link.state === "ready" && chat.rooms.some((room) => room.encrypted));
+  const mayBeOutdated = () => !keys.account || !!keys.failure || keys.requests.length > 0;
 
-  $effect(() => (isNeeded ? keys.poll(POLL_MS) : undefined));
+  $effect(() => (isNeeded ? keys.poll(POLL_MS, mayBeOutdated) : undefined));
   // Any part of the page may have to explain these errors.
   $effect(() => void Object.assign(t.reasons, words.reasons));
 

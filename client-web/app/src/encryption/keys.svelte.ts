@@ -66,10 +66,10 @@ class Keys {
     preferences.change({ [CODE_UNSAVED]: null });
   }
 
-  /** Loads the account now and at an interval, until the returned function is called. */
-  poll(ms: number): () => void {
+  /** Loads the account now, when the window gets the focus, and at an interval while `isNeeded`. The returned function stops that. */
+  poll(ms: number, isNeeded = () => true): () => void {
     const load = () => void this.#load();
-    const timer = setInterval(load, ms);
+    const timer = setInterval(() => isNeeded() && load(), ms);
     addEventListener("focus", load);
     queueMicrotask(load);
     return () => {

@@ -11,8 +11,8 @@ const CLOSED_MS = 2_000;
 const PER_PERSON_MS = 50;
 /** After a failure. */
 const AGAIN_MS = 5_000;
-/** Without any sign of a change. */
-const IDLE_MS = 120_000;
+/** While this device lacks keys, for which it asks again at growing intervals. Also the shortest interval between two checks on waking. */
+const WAITING_MS = 120_000;
 
 const changesKeys = ({ kind }: Entry): boolean => ["commit", "keys_changed", "membership", "room"].includes(kind);
 
@@ -20,6 +20,8 @@ const changesKeys = ({ kind }: Entry): boolean => ["commit", "keys_changed", "me
 export class Scheduler {
   /** By room; undefined stands for all. */
   #timers = new Map<Id | undefined, { at: number; handle: unknown }>();
+  /** When all rooms were last checked. */
+  #checkedAt = 0;
 
   /** `known`: the rooms that this device has ever known as encrypted. */
   constructor(
@@ -28,6 +30,9 @@ export class Scheduler {
   ) {
     const { connection } = context.client;
     connection.on("ready", () => this.soon());
+    connection.on("awake", () => {
+      if (context.platform.clock.now() - this.#checkedAt >= WAITING_MS) this.soon();
+    });
     connection.on("frame", (frame) => this.#heard(frame));
     connection.on("down", () => {
       for (const { handle } of this.#timers.values()) context.platform.clock.clearTimeout(handle);
@@ -60,6 +65,13 @@ export class Scheduler {
     return [...(this.known() ?? [])].some((room) => !this.context.client.room(room)?.role);
   }
 
+  #lacksKeys(): boolean {
+    return this.context.client.rooms.some(({ id, encrypted }) => {
+      const status = encrypted && this.encryption.room(id);
+      return status && (status.awaits_keys || status.access === "waiting");
+    });
+  }
+
   #plan(room: Id | undefined, ms: number): void {
     const { client, platform: { clock, random } } = this.context;
     const wait = ms * (1 + random());
@@ -70,15 +82,18 @@ export class Scheduler {
   }
 
   async #run(room: Id | undefined): Promise<void> {
-    const { encryption, context: { client } } = this;
+    const { encryption, context: { client, platform } } = this;
     this.#timers.delete(room);
     const isUnlisted = !!room && !client.room(room) && client.timelines.isOpen(room);
-    if (isUnlisted || client.rooms.some(({ id, encrypted, role }) => encrypted && role && id === (room ?? id))) this.#plan(undefined, IDLE_MS);
-    else if (room || !this.#hasLeftRooms()) return;
+    const isEncrypted = client.rooms.some(({ id, encrypted, role }) => encrypted && role && id === (room ?? id));
+    if (!isUnlisted && !isEncrypted && (room || !this.#hasLeftRooms())) return;
+    if (!room) this.#checkedAt = platform.clock.now();
     try {
       // Another tab or process may have got the keys.
       if (encryption.account?.state !== "ready" && (await encryption.loadAccount()).state !== "ready") return;
       await (room ? encryption.syncRoom(room) : encryption.sync());
+      // Every other reason for a check adds an entry to its room.
+      if (this.#lacksKeys()) this.#plan(undefined, WAITING_MS);
     } catch (error) {
       this.onFailure(error);
       if (room) this.#plan(room, AGAIN_MS);
