@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { onMount } from "svelte";
   import { minuteOf, timeOf } from "../lib/choices.js";
   import { t } from "../lib/language.svelte.js";
   import { notifications } from "../lib/notifications.svelte.js";
@@ -21,6 +22,8 @@
     const minute = minuteOf(time);
     if (minute !== null) notifications.changeQuiet({ from, until, [what]: minute });
   }
+
+  onMount(() => void notifications.refresh(0));
 </script>
 
 <section class="form part" aria-labelledby="{id}-title">

@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
+  import { onMount } from "svelte";
   import { LEVELS, levelOf, type Level } from "../lib/attention.js";
   import { moment, t } from "../lib/language.svelte.js";
   import { notifications } from "../lib/notifications.svelte.js";
@@ -12,6 +13,8 @@
 
   /** 0 seconds end the pause. */
   const pause = (seconds: number) => notifications.choose(room.id, { muted_until: seconds && Date.now() + seconds * 1000 });
+
+  onMount(() => void notifications.refresh(0));
 </script>
 
 <section class="form part" aria-labelledby="{id}-title">

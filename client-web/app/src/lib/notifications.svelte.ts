@@ -5,13 +5,18 @@ import { isMuted, type QuietHours, type RoomChoice } from "./attention.js";
 import { ALL_ROOMS, DEFAULT_CHOICE, merge, roomSettingsFor, settingsFor, type Choices } from "./choices.js";
 import { clock } from "./clock.svelte.js";
 import { subscribe, unsubscribe } from "./push.js";
+import { steadyNow } from "./steady.js";
 import { browser, workerRegistration } from "./storage.js";
 
 const CHOICES = `${UNSENT}notifications`;
 /** Whether this browser shows notifications; missing if nobody has been asked. */
 const ON = "notify";
-/** The server does not announce what was chosen on another device, so the page asks for it at this interval. */
-const SYNC_EVERY_MS = 300_000;
+/** The server does not announce what was chosen on another device, so choices of this age are requested before they are used. */
+const FRESH_MS = 300_000;
+/** The page checks at this interval whether it has something to send, or a failed request to repeat. */
+const RESEND_EVERY_MS = 300_000;
+/** Longest time for which a notification waits for the choices. */
+const PATIENCE_MS = 3_000;
 
 const NO_CHOICES: Choices = { quiet: { from: 0, until: 0 }, show_text: null, rooms: {}, utc_offset: null, unsent: [], is_old: false };
 
@@ -25,6 +30,10 @@ class Notifications {
   #rookery: Rookery | null = null;
   /** Exchanges with the server follow one another. */
   #syncing: Promise<void> = Promise.resolve();
+  /** When the last exchange began, and the UTC offset at that time. */
+  #syncedAt = -Infinity;
+  #syncedOffset = utcOffset();
+  #hasFailed = false;
   #subscribing: Promise<void> = Promise.resolve();
 
   constructor() {
@@ -50,9 +59,20 @@ class Notifications {
       if (state !== "ready") return;
       if (!hasStarted) start();
       else if (this.#stored.unsent.length) this.#sync();
+      else void this.refresh();
       hasStarted = true;
     });
-    setInterval(() => this.#sync(), SYNC_EVERY_MS);
+    rookery.connection.on("awake", () => void this.refresh());
+    setInterval(() => {
+      // The server needs the new offset for the quiet hours when the clocks change.
+      if (this.#hasFailed || this.#stored.unsent.length || this.#syncedOffset !== utcOffset()) this.#sync();
+    }, RESEND_EVERY_MS);
+  }
+
+  /** Requests the choices if they are older than `age` milliseconds. Resolves when they are loaded, or after a short wait. */
+  async refresh(age = FRESH_MS): Promise<void> {
+    if (steadyNow() - this.#syncedAt >= age) this.#sync();
+    await Promise.race([this.#syncing, new Promise((resolve) => setTimeout(resolve, PATIENCE_MS))]);
   }
 
   /** Whether this browser shows notifications. It may not allow that any more. */
@@ -128,8 +148,11 @@ class Notifications {
   #sync(): void {
     const rookery = this.#rookery;
     if (!rookery || rookery.connection.state !== "ready") return;
+    [this.#syncedAt, this.#syncedOffset, this.#hasFailed] = [steadyNow(), utcOffset(), false];
     // What could not be sent stays for the next time.
-    this.#syncing = this.#syncing.then(() => this.#exchange(rookery.rest)).catch(() => {});
+    this.#syncing = this.#syncing.then(() => this.#exchange(rookery.rest)).catch((error: unknown) => {
+      this.#hasFailed = !(error instanceof Refusal && error.status === 404) && !isFinal(error);
+    });
   }
 
   /** Takes over what the server has, and sends what it lacks. */

@@ -78,6 +78,7 @@ class Notifier {
   }
 
   async #notify(id: Id, entries: readonly Entry[]): Promise<void> {
+    await notifications.refresh();
     const room = chat.rookery.room(id);
     const now = Date.now();
     const entry = room && entries.findLast((one) => isWanted(one, room, notifications.of(id), chat.rookery.me, now));
@@ -89,6 +90,7 @@ class Notifier {
 
   /** Replies in threads are not among the messages of the room, unless they mention the user. */
   async #notifyFollower(id: Id, root: Seq, seq: Seq): Promise<void> {
+    await notifications.refresh();
     const room = chat.rookery.room(id);
     if (!room || notifications.isMuted(id) || isSilent(Date.now())) return;
     await new Promise((resolve) => setTimeout(resolve, GRACE_MS));
