@@ -38,8 +38,6 @@ const KNOWN = "known";
 const KEYS = "keys";
 /** Set for the page after the reload, when the session has ended by itself. */
 const FAREWELL = "farewell";
-/** The server does not announce invitations, so a visible page loads the list again at this interval. */
-const LIST_EVERY_MS = 60_000;
 /** Without a server, the page tries again at this interval, and when the network comes back. */
 const START_AGAIN_MS = 5_000;
 /** The copy for the next visit is written at most this often. */
@@ -150,9 +148,6 @@ class Chat {
     addEventListener("online", () => void this.again());
     rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));
     rookery.people.on("presence", (users) => users.forEach((user) => this.presence.set(user.user, user.status)));
-    setInterval(() => {
-      if (document.visibilityState === "visible" && this.link.state === "ready") void rookery.loadRooms().catch(() => {});
-    }, LIST_EVERY_MS);
     rookery.people.on("typing", ({ room, users }) => this.typing.set(room, users));
   }
 
@@ -408,7 +403,8 @@ class Chat {
     const forgotten = before && Promise.all([this.#forgetUnsent(before), deleteCopy()]);
     // The page shows the copy of somebody else.
     if (this.me && this.me.id !== user.id) return void Promise.resolve(forgotten).then(restart);
-    this.me = user;
+    // A new object would render all names again after each token refresh, and request their profiles.
+    if (JSON.stringify(user) !== JSON.stringify(this.me)) this.me = user;
     this.wasSignedOut = false;
   }
 

@@ -74,9 +74,16 @@
     try {
       visited = await chat.rookery.rest.room(id);
       if (visited.role || visited.state === "invited") chat.rookery.learnRoom(visited);
+      else dropInvitation();
     } catch (error) {
       failure = error;
+      if (error instanceof Refusal && ["not_a_member", "banned", "not_found"].includes(error.code)) dropInvitation();
     }
+  }
+
+  /** The server does not announce that an invitation was withdrawn, or declined on another device. */
+  function dropInvitation() {
+    if (chat.rookery.room(id)?.role === null) chat.rookery.forgetRoom(id);
   }
 
   async function join() {
