@@ -28,9 +28,9 @@ async fn a_page_of_search_results_takes_at_most_a_hundred_reads() {
     // The lowest of several counts, because the indexer and timers read too.
     let mut counts = Vec::new();
     for _ in 0..3 {
-        let before = server.metric("rookery_store_reads_total").await;
+        let before = server.metric("rookery_store_read_seconds_count").await;
         assert_eq!(hits().await, 20);
-        counts.push(server.metric("rookery_store_reads_total").await - before);
+        counts.push(server.metric("rookery_store_read_seconds_count").await - before);
     }
     assert!(counts.iter().any(|reads| (1..=100).contains(reads)), "{counts:?}");
 }
