@@ -90,7 +90,7 @@ pub async fn set_position<S: Marks + ?Sized>(store: &S, room: RoomId, seq: Seq) 
 }
 
 impl DerivedUpdates {
-    /// All read marks to move in this room: those of authors, and the one that records where the [`pins`] are.
+    /// All read marks to move in this room: those of authors, and the one that records where the pins are.
     pub(crate) fn read_marks(&self, room: RoomId) -> Vec<AuthorMark> {
         let pins = self.pins.map(|seq| AuthorMark { user: owner(room), seq });
         self.author_marks.iter().copied().chain(pins).collect()

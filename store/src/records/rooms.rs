@@ -63,11 +63,11 @@ impl RoomRecord {
 /// The newest commit of a room. Its JSON is a stored format.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomEncryption {
-    /// As [`CommitEntry::number`].
+    /// As [`protocol::encryption::CommitEntry::number`].
     pub number: u64,
-    /// As [`CommitEntry::key`].
+    /// As [`protocol::encryption::CommitEntry::key`].
     pub key: String,
-    /// As [`CommitEntry::id`].
+    /// As [`protocol::encryption::CommitEntry::id`].
     pub id: u64,
     /// Its entry.
     pub seq: Seq,

@@ -74,7 +74,8 @@ impl Row {
         if self.seq <= seq { self.counts() } else { self.counts().since(self.own_counts()) }
     }
 
-    /// Whether it changes the room's settings, members or keys, so that [`BucketHeader::member_seq`] has to include it.
+    /// Whether it changes the room's settings, members or keys, so that [`crate::log::BucketHeader::member_seq`] has to
+    /// include it.
     pub fn changes_room(&self) -> bool {
         matches!(self.kind, Kind::Membership | Kind::Room) || changes_keys(&self.kind)
     }
@@ -95,7 +96,7 @@ impl Row {
         Self { body: None, ..self.clone() }
     }
 
-    /// The same room entry with another body. Every store calls this in [`RoomLog::replace_body`].
+    /// The same room entry with another body. Every store calls this in [`crate::RoomLog::replace_body`].
     ///
     /// # Errors
     /// [`StoreError::Invalid`] for other kinds of entries.
