@@ -242,12 +242,15 @@ impl Rooms {
         from: Option<HistoryFrom>,
         limit: usize,
     ) -> Result<Page, Refusal> {
-        if self.durability(room).await? == Durability::Ephemeral {
-            return self.recent_page(user, room, from, limit).await;
+        if self.known_durability(room) != Some(Durability::Ephemeral) {
+            let store = Arc::clone(&self.context.environment.store);
+            match history::page_on_reader(store, user, ReadAs::Anybody, room, from, limit).await {
+                // Most rooms are durable, so their pages don't pay for this lookup.
+                Err(ReadError::NotFound) if self.durability(room).await? == Durability::Ephemeral => {}
+                page => return page.map_err(unreadable),
+            }
         }
-        let store = Arc::clone(&self.context.environment.store);
-        let page = history::page_on_reader(store, user, ReadAs::Anybody, room, from, limit);
-        page.await.map_err(unreadable)
+        self.recent_page(user, room, from, limit).await
     }
 
     /// Reads what a member has missed of the room's stream after the entry `at`.
@@ -302,6 +305,10 @@ impl Rooms {
         // The room does not exist: reading its log will say so.
         let Some(record) = record else { return Ok(Durability::Durable) };
         Ok(known.map_or(record.durability, |known| *known.get_or_init(|| record.durability)))
+    }
+
+    fn known_durability(&self, room: RoomId) -> Option<Durability> {
+        self.context.rooms.get(room)?.extra.durability.get().copied()
     }
 
     /// Casts a message to the room's actor on this node, which is started if there is none.

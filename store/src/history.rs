@@ -7,8 +7,8 @@ use tokio::sync::oneshot;
 
 use crate::{
     Store, StoreError,
-    deleted::{deleted_entries, withhold_deleted},
-    log::{DURABLE_INCARNATION, Row},
+    deleted::{LogEnd, deleted_in_page, withhold_deleted},
+    log::{DURABLE_INCARNATION, RetentionState, Row, newest_bucket_near},
     readable::{Readable, restricted},
     reader::{ReadAs, ReadError, to_entry},
 };
@@ -26,17 +26,19 @@ pub async fn page(
     from: Option<HistoryFrom>,
     limit: usize,
 ) -> Result<Page, ReadError> {
-    let readable = Readable::of(store, user, read_as, room).await?;
+    let (hint, kept) = store.log_bounds(room).await?;
+    let (_, header) = newest_bucket_near(store, room, hint).await?.ok_or(ReadError::NotFound)?;
+    let readable = Readable::at(store, user, read_as, room, &header).await?;
     let range = ReadableRange { room, lowest: readable.first(), head: readable.head() };
     let rows = range.rows(store, from, limit.clamp(1, PAGE_ENTRIES)).await?;
-    let deleted = deleted_entries(store, room, &rows, range.head).await?;
+    let deleted = deleted_in_page(store, room, &rows, LogEnd::of(&header)).await?;
     let shown = |row: &Row| restricted(withhold_deleted(to_entry(row, Some(user)), &deleted), range.lowest);
     Ok(Page {
         id: None,
         room,
         incarnation: Incarnation(DURABLE_INCARNATION.0 + store.incarnation_offset()),
         head: range.head,
-        first: range.first(store).await?,
+        first: range.first(kept, from, &rows),
         entries: rows.iter().map(shown).collect(),
     })
 }
@@ -110,9 +112,14 @@ impl ReadableRange {
         store.committed_rows_after(self.room, after, self.head, limit).await.map(Arc::unwrap_or_clone)
     }
 
-    /// The first entry that can be read, or the next one to come if all are removed.
-    async fn first(&self, store: &dyn Store) -> Result<Seq, StoreError> {
-        let oldest = self.above(store, 0, 1).await?;
-        Ok(oldest.first().map_or(self.head + 1, |row| row.seq))
+    /// The first entry that can be read, or the next one to come if all are removed. `kept` was read before `rows`.
+    fn first(&self, kept: RetentionState, from: Option<HistoryFrom>, rows: &[Row]) -> Seq {
+        let first = self.lowest.max(kept.first()).min(self.head + 1);
+        let found = rows.first().map_or(self.head + 1, |row| row.seq);
+        match from {
+            // Retention has removed more in between, and the reader must learn of the gap.
+            Some(HistoryFrom::After(seq)) if found > first.max(seq.saturating_add(1)) => found,
+            _ => first,
+        }
     }
 }

@@ -10,6 +10,7 @@ mod row_ranges;
 
 use protocol::{Incarnation, RoomId, Seq};
 
+pub(crate) use self::operations::newest_bucket_near;
 pub use self::operations::{AppendPermit, ReadTask, RoomLog, newest_bucket};
 pub use crate::records::{
     counts::LogCounts,

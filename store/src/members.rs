@@ -4,7 +4,10 @@
 //! one, and readers can tell how far the tables lag behind ([`RoomRecord::applied_seq`]).
 
 use async_trait::async_trait;
-use protocol::{InviteId, Millis, RoomId, Seq, UserId, entry::Durability};
+use protocol::{
+    InviteId, Millis, RoomId, Seq, UserId,
+    entry::{Durability, HistoryAccess, Visibility},
+};
 use serde::{Deserialize, Serialize};
 
 pub use crate::records::{
@@ -78,11 +81,38 @@ impl UserRoom {
     }
 }
 
+/// What decides who may read a room, apart from its members.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct AccessRules {
+    /// The room.
+    pub record: RoomRecord,
+    /// Empty if nobody reads further back than to their joining, or all do.
+    pub openings: Vec<Opening>,
+}
+
+impl AccessRules {
+    /// Reads them from the derived tables.
+    pub(crate) async fn read(
+        store: &(impl Members + ?Sized),
+        room: RoomId,
+    ) -> Result<Option<Self>, StoreError> {
+        let Some(record) = store.room(room).await? else { return Ok(None) };
+        let has_openings = record.history == HistoryAccess::All && record.visibility != Visibility::Direct;
+        let openings = if has_openings { store.openings(room).await? } else { Vec::new() };
+        Ok(Some(Self { record, openings }))
+    }
+}
+
 /// Rooms, members and invitations.
 #[async_trait]
 pub trait Members: Send + Sync {
     /// The room with this id.
     async fn room(&self, room: RoomId) -> Result<Option<RoomRecord>, StoreError>;
+
+    /// The room with its openings. A store may answer from memory, with a state that includes the entries up to `member_seq`.
+    async fn access_rules(&self, room: RoomId, _member_seq: Seq) -> Result<Option<AccessRules>, StoreError> {
+        AccessRules::read(self, room).await
+    }
 
     /// Several rooms, without those that do not exist.
     async fn rooms(&self, rooms: &[RoomId]) -> Result<Vec<RoomRecord>, StoreError>;

@@ -11,8 +11,8 @@ use protocol::{
 
 use crate::{
     Store, StoreError,
-    deleted::{deleted_among, withhold_deleted},
-    log::{Row, newest_bucket},
+    deleted::{LogEnd, deleted_among, withhold_deleted},
+    log::{BucketHeader, Row, newest_bucket},
     log_index::{self, EditRecord},
     reader::{ReadAs, ReadError, lowest_readable, to_entry},
 };
@@ -24,7 +24,7 @@ pub struct Readable<'a> {
     user: UserId,
     room: RoomId,
     first: Seq,
-    head: Seq,
+    end: LogEnd,
 }
 
 impl<'a> Readable<'a> {
@@ -39,8 +39,19 @@ impl<'a> Readable<'a> {
         room: RoomId,
     ) -> Result<Self, ReadError> {
         let (_, header) = newest_bucket(store, room).await?.ok_or(ReadError::NotFound)?;
+        Self::at(store, user, read_as, room, &header).await
+    }
+
+    /// As [`Self::of`], if the header of the newest bucket was just read.
+    pub(crate) async fn at(
+        store: &'a dyn Store,
+        user: UserId,
+        read_as: ReadAs,
+        room: RoomId,
+        header: &BucketHeader,
+    ) -> Result<Self, ReadError> {
         let first = lowest_readable(store, user, read_as, room, header.member_seq).await?;
-        Ok(Self { store, user, room, first: first.max(1), head: header.last_seq })
+        Ok(Self { store, user, room, first: first.max(1), end: LogEnd::of(header) })
     }
 
     /// As [`Self::of`], with `None` if the user may read nothing.
@@ -72,12 +83,12 @@ impl<'a> Readable<'a> {
 
     /// The newest entry.
     pub const fn head(&self) -> Seq {
-        self.head
+        self.end.head
     }
 
     /// Whether the user may read this entry.
     pub const fn contains(&self, seq: Seq) -> bool {
-        self.first <= seq && seq <= self.head
+        self.first <= seq && seq <= self.head()
     }
 
     /// These messages and replies as they are now, in the same order and each once. Other entries, and what the user may not
@@ -86,14 +97,14 @@ impl<'a> Readable<'a> {
     /// # Errors
     /// When the store fails.
     pub async fn messages(&self, seqs: &[Seq]) -> Result<Vec<CurrentMessage>, StoreError> {
-        let Self { store, user, room, head, .. } = *self;
+        let Self { store, user, room, end, .. } = *self;
         let mut rows = self.rows(seqs).await?;
         rows.retain(|row| row.kind.is_message());
         let targets: BTreeSet<Seq> =
             rows.iter().filter(|row| row.body.is_some()).map(|row| row.seq).collect();
-        let mut edits = log_index::edits_of(store, room, &targets, head).await?;
+        let mut edits = log_index::edits_of(store, room, &targets, end.head).await?;
         let all: Vec<Seq> = rows.iter().map(|row| row.seq).chain(edits.iter().map(|edit| edit.seq)).collect();
-        let deleted = deleted_among(store, room, all, head).await?;
+        let deleted = deleted_among(store, room, all, end).await?;
         edits.retain(|edit| !deleted.contains(&edit.seq) && !deleted.contains(&edit.target));
         let sent = |row: &Row| (row.seq, withhold_deleted(to_entry(row, Some(user)), &deleted).into());
         let mut messages: BTreeMap<Seq, CurrentMessage> = rows.iter().map(sent).collect();
@@ -109,7 +120,7 @@ impl<'a> Readable<'a> {
     pub async fn entries(&self, seqs: &[Seq]) -> Result<BTreeMap<Seq, Entry>, StoreError> {
         let rows = self.rows(seqs).await?;
         let deleted =
-            deleted_among(self.store, self.room, rows.iter().map(|row| row.seq).collect(), self.head).await?;
+            deleted_among(self.store, self.room, rows.iter().map(|row| row.seq).collect(), self.end).await?;
         let shown =
             |row: &Row| restricted(withhold_deleted(to_entry(row, Some(self.user)), &deleted), self.first);
         Ok(rows.iter().map(|row| (row.seq, shown(row))).collect())
@@ -120,7 +131,7 @@ impl<'a> Readable<'a> {
     /// # Errors
     /// When the store fails.
     pub async fn last_message(&self) -> Result<Option<CurrentMessage>, StoreError> {
-        match log_index::last_message(self.store, self.room, self.first, self.head).await? {
+        match log_index::last_message(self.store, self.room, self.first, self.head()).await? {
             Some(seq) => Ok(self.messages(&[seq]).await?.pop()),
             None => Ok(None),
         }

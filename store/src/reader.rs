@@ -261,12 +261,10 @@ async fn access_of(
     member_seq: Seq,
 ) -> Result<UserAccess, ReadError> {
     // Read first, because it shows up to which entry the members are complete.
-    let record = store.room(room).await?;
-    let has_openings = record
-        .as_ref()
-        .is_some_and(|room| room.history == HistoryAccess::All && room.visibility != Visibility::Direct);
-    let openings = async { if has_openings { store.openings(room).await } else { Ok(Vec::new()) } };
-    let (member, openings) = tokio::try_join!(store.member(room, user), openings)?;
+    let rules = store.access_rules(room, member_seq).await?;
+    let (record, openings) =
+        rules.map_or_else(Default::default, |rules| (Some(rules.record), rules.openings));
+    let member = store.member(room, user).await?;
     let mut members: BTreeMap<_, _> = member.map(|member| (user, member)).into_iter().collect();
     let owner = bots::owner_of(store, user).await?;
     if let Some(owner) = owner {

@@ -52,6 +52,7 @@ mod response;
 mod retention;
 mod risks;
 mod rooms;
+mod rules_cache;
 mod schema;
 mod session;
 mod shared_reads;
@@ -89,6 +90,7 @@ use self::{
     dialect::Dialect,
     limiter::AppendLimiter,
     risks::{Findings, KnownRisks},
+    rules_cache::RulesCache,
     schema::Schema,
     session::Profiles,
     shared_reads::SharedReads,
@@ -114,6 +116,7 @@ pub struct ScyllaStore {
     limiter: AppendLimiter,
     count_limiter: CountLimiter,
     shared_reads: Arc<SharedReads>,
+    rules: RulesCache,
     /// Number of audit records written by this process.
     audit_count: AtomicU64,
 }
@@ -217,6 +220,7 @@ impl ScyllaStore {
             limiter,
             count_limiter: CountLimiter::new(),
             shared_reads: Arc::default(),
+            rules: RulesCache::new(),
             audit_count: AtomicU64::new(0),
         })
     }

@@ -5,7 +5,12 @@ use futures_util::future::try_join_all;
 use protocol::{RoomId, Seq, UserId, entry::HistoryAccess, limits::MAX_COUNTER};
 
 pub use crate::records::derived::{Participants, ThreadEntry};
-use crate::{Store, StoreError, deleted::deleted_among, members::RoomRecord, openings::first_for_member};
+use crate::{
+    Store, StoreError,
+    deleted::{LogEnd, deleted_among},
+    members::RoomRecord,
+    openings::first_for_member,
+};
 
 /// Most followers of a thread, and most threads of a user that are read at once.
 pub const MAX_FOLLOWED: usize = 1_000;
@@ -76,8 +81,11 @@ pub async fn without_deleted(
     room: RoomId,
     mut replies: Vec<ThreadEntry>,
 ) -> Result<Vec<ThreadEntry>, StoreError> {
+    if replies.is_empty() {
+        return Ok(replies);
+    }
     let seqs = replies.iter().map(|reply| reply.seq).collect();
-    let deleted = deleted_among(store, room, seqs, MAX_COUNTER).await?;
+    let deleted = deleted_among(store, room, seqs, LogEnd::read(store, room, MAX_COUNTER).await?).await?;
     replies.retain(|reply| !deleted.contains(&reply.seq));
     Ok(replies)
 }

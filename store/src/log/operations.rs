@@ -54,6 +54,11 @@ pub trait RoomLog: Send + Sync {
     /// A bucket near the newest one; may be too low or too high. 0 for an unknown room.
     async fn bucket_hint(&self, room: RoomId) -> Result<u64, StoreError>;
 
+    /// [`Self::bucket_hint`] and [`Self::retention_state`], which a store may read together.
+    async fn log_bounds(&self, room: RoomId) -> Result<(u64, RetentionState), StoreError> {
+        Ok((self.bucket_hint(room).await?, self.retention_state(room).await?))
+    }
+
     /// The header of a bucket, read linearizably with conditional writes.
     async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError>;
 
@@ -222,7 +227,16 @@ pub async fn newest_bucket(
     log: &dyn RoomLog,
     room: RoomId,
 ) -> Result<Option<(u64, BucketHeader)>, StoreError> {
-    let mut probe = log.bucket_hint(room).await?;
+    newest_bucket_near(log, room, log.bucket_hint(room).await?).await
+}
+
+/// As [`newest_bucket`], if the hint is known.
+pub(crate) async fn newest_bucket_near(
+    log: &dyn RoomLog,
+    room: RoomId,
+    hint: u64,
+) -> Result<Option<(u64, BucketHeader)>, StoreError> {
+    let mut probe = hint;
     let mut stride = 1;
     let mut full: Option<(u64, BucketHeader)> = None;
     let mut absent: Option<u64> = None;

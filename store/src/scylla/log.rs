@@ -212,6 +212,11 @@ impl RoomLog for ScyllaStore {
         Ok(self.core.head(room).await?.bucket)
     }
 
+    async fn log_bounds(&self, room: RoomId) -> Result<(u64, RetentionState), StoreError> {
+        let head = self.core.head(room).await?;
+        Ok((head.bucket, head.kept))
+    }
+
     async fn bucket_header(&self, room: RoomId, bucket: u64) -> Result<Option<BucketHeader>, StoreError> {
         self.core.header(&self.core.statements.log_header, room, bucket).await
     }

@@ -13,7 +13,7 @@ use super::{
 use crate::{
     Accounts, Listing, Members, RoomLog, StoreError, listing,
     log::newest_bucket,
-    members::{DeletionRecord, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom},
+    members::{AccessRules, DeletionRecord, InviteRecord, MemberRecord, MemberState, RoomRecord, UserRoom},
     openings::Opening,
     retention::RetentionPolicy,
 };
@@ -87,6 +87,13 @@ impl Core {
 impl Members for ScyllaStore {
     async fn room(&self, room: RoomId) -> Result<Option<RoomRecord>, StoreError> {
         self.core.room(room).await
+    }
+
+    async fn access_rules(&self, room: RoomId, member_seq: Seq) -> Result<Option<AccessRules>, StoreError> {
+        if let Some(rules) = self.rules.get(room, member_seq) {
+            return Ok(Some(rules));
+        }
+        Ok(AccessRules::read(self, room).await?.inspect(|rules| self.rules.put(rules.clone())))
     }
 
     async fn rooms(&self, rooms: &[RoomId]) -> Result<Vec<RoomRecord>, StoreError> {

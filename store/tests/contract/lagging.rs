@@ -46,6 +46,10 @@ macro_rules! pass_on {
         deletions.retain(|mask| mask.by <= $self.upto);
         Ok(deletions)
     }};
+    (@ bucket_header $self:ident $room:ident $bucket:ident) => {{
+        let header = $self.inner.bucket_header($room, $bucket).await?;
+        Ok(header.map(|header| BucketHeader { marks_upto: $self.upto, ..header }))
+    }};
     (@ deletions_upto $self:ident $room:ident) => { Ok($self.upto) };
     (@ $call:ident $self:ident $($argument:ident)*) => { $self.inner.$call($($argument),*).await };
 }
