@@ -229,7 +229,7 @@ impl Auth {
 
     async fn require_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {
         let (sign_in, user) = futures_util::future::try_join(
-            self.store.sign_in(identity.device),
+            self.store.committed_sign_in(identity.device),
             self.store.user(identity.user),
         )
         .await

@@ -237,6 +237,12 @@ pub trait Accounts: Send + Sync {
     /// The sign-in, unless it has ended.
     async fn sign_in(&self, device: DeviceId) -> Result<Option<SignIn>, StoreError>;
 
+    /// The sign-in after every change that was answered before this call. Cheaper than [`Self::sign_in`], but may or may not show a
+    /// change that is still in progress.
+    async fn committed_sign_in(&self, device: DeviceId) -> Result<Option<SignIn>, StoreError> {
+        self.sign_in(device).await
+    }
+
     /// A user's sign-ins, newest first; at most 1,000.
     async fn sign_ins(&self, user: UserId) -> Result<Vec<SignIn>, StoreError>;
 

@@ -365,6 +365,11 @@ impl Accounts for ScyllaStore {
             .transpose()
     }
 
+    async fn committed_sign_in(&self, device: DeviceId) -> Result<Option<SignIn>, StoreError> {
+        let found = self.core.first(&self.core.statements.sign_in_quorum, (device.to_bytes(),)).await?;
+        found.map(sign_in_of).transpose()
+    }
+
     async fn sign_ins(&self, user: UserId) -> Result<Vec<SignIn>, StoreError> {
         let mut found = Vec::new();
         for device in self.core.devices(user).await? {

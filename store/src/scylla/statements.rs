@@ -214,6 +214,9 @@ statements! {
     sign_in: Serial =
         "SELECT device, user, label, created_at, last_used_at, expires_at, current_token, previous_token, rotated_at
          FROM {ks}.sign_in WHERE device = ?";
+    sign_in_quorum: Read =
+        "SELECT device, user, label, created_at, last_used_at, expires_at, current_token, previous_token, rotated_at
+         FROM {ks}.sign_in WHERE device = ?";
     rotate_tokens: Conditional =
         "UPDATE {ks}.sign_in SET current_token = ?, previous_token = ?, rotated_at = ?, last_used_at = ?, expires_at = ?
          WHERE device = ? IF current_token = ?";
