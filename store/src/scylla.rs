@@ -56,6 +56,7 @@ mod rules_cache;
 mod schema;
 mod session;
 mod shared_reads;
+mod shared_rooms;
 mod statements;
 mod threads;
 mod tls;
@@ -69,6 +70,7 @@ use std::{
 };
 
 use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::UserId;
 use scylla::{
     client::session::Session,
     deserialize::row::DeserializeRow,
@@ -82,6 +84,7 @@ use scylla::{
 };
 
 use self::{
+    codec::Id,
     connection::Connection,
     count_limiter::CountLimiter,
     data_centres::Placement,
@@ -108,6 +111,8 @@ use crate::{StoreError, metrics::StoreMetrics};
 const FAN_OUT: usize = 32;
 /// Most values after `IN`: ScyllaDB refuses more by default.
 const MAX_LISTED: usize = 100;
+/// Most users in one request. Its coordinator reads a partition for each.
+const MAX_LISTED_USERS: usize = 50;
 
 /// The store.
 pub struct ScyllaStore {
@@ -293,6 +298,11 @@ fn check_keyspace(name: &str) -> Result<(), StoreError> {
     )))
 }
 
+/// The values after `IN`, for as many requests as these users need.
+fn listed_users(users: &[UserId]) -> Vec<Vec<Id>> {
+    users.chunks(MAX_LISTED_USERS).map(|users| users.iter().map(|user| user.to_bytes()).collect()).collect()
+}
+
 /// Runs a request for each item, [`FAN_OUT`] at a time. The results are in the order of the items.
 async fn read_each<I, T, F>(items: Vec<I>, request: impl FnMut(I) -> F) -> Result<Vec<T>, StoreError>
 where
@@ -404,6 +414,19 @@ impl Core {
         let began = Instant::now();
         let found = self.session().execute_unpaged(statement, values).await;
         self.record_read(began, found)
+    }
+
+    /// The rows of a read that lists users, in any order.
+    async fn rows_of_users<R>(
+        &self,
+        statement: &PreparedStatement,
+        users: &[UserId],
+    ) -> Result<Vec<R>, StoreError>
+    where
+        R: Decode<Stored: for<'a> DeserializeRow<'a, 'a>>,
+    {
+        let found = read_each(listed_users(users), |ids| self.rows(statement, (ids,))).await?;
+        Ok(found.into_iter().flatten().collect())
     }
 
     /// All rows of a read, page by page. For results that can be large: without pages, ScyllaDB refuses more than 100 MiB.

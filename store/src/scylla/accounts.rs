@@ -9,11 +9,13 @@
 //!
 //! Writes of sign-ins, tickets and signing keys are conditional, so that each token and ticket is used only once.
 
+use std::collections::HashMap;
+
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, Millis, UserId};
 use scylla::{DeserializeRow, statement::prepared::PreparedStatement};
 
-use super::{Core, ScyllaStore, account_keys::Key, codec::int, decode::Decode, names::name_slot, read_each};
+use super::{Core, ScyllaStore, account_keys::Key, codec::int, decode::Decode, names::name_slot};
 use crate::{
     Accounts, Listing, StoreError,
     accounts::{ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
@@ -102,7 +104,10 @@ impl Core {
     }
 
     pub(super) async fn users(&self, users: &[UserId]) -> Result<Vec<UserRecord>, StoreError> {
-        Ok(read_each(users.to_vec(), |user| self.user(user)).await?.into_iter().flatten().collect())
+        let found: Vec<Account> = self.rows_of_users(&self.statements.accounts, users).await?;
+        let ready = found.into_iter().filter(|account| account.is_ready);
+        let records: HashMap<_, _> = ready.map(|account| (account.record.user, account.record)).collect();
+        Ok(users.iter().filter_map(|user| records.get(user).cloned()).collect())
     }
 
     pub(super) async fn holder(

@@ -1,5 +1,7 @@
 //! Read marks, last-seen times and the audit log.
 
+use std::collections::HashMap;
+
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId};
 
@@ -7,7 +9,7 @@ use super::{
     Core, MAX_LISTED, ScyllaStore,
     codec::{Id, int, limit, position},
     decode::Decode,
-    read_each, write_each,
+    write_each,
 };
 use crate::{
     Audit, Listing, Marks, StoreError,
@@ -33,10 +35,6 @@ impl Core {
     async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<(), StoreError> {
         self.upsert(&self.statements.put_read_mark, (int(seq), int(seq), user.to_bytes(), room.to_bytes()))
             .await
-    }
-
-    async fn last_seen(&self, user: UserId) -> Result<Option<Millis>, StoreError> {
-        Ok(self.first(&self.statements.last_seen, (user.to_bytes(),)).await?.map(|(at,)| at))
     }
 
     async fn audit_of_day(
@@ -107,7 +105,9 @@ impl Marks for ScyllaStore {
     }
 
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError> {
-        read_each(users.to_vec(), |user| self.core.last_seen(user)).await
+        let found = self.core.rows_of_users(&self.core.statements.last_seen, users).await?;
+        let seen: HashMap<UserId, Millis> = found.into_iter().collect();
+        Ok(users.iter().map(|user| seen.get(user).copied()).collect())
     }
 }
 

@@ -1,9 +1,7 @@
 //! Memberships and invitations.
 
-use std::collections::{BTreeMap, HashMap};
-
 use async_trait::async_trait;
-use protocol::{InviteId, Millis, RoomId, Seq, UserId, entry::Visibility};
+use protocol::{InviteId, Millis, RoomId, Seq, UserId};
 
 use super::{
     Core, ScyllaStore,
@@ -19,7 +17,7 @@ use crate::{
 };
 
 /// Rows per query.
-const PAGE_ROWS: usize = 1000;
+pub(super) const PAGE_ROWS: usize = 1000;
 
 /// Most invitations of a room that are read to find the valid ones.
 const INVITES: usize = 10_000;
@@ -38,7 +36,7 @@ impl Core {
     }
 
     /// A user's memberships in rooms after `after`, in any state.
-    async fn rooms_after(
+    pub(super) async fn rooms_after(
         &self,
         user: UserId,
         after: &[u8],
@@ -47,22 +45,6 @@ impl Core {
         let values = (user.to_bytes(), after, limit(most));
         let found: Vec<MemberColumns<RoomId>> = self.rows(&self.statements.rooms_of_user, values).await?;
         Ok(found.into_iter().map(|columns| (columns.0, member_record(user, columns))).collect())
-    }
-
-    /// All rooms that a user has joined, including deleted ones. For direct rooms: whether the user has accepted them.
-    async fn joined_rooms(&self, user: UserId) -> Result<HashMap<RoomId, bool>, StoreError> {
-        let mut joined = HashMap::new();
-        let mut after = Vec::new();
-        loop {
-            let part = self.rooms_after(user, &after, PAGE_ROWS).await?;
-            let is_last = part.len() < PAGE_ROWS;
-            after = part.last().map_or_else(Vec::new, |(room, _)| room.to_bytes().to_vec());
-            let part = part.into_iter().filter(|(_, member)| member.is_joined());
-            joined.extend(part.map(|(room, member)| (room, member.has_accepted())));
-            if is_last {
-                return Ok(joined);
-            }
-        }
     }
 
     async fn invites_after(
@@ -212,33 +194,10 @@ impl Members for ScyllaStore {
     }
 
     async fn sharing_a_room(&self, user: UserId, others: &[UserId]) -> Result<Vec<UserId>, StoreError> {
-        let mut sharing = Vec::new();
         if others.is_empty() {
-            return Ok(sharing);
+            return Ok(Vec::new());
         }
-        let own = self.core.joined_rooms(user).await?;
-        let blocked = self.blocked_by(user).await?;
-        for other in others {
-            if blocked.contains(other) || self.blocked_by(*other).await?.contains(&user) {
-                continue;
-            }
-            let theirs = self.core.joined_rooms(*other).await?;
-            // In rising order, so that the same rooms are read each time.
-            let both = |(room, own): (&RoomId, &bool)| {
-                let theirs = theirs.get(room)?;
-                Some((*room, *own && *theirs))
-            };
-            let common: BTreeMap<RoomId, bool> = own.iter().filter_map(both).collect();
-            let ids: Vec<RoomId> = common.keys().copied().collect();
-            let counts = |room: &RoomRecord| {
-                !room.deleted
-                    && (room.visibility != Visibility::Direct || common.get(&room.room) == Some(&true))
-            };
-            if self.core.rooms(&ids).await?.iter().any(counts) {
-                sharing.push(*other);
-            }
-        }
-        Ok(sharing)
+        self.core.sharing_a_room(user, others, &self.blocked_by(user).await?).await
     }
 
     async fn deletions(&self, room: RoomId, from: Seq, upto: Seq) -> Result<Vec<DeletionRecord>, StoreError> {

@@ -11,7 +11,6 @@ use super::{
     Core, ScyllaStore,
     codec::{int, limit},
     decode::Decode,
-    read_each,
 };
 use crate::{
     Listing, People, StoreError, listing,
@@ -54,11 +53,6 @@ impl Core {
         }
         Ok(())
     }
-
-    async fn status_text(&self, user: UserId) -> Result<Option<StatusText>, StoreError> {
-        let found = self.first(&self.statements.status_text, (user.to_bytes(),)).await?;
-        Ok(found.map(|(text, until)| StatusText { text, until }))
-    }
 }
 
 #[async_trait]
@@ -74,7 +68,10 @@ impl People for ScyllaStore {
     }
 
     async fn status_texts(&self, users: &[UserId]) -> Result<Vec<Option<StatusText>>, StoreError> {
-        read_each(users.to_vec(), |user| self.core.status_text(user)).await
+        let found = self.core.rows_of_users(&self.core.statements.status_texts, users).await?;
+        let texts: HashMap<UserId, StatusText> =
+            found.into_iter().map(|(user, text, until)| (user, StatusText { text, until })).collect();
+        Ok(users.iter().map(|user| texts.get(user).cloned()).collect())
     }
 
     async fn put_report(&self, to: RoomId, report: &Report) -> Result<(), StoreError> {

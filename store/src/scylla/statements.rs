@@ -1,4 +1,5 @@
-//! All prepared statements. Each binds a whole partition key, so the driver can send it to a node that has the data.
+//! All prepared statements. Most bind a whole partition key, so the driver can send them to a node that has the data. Those that
+//! list users read one small partition of each, which saves round trips.
 
 use scylla::{
     client::session::Session,
@@ -149,6 +150,9 @@ statements! {
     rooms_of_user: Read =
         "SELECT room, state, role, muted_until, blocked, joined_seq, changed_seq, invite FROM {ks}.user_room
          WHERE user = ? AND room > ? LIMIT ?";
+    memberships: Read =
+        "SELECT user, room, state, role, muted_until, blocked, joined_seq, changed_seq, invite FROM {ks}.user_room
+         WHERE user IN ?";
     put_user_room: Upsert =
         "INSERT INTO {ks}.user_room (room, user, state, role, muted_until, blocked, joined_seq, changed_seq, invite)
          VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
@@ -181,6 +185,9 @@ statements! {
     account_quorum: Read =
         "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
          avatar FROM {ks}.account WHERE user = ?";
+    accounts: Read =
+        "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
+         avatar FROM {ks}.account WHERE user IN ?";
     create_account: Conditional =
         "INSERT INTO {ks}.account (user, name, display_name, full_name, email, colour, password_hash, disabled,
          created_at, ready) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, false) IF NOT EXISTS";
@@ -205,6 +212,7 @@ statements! {
     drop_name: Upsert = "DELETE FROM {ks}.account_name WHERE slot = ? AND name_key = ?";
     block: Upsert = "INSERT INTO {ks}.block (user, other) VALUES (?, ?)";
     unblock: Upsert = "DELETE FROM {ks}.block WHERE user = ? AND other = ?";
+    blockers: Read = "SELECT user FROM {ks}.block WHERE user IN ? AND other = ?";
     blocks: Read = "SELECT other FROM {ks}.block WHERE user = ? LIMIT 10000";
 
     // Sign-ins, tickets and signing keys.
@@ -253,7 +261,7 @@ statements! {
     drop_signing_key: Conditional = "DELETE FROM {ks}.signing_key WHERE slot = 0 AND key_id = ? IF EXISTS";
 
     // Status texts and reports.
-    status_text: Read = "SELECT text, until FROM {ks}.status_text WHERE user = ?";
+    status_texts: Read = "SELECT user, text, until FROM {ks}.status_text WHERE user IN ?";
     put_status_text: Upsert = "INSERT INTO {ks}.status_text (user, text, until) VALUES (?, ?, ?)";
     drop_status_text: Upsert = "DELETE FROM {ks}.status_text WHERE user = ?";
     reports: Read =
@@ -343,7 +351,7 @@ statements! {
     drop_mentions: Upsert =
         "DELETE FROM {ks}.mention USING TIMESTAMP ? WHERE user = ? AND room = ? AND seq <= ?";
     put_read_mark: Upsert = "UPDATE {ks}.read_mark USING TIMESTAMP ? SET seq = ? WHERE user = ? AND room = ?";
-    last_seen: Read = "SELECT at FROM {ks}.last_seen WHERE user = ?";
+    last_seen: Read = "SELECT user, at FROM {ks}.last_seen WHERE user IN ?";
     last_seen_written: Read = "SELECT at, writetime(at) FROM {ks}.last_seen WHERE user = ?";
     put_last_seen: Upsert = "UPDATE {ks}.last_seen USING TIMESTAMP ? SET at = ? WHERE user = ?";
     put_audit: Upsert =
