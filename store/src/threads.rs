@@ -59,6 +59,9 @@ pub trait Threads: Send + Sync {
     /// The newest [`MAX_FOLLOWED`] threads of a room that a user follows, has read or has stopped following, the newest first.
     async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError>;
 
+    /// Up to [`crate::paging::MAX_EXAMINED`] rooms for which [`Self::threads_in`] finds something, in order.
+    async fn rooms_with_threads(&self, user: UserId) -> Result<Vec<RoomId>, StoreError>;
+
     /// How a user sees a thread.
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError>;
 

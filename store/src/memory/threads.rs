@@ -6,6 +6,7 @@ use protocol::{Millis, RoomId, Seq, UserId};
 use super::{MemoryStore, State};
 use crate::{
     StoreError, Threads,
+    paging::MAX_EXAMINED,
     threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
 };
 
@@ -67,6 +68,15 @@ impl Threads for MemoryStore {
         let state = self.state();
         let threads = state.threads.range((user, room, 0)..=(user, room, Seq::MAX)).rev().take(MAX_FOLLOWED);
         Ok(threads.map(|((_, _, root), view)| view.of(room, *root)).collect())
+    }
+
+    async fn rooms_with_threads(&self, user: UserId) -> Result<Vec<RoomId>, StoreError> {
+        let of_user = (user, RoomId::from_u128(0), 0)..=(user, RoomId::from_u128(u128::MAX), Seq::MAX);
+        let mut rooms: Vec<RoomId> =
+            self.state().threads.range(of_user).map(|((_, room, _), _)| *room).collect();
+        rooms.dedup();
+        rooms.truncate(MAX_EXAMINED);
+        Ok(rooms)
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {

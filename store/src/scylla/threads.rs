@@ -15,6 +15,7 @@ use super::{
 use crate::{
     StoreError, Threads,
     log::bucket_of,
+    paging::MAX_EXAMINED,
     threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
 };
 
@@ -150,6 +151,22 @@ impl Threads for ScyllaStore {
             FollowedThread { room, root, following, read: read.unwrap_or(0) }
         };
         Ok(found.into_iter().map(thread).collect())
+    }
+
+    async fn rooms_with_threads(&self, user: UserId) -> Result<Vec<RoomId>, StoreError> {
+        let mut rooms: Vec<RoomId> = Vec::new();
+        loop {
+            // The next read skips the other threads of the last room.
+            let after = rooms.last().map_or_else(Vec::new, |room| room.to_bytes().to_vec());
+            let values = (user.to_bytes(), after, limit(MAX_FOLLOWED));
+            let found: Vec<(RoomId,)> = self.core.rows(&self.core.statements.thread_rooms, values).await?;
+            rooms.extend(found.iter().map(|(room,)| *room));
+            rooms.dedup();
+            if found.len() < MAX_FOLLOWED || rooms.len() >= MAX_EXAMINED {
+                rooms.truncate(MAX_EXAMINED);
+                return Ok(rooms);
+            }
+        }
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {

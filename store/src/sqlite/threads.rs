@@ -11,6 +11,7 @@ use super::{
 };
 use crate::{
     StoreError, Threads,
+    paging::MAX_EXAMINED,
     threads::{FollowedThread, MAX_FOLLOWED, Participants, ThreadEntry},
 };
 
@@ -86,6 +87,11 @@ impl Threads for SqliteStore {
     async fn threads_in(&self, user: UserId, room: RoomId) -> Result<Vec<FollowedThread>, StoreError> {
         let sql = format!("{VIEW} WHERE user = ?1 AND room = ?2 ORDER BY root DESC LIMIT ?3");
         self.all(sql, (user.to_bytes(), room.to_bytes(), codec::rows(MAX_FOLLOWED)), view).await
+    }
+
+    async fn rooms_with_threads(&self, user: UserId) -> Result<Vec<RoomId>, StoreError> {
+        let sql = "SELECT DISTINCT room FROM thread_view WHERE user = ?1 ORDER BY room LIMIT ?2";
+        self.all(sql, (user.to_bytes(), codec::rows(MAX_EXAMINED)), |row| codec::room_id(row, 0)).await
     }
 
     async fn thread_of(&self, user: UserId, room: RoomId, root: Seq) -> Result<FollowedThread, StoreError> {

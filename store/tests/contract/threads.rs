@@ -73,6 +73,8 @@ pub(crate) async fn who_stops_following_a_thread_is_not_added_again(store: Arc<d
         store.threads_in(ALICE, ROOM).await.unwrap(),
         [thread(20, None, 21), thread(7, Some(true), 9)]
     );
+    assert_eq!(store.rooms_with_threads(ALICE).await.unwrap(), [ROOM]);
+    assert_eq!(store.rooms_with_threads(UserId::from_u128(999)).await.unwrap(), []);
     assert_eq!(store.thread_of(BOB, ROOM, 7).await.unwrap(), thread(7, Some(true), 0));
     assert_eq!(store.thread_of(BOB, ROOM, 8).await.unwrap(), thread(8, None, 0));
     join(20, BOB, &[ALICE]).await;

@@ -5,12 +5,11 @@ use std::{cmp::Reverse, collections::HashMap};
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use operations::SignedIn;
-use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage, entry::Durability};
+use protocol::{Millis, RoomId, Seq, UserId, current::CurrentMessage};
 use serde::{Deserialize, Serialize};
 use store::{
     Store, StoreError,
     bots::Scope,
-    paging,
     readable::Readable,
     reader::ReadAs,
     threads::{self, FollowedThread, MAX_FOLLOWED, ThreadEntry},
@@ -138,10 +137,9 @@ async fn mine(
 
 /// The threads with replies that a user follows. Who has left a room keeps following its threads, in case they come back.
 async fn summaries(store: &dyn Store, user: UserId) -> Result<Vec<Summary<'_>>, StoreError> {
-    let joined = paging::joined_rooms(store, user, |one| one.room.durability == Durability::Durable).await?;
     let mut lookups = Vec::new();
-    for one in joined.items {
-        lookups.push(followed_in(store, user, one.room.room));
+    for room in store.rooms_with_threads(user).await? {
+        lookups.push(followed_in(store, user, room));
     }
     let rooms: Vec<_> = stream::iter(lookups).buffered(CONCURRENT).try_collect().await?;
     let rooms: Vec<_> = rooms.into_iter().flatten().collect();
@@ -160,11 +158,12 @@ async fn followed_in(
     room: RoomId,
 ) -> Result<Option<RoomThreads<'_>>, StoreError> {
     let mut threads = store.threads_in(user, room).await?;
+    threads.retain(|thread| thread.following == Some(true));
     if threads.is_empty() {
         return Ok(None);
     }
     let Some(readable) = Readable::if_any(store, user, ReadAs::Member, room).await? else { return Ok(None) };
-    threads.retain(|thread| thread.following == Some(true) && readable.contains(thread.root));
+    threads.retain(|thread| readable.contains(thread.root));
     Ok(Some(RoomThreads { readable, threads }))
 }
 
