@@ -14,12 +14,12 @@ pub(crate) mod state;
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicU64, AtomicUsize, Ordering},
+        atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering},
     },
     time::{Duration, Instant},
 };
 
-use protocol::{RoomId, Seq, SessionId, UserId, server::Ack};
+use protocol::{RoomId, Seq, SessionId, UserId, entry::Durability, server::Ack};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, MessagingErr};
 
 use self::{leaving::Leaving, state::AudienceState};
@@ -91,6 +91,10 @@ pub(crate) struct AudienceStatus {
     pub(crate) waiting: AtomicUsize,
     /// The newest entry that was flushed.
     head: AtomicU64,
+    /// The newest entry that was passed to the audience, flushed or not.
+    received: AtomicU64,
+    /// Set before the first session is told that a durable room is open.
+    is_durable: AtomicBool,
     /// The newest epoch of the room that was seen.
     epoch: AtomicU64,
     leaving: Leaving,
@@ -190,6 +194,13 @@ impl Audiences {
         }
     }
 
+    /// The newest entry that this node has received of a durable room that is open here.
+    pub(crate) fn durable_head(&self, room: RoomId) -> Option<Seq> {
+        let status = &self.map.get(room)?.extra;
+        let head = status.head.load(Ordering::Relaxed).max(status.received.load(Ordering::Relaxed));
+        status.is_durable.load(Ordering::Relaxed).then_some(head)
+    }
+
     /// All rooms with an audience here, each with the newest flushed entry and its epoch.
     pub(crate) fn heads(&self) -> Vec<(RoomId, Seq, u64)> {
         self.map.all().into_iter().map(|(room, audience)| audience.extra.position(room)).collect()
@@ -232,9 +243,10 @@ impl AudienceHandle {
     pub(crate) fn deliver(&self, epoch: u64, delivery: Delivery) -> Result<(), Box<Delivery>> {
         let bytes = bytes_of(&delivery);
         let waiting = self.0.extra.waiting.fetch_add(bytes, Ordering::Relaxed);
+        let head = delivery.entries.last().map_or(0, |entry| entry.seq);
+        self.0.extra.received.fetch_max(head, Ordering::Relaxed);
         let message = if waiting > MAX_MAILBOX_BYTES {
             self.0.extra.waiting.fetch_sub(bytes, Ordering::Relaxed);
-            let head = delivery.entries.last().map_or(0, |entry| entry.seq);
             AudienceMessage::Skip { head, acks: delivery.acks }
         } else {
             AudienceMessage::Deliver { epoch, delivery: Box::new(delivery) }
@@ -354,6 +366,10 @@ impl Actor for AudienceActor {
                 actor.flush().await;
                 // The session may close the room as soon as it is told of it, before its first entries are pushed.
                 let _burst = actor.status.leaving.begin_burst([admit.session.id]);
+                actor
+                    .status
+                    .is_durable
+                    .store(admit.opened.durability == Durability::Durable, Ordering::Relaxed);
                 actor.state.admit(epoch, *admit);
             }
             AudienceMessage::Rejoin { session, at } => {

@@ -63,6 +63,7 @@ use crate::{
     session::{Notice, Refusal},
     users::{
         authors::AuthorMarks,
+        pending_marks::PendingMarks,
         presence::{PresenceHandle, PresenceMessage},
         threads::ThreadChanges,
         unread::UnreadHandle,
@@ -177,6 +178,7 @@ pub(crate) struct RoomContext {
     pub(crate) audiences: Audiences,
     pub(crate) unread: UnreadHandle,
     pub(crate) author_marks: AuthorMarks,
+    pub(crate) pending_marks: PendingMarks,
     pub(crate) threads: ThreadChanges,
     pub(crate) presence: PresenceHandle,
     pub(crate) rooms: Arc<RoomMap>,

@@ -24,6 +24,7 @@ use crate::{
         actor::map::UserMap,
         authors::AuthorMarks,
         last_seen::LastSeenWriter,
+        pending_marks::PendingMarks,
         presence::{PresenceActor, PresenceHandle},
         threads::ThreadChanges,
         unread::UnreadHandle,
@@ -44,6 +45,7 @@ pub struct Actors {
     root: ActorRef<SupervisorMessage>,
     sweeper: tokio::task::JoinHandle<()>,
     marking: tokio::task::JoinHandle<()>,
+    storing: tokio::task::JoinHandle<()>,
     telling: tokio::task::JoinHandle<()>,
     ticking: Option<PeriodicTask>,
 }
@@ -83,17 +85,22 @@ impl Actors {
         }));
         let users = start_users(environment, &parent, remote, presence, unread).await?;
         let sweeper = tokio::spawn(sweep(rooms.clone()));
-        let marking = tokio::spawn(rooms.context.author_marks.clone().run(users.clone()));
+        let RoomContext { author_marks, pending_marks, .. } = &*rooms.context;
+        let marking = tokio::spawn(author_marks.clone().run(users.clone()));
+        let storing = tokio::spawn(pending_marks.clone().run(users.clone(), author_marks.clone()));
         let telling = tokio::spawn(rooms.context.threads.clone().run(users.clone()));
         let inbound = Inbound { rooms: rooms.clone(), users: users.clone() };
         let ticking = inbound.start();
-        Ok(Self { rooms, users, inbound, root, sweeper, marking, telling, ticking })
+        Ok(Self { rooms, users, inbound, root, sweeper, marking, storing, telling, ticking })
     }
 
     /// Stops everything. What is not durable by then was not acknowledged.
     pub async fn stop(self, deadline: Duration) {
         self.sweeper.abort();
         drop(self.ticking);
+        self.storing.abort();
+        let RoomContext { author_marks, pending_marks, .. } = &*self.rooms.context;
+        let has_stored_marks = pending_marks.finish(&self.users, author_marks, deadline).await;
         // Rooms that were not handed over may commit more than is announced.
         let is_handed_over = self.users.remote.peers().is_some() && self.rooms.active() == 0;
         let has_told_heads = is_handed_over && self.users.unread.flush(deadline).await;
@@ -101,8 +108,8 @@ impl Actors {
         children.drain_children_and_wait(Some(deadline)).await;
         self.marking.abort();
         self.telling.abort();
-        let has_told_authors = self.rooms.context.author_marks.finish(&self.users, deadline).await;
-        if has_told_heads && has_told_authors {
+        let has_told_authors = author_marks.finish(&self.users, deadline).await;
+        if has_stored_marks && has_told_heads && has_told_authors {
             self.users.unread.announce_end();
         }
         self.root.stop(None);
@@ -115,6 +122,7 @@ impl Actors {
     pub(crate) fn kill(self) {
         self.sweeper.abort();
         self.marking.abort();
+        self.storing.abort();
         self.telling.abort();
         drop(self.ticking);
         self.root.get_cell().kill();
@@ -159,6 +167,7 @@ async fn start_rooms(
         audiences,
         unread,
         author_marks: AuthorMarks::default(),
+        pending_marks: PendingMarks::default(),
         threads: ThreadChanges::default(),
         presence,
         rooms: map,

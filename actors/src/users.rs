@@ -6,6 +6,7 @@ mod changes;
 pub(crate) mod closed_sessions;
 mod home;
 pub(crate) mod last_seen;
+pub(crate) mod pending_marks;
 pub(crate) mod presence;
 pub(crate) mod sign_in_checks;
 pub(crate) mod socket_reports;

@@ -12,11 +12,30 @@ pub const MAX_MENTIONS: usize = 1_000;
 /// A last-seen time that is this far ahead of a new one comes from a wrong clock, in milliseconds.
 pub(crate) const WRONG_CLOCK: Millis = 24 * 60 * 60 * 1_000;
 
+/// How far a user has read a room.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct ReadMark {
+    /// The reader.
+    pub user: UserId,
+    /// The room.
+    pub room: RoomId,
+    /// The last entry that was read.
+    pub seq: Seq,
+}
+
 /// Read marks, mentions and last-seen times.
 #[async_trait]
 pub trait Marks: Send + Sync {
     /// Moves a read mark forward and returns its new position. A position behind the current one is ignored.
     async fn put_read_mark(&self, user: UserId, room: RoomId, seq: Seq) -> Result<Seq, StoreError>;
+
+    /// Moves many read marks forward, with one commit if the store has commits. After an error, any of them may have moved.
+    async fn put_read_marks(&self, marks: &[ReadMark]) -> Result<(), StoreError> {
+        for mark in marks {
+            self.put_read_mark(mark.user, mark.room, mark.seq).await?;
+        }
+        Ok(())
+    }
 
     /// A user's read marks in the order of `rooms`; 0 if there is none. An [`AuthorMark`] is stored soon after its message.
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError>;

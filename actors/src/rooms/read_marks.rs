@@ -91,6 +91,13 @@ impl Rooms {
         Ok(logs.map_err(|error| store_is_away(&error))?.first().map_or(0, |log| log.unread().messages))
     }
 
+    /// As [`Self::mark_read`] for a user who has the room open, without a read and without waiting: the mark is stored within a
+    /// second, and then sent to the user's sessions. `false` if that is not possible, and nothing was done.
+    pub fn mark_read_later(&self, user: UserId, room: RoomId, seq: Seq) -> bool {
+        let is_in_log = self.context.audiences.durable_head(room).is_some_and(|head| seq <= head);
+        is_in_log && self.context.pending_marks.add(user, room, seq)
+    }
+
     /// Marks everything up to `seq` as read, and sends the mark to the user's sessions. Beyond the newest entry, the
     /// mark is at the newest entry.
     ///

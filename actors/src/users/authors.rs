@@ -103,12 +103,13 @@ impl AuthorMarks {
 }
 
 impl Users {
-    /// Tells an author of their stored mark if it is one of these messages. Returns the mark.
+    /// Tells an author of their stored mark if it is one of these messages. Returns the mark, or 0 if it is not stored yet.
     async fn tell_author(&self, (author, room): (UserId, RoomId), untold: Untold) -> Result<Seq, StoreError> {
         let store = &self.environment.store;
-        let mut mark = match untold.newest <= untold.derived_upto {
-            true => untold.newest,
-            false => store.read_marks(author, &[room]).await?.first().copied().unwrap_or(0),
+        let mut mark = match store.derived_progress(room) {
+            upto if untold.newest <= untold.derived_upto.max(upto.unwrap_or(0)) => untold.newest,
+            Some(upto) if upto < untold.oldest && !untold.is_due => return Ok(0),
+            _ => store.read_marks(author, &[room]).await?.first().copied().unwrap_or(0),
         };
         if mark < untold.oldest && untold.is_due {
             mark = store.put_read_mark(author, room, untold.newest).await?;

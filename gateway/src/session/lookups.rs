@@ -29,6 +29,12 @@ impl SessionContext {
                 }
                 WorkResult::CatchUp { room, at, read }
             }),
+            Work::Mark(mark)
+                if self.state.is_subscribed(mark.room)
+                    && gateway.rooms.mark_read_later(session.user, mark.room, mark.seq) =>
+            {
+                Box::pin(std::future::ready(WorkResult::Mark(mark.room, Ok(()))))
+            }
             Work::Mark(mark) => Box::pin(async move {
                 let read = gateway.rooms.mark_read(&gateway.users, session.user, mark.room, mark.seq);
                 WorkResult::Mark(mark.room, in_time(deadline, read).await)

@@ -126,6 +126,11 @@ impl SessionState {
         self.rooms.all()
     }
 
+    /// Whether the room has admitted the session, which shows that the user is a member.
+    pub(super) fn is_subscribed(&self, room: RoomId) -> bool {
+        self.rooms.is_subscribed(room)
+    }
+
     /// The rooms that the client reads from the log, each with its position.
     pub(super) fn rooms_behind(&self) -> impl Iterator<Item = (RoomId, Seq)> {
         self.rooms.all_behind()

@@ -107,6 +107,12 @@ pub trait RoomLog: Send + Sync {
     /// another call, also if it learns of them only by refusing a repeat.
     async fn append(&self, append: &Append) -> Result<CasOutcome<Appended>, StoreError>;
 
+    /// The entry up to which this process has written the derived tables of a room, if it writes them after the log and keeps track
+    /// of that. Asks no database.
+    fn derived_progress(&self, _room: RoomId) -> Option<Seq> {
+        None
+    }
+
     /// The lowest `limit` rows above `after` and up to `upto`, in rising order, across buckets. Rows below the oldest
     /// readable bucket ([`Self::retention_state`]) are left out, even if they are not removed yet.
     async fn rows_after(

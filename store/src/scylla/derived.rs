@@ -142,6 +142,11 @@ impl DerivedWriter {
         progress.upto
     }
 
+    /// The entry up to which the tables of a room are known to be complete.
+    pub(super) fn progress(&self, room: RoomId) -> Option<Seq> {
+        lock(&self.rooms).get(&room).map(|progress| progress.upto)
+    }
+
     /// Number of rooms whose tables are being written now.
     pub(super) fn writing(&self) -> u64 {
         lock(&self.rooms).values().filter(|room| matches!(room.task, TaskState::Writing)).count() as u64

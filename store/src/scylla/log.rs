@@ -307,6 +307,10 @@ impl RoomLog for ScyllaStore {
         Ok(outcome)
     }
 
+    fn derived_progress(&self, room: RoomId) -> Option<Seq> {
+        self.derived_writer.progress(room)
+    }
+
     async fn rows_after(
         &self,
         room: RoomId,

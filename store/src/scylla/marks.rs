@@ -15,7 +15,7 @@ use crate::{
     Audit, Listing, Marks, StoreError,
     audit::AuditRecord,
     listing,
-    marks::{AuthorMark, MAX_MENTIONS, WRONG_CLOCK},
+    marks::{AuthorMark, MAX_MENTIONS, ReadMark, WRONG_CLOCK},
 };
 
 const DAY: Millis = 24 * 60 * 60 * 1000;
@@ -63,6 +63,11 @@ impl Marks for ScyllaStore {
         let seq = seq.min(position(seq).cast_unsigned());
         core.put_read_mark(user, room, seq).await?;
         Ok(self.read_marks(user, &[room]).await?.into_iter().fold(seq, Seq::max))
+    }
+
+    async fn put_read_marks(&self, marks: &[ReadMark]) -> Result<(), StoreError> {
+        write_each(marks.to_vec(), |ReadMark { user, room, seq }| self.core.put_read_mark(user, room, seq))
+            .await
     }
 
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError> {

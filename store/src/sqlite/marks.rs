@@ -13,7 +13,7 @@ use crate::{
     Audit, Listing, Marks, StoreError,
     audit::AuditRecord,
     listing,
-    marks::{AuthorMark, MAX_MENTIONS},
+    marks::{AuthorMark, MAX_MENTIONS, ReadMark},
 };
 
 pub(super) fn put_read_marks(db: &Connection, room: RoomId, marks: &[AuthorMark]) -> Result<(), SqliteError> {
@@ -35,6 +35,14 @@ impl Marks for SqliteStore {
                  ON CONFLICT DO UPDATE SET seq = max(seq, excluded.seq) RETURNING seq";
         let values = (user.to_bytes(), room.to_bytes(), int(seq));
         Ok(self.write(move |db| db.first(sql, values, |row| row.number(0))).await?.unwrap_or(seq))
+    }
+
+    async fn put_read_marks(&self, marks: &[ReadMark]) -> Result<(), StoreError> {
+        let marks = marks.to_vec();
+        let put = |db: &Connection, ReadMark { user, room, seq }| {
+            put_read_marks(db, room, &[AuthorMark { user, seq }])
+        };
+        self.write(move |db| marks.iter().try_for_each(|mark| put(db, *mark))).await
     }
 
     async fn read_marks(&self, user: UserId, rooms: &[RoomId]) -> Result<Vec<Seq>, StoreError> {

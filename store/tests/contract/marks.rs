@@ -6,6 +6,7 @@ use protocol::RoomId;
 use rookery_store::{
     Store,
     audit::{AuditQuery, AuditRecord},
+    marks::ReadMark,
 };
 
 use crate::support::{ALICE, BOB, ROOM};
@@ -19,6 +20,10 @@ pub(crate) async fn read_marks_only_move_forward(store: Arc<dyn Store>) {
     assert_eq!(store.read_marks(BOB, &[ROOM]).await.unwrap(), [0]);
     let many: Vec<_> = (1..=250).map(RoomId::from_u128).chain([ROOM, ROOM]).collect();
     assert_eq!(store.read_marks(ALICE, &many).await.unwrap()[249..], [0, 8, 8]);
+    let marks = [(ALICE, ROOM, 7), (ALICE, other, 2), (BOB, ROOM, 9)];
+    store.put_read_marks(&marks.map(|(user, room, seq)| ReadMark { user, room, seq })).await.unwrap();
+    assert_eq!(store.read_marks(ALICE, &[other, ROOM]).await.unwrap(), [2, 8]);
+    assert_eq!(store.read_marks(BOB, &[ROOM]).await.unwrap(), [9]);
 }
 
 pub(crate) async fn last_seen_only_moves_forward(store: Arc<dyn Store>) {

@@ -1,6 +1,7 @@
 //! All that the state asks for, and where the answers come from. The state knows neither the store nor the owners of rooms.
 
 use std::{
+    collections::{BTreeSet, HashMap},
     sync::{Arc, OnceLock},
     time::Duration,
 };
@@ -16,6 +17,7 @@ use store::{
 use tokio::time::{sleep, timeout};
 
 use super::{
+    EVERYBODY,
     cache::Counted,
     owners::{MAX_ROOMS, Owners},
 };
@@ -126,7 +128,7 @@ impl Sources {
             }
             Query::Marks(lookups) => {
                 let marks: Vec<_> = lookups.iter().map(|lookup| (lookup.room, lookup.mark)).collect();
-                let logs = self.store.log_counts(&marks).await;
+                let logs = self.log_counts(&marks).await;
                 if let Err(error) = &logs {
                     tracing::debug!(%error, "can't count unread messages: trying again");
                     sleep(RETRY_PAUSE).await;
@@ -149,6 +151,34 @@ impl Sources {
                 Answer::ReadMarks(user, marks.ok().map(|marks| rooms.into_iter().zip(marks).collect()))
             }
         }
+    }
+
+    /// As [`store::RoomLog::log_counts`]. Equal marks are counted once, and by the owners of their rooms if possible.
+    async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError> {
+        let distinct = Vec::from_iter(marks.iter().copied().collect::<BTreeSet<_>>());
+        let mut logs = self.counted_by_owners(EVERYBODY, &distinct).await?;
+        let uncounted: Vec<_> = distinct.into_iter().filter(|mark| !logs.contains_key(mark)).collect();
+        if !uncounted.is_empty() {
+            logs.extend(uncounted.iter().copied().zip(self.store.log_counts(&uncounted).await?));
+        }
+        Ok(marks.iter().map(|mark| logs.get(mark).cloned().unwrap_or_default()).collect())
+    }
+
+    /// The counts of those durable rooms whose owners know them.
+    async fn counted_by_owners(
+        &self,
+        user: UserId,
+        marks: &[(RoomId, Seq)],
+    ) -> Result<HashMap<(RoomId, Seq), LogCounts>, StoreError> {
+        let mut logs = HashMap::new();
+        for marks in marks.chunks(MAX_ROOMS).filter(|_| self.owners.summaries.is_enabled()) {
+            for (mark, counted) in marks.iter().zip(self.owners.count(user, marks).await?) {
+                if let Counted::Durable(log) = counted {
+                    logs.insert(*mark, log);
+                }
+            }
+        }
+        Ok(logs)
     }
 
     async fn rooms_of(&self, user: UserId) -> Result<LoadedRooms, StoreError> {
