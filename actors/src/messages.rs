@@ -13,7 +13,10 @@ use protocol::{
     threads::ThreadReply,
 };
 use serde::{Deserialize, Serialize};
-use store::members::{InviteRecord, RoomRecord};
+use store::{
+    log::{LogCounts, MessageCounts},
+    members::{InviteRecord, RoomRecord},
+};
 use telemetry::{Span, TraceContext};
 use tokio::sync::oneshot;
 
@@ -251,6 +254,15 @@ pub struct ReadPosition {
     pub unread: u64,
     /// Those of them that mention the member or everybody in the room.
     pub mentions: u64,
+}
+
+impl ReadPosition {
+    /// In a durable room, whose log was counted from the mark `read` on. `by_name` are the messages that mention the member.
+    pub(crate) fn counted(read: Seq, log: &LogCounts, by_name: impl Iterator<Item = Seq>) -> Self {
+        let MessageCounts { messages: unread, room_mentions } = log.unread();
+        let by_name = by_name.filter(|seq| *seq > read && !log.deleted.contains(*seq)).count() as u64;
+        Self { head: log.head, read, unread, mentions: (room_mentions + by_name).min(unread) }
+    }
 }
 
 /// A request for the newest entries of an ephemeral room, which exist in memory only.

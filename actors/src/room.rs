@@ -316,7 +316,11 @@ impl Actor for RoomActor {
                 self.take(&myself, actor, RoomInput::RetentionPartDone(part))
             }
             RoomMessage::Erase { user, reply } => self.take(&myself, actor, RoomInput::Erase { user, reply }),
-            RoomMessage::ErasurePartDone(part) => self.take(&myself, actor, RoomInput::ErasurePartDone(part)),
+            RoomMessage::ErasurePartDone(part) => {
+                // It may have been read from the store before the content was erased there.
+                self.overviews().forget([self.id]);
+                self.take(&myself, actor, RoomInput::ErasurePartDone(part));
+            }
             RoomMessage::DeletedErased { left } => {
                 self.take(&myself, actor, RoomInput::DeletedErased { left })
             }

@@ -2,6 +2,7 @@
 //! node, or through the forwarder to its owner.
 
 mod current;
+mod listing;
 mod placement;
 mod read_marks;
 mod requests;
@@ -31,6 +32,7 @@ use tokio::{
     time::Instant,
 };
 
+pub use self::listing::{ListError, ListedRoom};
 use crate::{
     admission::{Admission, AdmissionPermit},
     audience::AudienceMessage,

@@ -66,6 +66,7 @@ pub mod memory;
 pub mod metrics;
 pub mod notifications;
 pub mod openings;
+pub mod overview;
 pub mod owner;
 pub mod ownership;
 pub mod paging;

@@ -199,7 +199,7 @@ fn edits_in(rows: &[Row]) -> impl Iterator<Item = EditRecord> {
 }
 
 /// The newest of these consecutive rows that is known to be a message that the room shows.
-fn last_message_in(rows: &[Row]) -> Option<Seq> {
+pub fn last_message_in(rows: &[Row]) -> Option<Seq> {
     let is_shown = |(place, row): &(usize, &Row)| match (&row.kind, &row.body, row.counts) {
         (Kind::Reply, None, Some(counts)) => {
             rows[..*place].last().is_some_and(|before| before.counts().messages < counts.messages)

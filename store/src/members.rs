@@ -159,17 +159,15 @@ pub trait Members: Send + Sync {
         limit: usize,
     ) -> Result<Listing<UserRoom>, StoreError>;
 
-    /// The rooms that a user has joined, by room id, each with [`MemberRecord::joined_seq`]. Unlike [`Self::rooms_of`], it need
-    /// not read the rooms: deleted ones may be among them, and any page may be short.
-    async fn joins_of(
+    /// As [`Self::rooms_of`], without the rooms themselves. So deleted ones may be among them.
+    async fn memberships_of(
         &self,
         user: UserId,
         cursor: Option<&str>,
         limit: usize,
-    ) -> Result<Listing<(RoomId, Seq)>, StoreError> {
+    ) -> Result<Listing<(RoomId, MemberRecord)>, StoreError> {
         let Listing { items, next } = self.rooms_of(user, cursor, limit).await?;
-        let joined = items.into_iter().filter(|item| item.member.is_joined());
-        Ok(Listing { items: joined.map(|item| (item.room.room, item.member.joined_seq)).collect(), next })
+        Ok(Listing { items: items.into_iter().map(|item| (item.room.room, item.member)).collect(), next })
     }
 
     /// All rooms in which a user is or ever was a member or invited, by room id. Includes deleted rooms.

@@ -21,7 +21,8 @@ use crate::{
 #[derive(Clone, Copy)]
 pub struct Readable<'a> {
     store: &'a dyn Store,
-    user: UserId,
+    /// `None` if each entry is shown as its author sees it.
+    user: Option<UserId>,
     room: RoomId,
     first: Seq,
     end: LogEnd,
@@ -51,7 +52,12 @@ impl<'a> Readable<'a> {
         header: &BucketHeader,
     ) -> Result<Self, ReadError> {
         let first = lowest_readable(store, user, read_as, room, header.member_seq).await?;
-        Ok(Self { store, user, room, first: first.max(1), end: LogEnd::of(header) })
+        Ok(Self { store, user: Some(user), room, first: first.max(1), end: LogEnd::of(header) })
+    }
+
+    /// The whole log, for a caller who applies the rights of each reader later.
+    pub(crate) fn whole(store: &'a dyn Store, room: RoomId, header: &BucketHeader) -> Self {
+        Self { store, user: None, room, first: 1, end: LogEnd::of(header) }
     }
 
     /// As [`Self::of`], with `None` if the user may read nothing.
@@ -97,7 +103,7 @@ impl<'a> Readable<'a> {
     /// # Errors
     /// When the store fails.
     pub async fn messages(&self, seqs: &[Seq]) -> Result<Vec<CurrentMessage>, StoreError> {
-        let Self { store, user, room, end, .. } = *self;
+        let Self { store, room, end, .. } = *self;
         let mut rows = self.rows(seqs).await?;
         rows.retain(|row| row.kind.is_message());
         let targets: BTreeSet<Seq> =
@@ -106,7 +112,7 @@ impl<'a> Readable<'a> {
         let all: Vec<Seq> = rows.iter().map(|row| row.seq).chain(edits.iter().map(|edit| edit.seq)).collect();
         let deleted = deleted_among(store, room, all, end).await?;
         edits.retain(|edit| !deleted.contains(&edit.seq) && !deleted.contains(&edit.target));
-        let sent = |row: &Row| (row.seq, withhold_deleted(to_entry(row, Some(user)), &deleted).into());
+        let sent = |row: &Row| (row.seq, withhold_deleted(self.entry(row), &deleted).into());
         let mut messages: BTreeMap<Seq, CurrentMessage> = rows.iter().map(sent).collect();
         self.apply_newest(&mut messages, edits).await?;
         Ok(seqs.iter().filter_map(|seq| messages.remove(seq)).collect())
@@ -121,8 +127,7 @@ impl<'a> Readable<'a> {
         let rows = self.rows(seqs).await?;
         let deleted =
             deleted_among(self.store, self.room, rows.iter().map(|row| row.seq).collect(), self.end).await?;
-        let shown =
-            |row: &Row| restricted(withhold_deleted(to_entry(row, Some(self.user)), &deleted), self.first);
+        let shown = |row: &Row| restricted(withhold_deleted(self.entry(row), &deleted), self.first);
         Ok(rows.iter().map(|row| (row.seq, shown(row))).collect())
     }
 
@@ -144,6 +149,10 @@ impl<'a> Readable<'a> {
     pub async fn rows(&self, seqs: &[Seq]) -> Result<Vec<Row>, StoreError> {
         let wanted = seqs.iter().copied().filter(|seq| self.contains(*seq)).collect();
         self.store.rows_at(self.room, &wanted).await
+    }
+
+    fn entry(&self, row: &Row) -> Entry {
+        to_entry(row, self.user.or(Some(row.from)))
     }
 
     /// Applies the newest edit of each message. One that does not count, because it has just been deleted, gives way to the one

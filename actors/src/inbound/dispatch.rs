@@ -99,6 +99,10 @@ impl Inbound {
                 users.unread.counts_requested(peer, call, user.0, marks);
             }
             PeerMessage::Counts { call, rooms } => users.unread.counts_received(peer, call, rooms),
+            PeerMessage::RequestOverviews { call, rooms } => {
+                users.unread.overviews_requested(peer, call, rooms)
+            }
+            PeerMessage::Overviews { call, answer } => users.unread.overviews_received(peer, call, answer),
             PeerMessage::Announcements(told) => users.unread.announcements_received(peer, told),
             PeerMessage::ProfileChanged { user } => users.show_changed_profile(user.0),
             PeerMessage::PreferencesChanged { user } => users.show_changed_preferences(user.0),

@@ -140,6 +140,10 @@ pub(crate) enum PeerMessage<'a> {
     Counts { call: u64, rooms: Vec<WireCounts> },
     /// Whether the receiver has all that the sender had to tell it once.
     Announcements(Announcements),
+    /// To the node on which these rooms are placed: answer with `Overviews`.
+    RequestOverviews { call: u64, rooms: Vec<Room> },
+    /// The answer to `RequestOverviews`, in JSON.
+    Overviews { call: u64, answer: &'a [u8] },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

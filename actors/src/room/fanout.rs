@@ -8,6 +8,7 @@ use ractor::ActorRef;
 use store::{
     log_index::BucketIndexer,
     members::{DerivedUpdates, MemberState},
+    owner::Ownership,
 };
 use tokio::time::Instant;
 
@@ -20,6 +21,7 @@ use crate::{
     peers::{PeerId, Priority},
     remote::wire::{PeerMessage, RawId, WireAck, WireAdmission, WireEntry, WireGroup, WireSnapshot},
     room_counts::{Deletions, HeadUpdate, MAX_MENTIONED, RoomCounts},
+    users::unread::Overviews,
 };
 
 /// Longest time from the last entry of an owner to the next owner, in milliseconds. Sessions have read older entries from the
@@ -187,6 +189,7 @@ impl RoomActor {
         }
         let update = HeadUpdate { head, mentioned, deletions };
         self.context.unread.summaries().committed(self.id, state.durability(), &update, &delivery.entries);
+        self.update_overview(state, ownership.as_deref());
         self.context.unread.head_changed(self.id, update);
         self.pass_on_messages(state, &delivery.entries);
         self.context.audiences.counters.entries.add(delivery.entries.len() as u64);
@@ -204,6 +207,22 @@ impl RoomActor {
         if let Some(delivery) = undelivered {
             actor.audience = None; // It has ended, or nobody receives the room here: only those who wait for an answer are left.
             delivery.acks.into_iter().for_each(|(to, ack)| self.context.audiences.ack(to, ack));
+        }
+    }
+
+    pub(super) fn overviews(&self) -> &Overviews {
+        &self.context.unread.summaries().overviews
+    }
+
+    /// To be called after a commit, before anybody is told of it.
+    fn update_overview(&self, state: &RoomState, ownership: Option<&Ownership>) {
+        let Some(ownership) = ownership else { return self.overviews().forget([self.id]) };
+        let member_seq = ownership.member_seq();
+        if !state.last_message().is_ok_and(|last| self.overviews().set_last(self.id, member_seq, last)) {
+            // Readers take their memberships from the tables, which must not lack a removal.
+            let are_tables_complete = ownership.marks_upto() >= member_seq;
+            self.overviews()
+                .replace(self.id, are_tables_complete.then(|| state.overview(member_seq)).flatten());
         }
     }
 
@@ -323,6 +342,7 @@ impl RoomActor {
 
     /// Removes what this user has written from the memory of everybody who receives the room.
     pub(super) fn erase_from_memory(&self, actor: &mut RoomActorState, user: UserId) {
+        self.overviews().forget([self.id]);
         if let Some(link) = self.context.audiences.existing(self.id) {
             link.erase_user(user);
         }

@@ -13,6 +13,7 @@ mod direct;
 mod encryption;
 mod erasure;
 pub(crate) mod io;
+mod overview;
 pub(crate) mod retention;
 pub(crate) mod send;
 
@@ -38,6 +39,7 @@ use self::{
     deleted::DeletedContent,
     erasure::Erasures,
     io::{RoomInput, RoomOutput, TargetEntry, Unconfirmed},
+    overview::LastMessage,
     retention::RetentionRun,
 };
 use super::{dedup::Writers, pending::PendingEntry, permissions};
@@ -92,6 +94,7 @@ pub(crate) struct RoomState {
     head: Seq,
     /// The messages up to `head`.
     counts: MessageCounts,
+    last_message: LastMessage,
     /// The newest durable entry of the log.
     log_head: Seq,
     /// The last accepted entry, committed or not, in the stream and in the log.
@@ -165,6 +168,7 @@ impl RoomState {
             removed_at: HashMap::new(),
             head,
             counts: if durable { recovery.counts } else { MessageCounts::default() },
+            last_message: LastMessage::of(&recovery.rows),
             log_head: recovery.log_head,
             last_seq: head,
             last_log_seq: recovery.log_head,

@@ -38,7 +38,7 @@ impl Rooms {
     ///
     /// # Errors
     /// As [`Self::page`].
-    pub async fn preview(
+    pub(super) async fn preview(
         &self,
         user: UserId,
         mine: &UserRoom,

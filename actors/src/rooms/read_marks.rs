@@ -4,7 +4,7 @@
 //! mark is valid within one incarnation.
 
 use protocol::{Entry, ErrorCode, Incarnation, RoomId, Seq, UserId, entry::Durability, server::Page};
-use store::{StoreError, log::MessageCounts, marks, members::UserRoom};
+use store::{StoreError, marks, members::UserRoom};
 
 use super::Rooms;
 use crate::{
@@ -63,10 +63,9 @@ impl Rooms {
         let head = self.stored_head(room).await?;
         let mark = self.stored_mark(user, room).await?.max(mine.unread_after());
         let (read, log) = marks::count_unread(store, user, &[(room, mark)]).await?.pop().unwrap_or_default();
-        let MessageCounts { messages: unread, room_mentions } = log.unread();
-        let by_name = if unread > 0 { store.mentions_in(user, room).await? } else { Vec::new() };
-        let by_name = by_name.iter().filter(|seq| **seq > read && !log.deleted.contains(**seq)).count();
-        Ok(ReadPosition { head, read, unread, mentions: (room_mentions + by_name as u64).min(unread) })
+        let by_name =
+            if log.unread().messages > 0 { store.mentions_in(user, room).await? } else { Vec::new() };
+        Ok(ReadPosition { head, ..ReadPosition::counted(read, &log, by_name.into_iter()) })
     }
 
     async fn stored_head(&self, room: RoomId) -> Result<Seq, StoreError> {

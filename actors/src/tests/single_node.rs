@@ -9,7 +9,7 @@ use std::{pin::Pin, sync::Arc, time::Duration};
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesOrdered};
 use protocol::{CloseCode, ErrorCode, Kind, ServerFrame, UserId, client::PresenceStatus, entry::Durability};
-use store::{Marks, Members, RoomLog, memory::MemoryStore};
+use store::{Marks, RoomLog, memory::MemoryStore};
 use telemetry::Tracer;
 
 use crate::{
@@ -154,9 +154,8 @@ async fn counting_and_listing_an_ended_ephemeral_room_do_not_start_it() {
     let (session, ann) = session(ANN, 1);
     users.connect(session).await.unwrap();
     until(|| ann.has(|frame| matches!(frame, ServerFrame::Heads(_)))).await;
-    let mine = node.store.rooms_of(ANN, None, 1).await.unwrap().items.remove(0);
-    let (position, last) = rooms.preview(ANN, &mine).await.unwrap();
-    assert_eq!((position.head, position.unread, last), (0, 0, None));
+    let listed = rooms.list(ANN, None, 1).await.unwrap().items.remove(0);
+    assert_eq!((listed.position, listed.last), (Some(Default::default()), None));
     assert_eq!(node.store.bucket_header(ROOM, 0).await.unwrap(), header, "a claim raises the epoch");
 
     assert_eq!(node.post(1, "awake").await, Ok(1));

@@ -7,6 +7,7 @@
 //! * [`query`]: all that the state asks the store and the owners of rooms, and their answers;
 //! * [`owners`]: the request for counts to the nodes on which rooms are placed;
 //! * [`summaries`] and their [`cache`]: what these nodes answer from;
+//! * [`overviews`] and [`overview_calls`]: the same for the rest of a room list, such as names and last messages;
 //! * [`exchange`]: heads on their way between nodes;
 //! * [`cluster`] and [`losses`]: which events of the cluster have users loaded again;
 //! * [`passes`]: how frames are written to many sessions.
@@ -15,22 +16,30 @@ mod cache;
 mod cluster;
 mod exchange;
 mod losses;
+mod overview_calls;
+mod overviews;
 mod owners;
 mod passes;
 mod query;
 mod state;
 mod summaries;
 
-use std::{sync::Arc, time::Duration};
+use std::{collections::HashMap, sync::Arc, time::Duration};
 
 use dashmap::{DashMap, Entry};
 use protocol::{RoomId, Seq, SessionId, UserId, server::ThreadHead};
 use ractor::{Actor, ActorCell, ActorProcessingErr, ActorRef, SpawnErr};
-use store::members::MemberState;
+use store::{
+    StoreError,
+    members::{MemberRecord, MemberState},
+    overview::RoomOverview,
+};
 use tokio::{sync::oneshot, time::Instant};
 
+pub(crate) use self::overviews::Overviews;
 use self::{
     losses::Losses,
+    overview_calls::OverviewCalls,
     owners::Owners,
     passes::{Due, Passes, Write},
     query::{Answer, OwnerLookup, Sources},
@@ -39,6 +48,7 @@ use self::{
 };
 use crate::{
     environment::Environment,
+    messages::ReadPosition,
     remote::RemoteNodes,
     room_counts::HeadUpdate,
     session::{Session, StartGuard},
@@ -61,6 +71,7 @@ pub(crate) struct UnreadHandle {
     actor: ActorRef<UnreadMessage>,
     changed_heads: ChangedHeads,
     sources: Arc<Sources>,
+    overview_calls: Arc<OverviewCalls>,
     losses: Arc<Losses>,
 }
 
@@ -108,6 +119,8 @@ impl UnreadHandle {
     ) -> Result<Self, SpawnErr> {
         let changed_heads = Arc::new(DashMap::with_shard_amount(HEADS_SHARDS));
         let summaries = Arc::new(Summaries::new(Arc::clone(&environment.store), Arc::clone(&remote)));
+        let overview_calls =
+            Arc::new(OverviewCalls::new(Arc::clone(&remote), Arc::clone(&summaries.overviews)));
         let owners = Owners::new(Arc::clone(&remote), summaries);
         let sources = Arc::new(Sources::new(Arc::clone(&environment.store), owners));
         let losses = Arc::new(Losses::new(Arc::clone(&remote)));
@@ -119,7 +132,7 @@ impl UnreadHandle {
             losses: losses.clone(),
         };
         let (actor, _) = UnreadActor::spawn_linked(None, actor, (), parent).await?;
-        Ok(Self { actor, changed_heads, sources, losses })
+        Ok(Self { actor, changed_heads, sources, overview_calls, losses })
     }
 
     /// Sets how owners are asked. Rooms start after this actor, which they tell of new entries.
@@ -130,6 +143,20 @@ impl UnreadHandle {
     /// What this node knows of the rooms that are placed on it.
     pub(crate) fn summaries(&self) -> &Summaries {
         &self.sources.owners.summaries
+    }
+
+    /// The overviews of those of a few hundred rooms whose owners give one.
+    pub(crate) async fn overviews(&self, rooms: &[RoomId]) -> Result<Vec<Arc<RoomOverview>>, StoreError> {
+        self.overview_calls.of(rooms).await
+    }
+
+    /// How far a user has read those of these durable rooms that they have joined.
+    pub(crate) async fn positions(
+        &self,
+        user: UserId,
+        memberships: &[(RoomId, MemberRecord)],
+    ) -> Result<HashMap<RoomId, ReadPosition>, StoreError> {
+        self.sources.positions(user, memberships).await
     }
 
     fn tell(&self, message: UnreadMessage) {

@@ -3,6 +3,7 @@
 mod bans;
 mod groups;
 pub(super) mod invites;
+mod listed;
 mod management;
 mod members;
 mod strangers;

@@ -166,20 +166,20 @@ impl Members for MemoryStore {
         Ok(listing::first_page(rooms, limit, |room| room.room.room.to_string()))
     }
 
-    async fn joins_of(
+    async fn memberships_of(
         &self,
         user: UserId,
         cursor: Option<&str>,
         limit: usize,
-    ) -> Result<Listing<(RoomId, Seq)>, StoreError> {
+    ) -> Result<Listing<(RoomId, MemberRecord)>, StoreError> {
         let from = RoomId::from_u128(id_after(cursor)?);
         let state = self.state();
         let rooms = state.rooms_of.range((user, from)..).take_while(|(who, _)| *who == user);
-        let joins = rooms.filter_map(|(_, room)| {
+        let memberships = rooms.filter_map(|(_, room)| {
             let member = state.members.get(&(*room, user))?;
-            member.is_joined().then_some((*room, member.joined_seq))
+            matches!(member.state, MemberState::Joined | MemberState::Invited).then_some((*room, *member))
         });
-        Ok(listing::first_page(joins, limit, |(room, _)| room.to_string()))
+        Ok(listing::first_page(memberships, limit, |(room, _)| room.to_string()))
     }
 
     async fn rooms_ever_of(

@@ -213,7 +213,7 @@ pub enum OpenedTo {
 
 impl OpenedTo {
     /// The number in the tables.
-    pub(crate) fn code(self) -> i64 {
+    pub fn code(self) -> i64 {
         match self {
             Self::Members => 0,
             Self::Public => 1,
@@ -221,7 +221,7 @@ impl OpenedTo {
     }
 
     /// The value with this number. An unknown one is taken for the stricter.
-    pub(crate) fn from_code(code: i64) -> Self {
+    pub fn from_code(code: i64) -> Self {
         if code == 1 { Self::Public } else { Self::Members }
     }
 }

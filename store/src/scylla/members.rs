@@ -161,20 +161,23 @@ impl Members for ScyllaStore {
         }
     }
 
-    async fn joins_of(
+    async fn memberships_of(
         &self,
         user: UserId,
         cursor: Option<&str>,
         limit: usize,
-    ) -> Result<Listing<(RoomId, Seq)>, StoreError> {
+    ) -> Result<Listing<(RoomId, MemberRecord)>, StoreError> {
         let (mut after, limit) = listing::page_by_id(cursor, limit)?;
         let mut items = Vec::new();
         loop {
-            let part = self.core.rooms_after(user, &after, PAGE_ROWS).await?;
-            let is_last = part.len() < PAGE_ROWS;
+            // With some to spare for rooms that the user has left.
+            let most = 2 * limit + 1;
+            let part = self.core.rooms_after(user, &after, most).await?;
+            let is_last = part.len() < most;
             after = part.last().map_or_else(Vec::new, |(room, _)| room.to_bytes().to_vec());
-            let joined = part.into_iter().filter(|(_, member)| member.is_joined());
-            items.extend(joined.map(|(room, member)| (room, member.joined_seq)));
+            let is_listed =
+                |member: &MemberRecord| matches!(member.state, MemberState::Joined | MemberState::Invited);
+            items.extend(part.into_iter().filter(|(_, member)| is_listed(member)));
             if is_last || items.len() > limit {
                 return Ok(listing::paginate(items, limit, |(room, _)| room.to_string()));
             }

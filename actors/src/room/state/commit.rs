@@ -12,7 +12,7 @@ use store::{
 };
 use telemetry::TraceContext;
 
-use super::{RoomState, io::RoomOutput, send::refused};
+use super::{RoomState, io::RoomOutput, overview::LastMessage, send::refused};
 use crate::{
     messages::{Delivery, NewEntry},
     room::{pending, pending::PendingEntry},
@@ -129,11 +129,12 @@ impl RoomState {
     }
 
     fn count(&mut self, waiting: &PendingEntry, delivery: &mut Delivery) {
-        let NewEntry { user, kind, target, body, .. } = &waiting.entry;
+        let NewEntry { user, writer, n, kind, target, body, .. } = &waiting.entry;
         if !ThreadReply::is_room_message(kind, *target, Some(body)) {
             return;
         }
         self.counts.messages += 1;
+        self.last_message = LastMessage::At { seq: waiting.seq, writer: *writer, n: *n };
         if let Some(mentions) = Mentions::of(kind, body) {
             self.counts.room_mentions += u64::from(mentions.room);
             delivery.mentioned.extend(mentions.by_name(*user).map(|mentioned| (mentioned, waiting.seq)));

@@ -19,6 +19,7 @@ impl UnreadHandle {
     pub(crate) fn link_lost(&self, peer: PeerId) {
         self.losses.link_lost(peer);
         self.sources.owners.calls.link_lost(peer);
+        self.overview_calls.calls.link_lost(peer);
     }
 
     /// Returns whether the node may have left something unannounced.
@@ -65,6 +66,14 @@ impl UnreadHandle {
 
     pub(crate) fn counts_received(&self, peer: PeerId, call: u64, rooms: Vec<WireCounts>) {
         self.sources.owners.calls.complete(peer, call, rooms);
+    }
+
+    pub(crate) fn overviews_requested(&self, peer: PeerId, call: u64, rooms: Vec<RawId<RoomId>>) {
+        self.overview_calls.answer(peer, call, rooms);
+    }
+
+    pub(crate) fn overviews_received(&self, peer: PeerId, call: u64, answer: &[u8]) {
+        self.overview_calls.calls.complete(peer, call, answer.to_vec());
     }
 
     fn outdate_if(&self, may_be_lost: bool) -> bool {

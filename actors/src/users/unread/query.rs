@@ -12,6 +12,7 @@ use store::{
     Store, StoreError,
     log::LogCounts,
     marks,
+    members::MemberRecord,
     paging::{MAX_EXAMINED, MAX_JOINED, Pager, joined_rooms},
 };
 use tokio::time::{sleep, timeout};
@@ -106,6 +107,12 @@ impl SortedRooms {
     }
 }
 
+/// The rooms among these that the user has joined, each with the entry of that.
+fn joins_in(memberships: &[(RoomId, MemberRecord)]) -> Vec<(RoomId, Seq)> {
+    let joined = memberships.iter().filter(|(_, member)| member.is_joined());
+    joined.map(|(room, member)| (*room, member.joined_seq)).collect()
+}
+
 /// Who answers queries.
 pub(super) struct Sources {
     store: Arc<dyn Store>,
@@ -153,6 +160,34 @@ impl Sources {
         }
     }
 
+    /// How far the user has read those of these rooms that they have joined. Says nothing useful of ephemeral or deleted ones.
+    pub(super) async fn positions(
+        &self,
+        user: UserId,
+        memberships: &[(RoomId, MemberRecord)],
+    ) -> Result<HashMap<RoomId, ReadPosition>, StoreError> {
+        let (store, marks) = (&*self.store, self.marks(user, joins_in(memberships)).await?);
+        let by_owners = self.counted_by_owners(user, &marks).await?;
+        let uncounted: Vec<_> = marks.iter().copied().filter(|mark| !by_owners.contains_key(mark)).collect();
+        let mut logs: Vec<_> = by_owners.into_iter().collect();
+        if !uncounted.is_empty() {
+            let counted = uncounted.iter().zip(marks::count_unread(store, user, &uncounted).await?);
+            logs.extend(counted.map(|((room, _), (mark, log))| ((*room, mark), log)));
+        }
+        let unread = logs.iter().filter(|(_, log)| log.unread().messages > 0).map(|((room, _), _)| *room);
+        let unread: Vec<RoomId> = unread.collect();
+        let mentions = if unread.is_empty() {
+            Vec::new()
+        } else {
+            marks::mentions_in_rooms(store, user, &unread).await?
+        };
+        let position = |((room, mark), log): ((RoomId, Seq), LogCounts)| {
+            let by_name = mentions.iter().filter(|(other, _)| *other == room).map(|(_, seq)| *seq);
+            (room, ReadPosition::counted(mark, &log, by_name))
+        };
+        Ok(logs.into_iter().map(position).collect())
+    }
+
     /// As [`store::RoomLog::log_counts`]. Equal marks are counted once, and by the owners of their rooms if possible.
     async fn log_counts(&self, marks: &[(RoomId, Seq)]) -> Result<Vec<LogCounts>, StoreError> {
         let distinct = Vec::from_iter(marks.iter().copied().collect::<BTreeSet<_>>());
@@ -164,7 +199,7 @@ impl Sources {
         Ok(marks.iter().map(|mark| logs.get(mark).cloned().unwrap_or_default()).collect())
     }
 
-    /// The counts of those durable rooms whose owners know them.
+    /// The counts of those rooms whose owners know them. Deleted and ephemeral rooms have nothing to count.
     async fn counted_by_owners(
         &self,
         user: UserId,
@@ -173,8 +208,10 @@ impl Sources {
         let mut logs = HashMap::new();
         for marks in marks.chunks(MAX_ROOMS).filter(|_| self.owners.summaries.is_enabled()) {
             for (mark, counted) in marks.iter().zip(self.owners.count(user, marks).await?) {
-                if let Counted::Durable(log) = counted {
-                    logs.insert(*mark, log);
+                match counted {
+                    Counted::Durable(log) => _ = logs.insert(*mark, log),
+                    Counted::Deleted | Counted::Ephemeral => _ = logs.insert(*mark, LogCounts::default()),
+                    Counted::Unknown | Counted::Pending => {}
                 }
             }
         }
@@ -218,14 +255,14 @@ impl Sources {
     /// Reads only what belongs to the user, unless the owner of a room does not say what it is.
     async fn sort_by_owners(&self, user: UserId) -> Result<SortedRooms, StoreError> {
         let (mut sorted, mut pager) = (SortedRooms::default(), Pager::default());
-        // Deleted rooms take none of the places.
+        // Invitations and deleted rooms take none of the places.
         for _ in 0..MAX_EXAMINED / MAX_ROOMS {
             let limit = MAX_ROOMS.min(MAX_JOINED - sorted.len());
             if limit == 0 || !pager.has_more() {
                 break;
             }
-            let page = self.store.joins_of(user, pager.cursor(), limit).await?;
-            let marks = self.marks(user, pager.advance(page)).await?;
+            let page = pager.advance(self.store.memberships_of(user, pager.cursor(), limit).await?);
+            let marks = self.marks(user, joins_in(&page)).await?;
             let mut unknown = Vec::new();
             for (&(room, mark), counted) in marks.iter().zip(self.owners.count(user, &marks).await?) {
                 match counted {

@@ -31,7 +31,10 @@ use store::{
 };
 use tokio::time::{Instant, timeout_at};
 
-use super::cache::{Cache, Counted, Read, Summary};
+use super::{
+    cache::{Cache, Counted, Read, Summary},
+    overviews::Overviews,
+};
 use crate::{
     remote::{Location, RemoteNodes},
     room_counts::HeadUpdate,
@@ -54,6 +57,8 @@ pub(crate) struct Summaries {
     remote: Arc<RemoteNodes>,
     is_enabled: bool,
     state: Mutex<State>,
+    /// They are dropped by the same events.
+    pub(crate) overviews: Arc<Overviews>,
 }
 
 #[derive(Default)]
@@ -68,7 +73,8 @@ struct State {
 impl Summaries {
     pub(super) fn new(store: Arc<dyn Store>, remote: Arc<RemoteNodes>) -> Self {
         let is_enabled = remote.peers().is_some() || store.is_shared();
-        Self { store, remote, is_enabled, state: Mutex::default() }
+        let overviews = Arc::new(Overviews::new(Arc::clone(&store), Arc::clone(&remote)));
+        Self { store, remote, is_enabled, state: Mutex::default(), overviews }
     }
 
     /// Not with a database in this process: to read it costs less than to note every commit.
@@ -138,6 +144,7 @@ impl Summaries {
     /// Retention has removed entries of a room, or its actor has failed.
     pub(crate) fn forget(&self, room: RoomId) {
         self.state().cache.remove(room);
+        self.overviews.forget([room]);
     }
 
     pub(super) fn deleted(&self, room: RoomId) {
@@ -148,20 +155,24 @@ impl Summaries {
     }
 
     /// Another node has announced these heads.
-    pub(super) fn grown_elsewhere(&self, heads: impl Iterator<Item = (RoomId, Seq)>) {
+    pub(super) fn grown_elsewhere(&self, heads: impl Iterator<Item = (RoomId, Seq)> + Clone) {
+        self.overviews.forget(heads.clone().map(|(room, _)| room));
         let cache = &mut self.state().cache;
         heads.for_each(|(room, head)| cache.grown_elsewhere(room, head));
     }
 
     pub(super) fn placement_changed(&self) {
         self.state().cache.retain(|room| self.is_here(room));
+        self.overviews.placement_changed();
     }
 
     /// Another node may have written to any room without this node's knowledge.
     pub(super) fn outdate(&self) {
+        let again_at = Instant::now() + LATE_APPENDS;
+        self.overviews.outdate(again_at);
         let mut state = self.state();
         state.cache.retain(|_| false);
-        state.clear_at = Some(Instant::now() + LATE_APPENDS);
+        state.clear_at = Some(again_at);
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use actors::rooms::{GROUP_MEMBERS, NewRoom, RoomCommand, group_room, is_group};
+use actors::rooms::{GROUP_MEMBERS, NewRoom, RoomCommand, group_room};
 use axum::{Json as Answer, extract::State};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use operations::SignedIn;
@@ -14,7 +14,7 @@ use serde::Deserialize;
 use store::{
     bots::{is_bot, owner_of},
     group_names,
-    members::{MemberState, RoomRecord},
+    members::MemberState,
 };
 use utoipa::ToSchema;
 use utoipa_axum::routes;
@@ -25,7 +25,7 @@ use crate::rest::{
     problem::Problem,
     rooms::{management::show_room, strangers::Admission},
     routes::{Access, Permission},
-    views::{MyRoom, Profile},
+    views::MyRoom,
 };
 
 /// Fewest other people: one is written to in a direct room.
@@ -206,20 +206,5 @@ impl RestContext {
             Err(refusal) if is_bot(user) && refusal.code == ErrorCode::Forbidden => Ok(()),
             joined => Ok(joined.map(drop)?),
         }
-    }
-
-    /// The others in a group conversation.
-    pub(crate) async fn group_people(
-        &self,
-        user: UserId,
-        room: &RoomRecord,
-    ) -> Result<Option<Vec<Profile>>, Problem> {
-        if !is_group(room.room) {
-            return Ok(None);
-        }
-        let mut people = self.people_in(room.room).await?;
-        people.remove(&user);
-        let people: Vec<UserId> = people.into_iter().collect();
-        Ok(Some(self.store.users(&people).await?.into_iter().map(Profile::from).collect()))
     }
 }

@@ -1,8 +1,7 @@
 //! Rooms: creating, finding, reading and changing them.
 
-use actors::rooms::{NewRoom, ReadPosition, RoomCommand, direct_room};
+use actors::rooms::{ListedRoom, NewRoom, RoomCommand, direct_room};
 use axum::{Json as Answer, extract::State};
-use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
 use operations::{SignedIn, access::RoomAccess, audit::Action, validate::Validator};
 use protocol::{
@@ -14,22 +13,19 @@ use serde::Deserialize;
 use store::{
     Listing,
     bots::Scope,
-    members::{MemberState, RoomRecord, UserRoom},
+    members::{MemberState, UserRoom},
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext, Routes},
+    context::{Rest, Routes},
     extract::{Json, Path, Query},
     problem::Problem,
     routes::{Access, Permission},
     schema,
-    views::{Items, MembershipState, MyRoom, PageQuery, Profile, RoomView, page_size},
+    views::{Items, MyRoom, PageQuery, RoomView, page_size},
 };
-
-/// Rooms of a list that are read from the store at the same time.
-const CONCURRENT: usize = 8;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -184,23 +180,24 @@ async fn list(
     caller: SignedIn,
     Query(query): Query<PageQuery>,
 ) -> Result<Answer<Items<MyRoom>>, Problem> {
-    let mine = match caller.rights.only_room() {
+    let listed = match caller.rights.only_room() {
         Some(room) => {
             Listing { items: own_room(&rest, room, caller.user).await?.into_iter().collect(), next: None }
         }
-        None => rest.store.rooms_of(caller.user, query.cursor.as_deref(), page_size(query.limit)).await?,
+        None => rest.rooms.list(caller.user, query.cursor.as_deref(), page_size(query.limit)).await?,
     };
-    let views = stream::iter(mine.items).map(|room| rest.my_room(caller.user, room)).buffered(CONCURRENT);
-    Ok(Answer(Items { items: views.try_collect().await?, next: mine.next }))
+    Ok(Answer(Items { items: rest.my_rooms(listed.items).await?, next: listed.next }))
 }
 
 /// The room, if it is in the user's list.
-async fn own_room(rest: &Rest, room: RoomId, user: UserId) -> Result<Option<UserRoom>, Problem> {
-    let room_and_member = rest.store.room(room).await?.zip(rest.store.member(room, user).await?);
-    let mine = room_and_member.map(|(room, member)| UserRoom { room, member });
-    Ok(mine.filter(|mine| {
-        !mine.room.deleted && matches!(mine.member.state, MemberState::Joined | MemberState::Invited)
-    }))
+async fn own_room(rest: &Rest, room: RoomId, user: UserId) -> Result<Option<ListedRoom>, Problem> {
+    let Some((room, member)) = rest.store.room(room).await?.zip(rest.store.member(room, user).await?) else {
+        return Ok(None);
+    };
+    if room.deleted || !matches!(member.state, MemberState::Joined | MemberState::Invited) {
+        return Ok(None);
+    }
+    Ok(Some(rest.rooms.describe(UserRoom { room, member }).await?))
 }
 
 /// List or search public rooms.
@@ -270,56 +267,7 @@ pub(crate) async fn show_room(rest: &Rest, room: RoomId, caller: SignedIn) -> Re
         return Err(rest.banned(room, &access.member).await?);
     }
     let RoomAccess { room, member } = access.may_see()?;
-    Ok(rest.my_room(caller.user, UserRoom { room, member }).await?.shown_to(caller))
-}
-
-impl RestContext {
-    /// The room with the membership of `user`, and for a member with its newest message.
-    pub(crate) async fn my_room(&self, user: UserId, mine: UserRoom) -> Result<MyRoom, Problem> {
-        let joined = mine.member.is_joined();
-        let peer = self.peer(user, &mine.room).await?;
-        let people = self.group_people(user, &mine.room).await?;
-        let preview = if joined { Some(self.rooms.preview(user, &mine).await) } else { None };
-        let (position, last) = match preview {
-            None => (None, None),
-            Some(Ok((position, last))) => (Some(position), last),
-            // Only its owner knows the entries of an ephemeral room. If that can't be reached, they are lost soon.
-            Some(Err(_)) if mine.room.durability == Durability::Ephemeral => {
-                (Some(ReadPosition::default()), None)
-            }
-            // If the newest message can't be read now, the room is shown without it.
-            Some(Err(_)) => (Some(self.rooms.read_position(user, &mine).await?), None),
-        };
-        let invited_by = self.inviter(&mine).await?;
-        let UserRoom { room, member } = mine;
-        Ok(MyRoom {
-            role: joined.then_some(member.role),
-            state: MembershipState::of(member.state),
-            head: position.map(|position| position.head),
-            unread: position.map(|position| position.unread),
-            mentions: position.map(|position| position.mentions).filter(|mentions| *mentions > 0),
-            read_seq: position.map(|position| position.read),
-            last,
-            peer,
-            people,
-            invited_by,
-            room: room.into(),
-        })
-    }
-
-    /// The other user of a direct room.
-    async fn peer(&self, user: UserId, room: &RoomRecord) -> Result<Option<Profile>, Problem> {
-        if room.visibility != Visibility::Direct {
-            return Ok(None);
-        }
-        let members = self.store.members(room.room, None, None, 2).await?;
-        let Some(other) = members.items.into_iter().map(|member| member.user).find(|other| *other != user)
-        else {
-            return Ok(None);
-        };
-        match self.store.user(other).await? {
-            Some(user) => self.profile(user).await.map(Some),
-            None => Ok(None),
-        }
-    }
+    let listed = rest.rooms.describe(UserRoom { room, member }).await?;
+    let people = rest.people_in_list(std::slice::from_ref(&listed)).await?;
+    Ok(rest.my_room(listed, &people).await?.shown_to(caller))
 }

@@ -1,0 +1,69 @@
+//! What the lists of members who don't have the room open show of it.
+
+use protocol::{Seq, WriterId, current::CurrentMessage, entry::Durability};
+use store::{
+    log::Row,
+    log_index::last_message_in,
+    members::{AccessRules, RoomRecord},
+    overview::{RoomOverview, people_of},
+};
+
+use super::RoomState;
+
+/// The newest committed message that the room shows.
+#[derive(Debug, Clone, Copy)]
+pub(super) enum LastMessage {
+    /// It is older than the rows that the claim has read, if there is one.
+    Unknown,
+    None,
+    At {
+        seq: Seq,
+        writer: WriterId,
+        n: u64,
+    },
+}
+
+impl LastMessage {
+    /// Of a log that ends with these rows.
+    pub(super) fn of(rows: &[Row]) -> Self {
+        match last_message_in(rows).and_then(|seq| rows.iter().rfind(|row| row.seq == seq)) {
+            Some(&Row { seq, writer, n, .. }) => Self::At { seq, writer, n },
+            None if rows.first().is_none_or(|row| row.seq == 1) => Self::None,
+            None => Self::Unknown,
+        }
+    }
+}
+
+/// The last message is not in the room's memory.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct NotInMemory;
+
+impl RoomState {
+    /// See [`RoomOverview::last`].
+    pub(crate) fn last_message(&self) -> Result<Option<CurrentMessage>, NotInMemory> {
+        let (seq, writer, n) = match self.last_message {
+            _ if self.durability() == Durability::Ephemeral => return Ok(None),
+            LastMessage::Unknown => return Err(NotInMemory),
+            LastMessage::None => return Ok(None),
+            LastMessage::At { seq, writer, n } => (seq, writer, n),
+        };
+        let mut sent = CurrentMessage::from(self.recent_entries.get(seq).ok_or(NotInMemory)?.clone());
+        if n > 0 {
+            (sent.entry.writer, sent.entry.n) = (Some(writer), Some(n));
+        }
+        let mut later = (seq + 1..=self.head).rev().filter_map(|seq| self.recent_entries.get(seq));
+        Ok(Some(later.find_map(|edit| sent.edited(edit)).unwrap_or(sent)))
+    }
+
+    /// The room as of its newest committed entry. `member_seq` is the newest of these that changes the room or its members. `None`
+    /// while another such change waits, because the state includes it already, and if the last message is not in memory.
+    pub(crate) fn overview(&self, member_seq: Seq) -> Option<RoomOverview> {
+        if self.in_flight.iter().chain(&self.queue).any(|waiting| waiting.change.is_some()) {
+            return None;
+        }
+        let last = self.last_message().ok()?;
+        let record = RoomRecord { applied_seq: member_seq, ..self.record.clone()? };
+        let people = people_of(&record, self.members.values());
+        Some(RoomOverview { rules: AccessRules { record, openings: self.openings.clone() }, last, people })
+    }
+}

@@ -1,0 +1,154 @@
+//! The list of a user's rooms. Their owners give what is the same for all members, so the store is read for the user's own rows only.
+
+use std::{collections::HashMap, sync::Arc};
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::{RoomId, UserId, current::CurrentMessage, entry::Durability};
+use store::{
+    Listing, StoreError,
+    bots::is_bot,
+    members::{MemberRecord, UserRoom},
+    overview::{RoomOverview, read_people},
+    paging::{Listed, MAX_EXAMINED},
+};
+
+use super::Rooms;
+use crate::{
+    messages::ReadPosition,
+    session::{Refusal, store_is_away},
+};
+
+/// Rooms without an overview that are read from the store at the same time.
+const CONCURRENT: usize = 8;
+
+/// A room as one user's list shows it.
+#[derive(Debug, Clone, PartialEq)]
+pub struct ListedRoom {
+    /// The room with the user's membership.
+    pub mine: UserRoom,
+    /// How far a member has read; `None` for others.
+    pub position: Option<ReadPosition>,
+    /// The newest message that the room shows and the user may read.
+    pub last: Option<CurrentMessage>,
+    /// See [`store::overview::people_of`].
+    pub people: Vec<UserId>,
+}
+
+/// What is known of some rooms of a user.
+struct Known {
+    positions: HashMap<RoomId, ReadPosition>,
+    overviews: HashMap<RoomId, Arc<RoomOverview>>,
+}
+
+impl Rooms {
+    /// A page of at most a few hundred of the rooms that a user has joined or is invited to, by room id.
+    ///
+    /// # Errors
+    /// When the store fails. [`StoreError::Invalid`] for a cursor of another list.
+    pub async fn list(
+        &self,
+        user: UserId,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<ListedRoom>, ListError> {
+        let (mut items, mut next) = (Vec::new(), cursor.map(str::to_owned));
+        // Deleted rooms take none of the places. One more room shows that there is a next page.
+        for _ in 0..MAX_EXAMINED.div_ceil(limit + 1) {
+            let part = self.list_part(user, next.as_deref(), limit + 1).await?;
+            items.extend(part.items);
+            next = part.next;
+            if items.len() > limit {
+                items.truncate(limit);
+                next = items.last().map(|listed| listed.mine.cursor());
+                break;
+            }
+            if next.is_none() {
+                break;
+            }
+        }
+        Ok(Listing { items, next })
+    }
+
+    async fn list_part(
+        &self,
+        user: UserId,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<ListedRoom>, ListError> {
+        let (store, unread) = (&self.context.environment.store, &self.context.unread);
+        let before = store.memberships_of(user, cursor, limit).await?.items;
+        // In this order, so that a room's settings and last message are not older than its head.
+        let mut positions = unread.positions(user, &before).await?;
+        let overviews = unread.overviews(&Vec::from_iter(before.iter().map(|(room, _)| *room))).await?;
+        let overviews =
+            overviews.into_iter().map(|overview| (overview.rules.record.room, overview)).collect();
+        // Again, so that nobody gets a message that followed their removal.
+        let Listing { items: memberships, next } = store.memberships_of(user, cursor, limit).await?;
+        positions.retain(|room, _| {
+            let own = |all: &[(RoomId, MemberRecord)]| all.iter().find(|(other, _)| other == room).copied();
+            own(&before) == own(&memberships)
+        });
+        let known = &Known { positions, overviews };
+        let rooms = stream::iter(memberships).map(|(room, member)| self.listed(room, member, known));
+        let rooms: Vec<_> = rooms.buffered(CONCURRENT).try_collect().await?;
+        Ok(Listing { items: rooms.into_iter().flatten().collect(), next })
+    }
+
+    /// `None` if the room is deleted.
+    async fn listed(
+        &self,
+        room: RoomId,
+        member: MemberRecord,
+        known: &Known,
+    ) -> Result<Option<ListedRoom>, ListError> {
+        let overview = known.overviews.get(&room);
+        let record = match overview {
+            Some(overview) => Some(overview.rules.record.clone()),
+            None => self.context.environment.store.room(room).await?,
+        };
+        let Some(record) = record.filter(|record| !record.deleted) else { return Ok(None) };
+        // What a bot may read depends on its owner, too.
+        let is_simple = record.durability == Durability::Durable && !is_bot(member.user);
+        let (mine, position) = (UserRoom { room: record, member }, known.positions.get(&room).copied());
+        Ok(Some(match overview {
+            Some(overview) if !member.is_joined() || (is_simple && position.is_some()) => ListedRoom {
+                mine,
+                position,
+                last: overview.last_for(&member),
+                people: overview.people.clone(),
+            },
+            Some(_) | None => self.describe(mine).await?,
+        }))
+    }
+
+    /// Reads a room as the list of this user would show it.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn describe(&self, mine: UserRoom) -> Result<ListedRoom, Refusal> {
+        let people = read_people(&*self.context.environment.store, &mine.room).await;
+        let people = people.map_err(|error| store_is_away(&error))?;
+        if !mine.member.is_joined() {
+            return Ok(ListedRoom { mine, position: None, last: None, people });
+        }
+        let (position, last) = match self.preview(mine.member.user, &mine).await {
+            Ok(preview) => preview,
+            // Only its owner knows the entries of an ephemeral room. If that can't be reached, they are lost soon.
+            Err(_) if mine.room.durability == Durability::Ephemeral => (ReadPosition::default(), None),
+            // If the newest message can't be read now, the room is shown without it.
+            Err(_) => (self.read_position(mine.member.user, &mine).await?, None),
+        };
+        Ok(ListedRoom { mine, position: Some(position), last, people })
+    }
+}
+
+/// Why a list of rooms can't be read.
+#[derive(Debug, thiserror::Error)]
+pub enum ListError {
+    /// The store failed, or refused the cursor.
+    #[error(transparent)]
+    Store(#[from] StoreError),
+    /// One of the rooms can't be read.
+    #[error(transparent)]
+    Room(#[from] Refusal),
+}
