@@ -92,6 +92,7 @@ channels:
       server.presence: { $ref: '#/components/messages/server.presence' }
       server.status: { $ref: '#/components/messages/server.status' }
       server.changed: { $ref: '#/components/messages/server.changed' }
+      server.latest: { $ref: '#/components/messages/server.latest' }
       server.refreshed: { $ref: '#/components/messages/server.refreshed' }
       server.pong: { $ref: '#/components/messages/server.pong' }
       server.goodbye: { $ref: '#/components/messages/server.goodbye' }
@@ -193,6 +194,7 @@ operations:
       - { $ref: '#/channels/socket/messages/server.presence' }
       - { $ref: '#/channels/socket/messages/server.status' }
       - { $ref: '#/channels/socket/messages/server.changed' }
+      - { $ref: '#/channels/socket/messages/server.latest' }
       - { $ref: '#/channels/socket/messages/server.goodbye' }
       - { $ref: '#/channels/socket/messages/server.error' }
 
@@ -211,6 +213,7 @@ components:
           ticket: { type: string, maxLength: 4096, description: A single-use ticket of POST /v1/tickets. }
           client: { type: string, description: "Name and version of the client, which operators see." }
           changes: { type: boolean, description: Asks for the frame `changed`. }
+          latest: { type: boolean, description: Asks for the frame `latest`. }
           resume:
             type: object
             description: The position of the client in each room.
@@ -536,6 +539,18 @@ components:
             description: Users whose profile has changed. They are watched and may be seen, or are the user of this connection.
             items: { $ref: '#/components/schemas/UserId' }
           preferences: { type: boolean, description: "Whether the user's preferences have changed, or the answer to `GET /v1/me/keys`." }
+    server.latest:
+      name: latest
+      summary: >-
+        The new entries of a room that is not open, directly before the `heads` that announces them. Best effort, and only after
+        `identify` with `latest`.
+      payload:
+        type: object
+        required: [type, room, entries]
+        properties:
+          type: { const: latest }
+          room: { $ref: '#/components/schemas/RoomId' }
+          entries: { type: array, minItems: 1, maxItems: 100, items: { $ref: '#/components/schemas/Entry' } }
     server.refreshed:
       name: refreshed
       summary: The server has accepted the new access token.

@@ -72,6 +72,7 @@ impl ClusterHandler for Inbound {
         let remote = self.remote();
         remote.forwarder.link_lost(peer, Instant::now());
         remote.calls.link_lost(peer);
+        self.rooms.context.latest_calls.link_lost(peer);
         self.users.socket_reports.calls.link_lost(peer);
         self.users.link_lost(peer);
         self.users.unread.link_lost(peer);

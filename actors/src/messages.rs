@@ -265,6 +265,25 @@ impl ReadPosition {
     }
 }
 
+/// A request for the entries of a room that members are told of who don't have it open.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub(crate) struct LatestRequest {
+    pub(crate) room: RoomId,
+    /// The head that they were told last.
+    pub(crate) after: Seq,
+    /// The head that they are told now.
+    pub(crate) upto: Seq,
+    pub(crate) users: Vec<UserId>,
+}
+
+/// The answer to a [`LatestRequest`]. Entries and rights are of one moment.
+#[derive(Debug, Clone, Default, PartialEq)]
+pub(crate) struct LatestEntries {
+    pub(crate) entries: Vec<Entry>,
+    /// For each user of the request, the first entry that they may read; `None` if there is none.
+    pub(crate) firsts: Vec<Option<Seq>>,
+}
+
 /// A request for the newest entries of an ephemeral room, which exist in memory only.
 #[derive(Debug)]
 pub(crate) struct RecentRequest {

@@ -35,7 +35,7 @@ use store::{
 };
 use telemetry::TraceContext;
 use tokio::{
-    sync::{OwnedSemaphorePermit, Semaphore, mpsc},
+    sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot},
     time::Instant,
 };
 
@@ -55,11 +55,11 @@ use crate::{
     children::Children,
     environment::Environment,
     messages::{
-        BotOwners, CommandRequest, CommandResponder, CommittedMessages, NewRoom, OpenAttempt, OpenRequest,
-        RecentRequest, ReplyTo, Responder, RetentionOutcome, SendRequest,
+        BotOwners, CommandRequest, CommandResponder, CommittedMessages, LatestEntries, LatestRequest,
+        NewRoom, OpenAttempt, OpenRequest, RecentRequest, ReplyTo, Responder, RetentionOutcome, SendRequest,
     },
     peers::PeerId,
-    remote::{RemoteNodes, receipts::CommitTimes},
+    remote::{RemoteNodes, receipts::CommitTimes, rpc::PendingCalls},
     session::{Notice, Refusal},
     users::{
         authors::AuthorMarks,
@@ -91,6 +91,8 @@ pub(crate) enum RoomMessage {
     Create(Box<NewRoom>, BotOwners, CommandResponder),
     /// A user reads the newest entries of an ephemeral room.
     Recent(RecentRequest),
+    /// A node tells members of new entries. Only a room that is claimed answers.
+    Latest(Box<LatestRequest>, oneshot::Sender<LatestEntries>),
     /// The store has answered the claim.
     Claimed(Box<Result<ClaimedRoom, ClaimFailure>>),
     /// The store allows the next append.
@@ -177,6 +179,7 @@ pub(crate) struct RoomContext {
     pub(crate) claims: Semaphore,
     pub(crate) audiences: Audiences,
     pub(crate) unread: UnreadHandle,
+    pub(crate) latest_calls: PendingCalls<Option<LatestEntries>>,
     pub(crate) author_marks: AuthorMarks,
     pub(crate) pending_marks: PendingMarks,
     pub(crate) threads: ThreadChanges,
@@ -296,6 +299,11 @@ impl Actor for RoomActor {
             }
             RoomMessage::Typing { user } => self.typing(actor, user),
             RoomMessage::Recent(recent) => self.take(&myself, actor, RoomInput::Recent(recent)),
+            RoomMessage::Latest(request, reply) => {
+                if let Phase::Serving { state, .. } = &actor.phase {
+                    let _ = reply.send(state.latest(&request)); // the caller has stopped waiting
+                }
+            }
             RoomMessage::Claimed(result) => self.claimed(&myself, actor, *result),
             RoomMessage::AppendPermitted(permit) => self.append_permitted(&myself, actor, permit),
             RoomMessage::Appended { end, trace } => {

@@ -2,6 +2,7 @@
 //! node, or through the forwarder to its owner.
 
 mod current;
+mod latest;
 mod listing;
 mod placement;
 mod read_marks;

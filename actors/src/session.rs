@@ -8,7 +8,7 @@ use std::{fmt, sync::Arc};
 use bytes::Bytes;
 use protocol::{
     CloseCode, DeviceId, Encoding, ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
-    server::Changed,
+    server::{Changed, Latest},
 };
 use serde::{Deserialize, Serialize};
 use store::StoreError;
@@ -21,6 +21,9 @@ use crate::peers::PeerId;
 pub trait FrameEncoder: Send + Sync + 'static {
     /// Encodes one whole frame.
     fn encode(&self, frame: &ServerFrame, encoding: Encoding) -> Bytes;
+
+    /// The same for a `latest`.
+    fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes;
 }
 
 /// The write half of one client connection. Never blocks.
@@ -33,6 +36,11 @@ pub trait Outbox: Send + Sync + 'static {
 
     /// Pushes a `changed` as [`FrameClass::Ephemeral`], if the client has asked for these frames.
     fn push_changed(&self, _changed: &Changed) {}
+
+    /// Whether the client has asked for `latest` frames.
+    fn wants_latest(&self) -> bool {
+        false
+    }
 
     /// Removes a send from the session's unanswered ones. `false` if it was not among them; then the answer is not
     /// pushed.

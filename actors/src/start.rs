@@ -1,11 +1,13 @@
 //! Starts all actors of a node under their supervisors, and stops them.
 
 use std::{
-    sync::{Arc, Mutex, OnceLock},
+    sync::{Arc, Mutex, OnceLock, Weak},
     time::Duration,
 };
 
 use dashmap::DashMap;
+use futures_util::future::BoxFuture;
+use protocol::{RoomId, UserId};
 use ractor::{Actor, ActorCell, ActorRef, SpawnErr};
 use tokio::{sync::Semaphore, time::Instant};
 
@@ -16,7 +18,8 @@ use crate::{
     flush_scheduler::FlushScheduler,
     inbound::{Inbound, PeriodicTask},
     local_sessions::LocalSessions,
-    remote::RemoteNodes,
+    messages::{LatestEntries, LatestRequest, ReadPosition},
+    remote::{RemoteNodes, rpc::PendingCalls},
     room::{MAX_HANDOVERS, RoomContext},
     rooms::Rooms,
     users::{
@@ -27,7 +30,7 @@ use crate::{
         pending_marks::PendingMarks,
         presence::{PresenceActor, PresenceHandle},
         threads::ThreadChanges,
-        unread::UnreadHandle,
+        unread::{RoomLookups, UnreadHandle},
     },
 };
 
@@ -78,11 +81,7 @@ impl Actors {
         let audiences = start_audiences(&environment, &parent, &remote).await?;
         let rooms = start_rooms(&environment, &parent, audiences, (unread.clone(), presence.clone())).await?;
         // Weak, because rooms hold the handle: otherwise neither would ever be dropped, nor the store.
-        let asked = Arc::downgrade(&rooms.context);
-        unread.ask_owners_by(Box::new(move |user, room| {
-            let rooms = asked.upgrade().map(|context| Rooms { context });
-            Box::pin(async move { rooms?.ephemeral_position(user, room).await.ok() })
-        }));
+        unread.ask_rooms_by(Box::new(Arc::downgrade(&rooms.context)));
         let users = start_users(environment, &parent, remote, presence, unread).await?;
         let sweeper = tokio::spawn(sweep(rooms.clone()));
         let RoomContext { author_marks, pending_marks, .. } = &*rooms.context;
@@ -129,6 +128,18 @@ impl Actors {
     }
 }
 
+impl RoomLookups for Weak<RoomContext> {
+    fn ephemeral_position(&self, user: UserId, room: RoomId) -> BoxFuture<'static, Option<ReadPosition>> {
+        let rooms = self.upgrade().map(|context| Rooms { context });
+        Box::pin(async move { rooms?.ephemeral_position(user, room).await.ok() })
+    }
+
+    fn latest(&self, request: LatestRequest) -> BoxFuture<'static, Option<LatestEntries>> {
+        let rooms = self.upgrade().map(|context| Rooms { context });
+        Box::pin(async move { rooms?.latest(request).await })
+    }
+}
+
 async fn start_audiences(
     environment: &Environment,
     parent: &ActorCell,
@@ -166,6 +177,7 @@ async fn start_rooms(
         claims,
         audiences,
         unread,
+        latest_calls: PendingCalls::default(),
         author_marks: AuthorMarks::default(),
         pending_marks: PendingMarks::default(),
         threads: ThreadChanges::default(),

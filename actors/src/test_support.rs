@@ -12,7 +12,7 @@ use bytes::Bytes;
 use protocol::{
     Body, DeviceId, Encoding, Kind, Millis, RoomId, Seq, ServerFrame, SessionId, UserId, WriterId,
     entry::{Durability, HistoryAccess, Visibility},
-    server::Changed,
+    server::{Changed, Latest},
 };
 use telemetry::TraceContext;
 
@@ -116,6 +116,10 @@ impl FrameEncoder for PlainFrames {
     fn encode(&self, frame: &ServerFrame, encoding: Encoding) -> Bytes {
         encoding.encode_server(frame).into()
     }
+
+    fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes {
+        encoding.encode_latest(latest).into()
+    }
 }
 
 /// An outbox that takes everything and records it.
@@ -123,6 +127,8 @@ impl FrameEncoder for PlainFrames {
 pub(crate) struct RecordingOutbox {
     pub(crate) frames: Mutex<Vec<ServerFrame>>,
     pub(crate) changes: Mutex<Vec<Changed>>,
+    /// `None` unless it asks for them.
+    pub(crate) latest: Mutex<Option<Vec<Latest>>>,
     notices: Mutex<Vec<Notice>>,
 }
 
@@ -132,9 +138,23 @@ impl Outbox for RecordingOutbox {
     }
 
     fn push(&self, frames: &[Bytes], _: FrameClass) -> PushOutcome {
-        let frames = frames.iter().map(|bytes| Encoding::Json.decode_server(bytes).unwrap());
-        self.frames.lock().unwrap().extend(frames);
+        for bytes in frames {
+            match Encoding::Json.decode_server(bytes) {
+                Ok(frame) => self.frames.lock().unwrap().push(frame),
+                Err(_) => self
+                    .latest
+                    .lock()
+                    .unwrap()
+                    .as_mut()
+                    .unwrap()
+                    .push(Encoding::Json.decode_latest(bytes).unwrap()),
+            }
+        }
         PushOutcome::Taken
+    }
+
+    fn wants_latest(&self) -> bool {
+        self.latest.lock().unwrap().is_some()
     }
 
     fn push_changed(&self, changed: &Changed) {

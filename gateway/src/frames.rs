@@ -6,7 +6,7 @@ use bytes::{BufMut, Bytes, BytesMut};
 use protocol::{
     Encoding, ServerFrame,
     limits::Rates,
-    server::{Changed, Welcome},
+    server::{Changed, Latest, Welcome},
 };
 
 /// The first byte: the flag of a final fragment, and the opcode.
@@ -25,6 +25,10 @@ pub struct Frames;
 impl FrameEncoder for Frames {
     fn encode(&self, frame: &ServerFrame, encoding: Encoding) -> Bytes {
         with_header(opcode(encoding), &encoding.encode_server(frame))
+    }
+
+    fn encode_latest(&self, latest: &Latest, encoding: Encoding) -> Bytes {
+        with_header(opcode(encoding), &encoding.encode_latest(latest))
     }
 }
 

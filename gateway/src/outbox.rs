@@ -420,6 +420,10 @@ impl Outbox for SocketOutbox {
         }
     }
 
+    fn wants_latest(&self) -> bool {
+        self.lock().features.latest
+    }
+
     fn request_report(&self) {
         self.signal(|inner| inner.report = true);
     }

@@ -95,6 +95,9 @@ pub struct Features {
     /// Asks for [`crate::server::Changed`].
     #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
     pub changes: bool,
+    /// Asks for [`crate::server::Latest`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not", deserialize_with = "input::or_default")]
+    pub latest: bool,
 }
 
 /// The position of a client in one room.

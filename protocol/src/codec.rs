@@ -22,7 +22,7 @@ use crate::{
     entry::BodyError,
     input,
     limits::{self, Rates},
-    server::{Changed, Welcome},
+    server::{Changed, Latest, Welcome},
 };
 
 /// Initial capacity of the output: most frames fit, and need no second allocation.
@@ -81,8 +81,19 @@ impl Encoding {
 
     /// Decodes a `changed`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
     pub fn decode_changed(self, bytes: &[u8]) -> Option<Changed> {
-        let OptionalFrame::Changed(changed) = self.decode(bytes).ok()?;
+        let OptionalFrame::Changed(changed) = self.decode(bytes).ok()? else { return None };
         Some(changed.into_owned())
+    }
+
+    /// Encodes a `latest`.
+    pub fn encode_latest(self, latest: &Latest) -> Vec<u8> {
+        self.encode(&OptionalFrame::Latest(Cow::Borrowed(latest)))
+    }
+
+    /// Decodes a `latest`, which [`Self::decode_server`] calls unsupported; `None` for anything else.
+    pub fn decode_latest(self, bytes: &[u8]) -> Option<Latest> {
+        let OptionalFrame::Latest(latest) = self.decode(bytes).ok()? else { return None };
+        Some(latest.into_owned())
     }
 
     /// Encodes an `identify` that asks for optional frames.
@@ -93,8 +104,12 @@ impl Encoding {
     /// The optional frames that an `identify` asks for. Only `true` asks for one.
     pub fn decode_features(self, identify: &[u8]) -> Features {
         // Clients that ask for none need not be parsed twice.
-        let may_ask = identify.windows(b"changes".len()).any(|word| word == b"changes");
-        if may_ask { self.decode(identify).unwrap_or_default() } else { Features::default() }
+        let has = |name: &[u8]| identify.windows(name.len()).any(|word| word == name);
+        if has(b"changes") || has(b"latest") {
+            self.decode(identify).unwrap_or_default()
+        } else {
+            Features::default()
+        }
     }
 
     /// Encodes a frame of a client.
@@ -222,6 +237,8 @@ struct IdentifyWithFeatures<'a> {
 enum OptionalFrame<'a> {
     #[serde(deserialize_with = "input::object")]
     Changed(Cow<'a, Changed>),
+    #[serde(deserialize_with = "input::object")]
+    Latest(Cow<'a, Latest>),
 }
 
 /// The fields that are needed to answer a frame that can't be decoded. Other fields are skipped, so that a text which is

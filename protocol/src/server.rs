@@ -328,6 +328,17 @@ pub struct Changed {
     pub preferences: bool,
 }
 
+/// The new entries of a room that is not open, directly before the [`Heads`] that announces them. Best effort, and only for
+/// connections that ask for it: see [`crate::client::Features`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with
+/// [`crate::Encoding::decode_latest`].
+#[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]
+pub struct Latest {
+    /// The room.
+    pub room: RoomId,
+    /// At least one, consecutive and oldest first. They may repeat what the client has, or leave a gap.
+    pub entries: Vec<Entry>,
+}
+
 /// The server has accepted the new access token.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Refreshed {

@@ -4,7 +4,6 @@ mod frames;
 
 use std::{collections::BTreeSet, sync::LazyLock};
 
-use crate::support::{Direction, all_fixtures, optional_fixtures, values};
 use frames::{client_frame, json, server_frame};
 use proptest::{
     collection,
@@ -24,6 +23,8 @@ use rookery_protocol::{
 };
 use serde::Serialize;
 use serde_json::{Value, json};
+
+use crate::support::{Direction, all_fixtures, optional_fixtures, values};
 
 /// Many enough to find what is common, few enough for every run: about two seconds in all.
 const CASES: u32 = 2_048;
@@ -302,7 +303,7 @@ fn null_is_absent_in_every_field_of_every_frame() {
 
 #[test]
 fn null_is_absent_in_a_changed_frame() {
-    let [_, changed] = optional_fixtures().map(|fixture| fixture.json());
+    let [_, changed, _] = optional_fixtures().map(|fixture| fixture.json());
     for encoding in Encoding::ALL {
         let decode = |frame: &Value| encoding.decode_changed(&write(encoding, frame));
         assert!(decode(&changed).is_some());

@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::support::{Direction, Fixture, all_fixtures, fixtures, names_in, optional_fixtures, root};
 use rookery_protocol::{
     ClientFrame, CloseCode, DecodeError, Encoding, ErrorCode, Kind, ServerFrame,
     client::Features,
@@ -11,6 +10,8 @@ use rookery_protocol::{
     entry::{Mask, Membership, MembershipChange, RoomChange},
 };
 use serde_json::{Value, json};
+
+use crate::support::{Direction, Fixture, all_fixtures, fixtures, names_in, optional_fixtures, root};
 
 /// The kind that a frame has on the wire. A new frame does not compile until it is named here, and does not pass
 /// until a file of that name exists.
@@ -111,7 +112,7 @@ fn a_server_frame_is_written_as_it_was_read_in_both_encodings() {
 
 #[test]
 fn optional_frames_are_written_as_they_were_read_and_unknown_to_programs_that_do_not_ask() {
-    let [identify, changed] = optional_fixtures();
+    let [identify, changed, _] = optional_fixtures();
     let (json, packed) = (Encoding::Json, Encoding::MessagePack);
     let features = json.decode_features(identify.text.as_bytes());
     assert!(features.changes);
@@ -137,6 +138,20 @@ fn optional_frames_are_written_as_they_were_read_and_unknown_to_programs_that_do
     assert_eq!(packed.decode_changed(&bytes), Some(frame));
     assert!(matches!(packed.decode_server(&bytes), Err(DecodeError::Unsupported { .. })));
     assert_eq!(json.decode_changed(br#"{"type":"pong","server_time":1}"#), None);
+}
+
+#[test]
+fn latest_is_an_optional_frame_too() {
+    let ([_, changed, latest], json, packed) = (optional_fixtures(), Encoding::Json, Encoding::MessagePack);
+    let features = json.decode_features(br#"{"type":"identify","latest":true}"#);
+    assert!(features.latest && !features.changes);
+    let frame = json.decode_latest(latest.text.as_bytes()).unwrap();
+    assert_eq!(serde_json::from_slice::<Value>(&json.encode_latest(&frame)).unwrap(), latest.json());
+    let bytes = packed.encode_latest(&frame);
+    assert_eq!(rmp_serde::from_slice::<Value>(&bytes).unwrap(), latest.json());
+    assert_eq!(packed.decode_latest(&bytes), Some(frame));
+    assert!(matches!(packed.decode_server(&bytes), Err(DecodeError::Unsupported { .. })));
+    assert_eq!((json.decode_latest(changed.text.as_bytes()), packed.decode_changed(&bytes)), (None, None));
 }
 
 #[test]

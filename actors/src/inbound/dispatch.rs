@@ -5,7 +5,8 @@ use telemetry::TraceContext;
 
 use super::Inbound;
 use crate::{
-    peers::PeerId, remote::wire::PeerMessage, room::RoomMessage, session::Refusal, users::SignOutScope,
+    messages::LatestRequest, peers::PeerId, remote::wire::PeerMessage, room::RoomMessage, session::Refusal,
+    users::SignOutScope,
 };
 
 impl Inbound {
@@ -30,8 +31,15 @@ impl Inbound {
             PeerMessage::Receipt { room, seq } => self.cast_to_room(room.0, RoomMessage::Receipt(seq)),
             PeerMessage::HandOver(handed) => self.take_over(peer, handed),
             PeerMessage::RequestHandOver { room } => self.hand_over(peer, room.0),
+            PeerMessage::RequestLatest { call, room, after, upto, users } => {
+                let users = users.into_iter().map(|user| user.0).collect();
+                self.rooms.latest_requested(peer, call, LatestRequest { room: room.0, after, upto, users });
+            }
 
             // From the owner of a room.
+            PeerMessage::Latest { call, entries, firsts } => {
+                self.rooms.latest_received(peer, call, &entries, firsts)
+            }
             PeerMessage::Moved { room, next } => {
                 self.cast_to_room(room.0, RoomMessage::NoHandover);
                 self.moved(peer, room.0, next);

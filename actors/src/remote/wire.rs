@@ -144,6 +144,10 @@ pub(crate) enum PeerMessage<'a> {
     RequestOverviews { call: u64, rooms: Vec<Room> },
     /// The answer to `RequestOverviews`, in JSON.
     Overviews { call: u64, answer: &'a [u8] },
+    /// To the owner: a [`crate::messages::LatestRequest`].
+    RequestLatest { call: u64, room: Room, after: Seq, upto: Seq, users: Vec<User> },
+    /// From the owner: the [`crate::messages::LatestEntries`]. Empty if the room has no actor.
+    Latest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>> },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

@@ -10,11 +10,12 @@
 //! * [`overviews`] and [`overview_calls`]: the same for the rest of a room list, such as names and last messages;
 //! * [`exchange`]: heads on their way between nodes;
 //! * [`cluster`] and [`losses`]: which events of the cluster have users loaded again;
-//! * [`passes`]: how frames are written to many sessions.
+//! * [`passes`]: how frames are written to many sessions, which share each [`latest_frame`].
 
 mod cache;
 mod cluster;
 mod exchange;
+mod latest_frame;
 mod losses;
 mod overview_calls;
 mod overviews;
@@ -36,16 +37,16 @@ use store::{
 };
 use tokio::{sync::oneshot, time::Instant};
 
-pub(crate) use self::overviews::Overviews;
 use self::{
     losses::Losses,
     overview_calls::OverviewCalls,
     owners::Owners,
     passes::{Due, Passes, Write},
-    query::{Answer, OwnerLookup, Sources},
+    query::{Answer, Sources},
     state::{Output, UnreadState},
     summaries::Summaries,
 };
+pub(crate) use self::{overviews::Overviews, query::RoomLookups};
 use crate::{
     environment::Environment,
     messages::ReadPosition,
@@ -135,9 +136,9 @@ impl UnreadHandle {
         Ok(Self { actor, changed_heads, sources, overview_calls, losses })
     }
 
-    /// Sets how owners are asked. Rooms start after this actor, which they tell of new entries.
-    pub(crate) fn ask_owners_by(&self, lookup: OwnerLookup) {
-        let _ = self.sources.ephemeral.set(lookup); // it is set once, at the start
+    /// Sets how rooms are asked. They start after this actor, which they tell of new entries.
+    pub(crate) fn ask_rooms_by(&self, lookups: Box<dyn RoomLookups>) {
+        let _ = self.sources.rooms.set(lookups); // it is set once, at the start
     }
 
     /// What this node knows of the rooms that are placed on it.
@@ -270,7 +271,12 @@ impl Actor for UnreadActor {
             UnreadMessage::Member { user, room, state: to, head } => state.member(user, room, to, head, out),
             UnreadMessage::Outdated => state.outdate(now),
             UnreadMessage::MarksOutdated(user) => state.outdate_marks(user, now),
-            UnreadMessage::Answer(answer) => state.answered(answer, out),
+            UnreadMessage::Answer(answer) => {
+                if matches!(answer, Answer::Latest(_)) {
+                    passes.add_late_news();
+                }
+                state.answered(answer, out);
+            }
             UnreadMessage::Notify => self.tick(state, passes, now, out),
             UnreadMessage::PassEnded => passes.ended(now),
             UnreadMessage::Flush(done) => {
@@ -323,6 +329,7 @@ impl UnreadActor {
     ) {
         match output {
             Output::Push(session, frame, class) => passes.add(Write::Frame(session, frame, class)),
+            Output::PushAfter(session, latest, frame) => passes.add(Write::After(session, latest, frame)),
             Output::Notify(session, notice) => passes.add(Write::Notice(session, notice)),
             Output::Query(query) => {
                 let (sources, myself) = (Arc::clone(&self.sources), myself.clone());

@@ -85,13 +85,15 @@ pub(crate) fn all_fixtures() -> Vec<Fixture> {
     Direction::ALL.into_iter().flat_map(fixtures).collect()
 }
 
-/// An `identify` that asks for all optional frames, and these frames. `ClientFrame` and `ServerFrame` can't hold them.
-pub(crate) fn optional_fixtures() -> [Fixture; 2] {
-    [(Direction::Client, "identify"), (Direction::Server, "changed")].map(|(direction, name)| Fixture {
-        direction,
-        name: name.to_owned(),
-        text: fs::read_to_string(root().join(format!("optional/{name}.json"))).expect("a readable file"),
-    })
+/// An `identify` that asks for an optional frame, and these frames. `ClientFrame` and `ServerFrame` can't hold them.
+pub(crate) fn optional_fixtures() -> [Fixture; 3] {
+    [(Direction::Client, "identify"), (Direction::Server, "changed"), (Direction::Server, "latest")].map(
+        |(direction, name)| Fixture {
+            direction,
+            name: name.to_owned(),
+            text: fs::read_to_string(root().join(format!("optional/{name}.json"))).expect("a readable file"),
+        },
+    )
 }
 
 /// Every value inside `value`, itself included, with its JSON pointer.

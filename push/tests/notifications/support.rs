@@ -81,6 +81,10 @@ impl FrameEncoder for NullEncoder {
     fn encode(&self, _: &ServerFrame, _: Encoding) -> Bytes {
         Bytes::new()
     }
+
+    fn encode_latest(&self, _: &protocol::server::Latest, _: Encoding) -> Bytes {
+        Bytes::new()
+    }
 }
 
 struct NullOutbox;

@@ -1,6 +1,6 @@
 //! What the lists of members who don't have the room open show of it.
 
-use protocol::{Seq, WriterId, current::CurrentMessage, entry::Durability};
+use protocol::{Seq, UserId, WriterId, current::CurrentMessage, entry::Durability, limits::PAGE_ENTRIES};
 use store::{
     log::Row,
     log_index::last_message_in,
@@ -9,6 +9,14 @@ use store::{
 };
 
 use super::RoomState;
+use crate::{
+    messages::{LatestEntries, LatestRequest},
+    recent::size,
+    room::permissions,
+};
+
+/// Most bytes of bodies in a `latest` frame.
+const LATEST_BYTES: usize = 64 * 1024;
 
 /// The newest committed message that the room shows.
 #[derive(Debug, Clone, Copy)]
@@ -65,5 +73,26 @@ impl RoomState {
         let record = RoomRecord { applied_seq: member_seq, ..self.record.clone()? };
         let people = people_of(&record, self.members.values());
         Some(RoomOverview { rules: AccessRules { record, openings: self.openings.clone() }, last, people })
+    }
+
+    /// The newest of the requested entries that fit into a frame, and who may read them. This needs no confirmation: a replaced owner
+    /// has only entries that these users could read when it had them.
+    pub(crate) fn latest(&self, request: &LatestRequest) -> LatestEntries {
+        let (seqs, mut space) = ((request.after + 1..=request.upto).rev().take(PAGE_ENTRIES), LATEST_BYTES);
+        let fitting = seqs.map_while(|seq| {
+            let entry = self.recent_entries.get(seq)?;
+            space = space.checked_sub(size(entry))?;
+            Some(entry.clone())
+        });
+        let mut entries: Vec<_> = fitting.collect();
+        entries.reverse();
+        LatestEntries { entries, firsts: request.users.iter().map(|user| self.first_for(*user)).collect() }
+    }
+
+    /// `None` if the user may read nothing, or that depends on an entry that is not committed.
+    fn first_for(&self, user: UserId) -> Option<Seq> {
+        let (record, member) = (self.visible_record(user).ok()?, self.limited_member(user));
+        let may_read = self.undecided(user, true).is_none() && permissions::may_open(&member).is_ok();
+        may_read.then(|| self.first_allowed(record, &member))
     }
 }

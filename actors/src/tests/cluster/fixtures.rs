@@ -326,6 +326,13 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("announcements, none yet", PeerMessage::Announcements(Announcements::NoneYet)),
         ("announcements, incomplete", PeerMessage::Announcements(Announcements::Incomplete)),
         ("announcements, ended", PeerMessage::Announcements(Announcements::Ended)),
+        ("request overviews", PeerMessage::RequestOverviews { call: 1_401, rooms: vec![room] }),
+        ("overviews", PeerMessage::Overviews { call: 1_401, answer: b"[null]" }),
+        (
+            "request latest",
+            PeerMessage::RequestLatest { call: 1_501, room, after: 1_502, upto: 1_503, users: vec![user] },
+        ),
+        ("latest", PeerMessage::Latest { call: 1_501, entries: Vec::new(), firsts: vec![Some(1_504), None] }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))

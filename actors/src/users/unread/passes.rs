@@ -10,7 +10,8 @@ use tokio::{
     time::Instant,
 };
 
-use crate::session::{FrameClass, FrameEncoder, Notice, Session};
+use super::latest_frame::LatestFrame;
+use crate::session::{FrameClass, FrameEncoder, Notice, PushOutcome, Session};
 
 /// Most writes that the actor does itself, and the size of a share unless there are [`MAX_SHARES`]: some 8 ms.
 const SHARE: usize = 1_000;
@@ -24,6 +25,8 @@ const SLOW_PASS: Duration = Duration::from_millis(250);
 /// Something for one session.
 pub(super) enum Write {
     Frame(Session, ServerFrame, FrameClass),
+    /// Heads, after the entries that they announce.
+    After(Session, Vec<Arc<LatestFrame>>, ServerFrame),
     Notice(Session, Notice),
 }
 
@@ -34,12 +37,22 @@ impl Write {
                 let bytes = encoder.encode(&frame, session.outbox.encoding());
                 let _ = session.outbox.push(&[bytes], class); // if it is full, the next heads say more
             }
+            Self::After(Session { outbox, .. }, latest, heads) => {
+                let encoding = outbox.encoding();
+                let mut frames: Vec<_> =
+                    latest.iter().map(|frame| frame.encoded(encoder, encoding)).collect();
+                frames.push(encoder.encode(&heads, encoding));
+                // Together, or else the entries could take the place of the heads.
+                if outbox.push(&frames, FrameClass::Ephemeral) == PushOutcome::Full {
+                    let _ = outbox.push(&frames[latest.len()..], FrameClass::Ephemeral); // the next heads say more
+                }
+            }
             Self::Notice(session, notice) => session.outbox.notify(notice),
         }
     }
 
     fn share(&self, shares: usize) -> usize {
-        let (Self::Frame(session, ..) | Self::Notice(session, _)) = self;
+        let (Self::Frame(session, ..) | Self::After(session, ..) | Self::Notice(session, _)) = self;
         let id = session.id.as_u128();
         ((id ^ (id >> 64)) % shares as u128) as usize
     }
@@ -70,6 +83,11 @@ impl Passes {
         let takes = !has_news && self.news_pause_until.is_none_or(|until| now >= until);
         self.waiting_has_news |= takes;
         takes
+    }
+
+    /// The next writes are news that were taken earlier, and had to wait for an answer.
+    pub(super) fn add_late_news(&mut self) {
+        self.waiting_has_news = true;
     }
 
     pub(super) fn add(&mut self, write: Write) {

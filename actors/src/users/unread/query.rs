@@ -6,7 +6,7 @@ use std::{
     time::Duration,
 };
 
-use futures_util::future::BoxFuture;
+use futures_util::future::{BoxFuture, join_all};
 use protocol::{RoomId, Seq, UserId, entry::Durability};
 use store::{
     Store, StoreError,
@@ -22,16 +22,21 @@ use super::{
     cache::Counted,
     owners::{MAX_ROOMS, Owners},
 };
-use crate::messages::ReadPosition;
+use crate::messages::{LatestEntries, LatestRequest, ReadPosition};
 
 /// How long the owner of an ephemeral room may take to answer. The user's other rooms wait for it.
 const OWNER_TIMEOUT: Duration = Duration::from_secs(2);
 /// The pause before a failed [`Query::Marks`] is answered, because the state repeats it at once.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
 
-/// Asks the owner of an ephemeral room for its head: the store has none. `None` if there is no answer.
-pub(crate) type OwnerLookup =
-    Box<dyn Fn(UserId, RoomId) -> BoxFuture<'static, Option<ReadPosition>> + Send + Sync>;
+/// Asks the actors of rooms for what the store does not have, or would cost more. `None` if there is no answer.
+pub(crate) trait RoomLookups: Send + Sync {
+    /// The head of an ephemeral room, and how far a member has read.
+    fn ephemeral_position(&self, user: UserId, room: RoomId) -> BoxFuture<'static, Option<ReadPosition>>;
+
+    /// The new entries of a room. Has a deadline.
+    fn latest(&self, request: LatestRequest) -> BoxFuture<'static, Option<LatestEntries>>;
+}
 
 /// What the state needs to know.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -44,6 +49,8 @@ pub(super) enum Query {
     Deletions(Vec<DeletionLookup>),
     /// The read marks of a user in these durable rooms.
     ReadMarks(UserId, Vec<RoomId>),
+    /// The new entries of rooms, for members who don't have them open.
+    Latest(Vec<LatestRequest>),
 }
 
 /// A [`Query`] with its result, which is `None` if the store has failed. Each lookup has one [`LogCounts`].
@@ -52,6 +59,7 @@ pub(super) enum Answer {
     Marks(Vec<MarkLookup>, Option<Vec<LogCounts>>),
     Deletions(Vec<DeletionLookup>, Option<Vec<LogCounts>>),
     ReadMarks(UserId, Option<Vec<(RoomId, Seq)>>),
+    Latest(Vec<(LatestRequest, Option<LatestEntries>)>),
 }
 
 /// A read mark whose unread count does not follow from what this node knows.
@@ -117,12 +125,12 @@ fn joins_in(memberships: &[(RoomId, MemberRecord)]) -> Vec<(RoomId, Seq)> {
 pub(super) struct Sources {
     store: Arc<dyn Store>,
     pub(super) owners: Owners,
-    pub(super) ephemeral: OnceLock<OwnerLookup>,
+    pub(super) rooms: OnceLock<Box<dyn RoomLookups>>,
 }
 
 impl Sources {
     pub(super) fn new(store: Arc<dyn Store>, owners: Owners) -> Self {
-        Self { store, owners, ephemeral: OnceLock::new() }
+        Self { store, owners, rooms: OnceLock::new() }
     }
 
     pub(super) async fn answer(&self, query: Query) -> Answer {
@@ -156,6 +164,13 @@ impl Sources {
                     tracing::debug!(%error, "can't read a user's read marks: trying again");
                 }
                 Answer::ReadMarks(user, marks.ok().map(|marks| rooms.into_iter().zip(marks).collect()))
+            }
+            Query::Latest(requests) => {
+                let ask = async |request: LatestRequest| match self.rooms.get() {
+                    Some(rooms) => (request.clone(), rooms.latest(request).await),
+                    None => (request, None),
+                };
+                Answer::Latest(join_all(requests.into_iter().map(ask).collect::<Vec<_>>()).await)
             }
         }
     }
@@ -312,7 +327,8 @@ impl Sources {
     /// Asks all owners at the same time. A room whose owner does not answer is new to the user until something happens in it.
     async fn ask_owners(&self, user: UserId, ephemeral: Vec<RoomId>) -> Vec<LoadedRoom> {
         let ask = |room: RoomId| {
-            (room, self.ephemeral.get().map(|ask| tokio::spawn(timeout(OWNER_TIMEOUT, ask(user, room)))))
+            let position = self.rooms.get().map(|rooms| rooms.ephemeral_position(user, room));
+            (room, position.map(|position| tokio::spawn(timeout(OWNER_TIMEOUT, position))))
         };
         let asked: Vec<_> = ephemeral.into_iter().map(ask).collect();
         let mut rooms = Vec::with_capacity(asked.len());

@@ -1,14 +1,19 @@
 //! The heads of the rooms in which connected users are members, and the read marks of these users. An unread count is the
 //! difference of the two.
 //!
-//! [`loading`]: how users come and go, and get their rooms. [`deletions`]: which messages don't count any more.
+//! [`loading`]: how users come and go, and get their rooms. [`deletions`]: which messages don't count any more. [`latest`]: the
+//! entries that precede heads.
 
 mod deletions;
+mod latest;
 mod loading;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeSet, HashMap, HashSet, hash_map::Entry};
+use std::{
+    collections::{BTreeSet, HashMap, HashSet, hash_map::Entry},
+    sync::Arc,
+};
 
 use protocol::{
     ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId,
@@ -16,8 +21,14 @@ use protocol::{
 };
 use store::{log::LogCounts, members::MemberState, unread::DeletedMessages};
 
-use self::loading::{Load, Outdated};
-use super::query::{Answer, MarkLookup, Query};
+use self::{
+    latest::FramesOfUsers,
+    loading::{Load, Outdated},
+};
+use super::{
+    latest_frame::LatestFrame,
+    query::{Answer, MarkLookup, Query},
+};
 use crate::{
     room_counts::{HeadUpdate, MAX_MENTIONED, RoomCounts},
     session::{FrameClass, Notice, Session, StartGuard},
@@ -27,6 +38,8 @@ use crate::{
 #[derive(Debug)]
 pub(super) enum Output {
     Push(Session, ServerFrame, FrameClass),
+    /// Heads, after the entries that they announce.
+    PushAfter(Session, Vec<Arc<LatestFrame>>, ServerFrame),
     Notify(Session, Notice),
     /// Its answer goes to [`UnreadState::answered`].
     Query(Query),
@@ -45,6 +58,8 @@ pub(super) struct UnreadState {
     rooms: HashMap<RoomId, WatchedRoom>,
     /// Rooms of which sessions have to be told.
     news: HashSet<RoomId>,
+    /// Rooms whose new entries are being fetched, each with the updates that have come since.
+    fetching: HashMap<RoomId, Vec<HeadUpdate>>,
     /// Rooms whose deleted messages have to be looked up.
     deletion_lookups: HashSet<RoomId>,
     /// Unread messages that mention a user by name.
@@ -74,6 +89,7 @@ struct UnreadSession {
     session: Session,
     /// Rooms that the session has open.
     open: Vec<RoomId>,
+    wants_latest: bool,
     /// When it connected, until it was told of its rooms.
     waits_since: Option<u64>,
     /// Kept for as long.
@@ -90,6 +106,8 @@ struct Membership {
 #[derive(Default)]
 struct WatchedRoom {
     head: RoomCounts,
+    /// The head of the last news.
+    announced: Seq,
     members: HashSet<UserId>,
     /// The deleted messages behind the marks of `members`, and maybe earlier ones.
     deleted: DeletedMessages,
@@ -125,6 +143,7 @@ impl UnreadState {
             }
             Answer::ReadMarks(user, Some(marks)) => self.read_marks_found(user, marks, out),
             Answer::ReadMarks(user, None) => self.outdate_user(user),
+            Answer::Latest(answers) => self.latest_found(answers, out),
         }
     }
 
@@ -189,6 +208,9 @@ impl UnreadState {
     }
 
     fn head_changed(&mut self, room: RoomId, update: HeadUpdate) {
+        if let Some(later) = self.fetching.get_mut(&room) {
+            return later.push(update);
+        }
         self.note_deletions(room, &update);
         let Some(watched) = self.rooms.get_mut(&room) else {
             self.unwatched[0].entry(room).or_default().merge(update);
@@ -228,14 +250,27 @@ impl UnreadState {
 
     /// Sends what has changed since the last time. Rooms that lack deletions follow when these were looked up.
     pub(super) fn send_news(&mut self, out: &mut Vec<Output>) {
+        if !self.fetching.is_empty() {
+            return;
+        }
         let mut rooms = std::mem::take(&mut self.news);
-        rooms.retain(|room| self.rooms.get(room).is_some_and(|watched| !watched.lacks_deletions_after(0)));
-        self.send_heads(rooms, out);
+        rooms.retain(|room| self.has_all_deletions(*room));
+        self.fetch_latest(&mut rooms, out);
+        self.send_heads(rooms, &FramesOfUsers::new(), out);
+    }
+
+    fn has_all_deletions(&self, room: RoomId) -> bool {
+        self.rooms.get(&room).is_some_and(|watched| !watched.lacks_deletions_after(0))
     }
 
     /// Sends one frame to each session that is outside some of these rooms. Counts that lack totals are looked up, and follow.
-    fn send_heads(&self, rooms: impl IntoIterator<Item = RoomId>, out: &mut Vec<Output>) {
-        let mut by_session: HashMap<SessionId, (&Session, Vec<Head>)> = HashMap::new();
+    fn send_heads(
+        &self,
+        rooms: impl IntoIterator<Item = RoomId>,
+        latest: &FramesOfUsers,
+        out: &mut Vec<Output>,
+    ) {
+        let mut by_session: HashMap<SessionId, (&UnreadSession, Vec<Head>)> = HashMap::new();
         let mut lookups = Vec::new();
         for room in rooms {
             for &user in self.rooms.get(&room).into_iter().flat_map(|watched| &watched.members) {
@@ -247,14 +282,20 @@ impl UnreadState {
                     lookups.push(MarkLookup { user, room, mark: membership.mark.seq, is_new_mark: false });
                     continue;
                 };
-                for UnreadSession { session, .. } in outside {
-                    by_session.entry(session.id).or_insert((session, Vec::new())).1.push(head);
+                for to in outside {
+                    by_session.entry(to.session.id).or_insert((to, Vec::new())).1.push(head);
                 }
             }
         }
         look_up_marks(lookups, out);
-        for (session, heads) in by_session.into_values() {
-            out.push(Output::Push(session.clone(), heads_frame(heads), FrameClass::Ephemeral));
+        for (UnreadSession { session, wants_latest, .. }, heads) in by_session.into_values() {
+            let wanted = heads.iter().filter(|_| *wants_latest);
+            let before: Vec<_> =
+                wanted.filter_map(|head| latest.get(&(session.user, head.room)).cloned()).collect();
+            out.push(match before.is_empty() {
+                true => Output::Push(session.clone(), heads_frame(heads), FrameClass::Ephemeral),
+                false => Output::PushAfter(session.clone(), before, heads_frame(heads)),
+            });
         }
     }
 
@@ -398,7 +439,7 @@ impl UnreadState {
 
     fn joined(&mut self, user: UserId, room: RoomId, head: Seq) {
         let Some(connected) = self.users.get_mut(&user).filter(|it| !it.is_in(room)) else { return };
-        let watched = self.rooms.entry(room).or_default();
+        let watched = self.rooms.entry(room).or_insert_with(|| WatchedRoom::after(head.saturating_sub(1)));
         watched.members.insert(user);
         connected.memberships.push(Membership { room, mark: watched.head.at(head) });
         self.news.insert(room);
@@ -425,6 +466,13 @@ impl UnreadState {
         if watched.members.is_empty() {
             self.rooms.remove(&room);
         }
+    }
+}
+
+impl WatchedRoom {
+    /// A room whose entries up to this one are no news.
+    fn after(announced: Seq) -> Self {
+        Self { announced, ..Self::default() }
     }
 }
 

@@ -10,7 +10,7 @@ use store::{
     unread::{DELETION_DEPTH, DeletedMessages},
 };
 
-use super::{Output, UnreadState, WatchedRoom};
+use super::{Output, UnreadState, WatchedRoom, latest::FramesOfUsers};
 use crate::{
     room_counts::{HeadUpdate, RoomCounts},
     users::unread::query::{DeletionLookup, Query},
@@ -89,7 +89,7 @@ impl UnreadState {
                 watched.looked_up_at = watched.looked_up_at.max(lookup.incomplete_at);
             }
         }
-        self.send_heads(lookups.iter().map(|lookup| lookup.room), out);
+        self.send_heads(lookups.iter().map(|lookup| lookup.room), &FramesOfUsers::new(), out);
     }
 
     fn lowest_mark(&self, room: RoomId) -> Option<Seq> {

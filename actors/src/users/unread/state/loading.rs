@@ -12,7 +12,7 @@ use std::{
 use protocol::{ErrorCode, RoomId, Seq, ServerFrame, SessionId, UserId, server::Head};
 use tokio::time::Instant;
 
-use super::{Membership, Output, UnreadSession, UnreadState, heads_frame};
+use super::{Membership, Output, UnreadSession, UnreadState, WatchedRoom, heads_frame};
 use crate::{
     room_counts::{HeadUpdate, RoomCounts},
     session::{FrameClass, Session, StartGuard},
@@ -89,6 +89,7 @@ impl UnreadState {
         connected.sessions.push(UnreadSession {
             session: session.clone(),
             open: Vec::new(),
+            wants_latest: session.outbox.wants_latest(),
             waits_since,
             starting: None,
         });
@@ -231,7 +232,7 @@ impl UnreadState {
         let LoadedRoom { room, mark, log, is_ephemeral } = loaded;
         let mark = RoomCounts::new(mark, log.read);
         let is_new = !self.rooms.contains_key(&room);
-        self.rooms.entry(room).or_default().is_ephemeral = is_ephemeral;
+        self.rooms.entry(room).or_insert_with(|| WatchedRoom::after(log.head)).is_ephemeral = is_ephemeral;
         if self.note_log(room, &log) && !is_new {
             self.news.insert(room);
         }

@@ -1,0 +1,131 @@
+//! The entries that sessions get with the heads of rooms that they don't have open.
+
+use protocol::{Entry, entry::HistoryAccess};
+
+use super::{super::net::Cut, *};
+
+const CAROL: UserId = UserId::from_u128(3);
+
+impl Cluster {
+    /// A room of Ann and Bob whose actor outlasts the test.
+    async fn with_active_room() -> Self {
+        let cluster = Self::of(3, ActorSettings { room_idle_ms: 600_000, ..ActorSettings::default() }).await;
+        cluster.create(room(0), Durability::Durable).await;
+        cluster
+    }
+
+    /// Connects a session that asks for `latest`.
+    async fn browser(&self, node: u64, user: UserId) -> Device {
+        let (session, sees) = session(user, crate::SecureRandom::bits(&*self.net.clock));
+        *sees.latest.lock().unwrap() = Some(Vec::new());
+        self.at(node).users.connect(session.clone()).await.unwrap();
+        sleep(SETTLE).await;
+        Device { session, sees }
+    }
+
+    /// The node on which the first room is placed, and another one.
+    fn owner_and_other(&self) -> (u64, u64) {
+        let owner = (1..=3).find(|node| self.is_on(*node, room(0).as_u128())).unwrap();
+        (owner, owner % 3 + 1)
+    }
+}
+
+impl Device {
+    fn entries(&self) -> Vec<Entry> {
+        let latest = self.sees.latest.lock().unwrap();
+        latest.iter().flatten().flat_map(|latest| latest.entries.clone()).collect()
+    }
+
+    fn seqs(&self) -> Vec<Seq> {
+        self.entries().iter().map(|entry| entry.seq).collect()
+    }
+
+    /// Waits for this head, or a later one.
+    async fn await_head(&self, seq: Seq) {
+        until(|| self.head() >= seq).await;
+    }
+
+    fn head(&self) -> Seq {
+        let newest = |frame: &ServerFrame| match frame {
+            ServerFrame::Heads(heads) => heads.rooms.iter().map(|head| head.head).max(),
+            _ => None,
+        };
+        self.sees.frames.lock().unwrap().iter().filter_map(newest).max().unwrap_or(0)
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn sessions_on_all_nodes_get_each_new_entry_once_and_the_store_is_not_read() {
+    let cluster = Cluster::with_active_room().await;
+    let mut browsers = Vec::new();
+    for node in [1, 2, 3, 3] {
+        browsers.push(cluster.browser(node, BOB).await);
+    }
+    let plain = cluster.device(2, BOB).await;
+    let first = cluster.say(room(0), json!({ "text": "one" })).await;
+    browsers[0].await_head(first).await;
+    let second = cluster.say(room(0), json!({ "text": "two" })).await;
+    let ((), reads) = cluster.reads(plain.await_head(second)).await;
+    assert_eq!(reads, 0);
+    for browser in &browsers {
+        assert_eq!((browser.seqs(), browser.head()), (vec![first, second], second));
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn the_head_of_a_busy_room_is_never_beyond_the_entries() {
+    let cluster = Cluster::with_active_room().await;
+    let (owner, other) = cluster.owner_and_other();
+    let browsers = [cluster.browser(owner, BOB).await, cluster.browser(other, BOB).await];
+    let known = browsers[0].head();
+    for _ in 0..200 {
+        cluster.say(room(0), json!({ "text": "more" })).await;
+        sleep(Duration::from_millis(20)).await;
+        for browser in &browsers {
+            assert_eq!(browser.seqs(), Vec::from_iter(known + 1..=browser.head()));
+        }
+    }
+    assert!(browsers.iter().all(|browser| browser.head() > known + 50));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_node_that_has_missed_a_removal_passes_on_no_later_entry() {
+    let cluster = Cluster::with_active_room().await;
+    let (owner, other) = cluster.owner_and_other();
+    let (bob, ann) = (cluster.browser(other, BOB).await, cluster.browser(other, ANN).await);
+    cluster.net.cut(peer(owner), peer(other), Cut::Loses);
+    cluster.at(owner).rooms.command(room(0), ANN, RoomCommand::Kick(BOB)).await.unwrap();
+    cluster.net.heal_silently(peer(owner), peer(other));
+    let secret = cluster.post(owner, room(0), draft(ANN, 1, "secret")).await;
+    bob.await_head(secret).await;
+    assert_eq!((bob.seqs(), ann.seqs().last()), (vec![], Some(&secret)));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_newcomer_gets_neither_older_entries_nor_their_edits() {
+    let cluster = Cluster::of(3, ActorSettings::default()).await;
+    let rooms = &cluster.at(1).rooms;
+    let new =
+        NewRoom { room: room(0), history: HistoryAccess::SinceJoined, ..public_room(Durability::Durable) };
+    rooms.create(new).await.unwrap();
+    let (ann, carol) = (cluster.browser(2, ANN).await, cluster.browser(2, CAROL).await);
+    let old = cluster.say(room(0), json!({ "text": "secret" })).await;
+    rooms.command(room(0), CAROL, RoomCommand::Join { invite: None }).await.unwrap();
+    let edit = NewEntry { kind: Kind::Edit, target: Some(old), ..draft(ANN, 1, "secret, too") };
+    let edit = cluster.post(1, room(0), edit).await;
+    sleep(SETTLE).await;
+    let secrets =
+        |device: &Device| serde_json::to_string(&device.entries()).unwrap().matches("secret").count();
+    assert_eq!((carol.seqs(), secrets(&carol), secrets(&ann)), (vec![old + 1, edit], 0, 2));
+}
+
+#[tokio::test(start_paused = true)]
+async fn heads_arrive_alone_if_the_owner_does_not_answer() {
+    let cluster = Cluster::with_active_room().await;
+    let (owner, other) = cluster.owner_and_other();
+    let bob = cluster.browser(other, BOB).await;
+    cluster.net.refuse_silently(peer(other), peer(owner));
+    let seq = cluster.post(owner, room(0), draft(ANN, 1, "hello")).await;
+    bob.await_head(seq).await;
+    assert_eq!(bob.seqs(), [0; 0]);
+}
