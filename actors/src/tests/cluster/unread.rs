@@ -1,6 +1,9 @@
 //! What unread counts cost the store, and that they are right although they come from memory.
 
 mod faults;
+mod latest;
+mod lists;
+mod marks;
 
 use std::{collections::BTreeMap, sync::Arc, time::Duration};
 
