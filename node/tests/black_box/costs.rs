@@ -1,9 +1,85 @@
-//! How many requests to the database the actions of a web client take.
+//! How many reads and commits of SQLite the actions of a web client take.
+
+use std::time::Instant;
 
 use client::rest::HttpMethod;
+use futures_util::future::join_all;
 use serde_json::json;
 
-use crate::support::{POLL, Server, programs::create, within};
+use crate::support::{
+    HIGH_LIMITS, POLL, Server, TestRandom,
+    browser::{Browser, room_list},
+    programs::{create, say},
+    within,
+};
+
+const READS: &str = "rookery_store_read_seconds_count";
+
+fn server() -> Server {
+    Server::start(&[HIGH_LIMITS, &[("ADMIN__LISTEN", "127.0.0.1:0"), ("SEARCH__ENABLED", "false")]].concat())
+}
+
+/// The lowest of several counts of an action's reads, because timers and the indexer read too.
+async fn reads(server: &Server, mut act: impl AsyncFnMut()) -> u64 {
+    let mut lowest = u64::MAX;
+    for _ in 0..3 {
+        let before = server.metric(READS).await;
+        act().await;
+        lowest = lowest.min(server.metric(READS).await - before);
+    }
+    lowest
+}
+
+#[tokio::test]
+async fn a_page_of_the_room_list_takes_at_most_ten_reads() {
+    let (server, random) = (server(), &mut TestRandom(1));
+    let alice = server.user("alice").await;
+    for _ in 0..20 {
+        say(&alice, alice.create_room("Kitchen").await.unwrap(), random).await;
+    }
+    let list = async || {
+        assert_eq!(room_list(&alice).await.iter().filter(|room| room["last"].is_object()).count(), 20)
+    };
+    let reads = reads(&server, list).await;
+    assert!((1..=10).contains(&reads), "{reads}");
+}
+
+#[tokio::test]
+async fn a_message_to_people_who_have_the_room_closed_takes_no_read() {
+    let (server, random) = (server(), &mut TestRandom(1));
+    let (alice, bob) = (server.user("alice").await, server.user("bob").await);
+    let room = alice.create_room("Kitchen").await.unwrap();
+    bob.join(room).await.unwrap();
+    let mut author = Browser::connect(&alice, random.writer()).await;
+    let mut tabs = join_all((0..5).map(|_| Browser::connect(&bob, random.writer()))).await;
+    let announce = async || {
+        let seq = author.say(room).await;
+        join_all(tabs.iter_mut().map(|tab| tab.await_head(room, seq))).await;
+    };
+    assert_eq!(reads(&server, announce).await, 0);
+    assert!(tabs.iter().all(|tab| tab.latest > 0), "their clients would read a page of history");
+}
+
+#[tokio::test]
+async fn read_marks_add_at_most_one_commit_a_second() {
+    const MESSAGES: u64 = 30;
+    let (server, random) = (server(), &mut TestRandom(1));
+    let (alice, bob) = (server.user("alice").await, server.user("bob").await);
+    let room = alice.create_room("Kitchen").await.unwrap();
+    bob.join(room).await.unwrap();
+    let [mut author, mut reader] =
+        [Browser::connect(&alice, random.writer()).await, Browser::connect(&bob, random.writer()).await];
+    reader.open(room).await;
+    let (before, began, mut seq) = (server.metric("rookery_store_commits_total").await, Instant::now(), 0);
+    for _ in 0..MESSAGES {
+        seq = author.say(room).await;
+        reader.read(room, seq).await;
+    }
+    reader.await_mark(seq).await;
+    let commits = server.metric("rookery_store_commits_total").await - before;
+    // A few more for the timers of the server.
+    assert!((MESSAGES..=MESSAGES + began.elapsed().as_secs() + 5).contains(&commits), "{commits}");
+}
 
 #[tokio::test]
 async fn a_page_of_search_results_takes_at_most_a_hundred_reads() {
@@ -25,12 +101,6 @@ async fn a_page_of_search_results_takes_at_most_a_hundred_reads() {
         }
     })
     .await;
-    // The lowest of several counts, because the indexer and timers read too.
-    let mut counts = Vec::new();
-    for _ in 0..3 {
-        let before = server.metric("rookery_store_read_seconds_count").await;
-        assert_eq!(hits().await, 20);
-        counts.push(server.metric("rookery_store_read_seconds_count").await - before);
-    }
-    assert!(counts.iter().any(|reads| (1..=100).contains(reads)), "{counts:?}");
+    let reads = reads(&server, async || assert_eq!(hits().await, 20)).await;
+    assert!((1..=100).contains(&reads), "{reads}");
 }

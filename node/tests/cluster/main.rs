@@ -14,7 +14,7 @@
 //! * [`files`]: people upload files while a node fails;
 //! * [`programs`]: bots and webhooks;
 //! * [`connect_advice`]: clients are told which node to connect to;
-//! * [`unread`]: what unread counts cost the database;
+//! * [`costs`], [`unread`]: what the actions of a web client and unread counts cost the database;
 //! * [`traces`]: the spans of a message on all nodes;
 //! * [`untrusted_nodes`]: nodes that must not join;
 //! * [`secrets`]: the same secrets in different encodings;
@@ -36,6 +36,7 @@ mod switch;
 
 mod clocks;
 mod connect_advice;
+mod costs;
 mod database_cuts;
 mod diagnostics;
 mod failover;

@@ -1,4 +1,4 @@
-//! What unread counts cost the database. Every statement reads one partition, so the servers' counters of reads count partitions.
+//! What unread counts cost the database, by the servers' counters of reads.
 
 use std::{collections::BTreeMap, time::Duration};
 

@@ -2,11 +2,13 @@
 //!
 //! * [`server`]: a server process with a folder of its own, and what operators ask of it; [`wall_clock`]: its clock;
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets; [`keys`]: their devices with keys;
+//! * [`browser`]: the requests and frames of the web client;
 //! * [`uploads`]: files over connections that break;
 //! * [`programs`]: bots, webhooks and their receivers;
 //! * [`release`]: released servers;
 //! * [`windows_text`]: files of Windows editors.
 
+pub(crate) mod browser;
 mod clients;
 pub(crate) mod keys;
 pub(crate) mod programs;
@@ -22,9 +24,8 @@ use std::{
     time::Duration,
 };
 
-use protocol::WriterId;
-
 pub(crate) use clients::{check, connect, end, frame, frame_that, on, socket};
+use protocol::WriterId;
 pub(crate) use release::Release;
 pub(crate) use server::Server;
 

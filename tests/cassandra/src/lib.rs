@@ -69,5 +69,5 @@ pub use cluster::{Cluster, ClusterOptions, Node, shared};
 pub use error::HarnessError;
 pub use faults::{Counts, Fault, Request, Rule};
 pub use proxy::Proxy;
-pub use scylla::ScyllaSettings;
+pub use scylla::{ScyllaSettings, SeenRequest};
 pub use scylla_database::Scylla;

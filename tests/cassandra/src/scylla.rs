@@ -9,6 +9,7 @@ mod rules;
 mod statement;
 mod wire;
 
+pub use self::emulation::SeenRequest;
 pub(crate) use self::emulation::{Emulation, Handling, Route};
 
 /// Options of a keyspace, as the store writes them.

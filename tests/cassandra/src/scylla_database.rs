@@ -4,7 +4,7 @@ use std::{collections::BTreeMap, net::SocketAddr, sync::OnceLock};
 
 use crate::{
     Proxy,
-    scylla::{Emulation, ScyllaSettings},
+    scylla::{Emulation, ScyllaSettings, SeenRequest},
     shared,
 };
 
@@ -63,6 +63,11 @@ impl Scylla {
     /// Each statement that was prepared, and whether it was run; `None` without a proxy.
     pub fn prepared_statements(&self) -> Option<BTreeMap<String, bool>> {
         self.inspect(Emulation::prepared_statements)
+    }
+
+    /// The requests that the proxy has seen, after the first `skip`.
+    pub fn requests(&self, skip: usize) -> Vec<SeenRequest> {
+        self.inspect(|emulation| emulation.seen.iter().skip(skip).cloned().collect()).unwrap_or_default()
     }
 
     fn inspect<T>(&self, read: impl FnOnce(&Emulation) -> T) -> Option<T> {

@@ -47,6 +47,20 @@ enum Awaited {
     ConditionalWrite(usize),
 }
 
+/// A request of a client. A batch is one.
+#[derive(Clone, Debug)]
+pub struct SeenRequest {
+    /// Its first statement, without the keyspace.
+    pub statement: String,
+    /// The first value of that statement.
+    pub first_value: Vec<u8>,
+    /// Whether it is a conditional write or a serial read.
+    pub uses_paxos: bool,
+}
+
+/// Requests that are remembered. Later ones are not.
+const MAX_SEEN: usize = 100_000;
+
 /// The state of a proxy that applies ScyllaDB's rules.
 #[derive(Debug)]
 pub(crate) struct Emulation {
@@ -58,6 +72,8 @@ pub(crate) struct Emulation {
     keyspaces_with_tablets: BTreeSet<String>,
     /// Each refused statement with its error.
     pub(crate) refusals: Vec<String>,
+    /// The requests so far, without those about system tables.
+    pub(crate) seen: Vec<SeenRequest>,
 }
 
 impl Emulation {
@@ -69,6 +85,7 @@ impl Emulation {
             executed: BTreeSet::new(),
             awaited: HashMap::new(),
             refusals: Vec::new(),
+            seen: Vec::new(),
         }
     }
 
@@ -89,7 +106,7 @@ impl Emulation {
         now: Duration,
     ) -> Option<Handling> {
         let mut body = Reader::new(frame.body());
-        let mut page_size_at = None;
+        let (mut page_size_at, mut is_serial) = (None, false);
         let mut statements = Vec::new();
         match frame.opcode() {
             wire::PREPARE => {
@@ -99,7 +116,7 @@ impl Emulation {
             opcode @ (wire::QUERY | wire::EXECUTE) => {
                 let statement = self.read_statement(&mut body, opcode == wire::EXECUTE)?;
                 let parameters = body.parameters()?;
-                page_size_at = parameters.page_size_at;
+                (page_size_at, is_serial) = (parameters.page_size_at, parameters.is_serial);
                 statements.push((statement, parameters.values));
             }
             wire::BATCH => {
@@ -117,7 +134,15 @@ impl Emulation {
             }
             self.executed.insert(statement.without_keyspace());
         }
+        let first_value =
+            statements.first().and_then(|(_, values)| *values.first()?).unwrap_or_default().to_vec();
         let statements: Vec<Statement> = statements.into_iter().map(|(statement, _)| statement).collect();
+        if let Some(first) =
+            statements.first().filter(|first| !first.is_about_system() && self.seen.len() < MAX_SEEN)
+        {
+            let uses_paxos = is_serial || statements.iter().any(Statement::is_conditional);
+            self.seen.push(SeenRequest { statement: first.without_keyspace(), first_value, uses_paxos });
+        }
         Some(self.accept(connection, frame, &statements, page_size_at))
     }
 

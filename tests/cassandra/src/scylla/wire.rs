@@ -42,10 +42,14 @@ pub(super) struct Marker {
     pub(super) is_partition_key: bool,
 }
 
+/// `SERIAL` and `LOCAL_SERIAL`.
+const SERIAL_CONSISTENCIES: [u16; 2] = [0x0008, 0x0009];
+
 /// What follows the statement in a query or an execution.
 #[derive(Debug)]
 pub(super) struct Parameters<'a> {
     pub(super) values: Vec<Value<'a>>,
+    pub(super) is_serial: bool,
     /// Where the page size is in the body; `None` for a request without pages.
     pub(super) page_size_at: Option<usize>,
 }
@@ -109,9 +113,10 @@ impl<'a> Reader<'a> {
     }
 
     pub(super) fn parameters(&mut self) -> Option<Parameters<'a>> {
-        let (_consistency, flags) = (self.short()?, self.byte()?);
+        let (consistency, flags) = (self.short()?, self.byte()?);
         let values = if flags & HAS_VALUES == 0 { Vec::new() } else { self.values()? };
-        Some(Parameters { values, page_size_at: (flags & HAS_PAGE_SIZE != 0).then_some(self.at) })
+        let is_serial = SERIAL_CONSISTENCIES.contains(&consistency);
+        Some(Parameters { values, is_serial, page_size_at: (flags & HAS_PAGE_SIZE != 0).then_some(self.at) })
     }
 
     /// The bind markers in a result of the kind [`PREPARED`], after its id.

@@ -1,0 +1,166 @@
+//! How many CQL requests the actions of a web client take, counted by a proxy between three servers and their database.
+//! `docs/benchmarks.md` publishes what this test prints.
+
+use std::time::Duration;
+
+use client::{Rest, rest::HttpMethod};
+use futures_util::{StreamExt, future::join_all, stream};
+use protocol::{RoomId, ServerFrame};
+use rookery_test_cassandra::{Scylla, ScyllaSettings, SeenRequest};
+use serde_json::{Value, json};
+use tokio::time::{Instant, sleep};
+
+use crate::{
+    nodes::Nodes,
+    support::{
+        PATIENCE, TestRandom,
+        browser::{Browser, get, room_list},
+        on,
+        programs::say,
+    },
+};
+
+const ROOMS: usize = 60;
+/// So many of them are direct rooms. The others are shared with the same people.
+const PEOPLE: usize = 6;
+/// Longer than a server delays a write or a frame.
+const DELAYED_WORK: Duration = Duration::from_millis(1_500);
+/// The tables that servers read and write by their own timers.
+const TIMERS: &[&str] =
+    &[" schema_lock ", " server_key ", " signing_key", " document ", " file_check ", " digest"];
+const LIMITS: &[(&str, &str)] = &[("ROOMS__IDLE_S", "600")];
+
+/// Counts the requests of actions.
+struct Meter {
+    database: Scylla,
+    rooms: Vec<RoomId>,
+}
+
+impl Meter {
+    /// Whether a server sends this by its own timers. To probe the database, it reads rooms that don't exist.
+    fn is_from_timer(&self, SeenRequest { statement, first_value, .. }: &SeenRequest) -> bool {
+        let is_known = || self.rooms.iter().any(|room| room.to_bytes() == first_value[..]);
+        TIMERS.iter().any(|table| statement.contains(table))
+            || (statement.contains(" FROM room ") && !is_known())
+    }
+
+    /// Repeats an action until it takes at most so many requests, and so many with Paxos. The first attempt may see the end of
+    /// earlier work, and a busy machine may break links.
+    #[expect(clippy::print_stdout, reason = "the figures are a result of the test")]
+    async fn assert(
+        &self,
+        action: &str,
+        (most, most_with_paxos): (usize, usize),
+        mut act: impl AsyncFnMut(),
+    ) {
+        let began = Instant::now();
+        loop {
+            let before = self.database.requests(0).len();
+            act().await;
+            sleep(DELAYED_WORK).await;
+            let mut requests: Vec<SeenRequest> = self.database.requests(before);
+            requests.retain(|request| !self.is_from_timer(request));
+            let with_paxos = requests.iter().filter(|request| request.uses_paxos).count();
+            if requests.len() <= most && with_paxos <= most_with_paxos {
+                return println!("{action}: {} requests, {with_paxos} with Paxos", requests.len());
+            }
+            let statements: Vec<_> = requests.iter().map(|request| &request.statement).collect();
+            assert!(began.elapsed() < PATIENCE, "{action}: {statements:#?}");
+        }
+    }
+}
+
+/// Gives Ada her rooms, each with a message. The direct rooms come first, and then one of everybody.
+async fn create_rooms(ada: &Rest, others: &[Rest]) -> Vec<RoomId> {
+    let create = async |number: usize| {
+        let (other, random) = (&others[number % PEOPLE], &mut TestRandom(number as u64));
+        let room = if number < PEOPLE {
+            let path = format!("/v1/direct/{}", other.session().user.id);
+            let room = ada.call(HttpMethod::PUT, &path, None).await.unwrap().body;
+            serde_json::from_value(room["id"].clone()).unwrap()
+        } else {
+            let room = ada.create_room("news").await.unwrap();
+            other.join(room).await.unwrap();
+            room
+        };
+        say(other, room, random).await;
+        room
+    };
+    let rooms: Vec<RoomId> = stream::iter(0..ROOMS).map(create).buffered(4).collect().await;
+    for other in others {
+        other.join(rooms[PEOPLE]).await.unwrap();
+    }
+    rooms
+}
+
+/// What the web client does when its connection is back. `load/web-client.json` lists it.
+async fn reconnect(ada: &Rest, open: RoomId, random: &mut TestRandom) -> Browser {
+    get(ada, "/v1/gateway").await;
+    let mut browser = Browser::connect(ada, random.writer()).await;
+    browser.open(open).await;
+    let others = join_all(["/v1/threads", "/v1/me", "/v1/me/preferences"].map(|path| get(ada, path)));
+    let (rooms, _) = tokio::join!(room_list(ada), others);
+    assert_eq!(rooms.iter().filter(|room| room["last"]["body"].is_object()).count(), ROOMS);
+    let peers: Vec<&Value> = rooms.iter().filter_map(|room| room["peer"].get("id")).collect();
+    assert_eq!(peers.len(), PEOPLE);
+    let own = json!({ "ids": [ada.session().user.id] });
+    assert_eq!(ada.call(HttpMethod::POST, "/v1/users/query", Some(own)).await.unwrap().status, 200);
+    browser.send(json!({ "type": "watch", "users": peers })).await;
+    browser.expect(|frame| matches!(frame, ServerFrame::Presence(_)).then_some(())).await;
+    browser
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn the_actions_of_a_web_client_take_few_requests() {
+    let database = tokio::task::block_in_place(|| Scylla::emulate(ScyllaSettings::default()));
+    let address = database.address().to_string();
+    let nodes = Nodes::three_with(&[LIMITS, &[("SCYLLA__CONTACT_POINTS", &address)]].concat()).await;
+    let (ada, mut others, random) = (nodes.servers[0].user("ada").await, Vec::new(), &mut TestRandom(1_000));
+    for number in 0..PEOPLE {
+        others.push(nodes.servers[(number + 1) % 3].user(&format!("other{number}")).await);
+    }
+    let meter = Meter { database, rooms: create_rooms(&ada, &others).await };
+    let (direct, common) = (meter.rooms[0], meter.rooms[PEOPLE]);
+
+    let mut tab = reconnect(&ada, direct, random).await;
+    meter.assert("an idle connection", (0, 0), async || {}).await;
+    let elsewhere = on(&nodes.servers[2], &ada);
+    meter.assert("a reconnect", (30, 3), async || drop(reconnect(&elsewhere, direct, random).await)).await;
+    meter.assert("a page of the room list", (10, 0), async || drop(room_list(&ada).await)).await;
+
+    let mut members = join_all(others.iter().map(|other| Browser::connect(other, random.writer()))).await;
+    let mut author = Browser::connect(&ada, random.writer()).await;
+    author.say(common).await;
+    let to_closed_room = async || {
+        let seq = author.say(common).await;
+        for member in &mut members {
+            let before = member.latest;
+            member.await_head(common, seq).await;
+            assert!(member.latest > before, "its client would read a page of history");
+        }
+    };
+    meter.assert("a message to people who have the room closed", (3, 1), to_closed_room).await;
+
+    let (author, reader) = (&mut tab, &mut members[0]);
+    reader.open(direct).await;
+    let between_two = async || {
+        let seq = author.say(direct).await;
+        reader.read(direct, seq).await;
+        tokio::join!(reader.await_mark(seq), author.await_mark(seq));
+    };
+    meter.assert("a message between two people, with both read marks", (4, 1), between_two).await;
+
+    for (action, from) in
+        [("the newest page of history", Value::Null), ("an older page of history", json!({ "before": 4 }))]
+    {
+        let page = async || {
+            reader.send(json!({ "type": "history", "id": 2, "room": common, "from": from })).await;
+            let page = reader
+                .expect(|frame| if let ServerFrame::Page(page) = frame { Some(page) } else { None })
+                .await;
+            assert!(page.entries.len() >= 3);
+        };
+        meter.assert(action, (6, 1), page).await;
+    }
+    assert_eq!(meter.database.refusals(), [""; 0]);
+}
