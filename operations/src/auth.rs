@@ -12,7 +12,7 @@
 //! * [`sign_ins`]: signing in and out; [`refreshing`]: new tokens; [`resumption`]: why a sign-in has ended, and signing in again
 //!   as the same device;
 //! * [`bot_tokens`]: tokens of programs, which have limited [`rights`];
-//! * [`events`]: counters for metrics.
+//! * [`shared_reads`]: one read of a sign-in for simultaneous requests; [`events`]: counters for metrics.
 //!
 //! `operations/fixtures/` holds tokens, keys and hashes in the formats that released versions read and write.
 //!
@@ -30,7 +30,10 @@ use std::sync::Arc;
 use actors::{Clock, SecureRandom, session::Refusal};
 use async_trait::async_trait;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
-use store::{Store, accounts::Ticket};
+use store::{
+    Store,
+    accounts::{SignIn, Ticket, UserRecord},
+};
 
 use self::{
     events::{AuthCounters, AuthMethod},
@@ -40,6 +43,7 @@ use self::{
     passwords::Passwords,
     refusals::store_failed,
     secret::TicketSecret,
+    shared_reads::SharedReads,
     signature_cache::SignatureCache,
 };
 
@@ -60,6 +64,7 @@ pub mod resumption;
 mod rights;
 pub mod secret;
 pub mod settings;
+mod shared_reads;
 pub mod sign_ins;
 mod signature_cache;
 pub mod throttle;
@@ -69,6 +74,9 @@ pub use keys::{KeyFileError, KeyLoadError, Seal, ServerKeyError, ShortSecret};
 pub use rights::Rights;
 pub use settings::AuthSettings;
 
+/// A sign-in and its account, as the store has them.
+type SignInState = Result<(Option<SignIn>, Option<UserRecord>), ErrorCode>;
+
 /// Authenticates users. A node has one.
 pub struct Auth {
     store: Arc<dyn Store>,
@@ -77,6 +85,7 @@ pub struct Auth {
     settings: AuthSettings,
     keys: Keys,
     signatures: SignatureCache,
+    sign_in_reads: SharedReads<(UserId, DeviceId), SignInState>,
     passwords: Passwords,
     guesses: Guesses,
     events: AuthCounters,
@@ -105,7 +114,18 @@ impl Auth {
         let passwords = Passwords::new(&settings.passwords, Arc::clone(&random));
         let guesses = Guesses::new(&settings);
         let (signatures, events) = (SignatureCache::default(), AuthCounters::default());
-        Ok(Self { store, clock, random, settings, keys, signatures, passwords, guesses, events })
+        Ok(Self {
+            store,
+            clock,
+            random,
+            settings,
+            keys,
+            signatures,
+            sign_in_reads: SharedReads::new(),
+            passwords,
+            guesses,
+            events,
+        })
     }
 
     /// The identity that the credentials prove, if the sign-in has not ended.
@@ -228,12 +248,14 @@ impl Auth {
     }
 
     async fn require_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {
-        let (sign_in, user) = futures_util::future::try_join(
-            self.store.committed_sign_in(identity.device),
-            self.store.user(identity.user),
-        )
-        .await
-        .map_err(|error| store_failed(error).code)?;
+        let read = async {
+            let found = tokio::try_join!(
+                self.store.committed_sign_in(identity.device),
+                self.store.user(identity.user)
+            );
+            found.map_err(|error| store_failed(error).code)
+        };
+        let (sign_in, user) = self.sign_in_reads.get((identity.user, identity.device), read).await?;
         let now = self.clock.now();
         let sign_in = sign_in.filter(|sign_in| sign_in.user == identity.user && sign_in.expires_at > now);
         match (user, sign_in) {
