@@ -53,6 +53,8 @@ export interface ConnectionOptions {
   client: string;
   /** The position in each room, for every `identify`. */
   resume(): Record<Id, Resume>;
+  /** Asks for `latest` frames, which only a list of rooms needs. */
+  latest?: boolean;
   /** Gets each frame before the listeners do, and passes it on when it is decrypted. */
   receive?(frame: ServerFrame, pass: (frame: ServerFrame) => void): void;
 }
@@ -194,8 +196,8 @@ export class Connection extends Emitter<ConnectionEvents> {
     socket.onopen = () => {
       this.#identified = token;
       const resume = this.options.resume();
-      const frame: ClientFrame = { type: "identify", id: this.nextId(), token, client: this.options.client, resume, changes: true };
-      write(socket, frame);
+      const { client, latest } = this.options;
+      write(socket, { type: "identify", id: this.nextId(), token, client, resume, changes: true, ...(latest && { latest }) });
     };
     socket.onmessage = (event) => { if (socket === this.#socket) this.#heard(event.data); };
     socket.onclose = (event) => { if (socket === this.#socket) this.#closed(event.code, event.reason); };

@@ -66,7 +66,7 @@ const historyFrom: Check = (value, path) => {
 /** Frames of the client, by type. */
 export const CLIENT_SHAPES: Record<ClientFrame["type"], Shape> = {
   identify: {
-    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag),
+    id: maybe(count), token: maybe(text), ticket: maybe(text), client: maybe(text), changes: maybe(flag), latest: maybe(flag),
     resume: maybe(mapOf(id, fields({ after: count, open: maybe(flag), incarnation: maybe(count) }))),
   },
   open: { id: count, room: id, after: maybe(count), incarnation: maybe(count) },
@@ -103,6 +103,7 @@ export const SERVER_SHAPES: Record<ServerFrame["type"], Shape> = {
     rooms: listOf(fields({ room: id, head: count, unread: count, mentions: maybe(count) })),
     threads: maybe(listOf(fields({ room: id, root: count, head: maybe(count), read: maybe(count) }))),
   },
+  latest: { room: id, entries: listOf(entry) },
   ack: { room: id, writer: id, n: count, seq: count, at: count },
   refused: {
     room: id, writer: id, n: count, code: text, message: text, definite: flag, expected: maybe(count),

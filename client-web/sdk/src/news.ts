@@ -11,6 +11,11 @@ export class News {
     if (!this.#known.has(room)) this.#known.set(room, seq);
   }
 
+  /** The entry after which messages are new; undefined for a room that is not known. */
+  position(room: Id): Seq | undefined {
+    return this.#known.get(room);
+  }
+
   /** The log of a room has begun anew. */
   reset(room: Id, seq: Seq): void {
     this.#known.set(room, seq);

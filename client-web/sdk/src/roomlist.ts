@@ -30,8 +30,8 @@ export function isLineBefore({ last }: ListedRoom, { entries, first }: PageOfLog
   return !entries.some(isSaid) && (entries[0]?.seq ?? 0) > Math.max(first, (last?.seq ?? 0) + 1);
 }
 
-/** Whether a room may have another last message after `heads`. A head or read mark that goes back hints at a new log. */
-export const isLineOutdated = (before: ListedRoom, after: ListedRoom): boolean => after.head !== before.head || after.read_seq < before.read_seq;
+/** Whether `heads` hints at a new log: the head or the read mark has gone back. The frame may also just be late. */
+export const mayHaveRestarted = (before: ListedRoom, after: ListedRoom): boolean => after.head < before.head || after.read_seq < before.read_seq;
 
 /** Merges a room from REST into the list. Positions never move back. */
 export function listRoom(rooms: RoomMap, room: MyRoom): RoomMap {

@@ -1,6 +1,7 @@
 /** Keeps the list of rooms up to date: loads it, follows frames and entries, requests last messages, and sends read marks. */
 import { bodyOf } from "./bodies.js";
 import type { Client, RookeryEvents } from "./client.js";
+import { LATEST_ENTRIES, LatestEntries } from "./latest.js";
 import { News } from "./news.js";
 import type { Clock, Platform } from "./platform.js";
 import { Refreshes } from "./refreshes.js";
@@ -11,7 +12,7 @@ import { withStatus } from "./rest.js";
 import { RoomChanges } from "./roomchanges.js";
 import {
   applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, applySettings, changesMembers, deletesUnread, dropRoom,
-  inOrder, isLineBefore, isLineOutdated, listRoom, mayUndoEdit, settingsIn, unreadIn, withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
+  inOrder, isLineBefore, listRoom, mayHaveRestarted, mayUndoEdit, settingsIn, unreadIn, withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
 } from "./roomlist.js";
 import { isEqual } from "./snapshots.js";
 import type { TimelinesEvents } from "./timelines.js";
@@ -58,6 +59,9 @@ export class Rooms {
   #uncounted = new Set<Id>();
   /** The head at which a room was last searched for its last message. */
   #searched = new Map<Id, Seq>();
+  /** Rooms whose page is in flight. */
+  #paging = new Set<Id>();
+  #latest = new LatestEntries();
   #changes = new RoomChanges();
   #refreshes: Refreshes;
   #loadedAt = 0;
@@ -84,6 +88,7 @@ export class Rooms {
     });
     connection.on("down", () => {
       this.#stale.clear();
+      this.#latest.clear();
       for (const timer of this.#erasures.values()) this.clock.clearTimeout(timer);
       this.#erasures.clear();
     });
@@ -118,6 +123,7 @@ export class Rooms {
   drop(room: Id): void {
     for (const touched of this.#loads) touched.add(room);
     this.#changes.forget(room);
+    this.#latest.forget(room);
     this.#searched.delete(room);
     this.#uncounted.delete(room);
     this.#set(dropRoom(this.#rooms, room));
@@ -236,6 +242,7 @@ export class Rooms {
         if (!this.#rooms.has(frame.room)) this.#learnOf(frame.room);
         else if (this.#uncounted.has(frame.room)) this.#learnAgain(frame.room);
         return this.#set(applyOpened(this.#rooms, frame.room, frame.role));
+      case "latest": return this.#latest.add(frame.room, frame.entries);
       case "heads": return this.#heads(frame.rooms);
       case "reset": return this.#reset(frame.room, frame.head);
       case "read_mark":
@@ -262,6 +269,7 @@ export class Rooms {
   /** Changes may have been lost with the old log, or undone by a restored backup. */
   #restarted(room: Id, head: Seq): void {
     this.#changes.reset(room, head);
+    this.#latest.forget(room);
     this.#searched.delete(room);
     this.#learnAgain(room);
   }
@@ -312,8 +320,34 @@ export class Rooms {
       if (known?.peer) this.client.people.watchAgain(known.peer.id);
       // Who is invited may have become a member.
       if (!known?.role) this.#learnOf(room);
-      else if (isLineOutdated(known, this.#rooms.get(room) ?? known) && !this.client.timelines.isOpen(room)) this.#wantLastLine(room);
+      else this.#followHead(known, this.#rooms.get(room) ?? known);
     }
+  }
+
+  /** Gets the new entries of a room that is not open: from `latest`, or else from its history. */
+  #followHead(before: ListedRoom, after: ListedRoom): void {
+    const room = after.id;
+    if (this.client.timelines.isOpen(room)) return this.#latest.forget(room);
+    if (mayHaveRestarted(before, after)) {
+      // Only a page can prove that.
+      this.#latest.forget(room);
+      this.#wantLastLine(room);
+    } else if (!this.#applyLatest(room) && after.head > before.head) this.#wantLastLine(room);
+  }
+
+  /** Applies the entries from `latest` if they can replace a page of history. Returns whether they can. */
+  #applyLatest(room: Id): boolean {
+    const [batch, listed, position] = [this.#latest.take(room), this.#rooms.get(room), this.#changes.position(room)];
+    // A page that is in flight may be older, and would undo edits.
+    if (!batch || !listed || position === undefined || this.#paging.has(room)) return false;
+    const { entries, end } = batch;
+    if (end < Math.max(listed.head, position)) return false;
+    const hasGap = (entries[0]?.seq ?? end + 1) > Math.min(position, this.#news.position(room) ?? position) + 1;
+    // A page would not reach further back than a full batch.
+    if (hasGap && entries.length < LATEST_ENTRIES) return false;
+    if (end > listed.head) this.#latest.appliedAhead(room, end);
+    this.#apply(room, entries, false);
+    return true;
   }
 
   /** Adds a room that the list lacks, such as one that the user was invited to, or has joined on another device. */
@@ -325,8 +359,10 @@ export class Rooms {
       // A new conversation begins with a message to the user; in another room, earlier ones are not new.
       this.#news.begin(room, (told.visibility === "direct" || told.people ? told.read_seq : told.head) ?? 0);
       this.#described(told);
+      if (this.#applyLatest(room)) return;
       // Its unread messages are news.
-      if (told.role && (!told.last || told.unread)) this.#wantLastLine(room);
+      const hasNews = told.unread && (this.#news.position(room) ?? 0) < (told.head ?? 0);
+      if (told.role && (hasNews || !this.#rooms.get(room)?.last)) this.#wantLastLine(room);
     });
   }
 
@@ -376,7 +412,9 @@ export class Rooms {
     const position = this.#changes.position(room) ?? 0;
     // Twice the known entries: a busy room gets more while the request is in flight.
     const wanted = 2 * ((this.#rooms.get(room)?.head ?? 0) - position);
+    this.#paging.add(room);
     const page = await this.requests.history(room, undefined, Math.min(Math.max(wanted, LAST_LINE_ENTRIES), MOST_NEW_ENTRIES)).catch(() => null);
+    this.#paging.delete(room);
     if (!page) return this.#learnAgain(room);
     const now = this.#rooms.get(room);
     // Unlike a head in `heads`, which may be late, this one proves that the log has begun anew.

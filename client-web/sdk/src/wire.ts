@@ -138,6 +138,8 @@ export type ClientFrame =
   | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume> }
   /** Asks for `changed`, too. */
   | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes: boolean }
+  /** Asks for `latest`, too. */
+  | { type: "identify"; id?: number; token?: string; ticket?: string; client?: string; resume?: Record<Id, Resume>; changes?: boolean; latest: boolean }
   | { type: "open"; id: number; room: Id; after?: Seq; incarnation?: number }
   | { type: "close"; id: number; room: Id }
   | SendFrame
@@ -196,6 +198,11 @@ export interface Head { room: Id; head: Seq; unread: number; mentions?: number }
 export interface ThreadHead { room: Id; root: Seq; head?: Seq; read?: Seq }
 /** `rooms` is empty in a frame about threads. */
 export interface Heads { type: "heads"; rooms: Head[]; threads?: ThreadHead[] }
+/**
+ * The new entries of a room that is not open, directly before the `heads` frame that announces them. They are consecutive, and end at
+ * or after that head. They may overlap earlier entries or leave a gap, and the server may omit the frame.
+ */
+export interface Latest { type: "latest"; room: Id; entries: Entry[] }
 export interface Ack { type: "ack"; room: Id; writer: Id; n: number; seq: Seq; at: Millis }
 export interface Refused {
   type: "refused";
@@ -235,7 +242,7 @@ export interface ErrorFrame {
 
 /** Frames of the server. */
 export type ServerFrame =
-  | Welcome | Opened | Closed | Entries | Gap | Reset | Heads | Ack | Refused | Page | ReadMark | Changed
+  | Welcome | Opened | Closed | Entries | Gap | Reset | Heads | Ack | Refused | Page | ReadMark | Changed | Latest
   | { type: "typing"; room: Id; user: Id }
   | { type: "presence"; users: UserPresence[] }
   | { type: "status"; status: PresenceStatus }

@@ -5,7 +5,7 @@ import type { Pending } from "../pending.js";
 import { Refusal } from "../refusal.js";
 import type { MyRoom } from "../resources.js";
 import type { Rest } from "../rest.js";
-import type { Body, Entry, Id, ServerFrame } from "../wire.js";
+import type { Body, Entry, Heads, Id, ServerFrame } from "../wire.js";
 import type { Context } from "./context.js";
 import { Decrypter } from "./decrypter.js";
 import { Encryption, type SignIn } from "./encryption.js";
@@ -28,7 +28,7 @@ interface QueuedFrame {
 type Answer = Partial<MyRoom & { room: Id; root: Entry; entries: Entry[]; items: unknown[] }>;
 
 const isEntry = (value: unknown): value is Entry => typeof (value as Entry | null)?.kind === "string";
-const entriesIn = (frame: ServerFrame): Entry[] => (frame.type === "entries" || frame.type === "page" ? frame.entries : []);
+const entriesIn = (frame: ServerFrame): Entry[] => (frame.type === "entries" || frame.type === "page" || frame.type === "latest" ? frame.entries : []);
 const looksEncrypted = ({ kind, body }: Entry): boolean => kind === "commit" || !!body?.["sealed"];
 /** A message that the user sends again gets another id: the first may be stored. */
 const draftOf = ({ local, createdAt, kind, target, body }: Pending): Draft => defined({ id: `${local}-${createdAt}`, kind, target, body });
@@ -52,8 +52,20 @@ export class EncryptionHooks {
 
   /** The frames of an encrypted room stay in order. Other rooms don't wait for them. */
   receive(frame: ServerFrame, pass: QueuedFrame["pass"]): void {
+    if (frame.type === "heads") this.#receiveHeads(frame, pass);
+    else this.#receiveIn(("room" in frame && frame.room) || "", frame, pass);
+  }
+
+  /** Splits the frame, so that the head of a room does not overtake its `latest`. */
+  #receiveHeads(frame: Heads, pass: QueuedFrame["pass"]): void {
+    const waiting = frame.rooms.filter(({ room }) => this.#queues.has(room));
+    for (const head of waiting) this.#receiveIn(head.room, { type: "heads", rooms: [head] }, pass);
+    const rooms = frame.rooms.filter((head) => !waiting.includes(head));
+    if (!waiting.length || rooms.length || frame.threads) pass({ ...frame, rooms });
+  }
+
+  #receiveIn(room: Id, frame: ServerFrame, pass: QueuedFrame["pass"]): void {
     const { connection } = this.context.client;
-    const room = ("room" in frame && frame.room) || "";
     const entries = entriesIn(frame);
     const queue = this.#queues.get(room);
     if (!queue && entries.length && (this.#signIn?.keys.rooms.has(room) || entries.some(looksEncrypted))) void this.#drain(room, [{ frame, pass }]);

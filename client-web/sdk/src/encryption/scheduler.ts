@@ -1,5 +1,5 @@
 /** Decides when to look for new keys. Without a connection it has no timers, so that a process can end. */
-import type { Entry, Id, ServerFrame } from "../wire.js";
+import type { Entry, Head, Id, Latest, Seq, ServerFrame } from "../wire.js";
 import type { Context } from "./context.js";
 import type { Encryption } from "./encryption.js";
 
@@ -22,6 +22,8 @@ export class Scheduler {
   #timers = new Map<Id | undefined, { at: number; handle: unknown }>();
   /** When all rooms were last checked. */
   #checkedAt = 0;
+  /** For rooms that are not open: the head up to which `latest` has shown that no check is needed. */
+  #unchanged = new Map<Id, Seq>();
 
   /** `known`: the rooms that this device has ever known as encrypted. */
   constructor(
@@ -37,6 +39,7 @@ export class Scheduler {
     connection.on("down", () => {
       for (const { handle } of this.#timers.values()) context.platform.clock.clearTimeout(handle);
       this.#timers.clear();
+      this.#unchanged.clear();
     });
   }
 
@@ -53,11 +56,20 @@ export class Scheduler {
     // The server says this also when the user's keys change, and when a device asks for them.
     if (frame.type === "changed" && frame.preferences && this.encryption.account) this.encryption.loadAccount().catch(this.onFailure);
     if (frame.type === "changed" && frame.preferences && this.#hasLeftRooms()) this.soon();
-    if (frame.type === "heads" && frame.rooms.some(isEncrypted)) this.#plan(undefined, CLOSED_MS);
+    if (frame.type === "latest" && isEncrypted(frame)) this.#latest(frame);
+    const needsCheck = ({ room, head }: Head) => isEncrypted({ room }) && head > (this.#unchanged.get(room) ?? -1);
+    if (frame.type === "heads" && frame.rooms.some(needsCheck)) this.#plan(undefined, CLOSED_MS);
     if ((frame.type === "opened" || frame.type === "reset" || frame.type === "gap") && isEncrypted(frame)) this.soon(frame.room);
     if (frame.type === "entries" && isEncrypted(frame) && frame.entries.some(changesKeys)) {
       this.#plan(frame.room, PER_PERSON_MS * (this.encryption.room(frame.room)?.people.length || 1));
     }
+  }
+
+  #latest({ room, entries }: Latest): void {
+    const known = Math.max(this.context.client.room(room)?.head ?? 0, this.#unchanged.get(room) ?? 0);
+    const isComplete = (entries[0]?.seq ?? Infinity) <= known + 1;
+    if (isComplete && !entries.some((entry) => changesKeys(entry) || entry.encryption === "waiting")) this.#unchanged.set(room, entries.at(-1)!.seq);
+    else this.#unchanged.delete(room);
   }
 
   /** The user may still have to let the other person into a direct room that they have left. */
