@@ -585,6 +585,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     const { room, local } = pending;
     this.#pending.acked(pending, seq, this.timeline(room));
     this.#conversations.sentAs(room, local, seq);
+    this.#rooms.acked(pending, seq);
     this.emit("sent", { local, room, seq });
     this.#pendingChanged(room);
   }

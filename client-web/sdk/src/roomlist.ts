@@ -20,7 +20,7 @@ export interface ListedRoom extends MyRoom {
 export type RoomMap = ReadonlyMap<Id, ListedRoom>;
 
 /** Whether the room shows an entry as a message: it may be the last one in the list, and is unread until it is seen. */
-const isSaid = (entry: Entry): boolean => isMessage(entry) && !isOnlyInThread(entry);
+export const isSaid = (entry: Pick<Entry, "kind" | "target" | "body">): boolean => isMessage(entry) && !isOnlyInThread(entry);
 
 /** Joined rooms with entries whose last message is not loaded. */
 export const withoutLine = (rooms: RoomMap): Id[] => [...rooms.values()].filter((room) => room.role && !room.last && room.head > 0).map((room) => room.id);

@@ -3,6 +3,7 @@ import { bodyOf } from "./bodies.js";
 import type { Client, RookeryEvents } from "./client.js";
 import { LATEST_ENTRIES, LatestEntries } from "./latest.js";
 import { News } from "./news.js";
+import type { Pending } from "./pending.js";
 import type { Clock, Platform } from "./platform.js";
 import { Refreshes } from "./refreshes.js";
 import { isRoomGone, Refusal } from "./refusal.js";
@@ -12,7 +13,8 @@ import { withStatus } from "./rest.js";
 import { RoomChanges } from "./roomchanges.js";
 import {
   applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, applySettings, changesMembers, deletesUnread, dropRoom,
-  inOrder, isLineBefore, listRoom, mayHaveRestarted, mayUndoEdit, settingsIn, unreadIn, withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
+  inOrder, isLineBefore, isSaid, listRoom, mayHaveRestarted, mayUndoEdit, settingsIn, unreadIn, withoutLine, withRole,
+  type ListedRoom, type RoomMap, type Unread,
 } from "./roomlist.js";
 import { isEqual } from "./snapshots.js";
 import type { TimelinesEvents } from "./timelines.js";
@@ -72,6 +74,8 @@ export class Rooms {
   #reads = new Map<Id, Seq>();
   /** Read marks that were sent and have no `read_mark` yet. They are retried after a reconnect or a temporary refusal. */
   #unconfirmed = new Map<Id, Seq>();
+  /** The user's newest message that was acknowledged on this connection. The server derives a read mark from it. */
+  #written = new Map<Id, Seq>();
   #retryTimer: unknown;
   /** For each running `load`, the rooms that were added or removed since it began. */
   #loads = new Set<Set<Id>>();
@@ -89,6 +93,7 @@ export class Rooms {
     connection.on("down", () => {
       this.#stale.clear();
       this.#latest.clear();
+      this.#written.clear();
       for (const timer of this.#erasures.values()) this.clock.clearTimeout(timer);
       this.#erasures.clear();
     });
@@ -166,8 +171,17 @@ export class Rooms {
   markRead(room: Id, seq: Seq): void {
     if (seq <= Math.max(this.#reads.get(room) ?? 0, this.#rooms.get(room)?.read_seq ?? 0)) return;
     this.#set(applyRead(this.#rooms, room, seq, this.#unread(room, seq)));
+    if (seq <= (this.#written.get(room) ?? 0)) return;
     if (this.#reads.size === 0) this.clock.setTimeout(() => this.#tellReads(), READS_EVERY_MS);
     this.#reads.set(room, seq);
+  }
+
+  /** The server has stored an entry of the user. A message in a durable room moves the read mark, so no `read` up to it is needed. */
+  acked(pending: Pending, seq: Seq): void {
+    const { room } = pending;
+    if (this.#rooms.get(room)?.durability !== "durable" || !isSaid(pending)) return;
+    this.#written.set(room, Math.max(seq, this.#written.get(room) ?? 0));
+    for (const marks of [this.#reads, this.#unconfirmed]) if ((marks.get(room) ?? Infinity) <= seq) marks.delete(room);
   }
 
   /**
@@ -261,6 +275,7 @@ export class Rooms {
   #reset(room: Id, head: Seq, seen = head): void {
     this.#reads.delete(room);
     this.#unconfirmed.delete(room);
+    this.#written.delete(room);
     this.#news.reset(room, seen);
     this.#set(applyReset(this.#rooms, room, head));
     this.#restarted(room, head);
@@ -313,7 +328,7 @@ export class Rooms {
 
   #heads(heads: Head[]): void {
     const before = this.#rooms;
-    this.#set(applyHeads(this.#rooms, heads));
+    this.#set(heads.reduce((rooms, { room }) => this.#withOwnMark(rooms, room), applyHeads(this.#rooms, heads)));
     for (const { room } of heads) {
       const known = before.get(room);
       // A direct room counts as a common one when both have opened it or written in it.
@@ -322,6 +337,12 @@ export class Rooms {
       if (!known?.role) this.#learnOf(room);
       else this.#followHead(known, this.#rooms.get(room) ?? known);
     }
+  }
+
+  /** The server may have counted from an older read mark than this device's, because it stores marks up to a second late. */
+  #withOwnMark(rooms: RoomMap, room: Id): RoomMap {
+    const listed = rooms.get(room);
+    return listed?.durability === "durable" && listed.read_seq <= listed.head ? applyRead(rooms, room, listed.read_seq) : rooms;
   }
 
   /** Gets the new entries of a room that is not open: from `latest`, or else from its history. */

@@ -93,3 +93,58 @@ test("no mark is sent for the next user who signs in", async () => {
   });
   expect(marks).toEqual([]);
 });
+
+/** Sends an entry, and marks it as read as soon as it is in the timeline, which is before its `ack`. Returns the marks that are sent. */
+async function writeAndRead(write: () => unknown): Promise<number[]> {
+  const off = alice.timelines.on("entries", ({ entries }) => alice.markRead(room.id, entries.at(-1)!.seq));
+  write();
+  await world.clock.until(() => alice.room(room.id)!.read_seq === 4, "the entry");
+  off();
+  await pass();
+  return world.server.of("read").map(({ seq }) => seq);
+}
+
+test.each<[string, () => unknown, number[]]>([
+  ["a message", () => alice.send(room.id, "d"), []],
+  ["a reply", () => alice.reply(room.id, 1, "d"), []],
+  ["a reply in a thread that the room shows", () => alice.replyInThread(room.id, 1, "d", true), []],
+  ["a reply that is only in a thread", () => alice.replyInThread(room.id, 1, "d"), [4]],
+  ["a reaction", () => alice.react(room.id, 1, "👍"), [4]],
+])("only the user's own message in the room replaces a mark: %s", async (_, write, marks) => {
+  expect(await writeAndRead(write)).toEqual(marks);
+  expect(alice.room(room.id)).toMatchObject({ read_seq: 4, unread: 0 });
+});
+
+test("a message in an ephemeral room replaces no mark", async () => {
+  room.durability = "ephemeral";
+  await alice.loadRooms();
+  expect(await writeAndRead(() => alice.send(room.id, "d"))).toEqual([4]);
+});
+
+test("an acknowledged message replaces earlier marks, also unconfirmed ones, but no later ones", async () => {
+  await read(2);
+  alice.send(room.id, "d");
+  await alice.once("sent");
+  alice.markRead(room.id, 4);
+  await pass();
+  expect(world.server.of("read")).toHaveLength(1);
+  expect(await reconnect()).toEqual([]);
+  world.server.say(room, "e");
+  await pass();
+  await read(5);
+});
+
+test("late confirmations bring back no unread messages, and cause no second mark", async () => {
+  await read(2);
+  await read(3);
+  alice.closeRoom(room.id);
+  const counts: number[] = [];
+  alice.on("rooms", () => counts.push(alice.room(room.id)!.unread));
+  confirm(2);
+  world.server.tellAll({ type: "heads", rooms: [{ room: room.id, head: 3, unread: 1 }] });
+  await pass();
+  confirm(3);
+  await pass();
+  expect(new Set(counts)).toEqual(new Set([0]));
+  expect(world.server.of("read")).toHaveLength(2);
+});
