@@ -67,7 +67,10 @@ beforeAll(async () => {
   adaId = bob.room(room)!.created_by;
 });
 afterEach(async ({ task }) => {
-  if (task.result?.state === "fail") await ada.shot(`failed-integrations-${task.id}`);
+  if (task.result?.state === "fail") {
+    await ada.shot(`failed-integrations-${task.id}`);
+    await startOver();
+  }
   expect(ada.complaints.splice(0)).toEqual([]);
   expect(foreign).toEqual([]);
 });
@@ -95,6 +98,14 @@ async function excuse(status: number): Promise<void> {
 async function showRoom(id: Id, title: string): Promise<void> {
   await ada.page.goto(`${server.page}/#/room/${id}`);
   await ada.page.getByRole("heading", { name: title, level: 1 }).waitFor();
+}
+
+/** Each test begins in the kitchen. One that fails may leave another room, dialogs and replaced responses behind. */
+async function startOver(): Promise<void> {
+  await ada.page.unrouteAll({ behavior: "ignoreErrors" });
+  await ada.page.goto("about:blank");
+  await showRoom(room, "Kitchen");
+  await ada.ready();
 }
 
 /** Bob creates a room, and Ada joins it. */

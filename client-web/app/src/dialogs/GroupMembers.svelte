@@ -34,7 +34,7 @@
   const remove = ({ id }: Profile) => attempt.run(async () => {
     removing = null;
     await rest.kick(roomId, id);
-    chat.rookery.learnRoom(await rest.room(roomId));
+    chat.learnRoomNow(await rest.room(roomId));
     // The button that had the keyboard is gone.
     await tick();
     list?.focus();

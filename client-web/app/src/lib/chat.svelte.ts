@@ -225,6 +225,12 @@ class Chat {
     router.go("#/");
   }
 
+  /** Adds a room from a response, and shows the change at once instead of with the next batch. */
+  learnRoomNow(room: MyRoom): void {
+    this.rookery.learnRoom(room);
+    this.#batch.now("rooms", () => (this.rooms = this.rookery.rooms));
+  }
+
   showProfile(user: Id, anchor: HTMLElement): void {
     this.card = this.card?.anchor === anchor ? null : { user, anchor };
   }
