@@ -21,6 +21,11 @@ export class News {
     this.#known.set(room, seq);
   }
 
+  /** Nothing up to `seq` is new any more. */
+  skip(room: Id, seq: Seq): void {
+    this.#known.set(room, Math.max(seq, this.#known.get(room) ?? 0));
+  }
+
   /** The new messages of others among entries that were received. */
   among(room: Id, entries: readonly Entry[], me: Id): Entry[] {
     const known = this.#known.get(room);

@@ -45,6 +45,8 @@ export class People extends Emitter<PeopleEvents> {
   #typists = snapshots<Id[]>();
   /** Users to watch again. */
   #doubted = new Set<Id>();
+  /** The users whose profiles a request in flight brings. */
+  #expected: Promise<Id[]> | null = null;
 
   constructor(private readonly platform: Platform, private readonly connection: Connection, private readonly rest: Rest) {
     super();
@@ -75,6 +77,15 @@ export class People extends Emitter<PeopleEvents> {
     if (news.length) this.emit("profiles", news);
   }
 
+  /**
+   * Announces a request whose response has complete profiles. `users` resolves to their owners, and must not reject. If that request
+   * follows a reconnect directly, these profiles are not requested a second time. The client calls this for the list of rooms.
+   */
+  expect(users: Promise<Id[]>): void {
+    this.#expected = users;
+    void users.then(() => this.#expected === users && (this.#expected = null));
+  }
+
   /** With the known values of the fields that some responses omit. */
   #complete(profile: Profile): Profile {
     const { status, owner, room_bot } = this.#profiles.get(profile.id) ?? {};
@@ -91,7 +102,7 @@ export class People extends Emitter<PeopleEvents> {
     for (const user of users) this.#watched.set(user, (this.#watched.get(user) ?? 0) + 1);
     const room = Math.max(0, this.#most() - (this.#watched.size - fresh.length));
     this.#tell("watch", fresh.slice(0, room));
-    this.#catchUp(fresh);
+    for (const user of this.#outdated(fresh)) this.#wish(user);
     let watching = true;
     return () => {
       if (watching) this.#unwatch(users);
@@ -149,7 +160,7 @@ export class People extends Emitter<PeopleEvents> {
   #watchAll(): void {
     const users = this.#first();
     this.#tell("watch", users);
-    this.#catchUp(users);
+    void this.#catchUp(this.#outdated(users));
     for (const user of this.#failed) this.#wish(user);
     this.#failed.clear();
   }
@@ -167,10 +178,19 @@ export class People extends Emitter<PeopleEvents> {
     this.#tell("watch", users);
   }
 
-  /** Profiles may have changed while their users were not watched. */
-  #catchUp(users: Id[]): void {
+  /** Those whose profiles may have changed while they were not watched. */
+  #outdated(users: Id[]): Id[] {
     const now = this.platform.clock.now();
-    for (const user of users) if (now - (this.#askedAt.get(user) ?? now) >= JUST_LOADED_MS) this.#wish(user);
+    return users.filter((user) => now - (this.#askedAt.get(user) ?? now) >= JUST_LOADED_MS);
+  }
+
+  /** Requests profiles after connecting, except those that come with another response. */
+  async #catchUp(users: Id[]): Promise<void> {
+    // A request from before this connection may miss a change. Other listeners of `ready` start theirs after this one.
+    this.#expected = null;
+    await Promise.resolve();
+    const loaded = new Set(await this.#expected);
+    if (this.connection.state === "ready") for (const user of users) if (!loaded.has(user)) this.#wish(user);
   }
 
   #unwatch(users: Id[]): void {
@@ -211,6 +231,7 @@ export class People extends Emitter<PeopleEvents> {
 
   async #askWished(): Promise<void> {
     const ids = [...this.#wished].slice(0, PROFILES_AT_ONCE);
+    if (!ids.length) return;
     const now = this.platform.clock.now();
     for (const id of ids) {
       this.#wished.delete(id);

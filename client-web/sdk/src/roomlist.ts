@@ -25,6 +25,17 @@ export const isSaid = (entry: Pick<Entry, "kind" | "target" | "body">): boolean 
 /** Joined rooms with entries whose last message is not loaded. */
 export const withoutLine = (rooms: RoomMap): Id[] => [...rooms.values()].filter((room) => room.role && !room.last && room.head > 0).map((room) => room.id);
 
+/** Whether a response says that a room has no message. The server also omits one that it can't read now, which unread messages reveal. */
+export const hasNoMessage = ({ role, head, last, unread }: MyRoom): boolean => !!role && !!head && !last && !unread;
+
+/** The entries after `seen` that the user has not read, if the list has them all: none, or only the last message. Otherwise null. */
+export function unseenIn({ head, read_seq, last, encrypted }: ListedRoom, seen: Seq): Entry[] | null {
+  const count = head - Math.max(seen, read_seq);
+  if (count <= 0) return [];
+  // The list has an encrypted message before it is decrypted.
+  return count === 1 && last?.seq === head && !encrypted ? [last] : null;
+}
+
 /** Whether the last message of a room, or an edit of it, may be before this page of its newest entries. */
 export function isLineBefore({ last }: ListedRoom, { entries, first }: PageOfLog): boolean {
   return !entries.some(isSaid) && (entries[0]?.seq ?? 0) > Math.max(first, (last?.seq ?? 0) + 1);

@@ -13,8 +13,8 @@ import { withStatus } from "./rest.js";
 import { RoomChanges } from "./roomchanges.js";
 import {
   applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, applySettings, changesMembers, deletesUnread, dropRoom,
-  inOrder, isLineBefore, isSaid, listRoom, mayHaveRestarted, mayUndoEdit, settingsIn, unreadIn, withoutLine, withRole,
-  type ListedRoom, type RoomMap, type Unread,
+  hasNoMessage, inOrder, isLineBefore, isSaid, listRoom, mayHaveRestarted, mayUndoEdit, settingsIn, unreadIn, unseenIn, withoutLine,
+  withRole, type ListedRoom, type RoomMap, type Unread,
 } from "./roomlist.js";
 import { isEqual } from "./snapshots.js";
 import type { TimelinesEvents } from "./timelines.js";
@@ -59,8 +59,10 @@ export class Rooms {
   #miscounted = new Set<Id>();
   /** Rooms whose `member_count` is requested when they are opened. */
   #uncounted = new Set<Id>();
-  /** The head at which a room was last searched for its last message. */
-  #searched = new Map<Id, Seq>();
+  /** Rooms that need no search for a last message: they have none, or a search has run. Later entries are followed anyway. */
+  #searched = new Set<Id>();
+  /** The next `heads` is the first of this connection, and reports what has happened before it. */
+  #isFirstHeads = false;
   /** Rooms whose page is in flight. */
   #paging = new Set<Id>();
   #latest = new LatestEntries();
@@ -77,6 +79,8 @@ export class Rooms {
   /** The user's newest message that was acknowledged on this connection. The server derives a read mark from it. */
   #written = new Map<Id, Seq>();
   #retryTimer: unknown;
+  /** Settles when the list that was requested last has arrived or failed. Null if none is in flight. */
+  #loading: Promise<unknown> | null = null;
   /** For each running `load`, the rooms that were added or removed since it began. */
   #loads = new Set<Set<Id>>();
   private readonly clock: Clock;
@@ -86,8 +90,9 @@ export class Rooms {
     this.clock = platform.clock;
     this.#refreshes = new Refreshes(platform, connection);
     connection.on("ready", () => {
+      this.#isFirstHeads = true;
       this.#retryReads();
-      const unsearched = withoutLine(this.#rooms).filter((room) => this.#searched.get(room) !== this.#rooms.get(room)?.head);
+      const unsearched = withoutLine(this.#rooms).filter((room) => !this.#searched.has(room));
       for (const room of unsearched.slice(0, LAST_LINES_AT_START)) this.#wantLastLine(room);
     });
     connection.on("down", () => {
@@ -147,6 +152,14 @@ export class Rooms {
   }
 
   async load(): Promise<void> {
+    const loaded = this.#load();
+    // Only the other user of a direct room comes with a complete profile.
+    const peers = loaded.then((items) => items.flatMap(({ peer }) => peer?.id ?? []), () => []);
+    this.client.people.expect((this.#loading = peers));
+    await loaded.finally(() => this.#loading === peers && (this.#loading = null));
+  }
+
+  async #load(): Promise<MyRoom[]> {
     const touched = new Set<Id>();
     this.#loads.add(touched);
     const items = await this.#requestAll().finally(() => this.#loads.delete(touched));
@@ -157,10 +170,12 @@ export class Rooms {
       if (touched.has(room.id) && (!known || (known.role && !room.role))) continue;
       this.#news.begin(room.id, room.head ?? 0);
       this.#uncounted.delete(room.id);
+      if (hasNoMessage(room)) this.#searched.add(room.id);
       rooms.set(room.id, listRoom(new Map(known && [[room.id, known]]), this.#withNewerSettings(room)).get(room.id)!);
     }
     this.#loadedAt = this.#invitationsAt = this.clock.now();
     this.#set(rooms);
+    return items;
   }
 
   /** Loads the list in the background, and retries until that succeeds or the connection is lost. */
@@ -300,6 +315,7 @@ export class Rooms {
     const { me, timelines } = this.client;
     const { fresh, hasGap } = this.#changes.advance(room, entries, me);
     this.#set(applySettings(applyEntries(this.#rooms, room, entries, me, live), room, fresh, me));
+    this.#watchMembers(fresh);
     this.#tellNews(room, entries);
     const listed = this.#rooms.get(room);
     if (!listed) return;
@@ -327,15 +343,16 @@ export class Rooms {
   }
 
   #heads(heads: Head[]): void {
-    const before = this.#rooms;
+    const [before, isFirst] = [this.#rooms, this.#isFirstHeads];
+    this.#isFirstHeads = false;
     this.#set(heads.reduce((rooms, { room }) => this.#withOwnMark(rooms, room), applyHeads(this.#rooms, heads)));
-    for (const { room } of heads) {
+    for (const { room, head } of heads) {
       const known = before.get(room);
-      // A direct room counts as a common one when both have opened it or written in it.
-      if (known?.peer) this.client.people.watchAgain(known.peer.id);
+      // A direct room counts as a common one when both have opened it or written in it. A new connection has just watched everybody.
+      if (known?.peer && !(isFirst && head === known.head)) this.client.people.watchAgain(known.peer.id);
       // Who is invited may have become a member.
       if (!known?.role) this.#learnOf(room);
-      else this.#followHead(known, this.#rooms.get(room) ?? known);
+      else this.#followHead(known, this.#rooms.get(room) ?? known, isFirst);
     }
   }
 
@@ -346,14 +363,29 @@ export class Rooms {
   }
 
   /** Gets the new entries of a room that is not open: from `latest`, or else from its history. */
-  #followHead(before: ListedRoom, after: ListedRoom): void {
+  #followHead(before: ListedRoom, after: ListedRoom, isFirst: boolean): void {
     const room = after.id;
     if (this.client.timelines.isOpen(room)) return this.#latest.forget(room);
     if (mayHaveRestarted(before, after)) {
       // Only a page can prove that.
       this.#latest.forget(room);
       this.#wantLastLine(room);
-    } else if (!this.#applyLatest(room) && after.head > before.head) this.#wantLastLine(room);
+    } else if (!this.#applyLatest(room) && after.head > before.head) {
+      // The list says nothing certain about a room whose log may have restarted.
+      if (isFirst && this.#loading && after.durability === "durable") void this.#loading.then(() => this.#followList(room));
+      else this.#wantLastLine(room);
+    }
+  }
+
+  /** Requests the entries that were missed without a connection, unless the list has brought all that may be news. */
+  #followList(room: Id): void {
+    const listed = this.#rooms.get(room);
+    if (!listed || this.client.timelines.isOpen(room) || this.client.connection.state !== "ready") return;
+    const isListed = (this.#changes.position(room) ?? 0) >= listed.head && (listed.last || this.#searched.has(room));
+    const missed = isListed && unseenIn(listed, this.#news.position(room) ?? 0);
+    if (!missed) return this.#wantLastLine(room);
+    this.#tellNews(room, missed);
+    this.#news.skip(room, listed.head);
   }
 
   /** Applies the entries from `latest` if they can replace a page of history. Returns whether they can. */
@@ -378,12 +410,12 @@ export class Rooms {
       // The answer to an earlier request may arrive late.
       if (!told.role && this.#rooms.get(room)?.role) return;
       // A new conversation begins with a message to the user; in another room, earlier ones are not new.
-      this.#news.begin(room, (told.visibility === "direct" || told.people ? told.read_seq : told.head) ?? 0);
+      this.#news.begin(room, ((told.visibility === "direct" || told.people) && told.unread ? told.read_seq : told.head) ?? 0);
       this.#described(told);
       if (this.#applyLatest(room)) return;
       // Its unread messages are news.
       const hasNews = told.unread && (this.#news.position(room) ?? 0) < (told.head ?? 0);
-      if (told.role && (hasNews || !this.#rooms.get(room)?.last)) this.#wantLastLine(room);
+      if (told.role && (hasNews || !(this.#rooms.get(room)?.last || this.#searched.has(room)))) this.#wantLastLine(room);
     });
   }
 
@@ -407,6 +439,7 @@ export class Rooms {
 
   /** Accepts a response of the server. Applications also call `learn` with changed copies, whose `head` says nothing about their settings. */
   #described(told: MyRoom): void {
+    if (hasNoMessage(told)) this.#searched.add(told.id);
     this.learn(this.#withNewerSettings(told));
   }
 
@@ -444,15 +477,19 @@ export class Rooms {
     this.#apply(room, page.entries, false);
     const listed = this.#rooms.get(room);
     if (!listed) return;
-    this.#searched.set(room, page.head);
+    this.#searched.add(room);
     if (isLineBefore(listed, page)) this.#learnAgain(room);
   }
 
-  #tellNews(room: Id, entries: readonly Entry[]): void {
+  /** A new member may have been hidden for lack of a common room. */
+  #watchMembers(entries: readonly Entry[]): void {
     for (const entry of entries) {
       const user = bodyOf(entry, "membership")?.user;
       if (user) this.client.people.watchAgain(user === this.client.me ? undefined : user);
     }
+  }
+
+  #tellNews(room: Id, entries: readonly Entry[]): void {
     const news = this.#news.among(room, entries, this.client.me);
     if (news.length) this.emit("news", { room, entries: news });
   }

@@ -1,5 +1,5 @@
 /** An idle client makes no requests, and still keeps its list of rooms current. */
-import { beforeEach, describe, expect, test } from "vitest";
+import { beforeEach, describe, expect, test, vi } from "vitest";
 import { Rookery, type Body, type Kind, type Platform } from "@rookery/sdk";
 import { id, World, type FakeRoom } from "./fake.js";
 
@@ -132,7 +132,8 @@ describe("a closed room", () => {
   });
 
   test("loses its last message when the author's account is erased", async () => {
-    const { body: _, ...last } = room.log[0]!;
+    const { body: _, ...last } = (room.fields.last = room.log[0]!);
+    await rookery.loadRooms();
     world.server.profiles.get(id("bob"))!.disabled = true;
     world.server.tellAll({ type: "changed", profiles: [id("bob")] });
     await pass();
@@ -149,6 +150,69 @@ describe("a closed room", () => {
     await reconnect();
     expect(world.server.of("history")).toEqual([]);
   });
+});
+
+describe("a reconnect", () => {
+  /** The first `heads` arrives before the list. Returns the texts that are news. */
+  async function reconnectAfter(change: () => void): Promise<unknown[]> {
+    const news: unknown[] = [];
+    rookery.on("news", ({ entries }) => news.push(...entries.map(({ body }) => body?.["text"])));
+    const release = hold(LIST);
+    change();
+    await reconnect();
+    await tellHead();
+    release();
+    await pass();
+    return news;
+  }
+
+  test.each([[1, 1, 0], [2, 0, 0], [2, 2, 1]])("after %i messages, of which %i are unread, costs %i pages", async (messages, unread, pages) => {
+    const news = await reconnectAfter(() => {
+      say(messages);
+      room.fields = { last: room.log.at(-1)!, read_seq: room.head - unread, unread };
+    });
+    expect([listed()?.last?.seq, news.length, world.server.of("history").length]).toEqual([room.head, unread, pages]);
+  });
+
+  test("reads a page if the list fails", async () => {
+    const release = hold(LIST);
+    const held = intercept;
+    intercept = async (path, response) => held(path, path === LIST ? new Response("{}", { status: 503 }) : response);
+    say(1);
+    await reconnect();
+    await tellHead();
+    release();
+    await world.clock.until(() => listed()?.last?.seq === room.head);
+  });
+
+  test("watches users once, and requests only the profiles that the list lacks", async () => {
+    world.server.name("eve", "Eve");
+    room.fields.peer = world.server.profiles.get(id("bob"))!;
+    await rookery.loadRooms();
+    rookery.people.watch([id("bob"), id("eve")]);
+    await world.clock.until(() => !!rookery.people.profile(id("eve")));
+    await world.clock.advance(MINUTE);
+    const asked = vi.spyOn(rookery.rest, "users");
+    world.server.heardFrames.length = 0;
+    await reconnectAfter(() => {});
+    expect([asked.mock.calls, world.server.of("watch").length]).toEqual([[[[id("eve")]]], 1]);
+  });
+});
+
+test.each([[0, 0], [1, 1]])("a room that is listed without a last message and with %i unread ones costs %i pages at the start", async (unread, pages) => {
+  room.fields.unread = unread;
+  await world.tab();
+  await pass();
+  expect(world.server.of("history")).toHaveLength(pages);
+});
+
+test("old membership entries in an opened room cause no second `watch`", async () => {
+  add("membership", { user: id("bob"), change: "joined" });
+  await rookery.loadRooms();
+  rookery.people.watch([id("bob")]);
+  rookery.open(room.id);
+  await pass();
+  expect(world.server.of("watch")).toHaveLength(1);
 });
 
 describe("a late list", () => {
