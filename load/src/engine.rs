@@ -2,6 +2,7 @@
 //!
 //! * [`crowd`]: many users, the commands to them, and the measurement of an interval;
 //! * [`virtual_user`]: one of them, who acts on a [`schedule`]; [`accounts`]: their REST requests;
+//! * [`web_page`]: the REST requests of a user who behaves like the web client;
 //! * [`session`]: the state of their client; [`dialect`]: its frames for servers other than Rookery; [`frame_socket`]: its connection;
 //! * [`scan`]: finds entries in frames; [`stream`]: checks one room on one connection; [`order_checker`]: compares all of them;
 //! * [`run_stats`]: counts and latencies; [`resources`]: CPU and memory; [`progress`]: progress bars.
@@ -26,3 +27,4 @@ pub(crate) mod schedule;
 pub(crate) mod session;
 mod stream;
 pub(crate) mod virtual_user;
+pub(crate) mod web_page;

@@ -33,6 +33,7 @@ use tokio::{runtime::Builder, task::LocalSet};
 use bench::{
     connections, deliveries, growth, interference, paired, peer_comparison, reads, sends, stopped_reader,
 };
+pub use engine::web_page::{ListedRoom, WebPage};
 
 /// Load tests and benchmarks for Rookery.
 #[derive(Debug, Parser)]

@@ -189,7 +189,9 @@ impl RunOptions {
         let latency = trial.latency("delivery");
         let latency = if self.scenario == Scenario::Ceiling { latency.p95 } else { latency.p99 };
         let answered = trial.counts.answered as f64 >= ANSWERED * trial.counts.sent as f64;
-        answered && latency <= self.bound() && trial.counts.lost_connections == 0
+        // Otherwise a server would pass by refusing read marks and previews.
+        let is_served = !self.plan_options.web_client || trial.counts.errors == 0;
+        answered && is_served && latency <= self.bound() && trial.counts.lost_connections == 0
     }
 
     /// What an overload has done, as text.
@@ -238,6 +240,7 @@ fn conditions(
         ("cores of this machine", cores.to_string()),
         ("measured", format!("{} s after {} s of load", plan.length.as_secs(), plan.warm_up.as_secs())),
         ("rooms", if *ephemeral { "ephemeral" } else { "durable" }.to_owned()),
+        ("clients", if plan.web_client { "like the web client" } else { "messages only" }.to_owned()),
         ("characters of a message", plan.chars.to_string()),
         ("seed", seed.to_string()),
     ];

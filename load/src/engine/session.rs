@@ -2,8 +2,9 @@
 
 mod joined_room;
 mod peer;
+mod web_client;
 
-use std::{collections::BTreeMap, time::Duration};
+use std::time::Duration;
 
 use client::send_queue::{SendQueue, Verdict};
 use protocol::{
@@ -23,6 +24,7 @@ use super::{
 };
 use joined_room::JoinedRoom;
 pub(crate) use peer::PeerAdapter;
+use web_client::WebClient;
 
 /// Name and version in `identify`, for operators.
 const NAME: &str = concat!("rookery-load/", env!("CARGO_PKG_VERSION"));
@@ -64,6 +66,9 @@ pub(crate) struct UserSession {
     pub(crate) checks: Checks,
     /// For a server other than Rookery.
     pub(crate) peer: Option<PeerAdapter>,
+    /// For a user who behaves like the web client.
+    pub(crate) web: Option<WebClient>,
+    /// The open rooms.
     rooms: Vec<JoinedRoom>,
     /// Requests without an answer.
     pending_requests: Vec<PendingRequest>,
@@ -90,6 +95,8 @@ enum RequestPurpose {
     Page,
     /// A page that fills a gap.
     Gap(RoomId),
+    /// The newest entries of a closed room.
+    Preview,
 }
 
 impl UserSession {
@@ -100,6 +107,7 @@ impl UserSession {
             format,
             checks: Checks::All,
             peer: None,
+            web: None,
             rooms: rooms.iter().map(|(index, room)| JoinedRoom::new(*index, *room)).collect(),
             pending_requests: Vec::new(),
             requests: Vec::new(),
@@ -119,7 +127,7 @@ impl UserSession {
         self.pending_requests.clear();
         self.requests.clear();
         (self.connecting_since, self.end) = (Some(now), None);
-        let mut resume = BTreeMap::new();
+        let mut resume = self.web.as_ref().map(WebClient::resume).unwrap_or_default();
         for joined in &mut self.rooms {
             if let Some((after, incarnation)) = joined.stream.position() {
                 joined.stream.phase = StreamPhase::Opening;
@@ -134,6 +142,7 @@ impl UserSession {
         for room in fresh.map(|joined| joined.stream.room).collect::<Vec<_>>() {
             self.open(room);
         }
+        self.requests.extend(self.web.as_ref().map(WebClient::watch));
         if self.peer.as_ref().is_some_and(PeerAdapter::has_no_handshake) {
             self.subscribed();
         }
@@ -146,9 +155,11 @@ impl UserSession {
 
     /// The payloads to send now.
     pub(crate) fn outgoing(&mut self, now: u64) -> Vec<String> {
+        self.queue_web_frames(now);
         let frames: Vec<ClientFrame> = std::iter::from_fn(|| self.next_frame(now)).collect();
         match &mut self.peer {
             Some(peer) => peer.translate(&frames),
+            None if self.web.is_some() => frames.iter().map(WebClient::encode).collect(),
             None => frames.iter().map(encode).collect(),
         }
     }
@@ -164,10 +175,11 @@ impl UserSession {
         self.rooms.iter_mut().filter(|joined| joined.sends_not_before <= now).find_map(JoinedRoom::next_send)
     }
 
-    /// When a refused message may be sent again.
+    /// When a refused message may be sent again, or the web client has a frame to send.
     pub(crate) fn next_send_at(&self, now: u64) -> Option<u64> {
         let waiting = self.rooms.iter().filter(|joined| joined.sends.len() > joined.sends.in_flight());
-        waiting.map(|joined| joined.sends_not_before).filter(|at| *at > now).min()
+        let again = waiting.map(|joined| joined.sends_not_before).filter(|at| *at > now);
+        again.chain(self.web.as_ref().and_then(WebClient::next_due)).min()
     }
 
     /// Whether another message may be sent. Otherwise messages that are due wait, and their latency grows.
@@ -180,10 +192,11 @@ impl UserSession {
         self.rooms.iter().map(|joined| joined.on_their_way.len()).sum()
     }
 
-    /// Sends a message, which was due at `at`, to one of the user's rooms.
+    /// Sends a message, which was due at `at`, to one of the user's open rooms.
     pub(crate) fn send(&mut self, at: u64, random: &mut SmallRng, recorder: &mut RunRecorder) {
         let live: Vec<usize> = self.live().collect();
         let Some(joined) = live.choose(random).map(|index| &mut self.rooms[*index]) else { return };
+        self.requests.extend(self.web.as_mut().and_then(|web| web.typing(joined.stream.room, at)));
         joined.push(MessageStamp { at, message: recorder.checker.sent(self.user) }, &self.format);
         recorder.stats.count(joined.stream.room_index, |counts| counts.sent += 1);
     }
@@ -228,17 +241,24 @@ impl UserSession {
 
     /// The rooms of the user, including those that are being left.
     pub(crate) fn rooms(&self) -> impl Iterator<Item = usize> {
-        self.rooms.iter().map(|joined| joined.stream.room_index)
+        let closed = self.web.iter().flat_map(WebClient::closed_rooms);
+        self.rooms.iter().map(|joined| joined.stream.room_index).chain(closed)
     }
 
-    /// The user has joined a room.
+    /// The user has joined a room. The web client keeps it closed.
     pub(crate) fn joined(&mut self, index: usize, room: RoomId) {
+        if let Some(web) = &mut self.web {
+            return web.add_room(index, room);
+        }
         self.rooms.push(JoinedRoom::new(index, room));
         self.open(room);
     }
 
-    /// Chooses a room to leave, in which no message waits for an answer.
+    /// Chooses a room to leave, in which no message waits for an answer. The web client leaves only closed rooms.
     pub(crate) fn start_leaving(&mut self, random: &mut SmallRng) -> Option<usize> {
+        if let Some(web) = &mut self.web {
+            return web.remove_any_room(random);
+        }
         let live: Vec<usize> = self.live().filter(|index| self.rooms[*index].sends.is_empty()).collect();
         let stream = &mut self.rooms[*live.choose(random)?].stream;
         stream.phase = StreamPhase::Leaving;
@@ -306,7 +326,11 @@ impl UserSession {
         if let Some((name, rest)) = scan::entries(payload) {
             // None, if the room was left a moment ago.
             let joined = self.rooms.iter_mut().find(|joined| joined.stream.name == *name);
-            return joined.is_some_and(|joined| joined.entries(rest, now, self.checks, recorder));
+            let has_own = joined.is_some_and(|joined| joined.entries(rest, now, self.checks, recorder));
+            return has_own || self.web.as_ref().is_some_and(WebClient::has_no_read_due);
+        }
+        if self.web.as_mut().is_some_and(|web| web.consumes(payload)) {
+            return false;
         }
         match Encoding::Json.decode_server(payload) {
             Ok(frame) => self.handle_frame(frame, now, recorder),
@@ -322,6 +346,7 @@ impl UserSession {
             ServerFrame::Closed(closed) => self.closed(&closed, recorder),
             ServerFrame::Gap(gap) => self.gap(&gap, now, recorder),
             ServerFrame::Page(page) => self.paged(&page, now, recorder),
+            ServerFrame::Heads(heads) => self.web.iter_mut().for_each(|web| web.heads(&heads.rooms, now)),
             ServerFrame::Ack(ack) => {
                 self.answered(ack.room, ack.writer, now, recorder, |sends| sends.acked(ack));
             }
@@ -406,7 +431,10 @@ impl UserSession {
 
     fn paged(&mut self, page: &server::Page, now: u64, recorder: &mut RunRecorder) {
         let Some(pending) = self.take_request(page.id) else { return };
-        if pending.purpose == RequestPurpose::Page {
+        if let (RequestPurpose::Preview, Some(web)) = (pending.purpose, &mut self.web) {
+            web.previewed(page.room, page.head);
+        }
+        if matches!(pending.purpose, RequestPurpose::Page | RequestPurpose::Preview) {
             return recorder.stats.record(LatencyKind::Page, now.saturating_sub(pending.at));
         }
         let Some(joined) = self.room(page.room) else {

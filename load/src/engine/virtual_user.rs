@@ -30,6 +30,8 @@ const OFFLINE_SECONDS: std::ops::Range<f64> = 1.0..4.0;
 const LEAST_ROOMS: usize = 3;
 /// Upper bounds of the wait before reconnecting: of the first one, and of any. The bound doubles in between.
 const BACKOFF: (Duration, Duration) = (Duration::from_millis(500), Duration::from_secs(8));
+/// Longest wait for the REST requests of a web client that connects.
+const PAGE_LOAD: Duration = Duration::from_secs(60);
 
 /// The members of all rooms, as pairs of user and room index.
 pub(crate) type Memberships = Rc<RefCell<HashSet<(usize, usize)>>>;
@@ -196,9 +198,19 @@ impl VirtualUser {
     async fn connect(&self) -> Result<FrameSocket> {
         let (begun, path) = (self.run.now(), self.session.borrow().path());
         let token = self.account.token().await?;
+        self.load_page().await?;
         let socket = FrameSocket::connect(self.account.rest.server(), &path).await?;
         self.session.borrow_mut().connect(token, begun);
         Ok(socket)
+    }
+
+    async fn load_page(&self) -> Result<()> {
+        let page = self.session.borrow().web.as_ref().map(|web| web.page.clone());
+        let Some(mut page) = page else { return Ok(()) };
+        let loading = Box::pin(page.load(&self.account.rest, || ()));
+        timeout(PAGE_LOAD, loading).await.context("the page was not loaded in time")??;
+        self.session.borrow_mut().page_loaded(page);
+        Ok(())
     }
 
     /// Receives until there may be something to do.

@@ -65,6 +65,9 @@ pub(crate) struct PlanOptions {
     /// How many times `--rate` is sent in an `overload`. Default: 2.
     #[arg(long, value_parser = overload_factor)]
     pub(crate) factor: Option<f64>,
+    /// Users behave like the web client: they load its page, have one room open, and send typing, read marks and requests for previews.
+    #[arg(long)]
+    pub(crate) web_client: bool,
 }
 
 fn overload_factor(text: &str) -> Result<f64, String> {
@@ -103,6 +106,8 @@ pub(crate) struct Plan {
     pub(crate) chars: usize,
     pub(crate) warm_up: Duration,
     pub(crate) length: Duration,
+    /// Whether users behave like the web client.
+    pub(crate) web_client: bool,
 }
 
 /// Rooms of each user in `rooms` and the scenarios based on it.
@@ -173,6 +178,7 @@ impl Scenario {
             chars: options.chars.unwrap_or(defaults.chars),
             warm_up,
             length,
+            web_client: options.web_client,
         }
     }
 

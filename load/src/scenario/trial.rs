@@ -87,8 +87,11 @@ fn pinger(population: &Population) -> UserPlan {
 fn user(population: &Population, plan: &Plan, seed: u64, number: usize) -> UserPlan {
     let count = plan.memberships.len() as f64;
     let pace = Pace::at_rate(plan.rate / count, plan.arrivals, number as f64 / count, plan.mix);
-    let session =
-        UserSession::new(number as u32, MessageFormat::plain(plan.chars), &population.rooms_of(number));
+    let (format, rooms) = (MessageFormat::plain(plan.chars), population.rooms_of(number));
+    let session = match plan.web_client {
+        true => UserSession::web_client(number as u32, format, &rooms, number % rooms.len()),
+        false => UserSession::new(number as u32, format, &rooms),
+    };
     // A second seed, so that the actions of a user don't depend on the choice of their rooms.
     let seed = SmallRng::seed_from_u64(seed ^ number as u64).random();
     UserPlan { account: Rc::clone(&population.accounts[number]), session, pace, seed }

@@ -21,6 +21,8 @@ pub(super) struct JoinedRoom {
     due: Vec<(usize, u64)>,
     /// Own messages that have not come back as entries, in ascending order.
     pub(super) on_their_way: VecDeque<u32>,
+    /// The position of the newest own message that has come back.
+    pub(super) newest_own: Seq,
 }
 
 /// Random, not seeded: rooms may know the writers of earlier runs with the same seed.
@@ -32,7 +34,14 @@ impl JoinedRoom {
     /// A user who joins a room again begins to count at 1, and therefore gets a new writer.
     pub(super) fn new(index: usize, room: RoomId) -> Self {
         let (stream, sends) = (RoomStream::new(index, room), SendQueue::new(new_writer()));
-        Self { stream, sends, sends_not_before: 0, due: Vec::new(), on_their_way: VecDeque::new() }
+        Self {
+            stream,
+            sends,
+            sends_not_before: 0,
+            due: Vec::new(),
+            on_their_way: VecDeque::new(),
+            newest_own: 0,
+        }
     }
 
     /// Queues a message.
@@ -123,6 +132,7 @@ impl JoinedRoom {
     pub(super) fn came_back(&mut self, message: u32, seq: Seq, now: u64, recorder: &mut RunRecorder) -> bool {
         let Ok(index) = self.on_their_way.binary_search(&message) else { return false };
         self.on_their_way.remove(index);
+        self.newest_own = self.newest_own.max(seq);
         if let Some(n) = self.sends.number_of(message as usize) {
             self.apply(|sends| sends.seen(n, seq), now, recorder);
         }
