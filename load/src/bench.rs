@@ -3,6 +3,7 @@
 //! | module | commands |
 //! |---|---|
 //! | [`deliveries`] | `fanout`, `saturate` |
+//! | [`web_chat`] | `web-chat` |
 //! | [`paired`] | `guard`, `telemetry` |
 //! | [`connections`] | `idle`, `reconnect` |
 //! | [`stopped_reader`] | `stopped` |
@@ -24,6 +25,7 @@ pub(crate) mod peer_comparison;
 pub(crate) mod reads;
 pub(crate) mod sends;
 pub(crate) mod stopped_reader;
+pub(crate) mod web_chat;
 
 use anyhow::Result;
 use protocol::entry::Durability;

@@ -32,6 +32,7 @@ use tokio::{runtime::Builder, task::LocalSet};
 
 use bench::{
     connections, deliveries, growth, interference, paired, peer_comparison, reads, sends, stopped_reader,
+    web_chat,
 };
 pub use engine::web_page::{ListedRoom, WebPage};
 
@@ -39,8 +40,8 @@ pub use engine::web_page::{ListedRoom, WebPage};
 #[derive(Debug, Parser)]
 #[command(name = "rookery-load", version)]
 struct Cli {
-    /// The server's binary. Default: builds target/release/rookery. Given twice, `reconnect`, `fanout` and `saturate` compare both
-    /// builds.
+    /// The server's binary. Default: builds target/release/rookery. Given twice, `reconnect`, `fanout`, `saturate` and `web-chat`
+    /// compare both builds.
     #[arg(long, global = true)]
     rookery: Vec<PathBuf>,
     /// A setting of the server, such as store.synchronous=normal.
@@ -60,6 +61,8 @@ enum LoadCommand {
     Fanout(deliveries::FanoutOptions),
     /// Saturation throughput: the most deliveries a second.
     Saturate(deliveries::SaturateOptions),
+    /// CPU time of a message among users who behave like the web client.
+    WebChat(web_chat::WebChatOptions),
     /// Memory that the server needs for a reader that has stopped.
     Stopped(stopped_reader::StoppedReaderOptions),
     /// Durable messages a second and their latency, compared with SQLite alone.
@@ -120,6 +123,7 @@ async fn execute(cli: &Cli) -> Result<()> {
         LoadCommand::Reconnect(options) => connections::reconnect(&builds()?, options).await,
         LoadCommand::Fanout(options) => deliveries::fanout(&builds()?, options).await,
         LoadCommand::Saturate(options) => deliveries::saturate(&builds()?, options).await,
+        LoadCommand::WebChat(options) => web_chat::run(&builds()?, options).await,
         LoadCommand::Stopped(options) => stopped_reader::run(&build()?, options).await,
         LoadCommand::Sends(options) => sends::run(&build()?, options).await,
         LoadCommand::History(options) => reads::history(&build()?, options).await,

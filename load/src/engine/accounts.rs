@@ -28,7 +28,7 @@ const RENEWED_AT: Duration = Duration::from_secs(300);
 const PASSWORD: &str = "a long enough password";
 
 /// A user's account on a server.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct Account {
     /// Requests with this user's credentials.
     pub(crate) rest: Rest,
@@ -97,6 +97,13 @@ impl Account {
     pub(crate) async fn create_room(&self, name: &str, durability: Durability) -> Result<RoomId> {
         let request = json!({ "name": name, "visibility": "public", "durability": durability });
         let room = post(&self.rest, "/v1/rooms", request).await.context("no room was created")?;
+        Ok(RoomId::deserialize(&room["id"])?)
+    }
+
+    /// Opens the direct room with another user.
+    pub(crate) async fn open_direct(&self, peer: &Self) -> Result<RoomId> {
+        let path = format!("/v1/direct/{}", peer.rest.session().user.id);
+        let room: Value = self.rest.fetch(HttpMethod::PUT, &path, None).await.context("no direct room")?;
         Ok(RoomId::deserialize(&room["id"])?)
     }
 
