@@ -4,6 +4,7 @@ use std::{
     fs::{self, File},
     io::{BufRead, BufReader},
     net::{SocketAddr, TcpListener, TcpStream},
+    os::unix::fs::PermissionsExt,
     path::{Path, PathBuf},
     process::{Child, Command, Stdio},
     rc::Rc,
@@ -57,12 +58,16 @@ pub(crate) struct Build {
     /// Configuration keys as `KEY=VALUE`. A later one replaces an earlier one.
     pub(crate) settings: Vec<String>,
     pub(crate) folder: Rc<TempDir>,
+    /// The PEM file of its certificate, if it listens with TLS.
+    pub(crate) certificate: Option<PathBuf>,
 }
 
 /// A running server.
 pub(crate) struct ServerProcess {
     child: Child,
     pub(crate) address: SocketAddr,
+    /// Its endpoint, if it listens with TLS.
+    tls: Option<Server>,
     /// Its database, if that is a process of its own. Its CPU time and memory count as the server's.
     pub(crate) database: Option<Rc<Self>>,
     /// Whether it is stopped by a signal, because it has to end its own child processes, or killed.
@@ -74,7 +79,13 @@ pub(crate) struct ServerProcess {
 /// The builds to measure: of the given binaries, or a release build of this workspace.
 pub(crate) fn builds(binaries: &[PathBuf], settings: &[String]) -> Result<Vec<Build>> {
     let build = |name, binary| {
-        anyhow::Ok(Build { name, binary, settings: settings.to_vec(), folder: Rc::new(TempDir::new()?) })
+        anyhow::Ok(Build {
+            name,
+            binary,
+            settings: settings.to_vec(),
+            folder: Rc::new(TempDir::new()?),
+            certificate: None,
+        })
     };
     match binaries {
         [] => Ok(vec![build("Rookery".to_owned(), build_workspace()?)?]),
@@ -151,6 +162,21 @@ impl Build {
         Ok(Self { folder: Rc::new(TempDir::new()?), ..self.clone() })
     }
 
+    /// The same with an empty folder of its own, and with TLS and a new self-signed certificate.
+    pub(crate) fn with_tls(&self) -> Result<Self> {
+        let build = self.apart()?;
+        let pair = rcgen::generate_simple_self_signed(["127.0.0.1".to_owned()])?;
+        let [certificate, key] = ["certificate.pem", "key.pem"].map(|name| build.folder.path().join(name));
+        fs::write(&certificate, pair.cert.pem())?;
+        fs::write(&key, pair.signing_key.serialize_pem())?;
+        fs::set_permissions(&key, fs::Permissions::from_mode(0o600))?;
+        let build = build.with(&[
+            &format!("listen.certificate={}", certificate.display()),
+            &format!("listen.key={}", key.display()),
+        ]);
+        Ok(Self { name: format!("{} with TLS", self.name), certificate: Some(certificate), ..build })
+    }
+
     /// The same with a copy of its folder. The server must not be running.
     pub(crate) fn copied(&self) -> Result<Self> {
         let copy = self.apart()?;
@@ -163,6 +189,9 @@ impl Build {
         let mut server = ServerProcess::start(self.command("serve")?)
             .with_context(|| format!("{} does not start", self.binary.display()))?;
         server.folder = Some(Rc::clone(&self.folder));
+        if let Some(certificate) = &self.certificate {
+            server.tls = Some(Server::at_tls(&format!("https://{}", server.address), certificate)?);
+        }
         Ok(server)
     }
 
@@ -193,17 +222,17 @@ impl Build {
 }
 
 impl ServerProcess {
-    /// Starts a server that prints its address, `http://…`, in the first line.
+    /// Starts a server that prints its URL in the first line.
     pub(crate) fn start(mut command: Command) -> Result<Self> {
         let mut child = command.stdin(Stdio::null()).stdout(Stdio::piped()).spawn()?;
         let output = child.stdout.take().context("no output")?;
         let mut line = String::new();
         // A server that fails closes its output.
         BufReader::new(output).read_line(&mut line)?;
-        let address = line.trim().rsplit_once("http://").map(|(_, rest)| rest.trim_end_matches('/'));
+        let address = line.trim().rsplit_once("://").map(|(_, rest)| rest.trim_end_matches('/'));
         match address.and_then(|address| address.parse().ok()) {
             Some(address) => {
-                Ok(Self { child, address, database: None, stops_gracefully: false, folder: None })
+                Ok(Self { child, address, tls: None, database: None, stops_gracefully: false, folder: None })
             }
             None => {
                 let _ = child.kill(); // it may have ended already
@@ -217,7 +246,8 @@ impl ServerProcess {
     pub(crate) fn start_at(mut command: Command, address: SocketAddr, log: &Path) -> Result<Self> {
         let said = File::create(log)?;
         let child = command.stdin(Stdio::null()).stdout(said.try_clone()?).stderr(said).spawn()?;
-        let mut server = Self { child, address, database: None, stops_gracefully: true, folder: None };
+        let mut server =
+            Self { child, address, tls: None, database: None, stops_gracefully: true, folder: None };
         let deadline = Instant::now() + START;
         while TcpStream::connect(address).is_err() {
             if server.child.try_wait()?.is_some() || Instant::now() > deadline {
@@ -231,7 +261,8 @@ impl ServerProcess {
 
     /// Where clients connect to.
     pub(crate) fn endpoint(&self) -> Server {
-        Server::at(&format!("http://{}", self.address)).expect("a socket address is a host and a port")
+        let plain = || Server::at(&format!("http://{}", self.address));
+        self.tls.clone().map_or_else(plain, Ok).expect("a socket address is a host and a port")
     }
 
     /// Measures its CPU time and memory.

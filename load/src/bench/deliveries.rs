@@ -38,6 +38,9 @@ pub(crate) struct FanoutOptions {
     /// Measures only rooms of this size.
     #[arg(long)]
     only: Option<RoomShape>,
+    /// Also measures each build with its own TLS listener and a self-signed certificate.
+    #[arg(long)]
+    tls: bool,
 }
 
 #[derive(Debug, Args)]
@@ -93,8 +96,12 @@ impl RoomShape {
 
 /// CPU and latency of a delivery in rooms of several sizes. A single durable room is also measured with a mention in each message.
 pub(crate) async fn fanout(builds: &[Build], options: &FanoutOptions) -> Result<()> {
-    let FanoutOptions { rounds, seconds, people, rate, only } = *options;
-    let targets = baseline_and(builds, people.max(10)).await?;
+    let FanoutOptions { rounds, seconds, people, rate, only, tls } = *options;
+    let mut variants = builds.to_vec();
+    if tls {
+        variants.extend(builds.iter().map(Build::with_tls).collect::<Result<Vec<_>>>()?);
+    }
+    let targets = baseline_and(&variants, people.max(10)).await?;
     for shape in RoomShape::value_variants().iter().filter(|shape| only.is_none_or(|only| only == **shape)) {
         let (rooms, seating, per_second) = shape.plan(people, rate);
         let mut all: Vec<_> =

@@ -151,7 +151,7 @@ mod tests {
     fn an_overload_has_more_actions_than_the_time_around_it() {
         let (from, upto) = (3_000 * SECOND, 6_000 * SECOND);
         let times = times(ArrivalPattern::Overload { from, upto, normal: 0.25 }, 0.0, 9_000 * SECOND);
-        let within = times.iter().filter(|at| (from..upto).contains(at)).count();
+        let within = times.iter().filter(|at| (from..upto).contains(*at)).count();
         assert!((2_800..3_200).contains(&within), "{within}");
         assert!((1_350..1_650).contains(&(times.len() - within)), "{}", times.len());
     }
