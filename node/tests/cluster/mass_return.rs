@@ -1,4 +1,5 @@
 //! People with 60 rooms each connect to three servers at once. Then all connections are cut, and they resume on another server.
+//! Both times they also make the REST requests of the web client.
 //!
 //! * [`layout`]: who is in which room, and what is unread;
 //! * [`population`] and [`memberships`]: write that into the database;
@@ -69,7 +70,7 @@ async fn connect_and_return(nodes: &Nodes, people: usize) {
         let tally = block_in_place(|| connect_all(&mut clients, people));
         let (took, reads) = (begun.elapsed(), (reads(nodes).await - before) as f64);
         println!(
-            "{round}: {} people had their counts after {took:.1?} and {} attempts; \
+            "{round}: {} people had their counts and pages after {took:.1?} and {} attempts; \
              {reads} reads, {:.1} a person and {:.0} a second, for which that client would need {:.1} s",
             tally.served,
             tally.attempts,
@@ -78,7 +79,7 @@ async fn connect_and_return(nodes: &Nodes, people: usize) {
             reads / speed,
         );
         assert_eq!(tally.problems, [""; 0], "{round}; the servers have closed {:?}", closes(nodes).await);
-        assert_eq!(tally.served, people, "{round}: nobody else got their counts for {PATIENCE:?}");
+        assert_eq!(tally.served, people, "{round}: no progress for {PATIENCE:?}");
     }
     nodes.servers.iter().for_each(|server| server.assert_quiet(&[]));
 }
@@ -86,11 +87,11 @@ async fn connect_and_return(nodes: &Nodes, people: usize) {
 /// Ends when everybody is served, at the first problem, or when there is no progress. A slow database alone fails nothing.
 fn connect_all(clients: &mut ClientProcesses, people: usize) -> Tally {
     clients.connect();
-    let (mut served, mut progressed) = (0, Instant::now());
+    let (mut steps, mut progressed) = (0, Instant::now());
     loop {
         let tally = clients.tally();
-        if tally.served > served {
-            (served, progressed) = (tally.served, Instant::now());
+        if tally.served + tally.responses > steps {
+            (steps, progressed) = (tally.served + tally.responses, Instant::now());
         }
         if tally.served == people || !tally.problems.is_empty() || progressed.elapsed() > PATIENCE {
             return tally;

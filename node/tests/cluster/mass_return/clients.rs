@@ -1,4 +1,5 @@
-//! A client of the SDK for each person, which checks the counts that it is told. They run in several processes.
+//! A client of the SDK for each person, which checks the counts that it is told, and the REST requests of the web client, whose room
+//! list is checked, too. They run in several processes.
 //! A process reads [`Order`]s, and answers each with a [`Tally`].
 
 use std::{
@@ -9,18 +10,25 @@ use std::{
         Arc, Mutex,
         atomic::{AtomicUsize, Ordering::Relaxed},
     },
+    time::Duration,
 };
 
 use client::{
     Client, Rest, Settings,
     net::{Server as Address, Stream},
     observe::{Observed, Observer},
-    rest::{Person, SignedIn},
+    rest::{Person, Refusal, SignedIn},
 };
+use load::WebPage;
 use protocol::{ClientFrame, DeviceId, RoomId, ServerFrame, server::Head};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde::{Deserialize, Serialize};
-use tokio::{net::TcpStream, time::Instant};
+use tokio::{
+    net::TcpStream,
+    sync::Notify,
+    task::JoinSet,
+    time::{Instant, sleep},
+};
 
 use super::layout::{ROOMS, Room, user};
 use crate::support::{Server, TestRandom};
@@ -30,6 +38,8 @@ use crate::support::{Server, TestRandom};
 const PER_PROCESS: usize = 2_500;
 /// Problems that a process reports.
 const PROBLEMS: usize = 5;
+/// Wait before a page load continues after its connection has failed.
+const RETRY: Duration = Duration::from_secs(1);
 /// The bits of all rooms in [`Connection::told`].
 const ALL_ROOMS: u64 = (1 << ROOMS) - 1;
 
@@ -46,11 +56,13 @@ enum Order {
 /// The state since the clients were last told to connect.
 #[derive(Debug, Default, Serialize, Deserialize)]
 pub(super) struct Tally {
-    /// People whose room is open, and who have the counts of all others.
+    /// People whose room is open, who have the counts of all others, and whose page is loaded.
     pub(super) served: usize,
+    /// Their REST requests that have succeeded.
+    pub(super) responses: usize,
     /// How often they sent `identify`. A server may turn them away before `welcome`.
     pub(super) attempts: usize,
-    /// The first wrong counts and closed sessions.
+    /// The first wrong counts, closed sessions and refused requests.
     pub(super) problems: Vec<String>,
 }
 
@@ -94,8 +106,10 @@ impl ClientProcesses {
         for (_, output) in &mut self.0 {
             // The test harness prints lines of its own.
             let answer = output.lines().find_map(|line| serde_json::from_str(&line.unwrap()).ok());
-            let Tally { served, attempts, problems } = answer.expect("a process of clients has ended");
+            let Tally { served, responses, attempts, problems } =
+                answer.expect("a process of clients has ended");
             sum.served += served;
+            sum.responses += responses;
             sum.attempts += attempts;
             sum.problems.extend(problems);
         }
@@ -120,21 +134,31 @@ async fn a_process() {
     setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum }).unwrap();
     let (tally, round) = (Arc::new(Mutex::new(Tally::default())), Arc::new(AtomicUsize::new(0)));
     let (mut waiting, mut clients) = (Vec::new(), Vec::<Client>::new());
+    let mut pages = JoinSet::new();
     for line in std::io::stdin().lines() {
         match serde_json::from_str(&line.unwrap()).unwrap() {
             Order::Prepare(servers, first, tokens) => {
                 for (person, token) in (first..).zip(tokens) {
-                    let settings = settings(person, token, balancer(servers.clone(), person, round.clone()));
-                    waiting.push((person, settings, observer(person, round.clone(), tally.clone())));
+                    let server = balancer(servers.clone(), person, round.clone());
+                    waiting.push((person, rest(person, token, server)));
                 }
             }
             Order::Connect => {
-                let mut tally = tally.lock().unwrap();
-                (tally.served, tally.attempts) = (0, 0);
+                let mut counts = tally.lock().unwrap();
+                (counts.served, counts.responses, counts.attempts) = (0, 0, 0);
                 round.fetch_add(1, Relaxed);
-                drop(tally);
+                drop(counts);
                 clients.iter().for_each(Client::cut);
-                for (person, settings, observer) in waiting.drain(..) {
+                for (person, rest) in waiting.drain(..) {
+                    let tab = Arc::new(Tab {
+                        person,
+                        tally: tally.clone(),
+                        connection: Mutex::default(),
+                        resumed: Notify::new(),
+                    });
+                    pages.spawn(load_pages(tab.clone(), rest.clone()));
+                    let settings = Settings::new(rest, TestRandom(person as u64).writer());
+                    let observer = observer(tab, round.clone());
                     let client = Client::start_observed(settings, Instant::now(), observer);
                     client.open(Room::opened_by(person).id());
                     clients.push(client);
@@ -158,10 +182,10 @@ fn balancer(servers: Vec<SocketAddr>, person: usize, round: Arc<AtomicUsize>) ->
     })
 }
 
-fn settings(person: usize, access_token: String, server: Address) -> Settings {
+fn rest(person: usize, access_token: String, server: Address) -> Rest {
     let user = Person { id: user(person), name: String::new() };
     let session = SignedIn { user, device: DeviceId::from_u128(0), access_token, refresh_token: None };
-    Settings::new(Rest::new(server).signed_in(session), TestRandom(person as u64).writer())
+    Rest::new(server).signed_in(session)
 }
 
 /// What a client knows of its present connection.
@@ -171,21 +195,85 @@ struct Connection {
     welcomed: Option<usize>,
     /// A bit for each room that the server has told the truth about.
     told: u64,
+    /// Whether the REST requests that belong to it are answered.
+    has_page: bool,
 }
 
-fn observer(person: usize, round: Arc<AtomicUsize>, tally: Arc<Mutex<Tally>>) -> Observer {
+impl Connection {
+    fn is_served(&self) -> bool {
+        self.told == ALL_ROOMS && self.has_page
+    }
+}
+
+/// What the socket and the REST requests of a person share.
+struct Tab {
+    person: usize,
+    tally: Arc<Mutex<Tally>>,
+    connection: Mutex<Connection>,
+    /// A connection after the first one has received `welcome`.
+    resumed: Notify,
+}
+
+impl Tab {
+    /// Applies a change, which may find a problem, and counts the person if they are served now.
+    fn update(&self, change: impl FnOnce(&mut Connection, &mut Tally) -> Option<String>) {
+        let (mut tally, mut connection) = (self.tally.lock().unwrap(), self.connection.lock().unwrap());
+        let was_served = connection.is_served();
+        let problem = change(&mut connection, &mut tally);
+        tally.served += usize::from(!was_served && connection.is_served());
+        if tally.problems.len() < PROBLEMS {
+            tally.problems.extend(problem.map(|problem| format!("person {}: {problem}", self.person)));
+        }
+    }
+}
+
+/// Makes the web client's requests: those of a page load at once, and those of a reconnect after each resume.
+async fn load_pages(tab: Arc<Tab>, rest: Rest) {
+    let mut page = WebPage::new(Room::opened_by(tab.person).id());
+    loop {
+        let problem = match page.load(&rest, || tab.tally.lock().unwrap().responses += 1).await {
+            Ok(()) => wrong_room(&page, tab.person),
+            Err(error) if error.is::<Refusal>() => Some(format!("{error:#}")),
+            Err(_) => {
+                sleep(RETRY).await;
+                continue;
+            }
+        };
+        tab.update(|connection, _| {
+            connection.has_page = problem.is_none();
+            problem
+        });
+        tab.resumed.notified().await;
+    }
+}
+
+/// The first room that the list lacks, or has with a wrong head or read mark.
+fn wrong_room(page: &WebPage, person: usize) -> Option<String> {
+    (0..ROOMS).map(|slot| Room::of(person, slot)).find_map(|room| {
+        let id = room.id();
+        let listed = page.rooms.iter().find(|listed| listed.id == id);
+        let expected = (room.head(), room.head() - room.unread(person));
+        (listed.map(|listed| (listed.head, listed.read_seq)) != Some(expected))
+            .then(|| format!("{room:?} is listed as {listed:?}"))
+    })
+}
+
+fn observer(tab: Arc<Tab>, round: Arc<AtomicUsize>) -> Observer {
+    let person = tab.person;
     let rooms: Vec<RoomId> = (0..ROOMS).map(|slot| Room::of(person, slot).id()).collect();
     let room_of =
         move |id: RoomId| rooms.iter().position(|room| *room == id).map(|slot| Room::of(person, slot));
-    let connection = Mutex::new(Connection::default());
-    Observer::new(move |observed| {
-        let (mut tally, mut connection) = (tally.lock().unwrap(), connection.lock().unwrap());
-        let (round, before) = (Some(round.load(Relaxed)), connection.told);
+    let observe = move |observed: Observed<'_>, tab: &Tab, connection: &mut Connection, tally: &mut Tally| {
+        let round = Some(round.load(Relaxed));
         let mut problem = None;
         match observed {
             Observed::Sent(ClientFrame::Identify(_)) => tally.attempts += 1,
             Observed::Received(ServerFrame::Welcome(_)) => {
-                *connection = Connection { welcomed: round, told: 0 }
+                (connection.welcomed, connection.told) = (round, 0);
+                if round > Some(1) {
+                    connection.has_page = false;
+                    tab.resumed.notify_one();
+                }
             }
             // It was turned away, or the test has cut it.
             _ if connection.welcomed != round => {}
@@ -213,9 +301,7 @@ fn observer(person: usize, round: Arc<AtomicUsize>, tally: Arc<Mutex<Tally>>) ->
             }
             _ => {}
         }
-        tally.served += usize::from(before != ALL_ROOMS && connection.told == ALL_ROOMS);
-        if tally.problems.len() < PROBLEMS {
-            tally.problems.extend(problem.map(|problem| format!("person {person}: {problem}")));
-        }
-    })
+        problem
+    };
+    Observer::new(move |observed| tab.update(|connection, tally| observe(observed, &tab, connection, tally)))
 }
