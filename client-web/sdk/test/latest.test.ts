@@ -1,6 +1,9 @@
 /** The list of rooms takes the entries of closed rooms from `latest` frames, and requests them only if those don't suffice. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { Connection, Rookery, type Body, type Entry, type Kind, type Platform, type Seq } from "@rookery/sdk";
+import type { Context } from "../src/encryption/context.js";
+import type { Encryption } from "../src/encryption/encryption.js";
+import { Scheduler } from "../src/encryption/scheduler.js";
 import { id, World, type FakeRoom } from "./fake.js";
 
 let world: World;
@@ -202,4 +205,22 @@ test("a room that was opened meanwhile counts and tells each message once", asyn
   say("b");
   await pass();
   expect([listed().unread, news, cost().pages]).toEqual([2, ["a", "b"], 0]);
+});
+
+test.each<[string, Kind, Seq | null, number]>([
+  ["a message", "message", 1, 0],
+  ["a commit", "commit", 1, 1],
+  ["a message after a gap", "message", 2, 1],
+  ["a head without the frame", "message", null, 1],
+])("the keys of a closed encrypted room are checked only if they may have changed: %s", async (_, kind, after, expected) => {
+  let checks = 0;
+  const encryption = { account: { state: "ready" }, room: () => undefined, sync: async () => void checks++ } as unknown as Encryption;
+  alice.learnRoom({ ...listed(), encrypted: true });
+  new Scheduler({ client: alice, platform: world.platform() } as unknown as Context, encryption, () => undefined, () => {});
+  add(kind, {});
+  say("a");
+  if (after !== null) tellLatest(after);
+  tellHead();
+  await world.clock.advance(10_000);
+  expect(checks).toBe(expected);
 });
