@@ -132,8 +132,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     const url = socketUrl(server);
     this.connection = new Connection(this.#platform, this.auth, {
       url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
-      // A bot opens the rooms that it reads.
-      latest: !options.token,
+      latest: true,
       receive: (frame, pass) => this.#hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
       ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });

@@ -55,7 +55,7 @@ async function announce(after: Seq, head = room.head, unread = 0): Promise<void>
 
 beforeEach(() => connect());
 
-test("a user's client asks for the frame; a bot and a bare connection don't", async () => {
+test("clients of users and bots ask for the frame, and a bare connection does not", async () => {
   const platform = world.platform();
   await world.tab();
   await new Rookery({ server: "http://test", token: alice.auth.session!.access_token, platform: { ...platform, fetch: (url, init) =>
@@ -63,7 +63,7 @@ test("a user's client asks for the frame; a bot and a bare connection don't", as
   await world.clock.until(() => world.server.of("identify").length === 2);
   new Connection(platform as Platform, alice.auth, { url: "ws://test", client: "bare", resume: () => ({}) }).start();
   await world.clock.until(() => world.server.of("identify").length === 3);
-  expect(world.server.of("identify").map((frame) => "latest" in frame && frame.latest)).toEqual([true, false, false]);
+  expect(world.server.of("identify").map((frame) => "latest" in frame && frame.latest)).toEqual([true, true, false]);
 });
 
 describe.each(["durable", "ephemeral"] as const)("a closed room that is %s makes no request for", (durability) => {
