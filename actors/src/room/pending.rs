@@ -54,6 +54,8 @@ pub(crate) struct EntryEffect {
     pub(crate) invite_uses: Option<(InviteId, u32)>,
     /// The user whose membership ends with this entry, and why.
     pub(crate) removed: Option<(UserId, ErrorCode)>,
+    /// The invitations that the entry ends, or whose room it changes, each with the entry that made it.
+    pub(crate) invitations: Vec<(UserId, Seq)>,
     /// The entry deletes the room.
     pub(crate) deleted: bool,
 }
@@ -61,7 +63,15 @@ pub(crate) struct EntryEffect {
 impl EntryEffect {
     /// A change of the room that concerns no member.
     pub(crate) fn of_room(room: RoomRecord, change: &RoomChange, opening: Option<Opening>) -> Self {
-        Self { room, member: None, opening, invite_uses: None, removed: None, deleted: change.deleted }
+        Self {
+            room,
+            member: None,
+            opening,
+            invite_uses: None,
+            removed: None,
+            invitations: Vec::new(),
+            deleted: change.deleted,
+        }
     }
 
     /// Whether members have to learn of it before the next entry. In a direct room, that entry may be the message that

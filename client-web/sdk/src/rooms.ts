@@ -38,7 +38,7 @@ const SMALL_ROOM = 30;
 const ERASURE_MS = 5_000;
 /** On waking, a list of this age is loaded again, for the changes that the server does not announce. */
 const LIST_AGE_MS = 30 * 60_000;
-/** On waking, invitations are requested at most this often: the server does not announce that one was withdrawn or declined. */
+/** On waking, invitations are requested at most this often: servers of release `8844b0a6` don't announce that one has changed or ended. */
 const INVITATIONS_AGE_MS = 60_000;
 /** Invitations that are requested then. Further ones wait for the list. */
 const MOST_INVITATIONS = 10;
@@ -350,7 +350,7 @@ export class Rooms {
       const known = before.get(room);
       // A direct room counts as a common one when both have opened it or written in it. A new connection has just watched everybody.
       if (known?.peer && !(isFirst && head === known.head)) this.client.people.watchAgain(known.peer.id);
-      // Who is invited may have become a member.
+      // An invitation has changed or ended, or the user has become a member.
       if (!known?.role) this.#learnOf(room);
       else this.#followHead(known, this.#rooms.get(room) ?? known, isFirst);
     }
@@ -406,9 +406,11 @@ export class Rooms {
   /** Adds a room that the list lacks, such as one that the user was invited to, or has joined on another device. */
   #learnOf(room: Id): void {
     this.#refreshes.run(`new ${room}`, async () => {
-      const told = await this.client.rest.room(room);
+      const told = await this.#request(room);
       // The answer to an earlier request may arrive late.
-      if (!told.role && this.#rooms.get(room)?.role) return;
+      if (!told?.role && this.#rooms.get(room)?.role) return;
+      // The invitation has ended.
+      if (!told) return this.#rooms.has(room) ? this.client.forgetRoom(room) : undefined;
       // A new conversation begins with a message to the user; in another room, earlier ones are not new.
       this.#news.begin(room, ((told.visibility === "direct" || told.people) && told.unread ? told.read_seq : told.head) ?? 0);
       this.#described(told);
@@ -425,15 +427,20 @@ export class Rooms {
       const before = this.#rooms.get(room);
       if (!before) return;
       this.#uncounted.delete(room);
-      const told = await this.client.rest.room(room).catch((error: unknown) => {
-        if (error instanceof Refusal && isRoomGone(error.code)) return null;
-        throw error;
-      });
+      const told = await this.#request(room);
       const now = this.#rooms.get(room);
       // The user has left or joined meanwhile.
       if (!now || (now.role && !before.role)) return;
       if (told) this.#described(told);
       else this.client.forgetRoom(room);
+    });
+  }
+
+  /** Null if the room does not exist for this user any more. */
+  #request(room: Id): Promise<MyRoom | null> {
+    return this.client.rest.room(room).catch((error: unknown) => {
+      if (error instanceof Refusal && isRoomGone(error.code)) return null;
+      throw error;
     });
   }
 

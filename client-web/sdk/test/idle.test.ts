@@ -317,6 +317,17 @@ describe("waking", () => {
     expect(requests).toEqual([LIST]);
   });
 
+  test("removes an invitation whose end the server has not announced", async () => {
+    room = world.server.room("shed");
+    room.fields = { role: null, state: "invited" };
+    await tellHead();
+    fail(`${LIST}/${room.id}`, 1, 404, { code: "not_found" });
+    await world.clock.advance(MINUTE);
+    expect(listed()?.state).toBe("invited");
+    await wake();
+    expect([listed(), count(LIST)]).toEqual([undefined, 0]);
+  });
+
   test("with a dead connection loads the list once, after reconnecting", async () => {
     await world.clock.advance(60 * MINUTE);
     // The ping that detects the dead connection must be the one after waking.

@@ -80,15 +80,22 @@ describe("an invitation", () => {
     await shows(room, { state: "joined", role: "member" });
   });
 
+  test("gets the new name of its room, and nothing of its messages", async () => {
+    const room = await invitation();
+    await post(room, "message", { text: "Only for members" });
+    await ada.rest.changeRoom(room, { name: "Barn" });
+    await shows(room, { state: "invited", name: "Barn", last: null, unread: 0 });
+  });
+
   test.each<[string, "public" | "private", (room: Id) => Promise<void>]>([
     ["withdrawn", "private", (room) => ada.rest.kick(room, bob.me)],
     ["withdrawn from a public room", "public", (room) => ada.rest.kick(room, bob.me)],
+    ["ended by a ban", "private", (room) => ada.rest.ban(room, bob.me)],
     ["declined on another device", "private", (room) => bob.rest.leave(room)],
     ["deleted with its room", "private", (room) => ada.rest.deleteRoom(room)],
-  ])("that was %s disappears on waking, without a request for the list", async (_, visibility, end) => {
+  ])("that was %s disappears, without a request for the list", async (_, visibility, end) => {
     const [room, before] = [await invitation(visibility), lists()];
     await end(room);
-    wake(1);
     await isGone(room);
     expect(lists()).toBe(before);
   });

@@ -1,12 +1,12 @@
 //! Commands: changes of the room and its members, which become entries of the log.
 
 use protocol::{
-    Body, ErrorCode, Kind, Millis, UserId, WriterId,
+    Body, ErrorCode, Kind, Millis, Seq, UserId, WriterId,
     encryption::{COMMIT, CommitEntry, KEYS_CHANGED},
     entry::{Membership, MembershipChange, Role, RoomChange, Visibility},
 };
 use store::{
-    members::{MemberState, RoomRecord},
+    members::{MemberRecord, MemberState, RoomRecord},
     openings::{MAX_OPENINGS, Opening},
 };
 use telemetry::{Span, TraceContext};
@@ -20,6 +20,9 @@ use crate::{
     },
     session::Refusal,
 };
+
+/// Invited users who are told of a change of the room. Each costs a message to every node.
+const MAX_ANNOUNCED_INVITATIONS: usize = 500;
 /// Creating and changing the room.
 impl RoomState {
     pub(super) fn create(
@@ -211,7 +214,9 @@ impl RoomState {
         self.openings.drain(..self.openings.len().saturating_sub(MAX_OPENINGS));
         record.apply(change);
         self.room_changed_seq = self.last_log_seq + 1;
-        let effect = EntryEffect::of_room(record.clone(), change, opening);
+        let invitations =
+            self.members.values().filter_map(invitation_of).take(MAX_ANNOUNCED_INVITATIONS).collect();
+        let effect = EntryEffect { invitations, ..EntryEffect::of_room(record.clone(), change, opening) };
         self.enqueue_change(by, Kind::Room, to_body(change), effect, now, trace);
     }
 
@@ -237,7 +242,7 @@ impl RoomState {
         trace: TraceContext,
     ) {
         let mut member = self.member(change.user);
-        let was_in = member.is_joined();
+        let (was_in, invitation) = (member.is_joined(), invitation_of(&member));
         member.apply(change, self.last_log_seq + 1);
         self.members.insert(change.user, member);
         if matches!(member.state, MemberState::Kicked | MemberState::Banned) {
@@ -258,6 +263,9 @@ impl RoomState {
             opening: None,
             invite_uses: change.invite.and_then(|invite| Some((invite, *self.invite_uses.get(&invite)?))),
             removed: (was_in && !member.is_joined()).then_some((change.user, code)),
+            invitations: Vec::from_iter(
+                invitation.filter(|_| !member.is_joined() && member.state != MemberState::Invited),
+            ),
             deleted: false,
         };
         self.enqueue_change(by, Kind::Membership, to_body(change), effect, now, trace);
@@ -304,4 +312,9 @@ impl RoomState {
 fn to_body(change: &impl serde::Serialize) -> Body {
     let value = serde_json::to_value(change).expect("changes have string keys");
     Body::new(&value).expect("names, topics and lists of people are bounded below a body's limit")
+}
+
+/// The user and the entry that has invited them, if they are invited.
+fn invitation_of(member: &MemberRecord) -> Option<(UserId, Seq)> {
+    (member.state == MemberState::Invited).then_some((member.user, member.changed_seq))
 }

@@ -111,6 +111,10 @@ impl RoomState {
                     head: waiting.seq,
                 });
             }
+            // Invited users get no entries. When their invitation is announced again, their clients request the room.
+            let again =
+                |&(user, head)| RoomOutput::MembershipChanged { user, state: MemberState::Invited, head };
+            after.extend(change.invitations.iter().map(again));
             let record = RoomRecord { applied_seq: waiting.log_seq, ..change.room };
             after.extend(
                 waiting
