@@ -84,13 +84,12 @@ test.skipIf(isFirefox)("an idle page makes no requests, and still shows the new 
   expect(ada.complaints).toEqual([]);
 });
 
-test("a withdrawn invitation leaves the list when it is opened", async () => {
+test("a withdrawn invitation leaves the list", async () => {
   if (isFirefox) await ada.register();
   const { id: room } = await bob.rest.createRoom({ name: "Cellar", visibility: "private" });
   const user = (await bob.rest.findUsers("ada")).items[0]!.id;
   await bob.rest.invite(room, user);
   await link("Cellar").waitFor();
   await bob.rest.kick(room, user);
-  await link("Cellar").click();
   await link("Cellar").waitFor({ state: "detached" });
 });
