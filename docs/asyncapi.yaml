@@ -542,7 +542,7 @@ components:
     server.latest:
       name: latest
       summary: >-
-        The new entries of a room that is not open, directly before the `heads` that announces them. Best effort, and only after
+        The new entries of a room that is not open, before the `heads` that announces them. Best effort, and only after
         `identify` with `latest`.
       payload:
         type: object

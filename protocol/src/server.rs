@@ -328,7 +328,7 @@ pub struct Changed {
     pub preferences: bool,
 }
 
-/// The new entries of a room that is not open, directly before the [`Heads`] that announces them. Best effort, and only for
+/// The new entries of a room that is not open, before the [`Heads`] that announces them. Best effort, and only for
 /// connections that ask for it: see [`crate::client::Features`]. Like [`Changed`], it is no [`ServerFrame`]. Decode it with
 /// [`crate::Encoding::decode_latest`].
 #[derive(Debug, Clone, PartialEq, Serialize, Deserialize)]

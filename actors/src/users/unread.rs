@@ -329,7 +329,7 @@ impl UnreadActor {
     ) {
         match output {
             Output::Push(session, frame, class) => passes.add(Write::Frame(session, frame, class)),
-            Output::PushAfter(session, latest, frame) => passes.add(Write::After(session, latest, frame)),
+            Output::PushLatest(session, latest, heads) => passes.add(Write::Latest(session, latest, heads)),
             Output::Notify(session, notice) => passes.add(Write::Notice(session, notice)),
             Output::Query(query) => {
                 let (sources, myself) = (Arc::clone(&self.sources), myself.clone());

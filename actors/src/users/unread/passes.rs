@@ -25,8 +25,8 @@ const SLOW_PASS: Duration = Duration::from_millis(250);
 /// Something for one session.
 pub(super) enum Write {
     Frame(Session, ServerFrame, FrameClass),
-    /// Heads, after the entries that they announce.
-    After(Session, Vec<Arc<LatestFrame>>, ServerFrame),
+    /// Entries, and then heads.
+    Latest(Session, Vec<Arc<LatestFrame>>, Option<ServerFrame>),
     Notice(Session, Notice),
 }
 
@@ -37,13 +37,15 @@ impl Write {
                 let bytes = encoder.encode(&frame, session.outbox.encoding());
                 let _ = session.outbox.push(&[bytes], class); // if it is full, the next heads say more
             }
-            Self::After(Session { outbox, .. }, latest, heads) => {
+            Self::Latest(Session { outbox, .. }, latest, heads) => {
                 let encoding = outbox.encoding();
                 let mut frames: Vec<_> =
                     latest.iter().map(|frame| frame.encoded(encoder, encoding)).collect();
-                frames.push(encoder.encode(&heads, encoding));
+                frames.extend(heads.map(|heads| encoder.encode(&heads, encoding)));
                 // Together, or else the entries could take the place of the heads.
-                if outbox.push(&frames, FrameClass::Ephemeral) == PushOutcome::Full {
+                if outbox.push(&frames, FrameClass::Ephemeral) == PushOutcome::Full
+                    && frames.len() > latest.len()
+                {
                     let _ = outbox.push(&frames[latest.len()..], FrameClass::Ephemeral); // the next heads say more
                 }
             }
@@ -52,7 +54,7 @@ impl Write {
     }
 
     fn share(&self, shares: usize) -> usize {
-        let (Self::Frame(session, ..) | Self::After(session, ..) | Self::Notice(session, _)) = self;
+        let (Self::Frame(session, ..) | Self::Latest(session, ..) | Self::Notice(session, _)) = self;
         let id = session.id.as_u128();
         ((id ^ (id >> 64)) % shares as u128) as usize
     }

@@ -38,8 +38,8 @@ use crate::{
 #[derive(Debug)]
 pub(super) enum Output {
     Push(Session, ServerFrame, FrameClass),
-    /// Heads, after the entries that they announce.
-    PushAfter(Session, Vec<Arc<LatestFrame>>, ServerFrame),
+    /// Entries, and the heads that announce them unless all of these wait for a lookup.
+    PushLatest(Session, Vec<Arc<LatestFrame>>, Option<ServerFrame>),
     Notify(Session, Notice),
     /// Its answer goes to [`UnreadState::answered`].
     Query(Query),
@@ -270,7 +270,7 @@ impl UnreadState {
         latest: &FramesOfUsers,
         out: &mut Vec<Output>,
     ) {
-        let mut by_session: HashMap<SessionId, (&UnreadSession, Vec<Head>)> = HashMap::new();
+        let mut by_session: HashMap<SessionId, (&Session, Vec<_>, Vec<Head>)> = HashMap::new();
         let mut lookups = Vec::new();
         for room in rooms {
             for &user in self.rooms.get(&room).into_iter().flat_map(|watched| &watched.members) {
@@ -278,24 +278,26 @@ impl UnreadState {
                 let Some(membership) = outside.peek().and_then(|_| self.membership(user, room)) else {
                     continue;
                 };
-                let Some(head) = self.count(user, membership) else {
+                let head = self.count(user, membership);
+                if head.is_none() {
                     lookups.push(MarkLookup { user, room, mark: membership.mark.seq, is_new_mark: false });
-                    continue;
-                };
-                for to in outside {
-                    by_session.entry(to.session.id).or_insert((to, Vec::new())).1.push(head);
+                }
+                for UnreadSession { session, wants_latest, .. } in outside {
+                    let (_, entries, heads) =
+                        by_session.entry(session.id).or_insert((session, Vec::new(), Vec::new()));
+                    entries.extend(latest.get(&(user, room)).filter(|_| *wants_latest).cloned());
+                    heads.extend(head);
                 }
             }
         }
         look_up_marks(lookups, out);
-        for (UnreadSession { session, wants_latest, .. }, heads) in by_session.into_values() {
-            let wanted = heads.iter().filter(|_| *wants_latest);
-            let before: Vec<_> =
-                wanted.filter_map(|head| latest.get(&(session.user, head.room)).cloned()).collect();
-            out.push(match before.is_empty() {
-                true => Output::Push(session.clone(), heads_frame(heads), FrameClass::Ephemeral),
-                false => Output::PushAfter(session.clone(), before, heads_frame(heads)),
-            });
+        for (session, entries, heads) in by_session.into_values() {
+            let heads = (!heads.is_empty()).then(|| heads_frame(heads));
+            if entries.is_empty() {
+                out.extend(heads.map(|heads| Output::Push(session.clone(), heads, FrameClass::Ephemeral)));
+            } else {
+                out.push(Output::PushLatest(session.clone(), entries, heads));
+            }
         }
     }
 
@@ -372,8 +374,9 @@ impl UnreadState {
             let Some(frame) = self.mark_frame(user, room) else { return };
             out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Answer)));
         } else if let Some(head) = self.unread(user, room) {
-            let frame = heads_frame(vec![head]);
-            out.extend(self.sessions_outside(user, room).map(|to| to.push(&frame, FrameClass::Answer)));
+            let (frame, awaits_entries) = (heads_frame(vec![head]), self.awaits_entries(room));
+            let outside = self.sessions_outside(user, room).filter(|to| !(to.wants_latest && awaits_entries));
+            out.extend(outside.map(|to| to.push(&frame, FrameClass::Answer)));
         }
     }
 }

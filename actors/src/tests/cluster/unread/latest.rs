@@ -120,6 +120,29 @@ async fn a_newcomer_gets_neither_older_entries_nor_their_edits() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn entries_precede_their_head_also_if_its_count_has_to_be_looked_up() {
+    let cluster = Cluster::with_active_room().await;
+    let (owner, other) = cluster.owner_and_other();
+    let (bob, _carol) = (cluster.browser(other, BOB).await, cluster.browser(other, CAROL).await);
+    let known = bob.head();
+    for _ in 0..10 {
+        // The other node learns of a join at once, but without the totals.
+        for command in [RoomCommand::Leave, RoomCommand::Join { invite: None }] {
+            cluster.at(owner).rooms.command(room(0), CAROL, command).await.unwrap();
+        }
+        cluster.say(room(0), json!({ "text": "more" })).await;
+        for _ in 0..70 {
+            sleep(Duration::from_millis(10)).await;
+            assert!(bob.seqs().last().copied().unwrap_or(known) >= bob.head());
+        }
+    }
+    sleep(SETTLE).await;
+    // Carol was no member when she left first.
+    let head = known + 29;
+    assert_eq!((bob.seqs(), bob.head()), (Vec::from_iter(known + 1..=head), head));
+}
+
+#[tokio::test(start_paused = true)]
 async fn heads_arrive_alone_if_the_owner_does_not_answer() {
     let cluster = Cluster::with_active_room().await;
     let (owner, other) = cluster.owner_and_other();

@@ -52,6 +52,12 @@ impl UnreadState {
         }
     }
 
+    /// Whether the head of a room is about to be sent, with entries that sessions don't have yet.
+    pub(super) fn awaits_entries(&self, room: RoomId) -> bool {
+        let is_new = || self.rooms.get(&room).is_some_and(|watched| watched.announced != watched.head.seq);
+        self.fetching.contains_key(&room) || (self.news.contains(&room) && is_new())
+    }
+
     /// Sends the entries with their heads, and then takes the updates that have come meanwhile.
     pub(super) fn latest_found(
         &mut self,

@@ -28,9 +28,8 @@ impl Effects {
         step(&mut out);
         for output in out {
             match output {
-                Output::Push(session, frame, _) | Output::PushAfter(session, _, frame) => {
-                    effects.frames.push((session.id.as_u128(), frame));
-                }
+                Output::Push(session, frame, _) => effects.frames.push((session.id.as_u128(), frame)),
+                Output::PushLatest(..) => panic!("no session of these tests asks for entries"),
                 Output::Notify(session, notice) => effects.notices.push((session.id.as_u128(), notice)),
                 Output::Query(query) => effects.queries.push(query),
                 Output::DeleteMentions { upto, .. } => effects.mentions_deleted_upto = Some(upto),
