@@ -31,7 +31,7 @@ async fn reads(server: &Server, mut act: impl AsyncFnMut()) -> u64 {
 }
 
 #[tokio::test]
-async fn a_page_of_the_room_list_takes_at_most_ten_reads() {
+async fn a_page_of_the_room_list_takes_at_most_six_reads() {
     let (server, random) = (server(), &mut TestRandom(1));
     let alice = server.user("alice").await;
     for _ in 0..20 {
@@ -41,7 +41,7 @@ async fn a_page_of_the_room_list_takes_at_most_ten_reads() {
         assert_eq!(room_list(&alice).await.iter().filter(|room| room["last"].is_object()).count(), 20)
     };
     let reads = reads(&server, list).await;
-    assert!((1..=10).contains(&reads), "{reads}");
+    assert!((1..=6).contains(&reads), "{reads}");
 }
 
 #[tokio::test]
@@ -82,7 +82,7 @@ async fn read_marks_add_at_most_one_commit_a_second() {
 }
 
 #[tokio::test]
-async fn a_page_of_search_results_takes_at_most_a_hundred_reads() {
+async fn a_page_of_search_results_takes_eight_reads_for_each_room_with_a_hit() {
     let server = Server::start(&[("ADMIN__LISTEN", "127.0.0.1:0")]);
     let alice = server.user("alice").await;
     for _ in 0..5 {
@@ -102,5 +102,5 @@ async fn a_page_of_search_results_takes_at_most_a_hundred_reads() {
     })
     .await;
     let reads = reads(&server, async || assert_eq!(hits().await, 20)).await;
-    assert!((1..=100).contains(&reads), "{reads}");
+    assert!((1..=3 + 8 * 5).contains(&reads), "{reads}");
 }

@@ -125,8 +125,8 @@ async fn the_actions_of_a_web_client_take_few_requests() {
     let mut tab = reconnect(&ada, direct, random).await;
     meter.assert("an idle connection", (0, 0), async || {}).await;
     let elsewhere = on(&nodes.servers[2], &ada);
-    meter.assert("a reconnect", (30, 3), async || drop(reconnect(&elsewhere, direct, random).await)).await;
-    meter.assert("a page of the room list", (10, 0), async || drop(room_list(&ada).await)).await;
+    meter.assert("a reconnect", (30, 0), async || drop(reconnect(&elsewhere, direct, random).await)).await;
+    meter.assert("the room list", (8, 0), async || drop(room_list(&ada).await)).await;
 
     let mut members = join_all(others.iter().map(|other| Browser::connect(other, random.writer()))).await;
     let mut author = Browser::connect(&ada, random.writer()).await;
