@@ -5,7 +5,7 @@ use std::{
     ops::Range,
     sync::{
         Arc, Mutex, RwLock,
-        atomic::{AtomicUsize, Ordering},
+        atomic::{AtomicU32, AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -61,6 +61,8 @@ pub(super) struct Net {
     latency: Mutex<(SeededRandom, Range<u64>)>,
     /// How many requests and answers were delayed.
     delays: AtomicUsize,
+    /// What all nodes announce as their [`KNOWN_MESSAGES`].
+    pub(super) known_messages: AtomicU32,
 }
 
 /// The cluster as one node sees it.
@@ -85,6 +87,7 @@ impl Net {
             without_database: watch::Sender::default(),
             latency: Mutex::new((SeededRandom(0), 0..1)),
             delays: AtomicUsize::new(0),
+            known_messages: AtomicU32::new(KNOWN_MESSAGES),
         })
     }
 
@@ -288,7 +291,7 @@ impl Peers for NodeView {
     }
 
     fn known_messages(&self, _: PeerId) -> u32 {
-        KNOWN_MESSAGES
+        self.net.known_messages.load(Ordering::Relaxed)
     }
 
     fn send(
