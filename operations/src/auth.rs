@@ -12,7 +12,7 @@
 //! * [`sign_ins`]: signing in and out; [`refreshing`]: new tokens; [`resumption`]: why a sign-in has ended, and signing in again
 //!   as the same device;
 //! * [`bot_tokens`]: tokens of programs, which have limited [`rights`];
-//! * [`shared_reads`]: one read of a sign-in for simultaneous requests; [`events`]: counters for metrics.
+//! * [`shared_reads`]: one read of a login session for simultaneous requests; [`events`]: counters for metrics.
 //!
 //! `operations/fixtures/` holds tokens, keys and hashes in the formats that released versions read and write.
 //!
@@ -74,7 +74,7 @@ pub use keys::{KeyFileError, KeyLoadError, Seal, ServerKeyError, ShortSecret};
 pub use rights::Rights;
 pub use settings::AuthSettings;
 
-/// A sign-in and its account, as the store has them.
+/// A login session and its account, as the store has them.
 type SignInState = Result<(Option<SignIn>, Option<UserRecord>), ErrorCode>;
 
 /// Authenticates users. A node has one.

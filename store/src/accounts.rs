@@ -237,7 +237,7 @@ pub trait Accounts: Send + Sync {
     /// The sign-in, unless it has ended.
     async fn sign_in(&self, device: DeviceId) -> Result<Option<SignIn>, StoreError>;
 
-    /// The sign-in after every change that was answered before this call. Cheaper than [`Self::sign_in`], but may or may not show a
+    /// The login session after every change that was answered before this call. Cheaper than [`Self::sign_in`], but may or may not show a
     /// change that is still in progress.
     async fn committed_sign_in(&self, device: DeviceId) -> Result<Option<SignIn>, StoreError> {
         self.sign_in(device).await

@@ -199,7 +199,7 @@ export interface ThreadHead { room: Id; root: Seq; head?: Seq; read?: Seq }
 /** `rooms` is empty in a frame about threads. */
 export interface Heads { type: "heads"; rooms: Head[]; threads?: ThreadHead[] }
 /**
- * The new entries of a room that is not open, directly before the `heads` frame that announces them. They are consecutive, and end at
+ * The new entries of a room that is not open, before the `heads` frame that announces them. They are consecutive, and end at
  * or after that head. They may overlap earlier entries or leave a gap, and the server may omit the frame.
  */
 export interface Latest { type: "latest"; room: Id; entries: Entry[] }

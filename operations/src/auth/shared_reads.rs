@@ -1,4 +1,4 @@
-//! Lets simultaneous requests share a read. A browser sends several at once, and each needs the same sign-in.
+//! Lets simultaneous requests share a read. A browser sends several at once, and each needs the same login session.
 //!
 //! Nothing is cached: a request only gets the result of a read that began after it had arrived.
 

@@ -1,4 +1,4 @@
-//! What the lists of members who don't have the room open show of it.
+//! What a room gives to members who don't have it open: its overview for their room lists, and its new entries.
 
 use protocol::{Seq, UserId, WriterId, current::CurrentMessage, entry::Durability, limits::PAGE_ENTRIES};
 use store::{
@@ -21,7 +21,7 @@ const LATEST_BYTES: usize = 64 * 1024;
 /// The newest committed message that the room shows.
 #[derive(Debug, Clone, Copy)]
 pub(super) enum LastMessage {
-    /// It is older than the rows that the claim has read, if there is one.
+    /// The rows that the claim has read contain no message, but older rows may.
     Unknown,
     None,
     At {

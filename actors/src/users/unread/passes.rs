@@ -87,7 +87,7 @@ impl Passes {
         takes
     }
 
-    /// The next writes are news that were taken earlier, and had to wait for an answer.
+    /// Counts the next writes as news, for heads that have waited for their entries since [`Self::take_news`].
     pub(super) fn add_late_news(&mut self) {
         self.waiting_has_news = true;
     }

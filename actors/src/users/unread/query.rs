@@ -115,7 +115,7 @@ impl SortedRooms {
     }
 }
 
-/// The rooms among these that the user has joined, each with the entry of that.
+/// The rooms among these that the user has joined, each with the sequence number of the join.
 fn joins_in(memberships: &[(RoomId, MemberRecord)]) -> Vec<(RoomId, Seq)> {
     let joined = memberships.iter().filter(|(_, member)| member.is_joined());
     joined.map(|(room, member)| (*room, member.joined_seq)).collect()
@@ -175,7 +175,7 @@ impl Sources {
         }
     }
 
-    /// How far the user has read those of these rooms that they have joined. Says nothing useful of ephemeral or deleted ones.
+    /// How far the user has read those of these rooms that they have joined. Ignore the result for ephemeral and deleted rooms.
     pub(super) async fn positions(
         &self,
         user: UserId,

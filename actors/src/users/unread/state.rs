@@ -106,7 +106,7 @@ struct Membership {
 #[derive(Default)]
 struct WatchedRoom {
     head: RoomCounts,
-    /// The head of the last news.
+    /// The head that sessions were sent last.
     announced: Seq,
     members: HashSet<UserId>,
     /// The deleted messages behind the marks of `members`, and maybe earlier ones.
@@ -473,7 +473,7 @@ impl UnreadState {
 }
 
 impl WatchedRoom {
-    /// A room whose entries up to this one are no news.
+    /// A room whose entries up to this one need not be sent.
     fn after(announced: Seq) -> Self {
         Self { announced, ..Self::default() }
     }

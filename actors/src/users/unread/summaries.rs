@@ -57,7 +57,7 @@ pub(crate) struct Summaries {
     remote: Arc<RemoteNodes>,
     is_enabled: bool,
     state: Mutex<State>,
-    /// They are dropped by the same events.
+    /// Kept here because the events that invalidate a summary invalidate an overview, too.
     pub(crate) overviews: Arc<Overviews>,
 }
 
