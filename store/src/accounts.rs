@@ -66,6 +66,21 @@ pub enum NewUser {
     NameTaken,
 }
 
+/// Which accounts a search finds.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Among {
+    /// Those that are not disabled.
+    Enabled,
+    /// Disabled ones, too.
+    All,
+}
+
+impl Among {
+    pub(crate) fn includes(self, user: &UserRecord) -> bool {
+        self == Self::All || !user.disabled
+    }
+}
+
 /// Changes that users make to their own account. `None` leaves a field unchanged.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ProfileChange {
@@ -174,14 +189,29 @@ pub trait Accounts: Send + Sync {
     /// The account with this name, ignoring ASCII case.
     async fn user_by_name(&self, name: &str) -> Result<Option<UserRecord>, StoreError>;
 
-    /// Enabled accounts whose name starts with `prefix`, ordered by name; then those with a word in their display name that
-    /// does. Compared by [`fold`](crate::fold()).
+    /// Accounts whose name starts with `prefix`, ordered by name; then those with a word in their display name that does. Compared
+    /// by [`fold`](crate::fold()).
+    async fn search_users(
+        &self,
+        among: Among,
+        prefix: &str,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<UserRecord>, StoreError>;
+
+    /// The same among the enabled accounts.
     async fn users_by_prefix(
         &self,
         prefix: &str,
         cursor: Option<&str>,
         limit: usize,
-    ) -> Result<Listing<UserRecord>, StoreError>;
+    ) -> Result<Listing<UserRecord>, StoreError> {
+        self.search_users(Among::Enabled, prefix, cursor, limit).await
+    }
+
+    /// Changes the name to sign in with, and frees the old one. `false` if another account has the name, or this one does not exist.
+    /// After an error, repeat the call.
+    async fn rename_user(&self, user: UserId, name: &str) -> Result<bool, StoreError>;
 
     /// All accounts including disabled ones, in an order that depends on the store.
     async fn all_users(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<UserRecord>, StoreError>;

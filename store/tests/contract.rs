@@ -185,6 +185,8 @@ macro_rules! suite {
                 names_are_unique_ignoring_case_and_addresses_are_not,
                 making_an_account_twice_is_making_it_once,
                 accounts_are_found_by_id_name_and_prefix,
+                a_search_among_all_accounts_finds_disabled_ones,
+                a_renamed_account_is_found_by_its_new_name_only,
                 people_are_found_by_their_display_name_behind_those_with_such_a_name,
                 profiles_passwords_and_states_change,
                 an_erased_profile_is_shut_and_its_address_free,

@@ -12,7 +12,7 @@ use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId
 use store::{
     Accounts, Audit, Documents, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People,
     Preferences, RoomLog, StoreError, Threads,
-    accounts::{NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
+    accounts::{Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
     audit::AuditRecord,
     documents::{DocumentKey, Lifetime},
     emails::{Digest, EmailConfirmation, MailLink},
@@ -338,7 +338,8 @@ pass_on! { Accounts:
     fn user(user: UserId) -> Option<UserRecord>;
     fn users(users: &[UserId]) -> Vec<UserRecord>;
     fn user_by_name(name: &str) -> Option<UserRecord>;
-    fn users_by_prefix(prefix: &str, cursor: Option<&str>, limit: usize) -> Listing<UserRecord>;
+    fn search_users(among: Among, prefix: &str, cursor: Option<&str>, limit: usize) -> Listing<UserRecord>;
+    fn rename_user(user: UserId, name: &str) -> bool;
     fn all_users(cursor: Option<&str>, limit: usize) -> Listing<UserRecord>;
     fn update_profile(user: UserId, change: &ProfileChange) -> Option<UserRecord>;
     fn set_avatar(user: UserId, avatar: Option<FileId>) -> Option<FileId>;

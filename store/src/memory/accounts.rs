@@ -8,7 +8,9 @@ use protocol::{DeviceId, FileId, Millis, UserId, entry::Durability};
 use super::{MemoryStore, State};
 use crate::{
     Accounts, Listing, StoreError,
-    accounts::{ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
+    accounts::{
+        Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+    },
     listing,
     search::{self, UserSearch},
 };
@@ -48,20 +50,33 @@ impl Accounts for MemoryStore {
         Ok(state.names.get(&listing::name_key(name)).and_then(|user| state.users.get(user)).cloned())
     }
 
-    async fn users_by_prefix(
+    async fn search_users(
         &self,
+        among: Among,
         prefix: &str,
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<UserRecord>, StoreError> {
         let (search, limit) = (UserSearch::new(prefix, cursor)?, listing::clamp_limit(limit));
         let state = self.state();
-        let users = state.users.values().filter(|user| !user.disabled);
+        let users = state.users.values().filter(|user| among.includes(user));
         let mut found: Vec<_> = users
             .filter_map(|user| Some((search.next_place(&user.name, &user.display_name)?, user.clone())))
             .collect();
         found.sort_by(|(one, _), (other, _)| one.cmp(other));
         Ok(search::page(found, limit))
+    }
+
+    async fn rename_user(&self, user: UserId, name: &str) -> Result<bool, StoreError> {
+        let (mut state, key) = (self.state(), listing::name_key(name));
+        if state.names.get(&key).is_some_and(|holder| *holder != user) {
+            return Ok(false);
+        }
+        let Some(account) = state.users.get_mut(&user) else { return Ok(false) };
+        let old = std::mem::replace(&mut account.name, name.to_owned());
+        state.names.remove(&listing::name_key(&old));
+        state.names.insert(key, user);
+        Ok(true)
     }
 
     async fn all_users(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<UserRecord>, StoreError> {

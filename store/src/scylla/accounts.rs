@@ -18,7 +18,9 @@ use scylla::{DeserializeRow, statement::prepared::PreparedStatement};
 use super::{Core, ScyllaStore, account_keys::Key, codec::int, decode::Decode, names::name_slot};
 use crate::{
     Accounts, Listing, StoreError,
-    accounts::{ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
+    accounts::{
+        Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+    },
     listing,
     search::{self, UserPlace, UserSearch},
 };
@@ -155,7 +157,7 @@ impl Core {
     }
 
     /// Whether the holder of a key is an account that was never completed.
-    async fn is_abandoned(&self, holder: UserId, now: Millis) -> Result<bool, StoreError> {
+    pub(super) async fn is_abandoned(&self, holder: UserId, now: Millis) -> Result<bool, StoreError> {
         match self.first::<Account>(&self.statements.account, (holder.to_bytes(),)).await? {
             None => Ok(true),
             Some(account) if account.is_ready => Ok(false),
@@ -220,8 +222,9 @@ impl Accounts for ScyllaStore {
         }
     }
 
-    async fn users_by_prefix(
+    async fn search_users(
         &self,
+        among: Among,
         prefix: &str,
         cursor: Option<&str>,
         limit: usize,
@@ -229,19 +232,23 @@ impl Accounts for ScyllaStore {
         let (search, limit) = (UserSearch::new(prefix, cursor)?, listing::clamp_limit(limit));
         let mut found = Vec::new();
         if !matches!(search.after, Some(UserPlace::DisplayName(_))) {
-            let named = self.core.users_by_name(&search.prefix, cursor, limit, |user| !user.disabled).await?;
+            let named = self.core.users_by_name(&search.prefix, cursor, limit, among).await?;
             if named.next.is_some() || search.prefix.is_empty() {
                 return Ok(named);
             }
             let place = |user: UserRecord| (UserPlace::Name(listing::name_key(&user.name)), user);
             found.extend(named.items.into_iter().map(place));
         }
-        found.extend(self.core.users_by_display_name(&search, limit + 1 - found.len()).await?);
+        found.extend(self.core.users_by_display_name(among, &search, limit + 1 - found.len()).await?);
         Ok(search::page(found, limit))
     }
 
+    async fn rename_user(&self, user: UserId, name: &str) -> Result<bool, StoreError> {
+        self.core.rename(user, name).await
+    }
+
     async fn all_users(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<UserRecord>, StoreError> {
-        self.core.users_by_name("", cursor, limit, |_| true).await
+        self.core.users_by_name("", cursor, limit, Among::All).await
     }
 
     async fn update_profile(

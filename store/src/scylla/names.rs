@@ -7,7 +7,7 @@ use protocol::UserId;
 use super::{Core, FAN_OUT, account_keys::Key, codec::limit};
 use crate::{
     Listing, StoreError,
-    accounts::UserRecord,
+    accounts::{Among, UserRecord},
     listing,
     search::{self, UserPlace, UserSearch},
 };
@@ -25,13 +25,13 @@ pub(super) fn display_name_slot(key: &str) -> i32 {
 }
 
 impl Core {
-    /// Accounts whose names start with `prefix`, ordered by name, if `is_wanted`.
+    /// Accounts whose names start with `prefix`, ordered by name.
     pub(super) async fn users_by_name(
         &self,
         prefix: &str,
         cursor: Option<&str>,
         most: usize,
-        is_wanted: fn(&UserRecord) -> bool,
+        among: Among,
     ) -> Result<Listing<UserRecord>, StoreError> {
         let (prefix, most) = (listing::name_key(prefix), listing::clamp_limit(most));
         let mut after = listing::after_name(&prefix, cursor)?.map(str::to_owned);
@@ -44,7 +44,7 @@ impl Core {
         for slot in slots {
             loop {
                 let (users, last) = self.names_of_slot(slot, &prefix, after.as_deref(), most + 1).await?;
-                items.extend(self.users(&users).await?.into_iter().filter(is_wanted));
+                items.extend(self.users(&users).await?.into_iter().filter(|user| among.includes(user)));
                 if items.len() > most {
                     return Ok(listing::paginate(items, most, |user| listing::name_key(&user.name)));
                 }
@@ -82,6 +82,26 @@ impl Core {
         Ok((found.into_iter().map(|(_, user)| user).collect(), last))
     }
 
+    /// Reserves the new name first and frees the old one last. So an interruption leaves both names to this account.
+    pub(super) async fn rename(&self, user: UserId, name: &str) -> Result<bool, StoreError> {
+        let Some(before) = self.user_now(user).await? else { return Ok(false) };
+        let (old, new, id) = (Key::of_name(&before.name), Key::of_name(name), user.to_bytes());
+        if !self.take(("name", &new), user, |holder| self.is_abandoned(holder, before.created_at)).await? {
+            return Ok(false);
+        }
+        self.upsert(&self.statements.put_name, (name_slot(&new.key), &new.key, id)).await?;
+        self.put_display_name(&UserRecord { name: name.to_owned(), ..before.clone() }).await?;
+        if !self.cas(&self.statements.set_name, (name, id, &before.name)).await? {
+            return Err(StoreError::Unavailable("the account was renamed at the same time".to_owned()));
+        }
+        if old.key != new.key {
+            self.drop_display_name(&before, &[]).await?;
+            self.upsert(&self.statements.drop_name, (name_slot(&old.key), &old.key)).await?;
+            self.cas(&self.statements.leave_key, (old.what, &old.key, id)).await?;
+        }
+        Ok(true)
+    }
+
     /// Lets others find an account by its display name.
     pub(super) async fn put_display_name(&self, user: &UserRecord) -> Result<(), StoreError> {
         for key in search::display_name_keys(&user.display_name, &user.name) {
@@ -108,6 +128,7 @@ impl Core {
     /// The next accounts with a word in their display name that begins as searched.
     pub(super) async fn users_by_display_name(
         &self,
+        among: Among,
         search: &UserSearch,
         most: usize,
     ) -> Result<Vec<(UserPlace, UserRecord)>, StoreError> {
@@ -125,7 +146,7 @@ impl Core {
                 keys.entry(*user).or_default().push(key);
             }
             let users: Vec<UserId> = keys.keys().copied().collect();
-            for user in self.users(&users).await?.into_iter().filter(|user| !user.disabled) {
+            for user in self.users(&users).await?.into_iter().filter(|user| among.includes(user)) {
                 // Only the first key of an account counts, and none of a display name that has changed since.
                 let place = search.next_place(&user.name, &user.display_name);
                 let Some(place @ UserPlace::DisplayName(_)) = place else { continue };

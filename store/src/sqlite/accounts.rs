@@ -13,7 +13,9 @@ use super::{
 };
 use crate::{
     Accounts, Listing, StoreError,
-    accounts::{ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
+    accounts::{
+        Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+    },
     listing,
     people::oldest_report,
     search::{self, UserPlace, UserSearch},
@@ -46,21 +48,27 @@ impl Accounts for SqliteStore {
         self.first(sql, [listing::name_key(name)], user_record).await
     }
 
-    async fn users_by_prefix(
+    async fn search_users(
         &self,
+        among: Among,
         prefix: &str,
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<UserRecord>, StoreError> {
         let (search, limit) = (UserSearch::new(prefix, cursor)?, listing::clamp_limit(limit));
         self.read(move |db| {
-            let mut found = users_by_name(db, &search, limit + 1)?;
+            let mut found = users_by_name(db, among, &search, limit + 1)?;
             if found.len() <= limit && !search.prefix.is_empty() {
-                found.extend(users_by_display_name(db, &search, limit + 1 - found.len())?);
+                found.extend(users_by_display_name(db, among, &search, limit + 1 - found.len())?);
             }
             Ok(search::page(found, limit))
         })
         .await
+    }
+
+    async fn rename_user(&self, user: UserId, name: &str) -> Result<bool, StoreError> {
+        let sql = "UPDATE OR IGNORE account SET name = ?2, name_key = ?3 WHERE user = ?1";
+        self.modify(sql, (user.to_bytes(), name.to_owned(), listing::name_key(name))).await
     }
 
     async fn all_users(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<UserRecord>, StoreError> {
@@ -289,6 +297,7 @@ impl Accounts for SqliteStore {
 /// The next accounts whose name begins as searched.
 fn users_by_name(
     db: &Connection,
+    among: Among,
     search: &UserSearch,
     limit: usize,
 ) -> Result<Vec<(UserPlace, UserRecord)>, SqliteError> {
@@ -300,9 +309,10 @@ fn users_by_name(
     // `char(1114111)` is the largest character, so this is the upper end of all names with the prefix.
     let sql = format!(
         "SELECT {USER} FROM account WHERE name_key >= ?1 AND name_key < ?1 || char(1114111)
-         AND (?2 IS NULL OR name_key > ?2) AND disabled = 0 ORDER BY name_key LIMIT ?3"
+         AND (?2 IS NULL OR name_key > ?2) AND (?4 OR disabled = 0) ORDER BY name_key LIMIT ?3"
     );
-    let users = db.all(&sql, (&search.prefix, after, codec::rows(limit)), user_record)?;
+    let users =
+        db.all(&sql, (&search.prefix, after, codec::rows(limit), among == Among::All), user_record)?;
     Ok(users.into_iter().map(|user| (UserPlace::Name(listing::name_key(&user.name)), user)).collect())
 }
 
@@ -310,11 +320,13 @@ fn users_by_name(
 /// index that another version of the program would not keep up to date.
 fn users_by_display_name(
     db: &Connection,
+    among: Among,
     search: &UserSearch,
     limit: usize,
 ) -> Result<Vec<(UserPlace, UserRecord)>, SqliteError> {
-    let mut query = db.prepare_cached("SELECT user, name, display_name FROM account WHERE disabled = 0")?;
-    let mut rows = query.query([])?;
+    let mut query =
+        db.prepare_cached("SELECT user, name, display_name FROM account WHERE ?1 OR disabled = 0")?;
+    let mut rows = query.query([among == Among::All])?;
     let mut places = Vec::new();
     while let Some(row) = rows.next()? {
         let (name, display_name): (String, String) = (row.value(1)?, row.value(2)?);

@@ -5,7 +5,9 @@ use std::sync::Arc;
 use protocol::{DeviceId, UserId};
 use rookery_store::{
     Store,
-    accounts::{ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
+    accounts::{
+        Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+    },
 };
 
 use crate::support::{self, ALICE, BOB};
@@ -226,4 +228,45 @@ pub(crate) async fn signing_keys_go_but_never_the_newest(store: Arc<dyn Store>) 
     assert_eq!(store.signing_keys().await.unwrap().len(), 2);
     store.delete_signing_keys_before(1_000).await.unwrap();
     assert_eq!(store.signing_keys().await.unwrap(), [key("c", 30)]);
+}
+
+async fn found(store: &dyn Store, among: Among, prefix: &str) -> Vec<String> {
+    store
+        .search_users(among, prefix, None, 10)
+        .await
+        .unwrap()
+        .items
+        .into_iter()
+        .map(|user| user.name)
+        .collect()
+}
+
+pub(crate) async fn a_search_among_all_accounts_finds_disabled_ones(store: Arc<dyn Store>) {
+    let alice =
+        UserRecord { display_name: "Ms Liddell".into(), disabled: true, ..account(ALICE, "alice", None) };
+    store.create_user(&alice).await.unwrap();
+    for prefix in ["al", "lid"] {
+        assert_eq!(found(&*store, Among::All, prefix).await, ["alice"]);
+        assert_eq!(found(&*store, Among::Enabled, prefix).await, [""; 0]);
+    }
+}
+
+pub(crate) async fn a_renamed_account_is_found_by_its_new_name_only(store: Arc<dyn Store>) {
+    let alice = UserRecord { display_name: "Ms Liddell".into(), ..account(ALICE, "alice", None) };
+    store.create_user(&alice).await.unwrap();
+    store.create_user(&UserRecord { display_name: "B".into(), ..account(BOB, "bob", None) }).await.unwrap();
+    assert!(!store.rename_user(ALICE, "BOB").await.unwrap());
+    assert!(!store.rename_user(UserId::from_u128(0xdead), "nobody").await.unwrap());
+    for _ in 0..2 {
+        assert!(store.rename_user(ALICE, "carol").await.unwrap());
+    }
+    assert_eq!(
+        store.user_by_name("Carol").await.unwrap(),
+        Some(UserRecord { name: "carol".into(), ..alice })
+    );
+    assert_eq!(store.user_by_name("alice").await.unwrap(), None);
+    for (prefix, expected) in [("al", &[][..]), ("ca", &["carol"]), ("lid", &["carol"])] {
+        assert_eq!(found(&*store, Among::All, prefix).await, expected);
+    }
+    assert!(store.rename_user(BOB, "alice").await.unwrap(), "the old name is free");
 }
