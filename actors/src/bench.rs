@@ -122,6 +122,7 @@ fn room(members: usize) -> RoomState {
         name: "bench".to_owned(),
         topic: String::new(),
         slow_mode_s: 0,
+        archived: false,
         created_at: NOW.wall,
         created_by: user(0),
         joined: members as u64,

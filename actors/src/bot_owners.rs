@@ -98,6 +98,7 @@ mod tests {
             name: String::new(),
             topic: String::new(),
             slow_mode_s: 0,
+            archived: false,
             created_at: 0,
             created_by: ann,
             joined: 3,

@@ -10,6 +10,8 @@ use telemetry::metrics::{Counter, Histogram};
 pub struct RoomCounters {
     /// Entries that rooms of this node have ordered, durable ones after they were stored.
     pub entries: Counter,
+    /// The messages and replies among them.
+    pub messages: Counter,
     /// Entries given to sessions of this node as part of the stream: one entry for a hundred sessions counts as a
     /// hundred.
     pub deliveries: Counter,
@@ -56,6 +58,7 @@ impl Default for RoomCounters {
     fn default() -> Self {
         Self {
             entries: Counter::default(),
+            messages: Counter::default(),
             deliveries: Counter::default(),
             fan_out_times: Histogram::of_times(),
             propagation_times: Histogram::of_times(),

@@ -66,12 +66,14 @@ impl ClusterHandler for Inbound {
             .for_each(|room| self.resume_stream(room, peer));
         self.users.register_at_linked(peer);
         self.users.link_up(peer);
+        self.remote().servers.outdate_settings();
     }
 
     fn link_lost(&self, peer: PeerId) {
         let remote = self.remote();
         remote.forwarder.link_lost(peer, Instant::now());
         remote.calls.link_lost(peer);
+        remote.servers.calls.link_lost(peer);
         self.rooms.context.latest_calls.link_lost(peer);
         self.users.socket_reports.calls.link_lost(peer);
         self.users.link_lost(peer);
@@ -90,6 +92,7 @@ impl ClusterHandler for Inbound {
 
     fn rejoined(&self) {
         self.users.check_sign_ins();
+        self.remote().servers.outdate_settings();
         self.users.unread.outdate();
         self.placement_changed();
     }

@@ -148,6 +148,28 @@ pub enum RoomCommand {
     },
     /// The user has new keys, or has lost a device.
     KeysChanged,
+    /// A change for which no role in the room is needed. The caller has checked the rights.
+    Administer(AdminCommand),
+}
+
+/// What the administrators of a server can do to any room but direct rooms and group conversations.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub enum AdminCommand {
+    /// The user who gives the command joins, unless they were in the room before. For the first rooms of a new account.
+    Admit,
+    /// Make a user a member.
+    Add(UserId),
+    /// Change the role of a member.
+    SetRole {
+        /// The member.
+        user: UserId,
+        /// The new role.
+        role: Role,
+    },
+    /// Make the room read-only, or writable again.
+    SetArchived(bool),
+    /// Delete the room.
+    Delete,
 }
 
 /// Messages and replies that a room has just committed, for those who notify users who are not connected.
@@ -213,11 +235,13 @@ pub(crate) struct SendRequest {
     pub(crate) span: Span,
     /// For a bot in a direct room: whether the store has said that its owner is not blocked.
     pub(crate) is_block_checked: bool,
+    /// For a deletion by an administrator of the server, who need not be a member: when its target was reported.
+    pub(crate) reported_at: Option<Millis>,
 }
 
 impl SendRequest {
     pub(crate) fn new(entry: NewEntry, reply: ReplyTo, permit: Option<AdmissionPermit>) -> Self {
-        Self { entry, reply, permit, span: Span::NONE, is_block_checked: false }
+        Self { entry, reply, permit, span: Span::NONE, is_block_checked: false, reported_at: None }
     }
 }
 

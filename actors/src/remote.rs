@@ -7,6 +7,7 @@
 //! * [`rpc`]: requests to other nodes that a caller waits for;
 //! * [`subscriptions`]: which nodes receive which rooms of this node; [`retries`]: those that are to be repaired;
 //! * [`receipts`]: how long entries take to reach other nodes;
+//! * [`servers`]: what servers tell each other for their administrators;
 //! * [`proxy`]: a session of another node, as rooms and users of this node hold it.
 //!
 //! ```text
@@ -24,6 +25,7 @@ pub(crate) mod proxy;
 pub(crate) mod receipts;
 mod retries;
 pub(crate) mod rpc;
+pub(crate) mod servers;
 pub(crate) mod subscriptions;
 pub(crate) mod wire;
 
@@ -42,6 +44,7 @@ use self::{
     receipts::ReceiptSampler,
     retries::Retries,
     rpc::PendingCalls,
+    servers::ServerExchange,
     subscriptions::Subscriptions,
     wire::{PeerMessage, RawId},
 };
@@ -75,6 +78,7 @@ pub(crate) struct RemoteNodes {
     /// Rooms whose audience here gets its stream from another node.
     pub(crate) received_rooms: DashSet<RoomId>,
     pub(crate) receipt_sampler: ReceiptSampler,
+    pub(crate) servers: ServerExchange,
     has_announced: AtomicBool,
 }
 
@@ -90,6 +94,7 @@ impl RemoteNodes {
             lost_subscriptions: Retries::default(),
             received_rooms: DashSet::new(),
             receipt_sampler: ReceiptSampler::default(),
+            servers: ServerExchange::default(),
             has_announced: AtomicBool::new(false),
         })
     }

@@ -1,6 +1,7 @@
 //! The handle to all rooms. Callers need not know on which node a room lives: a request goes to the actor on this
 //! node, or through the forwarder to its owner.
 
+mod administration;
 mod current;
 mod latest;
 mod listing;
@@ -45,6 +46,7 @@ use crate::{
     remote::{
         Location,
         rpc::{RoomRequest, RoomResponse, unknown_outcome},
+        servers::Servers,
         wire::{PeerMessage, RawId},
     },
     room::{CommittedQueue, Mailbox, RoomActor, RoomContext, RoomMessage},
@@ -53,8 +55,8 @@ use crate::{
 pub use crate::{
     groups::{GROUP_MEMBERS, group_room, is_group},
     messages::{
-        CommittedMessage, CommittedMessages, NewEntry, NewRoom, OpenRequest, ReadPosition, RetentionOutcome,
-        RoomCommand,
+        AdminCommand, CommittedMessage, CommittedMessages, NewEntry, NewRoom, OpenRequest, ReadPosition,
+        RetentionOutcome, RoomCommand,
     },
 };
 
@@ -394,6 +396,11 @@ impl Rooms {
     /// The other nodes that are alive; none outside a cluster.
     pub fn other_nodes(&self) -> Arc<[crate::peers::PeerId]> {
         self.context.remote.peers().map(|peers| peers.others()).unwrap_or_default()
+    }
+
+    /// The servers that the rooms are spread over.
+    pub fn servers(&self) -> Servers {
+        Servers(Arc::clone(&self.context.remote))
     }
 
     /// Which rooms change on this node from now on.

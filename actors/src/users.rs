@@ -183,6 +183,13 @@ impl Users {
         status.await.is_ok_and(is_active)
     }
 
+    /// Whether other users see this user as connected.
+    pub async fn is_online(&self, user: UserId) -> bool {
+        let (reply, status) = oneshot::channel();
+        self.presence.cast(PresenceMessage::Status { user, reply });
+        status.await.is_ok_and(|status| status != PresenceStatus::Offline)
+    }
+
     /// How many sessions of identified users are on this node.
     pub fn sockets(&self) -> usize {
         self.remote.sessions.len()

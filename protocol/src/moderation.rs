@@ -1,5 +1,5 @@
-//! Entries that the server adds for administrators of a room. Their kinds came after release `d61934f`: its clients ignore
-//! them, as every kind that they don't know, and its servers refuse them.
+//! Entries that the server adds for administrators. The kinds `pins` and `ban_reason` came after release `d61934f`: its clients
+//! ignore them, as every kind that they don't know, and its servers refuse them.
 
 use serde::{Deserialize, Serialize};
 
@@ -32,3 +32,14 @@ pub struct BanReason {
 pub fn is_for_administrators(kind: &Kind) -> bool {
     [PINS, BAN_REASON].contains(&kind.as_str())
 }
+
+/// The body of the `room` entry that archives a room, or makes it writable again. It is not part of
+/// [`RoomChange`](crate::entry::RoomChange), because a new field would break programs that list all of them.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Archival {
+    /// Whether the room is read-only from now on.
+    pub archived: bool,
+}
+
+/// The field of a `membership` entry that is `true` if an administrator of the server has made the change.
+pub const BY_ADMINISTRATOR: &str = "by_administrator";

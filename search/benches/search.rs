@@ -157,6 +157,7 @@ async fn create(store: &SqliteStore, room: RoomId) -> Box<Ownership> {
         name: "Room".to_owned(),
         topic: String::new(),
         slow_mode_s: 0,
+        archived: false,
         created_at: START,
         created_by: READER,
         joined: 1,

@@ -10,6 +10,7 @@ use protocol::{
     Body, Entry, InviteId, Kind, RoomId, Seq, UserId,
     encryption::COMMIT,
     entry::{Durability, HistoryAccess, Mask, MembershipChange, RoomChange, Visibility},
+    moderation::Archival,
 };
 
 use crate::{
@@ -176,6 +177,7 @@ impl StateReplay {
             let is_newer = self.openings.last().is_none_or(|newest| newest.seq < row.seq);
             self.openings.extend(Opening::of(record, &change, row.seq).filter(|_| is_newer));
             record.apply(&change);
+            record.archived = body.parse().map_or(record.archived, |Archival { archived }| archived);
         } else if row.kind == Kind::Membership {
             let change: MembershipChange = body.parse()?;
             let member =
@@ -209,6 +211,7 @@ fn created(room: RoomId, row: &Row, change: &RoomChange) -> RoomRecord {
         name: String::new(),
         topic: String::new(),
         slow_mode_s: 0,
+        archived: false,
         created_at: row.at,
         created_by: row.from,
         joined: 0,

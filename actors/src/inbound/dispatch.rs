@@ -82,6 +82,13 @@ impl Inbound {
                 audiences.existing(room.0).iter().for_each(|link| link.erase_user(user.0));
             }
 
+            // About servers.
+            PeerMessage::SettingsChanged => remote.servers.outdate_settings(),
+            PeerMessage::RequestServerReport { call } => self.rooms.servers().send_report(peer, call),
+            PeerMessage::ServerReport { call, report } => {
+                remote.servers.calls.complete(peer, call, report.to_vec())
+            }
+
             // About users.
             PeerMessage::Register(registration) => users.register_remote(peer, &registration),
             PeerMessage::RenewRegistrations { sockets } => {

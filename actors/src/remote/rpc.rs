@@ -30,6 +30,8 @@ pub(crate) enum RoomRequest {
     Retain,
     /// Remove everything that a user has written.
     Erase { user: UserId },
+    /// Delete a reported message, for an administrator of the server.
+    DeleteReported { deletion: NewEntry, reported_at: Millis },
 }
 
 impl RoomRequest {

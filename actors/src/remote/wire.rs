@@ -148,6 +148,13 @@ pub(crate) enum PeerMessage<'a> {
     RequestLatest { call: u64, room: Room, after: Seq, upto: Seq, users: Vec<User> },
     /// From the owner: the [`crate::messages::LatestEntries`]. Empty if the room has no actor.
     Latest { call: u64, entries: Vec<WireEntry<'a>>, firsts: Vec<Option<Seq>> },
+
+    /// To all nodes: the settings of the server, or its administrators, have changed.
+    SettingsChanged,
+    /// To any node: answer with `ServerReport`.
+    RequestServerReport { call: u64 },
+    /// The answer to `RequestServerReport`, in JSON.
+    ServerReport { call: u64, report: &'a [u8] },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

@@ -192,7 +192,9 @@ impl RoomActor {
         self.update_overview(state, ownership.as_deref());
         self.context.unread.head_changed(self.id, update);
         self.pass_on_messages(state, &delivery.entries);
-        self.context.audiences.counters.entries.add(delivery.entries.len() as u64);
+        let counters = &self.context.audiences.counters;
+        counters.entries.add(delivery.entries.len() as u64);
+        counters.messages.add(delivery.entries.iter().filter(|entry| entry.kind.is_message()).count() as u64);
         let remote_acks = take_remote_acks(&mut delivery.acks);
         if actor.remote_subscribers.has_any() || !remote_acks.is_empty() {
             self.deliver_remote(actor, epoch, &delivery, remote_acks);

@@ -39,6 +39,11 @@ pub(crate) fn may_send(member: &MemberRecord, now: Millis) -> Result<(), Refusal
     }
 }
 
+/// Refuses a change of an archived room, or of its messages.
+pub(crate) fn not_archived(room: &RoomRecord) -> Result<(), Refusal> {
+    if room.archived { Err(forbidden("this room is archived")) } else { Ok(()) }
+}
+
 /// Whether `member` may delete an entry of `author`. Nobody moderates conversations of two or a few people: otherwise one of
 /// them could delete what proves their own behaviour.
 pub(crate) fn may_delete(member: &MemberRecord, author: UserId, is_moderated: bool) -> Result<(), Refusal> {
@@ -95,7 +100,7 @@ pub(crate) fn may_command(command: &RoomCommand, at: &CommandContext<'_>) -> Res
         RoomCommand::Commit { .. } if direct && at.actor.is_known() => return Ok(true),
         // Also for muted and blocked members, whose new devices join by a commit.
         RoomCommand::Commit { .. } => needs(at, Role::Member)?,
-        RoomCommand::KeysChanged => return Ok(true),
+        RoomCommand::KeysChanged | RoomCommand::Administer(_) => return Ok(true),
         // Also for somebody who has left.
         RoomCommand::Block | RoomCommand::Unblock if direct => {
             return at.subject.map_or(Ok(false), |subject| may_concern(command, at, subject));
@@ -110,9 +115,11 @@ pub(crate) fn may_command(command: &RoomCommand, at: &CommandContext<'_>) -> Res
         | RoomCommand::Ban(_)
         | RoomCommand::Unban(_)
         | RoomCommand::Mute { .. }
-        | RoomCommand::Unmute(_)
-        | RoomCommand::Update { .. }
-        | RoomCommand::SetAvatar(_) => needs(at, Role::Admin)?,
+        | RoomCommand::Unmute(_) => needs(at, Role::Admin)?,
+        RoomCommand::Update { .. } | RoomCommand::SetAvatar(_) => {
+            needs(at, Role::Admin)?;
+            not_archived(at.room)?;
+        }
     }
     may_open(at.actor).map_err(|code| Refusal::new(code, "only members may do this"))?;
     match at.subject {
@@ -247,7 +254,8 @@ fn may_concern(
         | RoomCommand::Delete
         | RoomCommand::SetAvatar(_)
         | RoomCommand::Commit { .. }
-        | RoomCommand::KeysChanged => Ok(true),
+        | RoomCommand::KeysChanged
+        | RoomCommand::Administer(_) => Ok(true),
     }
 }
 
@@ -279,6 +287,7 @@ mod tests {
             name: String::new(),
             topic: String::new(),
             slow_mode_s: 0,
+            archived: false,
             created_at: 0,
             created_by: user,
             joined: GROUP_MEMBERS as u64,

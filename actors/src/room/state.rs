@@ -5,6 +5,7 @@
 //! only. If the store refuses a group, the state at the end of the queue was wrong: the room refuses everything
 //! unanswered and ends, and its next use claims it again.
 
+mod administration;
 mod bots;
 mod commands;
 pub(crate) mod commit;

@@ -10,7 +10,9 @@ use tokio::{
 use super::{ANSWER_DEADLINE, LONG_DEADLINE, OPEN_BYTES, RETRY_PAUSE, Rooms, room_restarts};
 use crate::{
     bot_owners,
-    messages::{CommandRequest, NewEntry, RecentRequest, ReplyTo, Responder, RoomCommand, SendRequest},
+    messages::{
+        AdminCommand, CommandRequest, NewEntry, RecentRequest, ReplyTo, Responder, RoomCommand, SendRequest,
+    },
     peers::{PeerId, Priority},
     remote::{
         Location,
@@ -97,7 +99,10 @@ impl Rooms {
         let record = self.context.environment.store.room(room).await.ok()??;
         let is_done = match request {
             RoomRequest::Create(new) => record.created_by == new.by && !record.deleted,
-            RoomRequest::Command { command: RoomCommand::Delete, .. } => record.deleted,
+            RoomRequest::Command {
+                command: RoomCommand::Delete | RoomCommand::Administer(AdminCommand::Delete),
+                ..
+            } => record.deleted,
             _ => false,
         };
         is_done.then(|| RoomResponse::Room(Box::new(record)))
@@ -135,6 +140,14 @@ impl Rooms {
             RoomRequest::Post(draft) => {
                 let (reply, answer) = oneshot::channel();
                 self.send_local(room, draft, ReplyTo::Request(reply))?;
+                answered(answer).await.map(|(seq, at)| RoomResponse::Posted(seq, at))
+            }
+            RoomRequest::DeleteReported { deletion, reported_at } => {
+                let (reply, answer) = oneshot::channel();
+                self.cast(room, OPEN_BYTES, |permit| {
+                    let send = SendRequest::new(deletion, ReplyTo::Request(reply), Some(permit));
+                    RoomMessage::Send(Box::new(SendRequest { reported_at: Some(reported_at), ..send }))
+                })?;
                 answered(answer).await.map(|(seq, at)| RoomResponse::Posted(seq, at))
             }
             RoomRequest::Create(new) => {

@@ -170,7 +170,8 @@ impl Decode for RoomRecord {
             history: crate::groups::history_of(room, NamedEnum::from_name(&row.history)?),
             name: row.name,
             topic: row.topic,
-            slow_mode_s: small(row.slow_mode_s)?,
+            slow_mode_s: 0,
+            archived: false,
             created_at: row.created_at.cast_unsigned(),
             created_by: UserId::decode(row.created_by)?,
             joined: row.joined.cast_unsigned(),
@@ -179,7 +180,7 @@ impl Decode for RoomRecord {
             avatar: Decode::decode(row.avatar)?,
             encryption: None,
         };
-        record.with_encryption_column(row.encryption)
+        record.with_slow_mode_column(small(row.slow_mode_s)?).with_encryption_column(row.encryption)
     }
 }
 

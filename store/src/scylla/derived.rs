@@ -265,7 +265,7 @@ impl Core {
             record.history.name(),
             &record.name,
             &record.topic,
-            i64::from(record.slow_mode_s),
+            i64::from(record.slow_mode_column()),
             int(record.created_at),
             record.created_by.to_bytes(),
             int(record.joined),

@@ -255,7 +255,8 @@ fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
         history: crate::groups::history_of(room, row.named(3)?),
         name: row.value(4)?,
         topic: row.value(5)?,
-        slow_mode_s: row.value(6)?,
+        slow_mode_s: 0,
+        archived: false,
         created_at: row.number(7)?,
         created_by: codec::user_id(row, 8)?,
         joined: row.number(9)?,
@@ -264,7 +265,7 @@ fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
         avatar: codec::optional_file_id(row, 12)?,
         encryption: None,
     };
-    Ok(record.with_encryption_column(row.value(13)?)?)
+    Ok(record.with_slow_mode_column(row.value(6)?).with_encryption_column(row.value(13)?)?)
 }
 
 /// Reads a member from the columns starting at `at`.
@@ -361,7 +362,7 @@ fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), Sq
         record.name,
         listing::name_key(&record.name),
         record.topic,
-        record.slow_mode_s,
+        record.slow_mode_column(),
         int(record.created_at),
         record.created_by.to_bytes(),
         int(record.joined),

@@ -39,6 +39,7 @@ pub(crate) async fn derived_rows_only_move_forward(store: Arc<dyn Store>) {
     let newer = RoomRecord {
         topic: "nests".into(),
         slow_mode_s: 30,
+        archived: true,
         joined: 1,
         applied_seq: 5,
         history: HistoryAccess::SinceJoined,

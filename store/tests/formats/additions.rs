@@ -101,6 +101,7 @@ fn room() -> RoomRecord {
         name: "Garden".to_owned(),
         topic: "Größere Beete".to_owned(),
         slow_mode_s: 0,
+        archived: false,
         created_at: NOW,
         created_by: FAY,
         joined: 1,

@@ -124,6 +124,7 @@ fn rooms() -> [RoomRecord; 4] {
         name: name.to_owned(),
         topic: String::new(),
         slow_mode_s: 0,
+        archived: false,
         created_at: NOW,
         created_by: ADA,
         joined: 2,

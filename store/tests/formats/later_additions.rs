@@ -49,6 +49,7 @@ fn rooms() -> [RoomRecord; 2] {
         name: name.to_owned(),
         topic: String::new(),
         slow_mode_s: 0,
+        archived: false,
         created_at: NOW,
         created_by: IDA,
         joined: 2,

@@ -110,6 +110,7 @@ pub(crate) fn record(room: RoomId, name: &str) -> RoomRecord {
         name: name.to_owned(),
         topic: String::new(),
         slow_mode_s: 0,
+        archived: false,
         created_at: 1_000,
         created_by: ALICE,
         joined: 0,

@@ -49,6 +49,7 @@ impl RoomState {
             name: new.name.clone(),
             topic: new.topic.clone(),
             slow_mode_s: 0,
+            archived: false,
             created_at: now,
             created_by: new.by,
             joined: 0,
@@ -97,6 +98,9 @@ impl RoomState {
     }
 
     fn check_command(&self, by: UserId, command: &RoomCommand, now: Millis) -> Result<bool, Refusal> {
+        if let RoomCommand::Administer(command) = command {
+            return self.check_admin_command(by, *command);
+        }
         let actor = self.member(by);
         let subject = self.subject(by, command).map(|user| self.member(user));
         let invite = match command {
@@ -148,7 +152,8 @@ impl RoomState {
             | RoomCommand::Delete
             | RoomCommand::SetAvatar(_)
             | RoomCommand::Commit { .. }
-            | RoomCommand::KeysChanged => None,
+            | RoomCommand::KeysChanged
+            | RoomCommand::Administer(_) => None,
         }
     }
 
@@ -199,6 +204,7 @@ impl RoomState {
             }
             RoomCommand::Commit { entry, .. } => return self.enqueue_keys(by, Some(&entry), now, trace),
             RoomCommand::KeysChanged => return self.enqueue_keys(by, None, now, trace),
+            RoomCommand::Administer(command) => return self.apply_admin_command(by, command, now, trace),
             RoomCommand::Delete => {
                 let change = RoomChange { deleted: true, ..RoomChange::default() };
                 return self.enqueue_room(by, &change, now, trace);
@@ -208,6 +214,18 @@ impl RoomState {
     }
 
     pub(super) fn enqueue_room(&mut self, by: UserId, change: &RoomChange, now: Millis, trace: TraceContext) {
+        self.enqueue_room_with_body(by, change, to_body(change), now, trace);
+    }
+
+    /// For a `body` that says more than `change`.
+    pub(super) fn enqueue_room_with_body(
+        &mut self,
+        by: UserId,
+        change: &RoomChange,
+        body: Body,
+        now: Millis,
+        trace: TraceContext,
+    ) {
         let Some(record) = &mut self.record else { return };
         let opening = Opening::of(record, change, self.last_log_seq + 1);
         self.openings.extend(opening);
@@ -217,7 +235,7 @@ impl RoomState {
         let invitations =
             self.members.values().filter_map(invitation_of).take(MAX_ANNOUNCED_INVITATIONS).collect();
         let effect = EntryEffect { invitations, ..EntryEffect::of_room(record.clone(), change, opening) };
-        self.enqueue_change(by, Kind::Room, to_body(change), effect, now, trace);
+        self.enqueue_change(by, Kind::Room, body, effect, now, trace);
     }
 
     /// Adds a `commit`, or else `keys_changed`.
@@ -238,6 +256,18 @@ impl RoomState {
         &mut self,
         by: UserId,
         change: &MembershipChange,
+        now: Millis,
+        trace: TraceContext,
+    ) {
+        self.enqueue_member_with_body(by, change, to_body(change), now, trace);
+    }
+
+    /// For a `body` that says more than `change`.
+    pub(super) fn enqueue_member_with_body(
+        &mut self,
+        by: UserId,
+        change: &MembershipChange,
+        body: Body,
         now: Millis,
         trace: TraceContext,
     ) {
@@ -268,7 +298,7 @@ impl RoomState {
             ),
             deleted: false,
         };
-        self.enqueue_change(by, Kind::Membership, to_body(change), effect, now, trace);
+        self.enqueue_change(by, Kind::Membership, body, effect, now, trace);
     }
 
     fn enqueue_change(
@@ -309,7 +339,7 @@ impl RoomState {
     }
 }
 
-fn to_body(change: &impl serde::Serialize) -> Body {
+pub(super) fn to_body(change: &impl serde::Serialize) -> Body {
     let value = serde_json::to_value(change).expect("changes have string keys");
     Body::new(&value).expect("names, topics and lists of people are bounded below a body's limit")
 }

@@ -69,6 +69,7 @@ impl RoomState {
         let forbidden = |message| Err(Refusal::new(ErrorCode::Forbidden, message));
         let member = self.limited_member(by);
         permissions::may_send(&member, now)?;
+        permissions::not_archived(record)?;
         if !record.is_encryptable() {
             return forbidden("public and ephemeral rooms can't be encrypted");
         }

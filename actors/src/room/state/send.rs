@@ -47,7 +47,9 @@ impl RoomState {
         match self.writers.status(&send.entry) {
             SendStatus::Next => self.accept(send, now, out),
             // Before any answer that tells that the room exists.
-            _ if self.visible_record(send.entry.user).is_err() => self.refuse(send, no_such_room(), out),
+            _ if send.reported_at.is_none() && self.visible_record(send.entry.user).is_err() => {
+                self.refuse(send, no_such_room(), out)
+            }
             SendStatus::NotLoaded if self.durability() == Durability::Ephemeral => {
                 if self.writers.is_full() {
                     let refusal = Refusal::new(ErrorCode::Overloaded, "too many writers in this room");
@@ -128,7 +130,7 @@ impl RoomState {
             }
             Ok(SendCheck::Allowed) => {
                 self.writers.accept(&send.entry);
-                if self.is_direct() {
+                if self.is_direct() && send.reported_at.is_none() {
                     self.before_direct_entry(&send.entry, now);
                 }
                 if self.record.as_ref().is_some_and(|record| record.slow_mode_s > 0)
@@ -155,9 +157,13 @@ impl RoomState {
 
     fn check(&self, send: &SendRequest, now: Millis) -> Result<SendCheck, Refusal> {
         let entry = &send.entry;
+        if let Some(reported_at) = send.reported_at {
+            return self.check_reported(entry, reported_at);
+        }
         let record = self.visible_record(entry.user)?;
         let member = self.limited_member(entry.user);
         permissions::may_send(&member, now)?;
+        permissions::not_archived(record)?;
         // Only the REST API creates these, with bodies of its own. A client could hide text in them from an erasure.
         let moderates = matches!(send.reply, ReplyTo::Request(_))
             && moderation::is_for_administrators(&entry.kind)
@@ -263,7 +269,7 @@ impl RoomState {
     }
 
     /// What is known of an entry. `None`: ask the store. `Some(None)`: there is no such entry.
-    fn target(&self, writer: WriterId, seq: Seq) -> Option<Option<TargetEntry>> {
+    pub(super) fn target(&self, writer: WriterId, seq: Seq) -> Option<Option<TargetEntry>> {
         let held = self.recent_entries.get(seq);
         let held = held.map(|entry| TargetEntry::new(entry.from, &entry.kind, entry.masked.is_some()));
         // A reaction may be deleted with a message to which only older entries link it.
@@ -370,7 +376,7 @@ impl RoomState {
     }
 }
 
-enum SendCheck {
+pub(super) enum SendCheck {
     Allowed,
     NeedsTarget(Seq),
 }

@@ -333,6 +333,9 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
             PeerMessage::RequestLatest { call: 1_501, room, after: 1_502, upto: 1_503, users: vec![user] },
         ),
         ("latest", PeerMessage::Latest { call: 1_501, entries: Vec::new(), firsts: vec![Some(1_504), None] }),
+        ("settings changed", PeerMessage::SettingsChanged),
+        ("request server report", PeerMessage::RequestServerReport { call: 1_601 }),
+        ("server report", PeerMessage::ServerReport { call: 1_601, report: b"{}" }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))
@@ -385,6 +388,7 @@ fn room_record() -> RoomRecord {
         name: "nest".into(),
         topic: "twigs".into(),
         slow_mode_s: 11,
+        archived: false,
         created_at: 12,
         created_by: ANN,
         joined: 13,

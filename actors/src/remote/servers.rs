@@ -1,0 +1,76 @@
+//! What servers tell each other for their administrators: that the settings have changed, and how each server is doing. The node
+//! writes these reports and reads them; here they are only bytes.
+
+use std::{
+    sync::{
+        Arc, OnceLock,
+        atomic::{AtomicU64, Ordering},
+    },
+    time::Duration,
+};
+
+use crate::{
+    peers::{ADMINISTRATION_MESSAGES, PeerId},
+    remote::{RemoteNodes, rpc::PendingCalls, wire::PeerMessage},
+};
+
+/// How long another server may take to send its report.
+const REPORT_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// Writes the report of this server from memory, without blocking. `None` while the server stops.
+pub type ServerReporter = Box<dyn Fn() -> Option<Vec<u8>> + Send + Sync>;
+
+#[derive(Default)]
+pub(crate) struct ServerExchange {
+    settings_version: AtomicU64,
+    reporter: OnceLock<ServerReporter>,
+    pub(crate) calls: PendingCalls<Vec<u8>>,
+}
+
+impl ServerExchange {
+    /// The settings have changed, or this server may have missed that.
+    pub(crate) fn outdate_settings(&self) {
+        self.settings_version.fetch_add(1, Ordering::SeqCst);
+    }
+}
+
+/// The servers of the cluster. Cheap to clone.
+#[derive(Clone)]
+pub struct Servers(pub(crate) Arc<RemoteNodes>);
+
+impl Servers {
+    /// A copy of the settings is current while this number is the same as before they were read.
+    pub fn settings_version(&self) -> u64 {
+        self.0.servers.settings_version.load(Ordering::SeqCst)
+    }
+
+    /// Outdates the copies of the settings on all servers.
+    pub fn settings_changed(&self) {
+        self.0.servers.outdate_settings();
+        let others = self.0.peers().map(|peers| peers.others()).unwrap_or_default();
+        for peer in others.iter().filter(|peer| self.0.knows(**peer, ADMINISTRATION_MESSAGES)) {
+            // A server whose link is down outdates its copy when the link is up again.
+            let _ = self.0.send(*peer, &PeerMessage::SettingsChanged);
+        }
+    }
+
+    /// Sets what answers other servers. Only the first call has an effect.
+    pub fn set_reporter(&self, reporter: ServerReporter) {
+        let _ = self.0.servers.reporter.set(reporter);
+    }
+
+    /// The report of another server. `None` if that does not answer in time, or belongs to the previous release.
+    pub async fn report_of(&self, peer: PeerId) -> Option<Vec<u8>> {
+        self.0.knows(peer, ADMINISTRATION_MESSAGES).then_some(())?;
+        let mut call = self.0.servers.calls.begin(peer);
+        self.0.send(peer, &PeerMessage::RequestServerReport { call: call.id }).ok()?;
+        tokio::time::timeout(REPORT_TIMEOUT, &mut call.answer).await.ok()?.ok()
+    }
+
+    pub(crate) fn send_report(&self, peer: PeerId, call: u64) {
+        if let Some(report) = self.0.servers.reporter.get().and_then(|reporter| reporter()) {
+            // If it is lost, the other server says that this one did not answer.
+            let _ = self.0.send(peer, &PeerMessage::ServerReport { call, report: &report });
+        }
+    }
+}

@@ -1,0 +1,61 @@
+//! Requests of the server's administrators. Servers of release `8844b0a6` neither understand them nor enforce their results, so they
+//! are refused until all servers are updated.
+
+use protocol::{Body, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId};
+use store::members::RoomRecord;
+use telemetry::TraceContext;
+
+use super::Rooms;
+use crate::{
+    messages::{AdminCommand, NewEntry, RoomCommand},
+    peers::ADMINISTRATION_MESSAGES,
+    remote::rpc::RoomRequest,
+    session::Refusal,
+};
+
+impl Rooms {
+    /// Checks that all servers enforce what administrators decide.
+    ///
+    /// # Errors
+    /// `conflict` while the cluster has a server of the previous release.
+    pub fn require_updated_cluster(&self) -> Result<(), Refusal> {
+        let is_updated =
+            self.other_nodes().iter().all(|peer| self.context.remote.knows(*peer, ADMINISTRATION_MESSAGES));
+        let outdated = || {
+            Refusal::new(ErrorCode::Conflict, "this is possible once all servers of the cluster are updated")
+        };
+        is_updated.then_some(()).ok_or_else(outdated)
+    }
+
+    /// As [`Self::command`], for a caller who has checked that `by` may do this.
+    ///
+    /// # Errors
+    /// The reason why the room was not changed.
+    pub async fn administer(
+        &self,
+        room: RoomId,
+        by: UserId,
+        command: AdminCommand,
+    ) -> Result<RoomRecord, Refusal> {
+        self.require_updated_cluster()?;
+        self.command(room, by, RoomCommand::Administer(command)).await
+    }
+
+    /// Deletes a message that was reported at this time, in any room.
+    ///
+    /// # Errors
+    /// `not_found` if the message no longer exists.
+    pub async fn delete_reported(
+        &self,
+        room: RoomId,
+        seq: Seq,
+        by: UserId,
+        reported_at: Millis,
+    ) -> Result<(), Refusal> {
+        self.require_updated_cluster()?;
+        let writer = WriterId::from_u128(self.context.environment.random.bits());
+        let (kind, target, body, trace) = (Kind::Deletion, Some(seq), Body::empty(), TraceContext::NONE);
+        let deletion = NewEntry { user: by, writer, n: 1, kind, target, body, trace };
+        self.request(room, RoomRequest::DeleteReported { deletion, reported_at }).await.map(drop)
+    }
+}
