@@ -4,7 +4,7 @@
 //!
 //! * [`routes`]: how a route is declared, with who may use it; `guard`, `rates` and `compression`: middleware around every request; `senders`: the
 //!   same for webhooks;
-//! * `context`: what handlers share; `extract`: their input; `views`, `file_descriptor`, `schema` and `problem`: their output;
+//! * `context`: what handlers share; `extract`: their input; `views`, `server_views`, `file_descriptor`, `schema` and `problem`: their output;
 //! * the handlers: `accounts`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `administration` and `server`;
 //! * [`settings`], [`health`] and [`advice`]: what the node provides.
 //!
@@ -58,6 +58,7 @@ pub mod routes;
 mod schema;
 pub(crate) mod senders;
 mod server;
+mod server_views;
 pub mod settings;
 mod views;
 

@@ -4,7 +4,13 @@
 mod generation;
 mod note;
 
-use std::{sync::Arc, time::Duration};
+use std::{
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
+    time::Duration,
+};
 
 use actors::{Clock, Now};
 use anyhow::{Result, bail};
@@ -44,6 +50,7 @@ pub(crate) struct ClockCheck {
     generation: Option<Generation>,
     /// The last check that has reached the database. Locked during a check.
     last: Mutex<Option<(Now, Verdict)>>,
+    is_far_ahead: AtomicBool,
 }
 
 impl ClockCheck {
@@ -57,12 +64,24 @@ impl ClockCheck {
             Some(node) => Some(Generation::next(&*store, node, clock.now()).await?),
             None => None,
         };
-        Ok(Arc::new(Self { store, clock, server, generation, last: Mutex::default() }))
+        Ok(Arc::new(Self {
+            store,
+            clock,
+            server,
+            generation,
+            last: Mutex::default(),
+            is_far_ahead: AtomicBool::new(false),
+        }))
     }
 
     /// The time by which other nodes tell this start from earlier ones.
     pub(crate) fn started_at(&self) -> Millis {
         self.generation.as_ref().map_or_else(|| self.clock.now(), |generation| generation.started_at)
+    }
+
+    /// Whether deletions wait because the clock has jumped ahead, and not only because the database is new.
+    pub(crate) fn is_far_ahead(&self) -> bool {
+        self.is_far_ahead.load(Ordering::Relaxed) && self.clock.trusted_now().is_none()
     }
 
     /// For commands without a server: checks the clock once, and notes nothing.
@@ -131,6 +150,8 @@ impl ClockCheck {
             }
             // Also if the write has failed: with a full disk, deletions are what helps.
             self.clock.set_trusted((verdict == Verdict::Trusted).then_some(now));
+            self.is_far_ahead
+                .store(matches!(verdict, Verdict::Waiting { ahead: Some(_), .. }), Ordering::Relaxed);
             log_change(last.replace((now, verdict)).map(|(_, before)| before), verdict, now.wall);
             written?;
             return Ok(());

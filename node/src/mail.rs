@@ -8,12 +8,15 @@ mod smtp;
 
 use std::{
     collections::BTreeMap,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicBool, Ordering},
+    },
     time::{Duration, UNIX_EPOCH},
 };
 
 use actors::{Clock, SecureRandom};
-use anyhow::Result;
+use anyhow::{Context, Result};
 use lettre::{Address, address::Envelope};
 use operations::mail::{Mail, MailAddress, MailCounters, Mailer};
 use tokio::{
@@ -22,7 +25,7 @@ use tokio::{
 };
 use tokio_util::sync::CancellationToken;
 
-use self::smtp::MailServer;
+use self::smtp::{MailServer, SmtpError};
 use crate::{
     config::{Config, Sender},
     context::NodeContext,
@@ -35,26 +38,32 @@ const PAUSES: [Duration; 4] =
 /// When the server stops, the mails that wait are sent within this time.
 const LAST_SENDS: Duration = Duration::from_secs(3);
 
+/// Time limit for a mail that a request waits for. It is shorter than that of the request.
+const TEST_TIMEOUT: Duration = Duration::from_secs(20);
+
 /// Starts the task that sends mails; `None` without a mail server.
 ///
 /// # Errors
 /// When a file of the configuration can't be read.
 pub(crate) fn start(node: &NodeContext) -> Result<Option<Mailer>> {
-    let NodeContext { config, clock, random, tasks, stop, .. } = node;
-    if config.mail.server.is_empty() {
+    if node.config.mail.server.is_empty() {
         return Ok(None);
     }
     let (mailer, mails) = Mailer::new();
-    let public_url = settings::public_url(&config.listen);
-    let client = MailClient {
-        smtp: MailServer::new(&config.mail, &public_url, mailer.takes_utf8().clone())?,
-        sender: config.mail.sender()?,
-        counters: mailer.counters().clone(),
-        clock: clock.clone(),
-        random: random.clone(),
-    };
-    tasks.spawn(client.run(mails, stop.clone()));
+    let client = MailClient::new(node, mailer.counters().clone(), mailer.takes_utf8().clone())?;
+    node.tasks.spawn(client.run(mails, node.stop.clone()));
     Ok(Some(mailer))
+}
+
+/// Makes one attempt to send a mail, past the queue.
+///
+/// # Errors
+/// The reason why the mail server has not accepted it.
+pub(crate) async fn send_now(node: &NodeContext, counters: Arc<MailCounters>, mail: &Mail) -> Result<()> {
+    let client = MailClient::new(node, counters, Arc::default())?;
+    let (envelope, message) = client.compose(mail).context("this address can't get mail")?;
+    let sent = timeout(TEST_TIMEOUT, Box::pin(client.deliver(&envelope, &message))).await;
+    Ok(sent.unwrap_or(Err(SmtpError::Timeout))?)
 }
 
 /// Fails if [`start`] would.
@@ -78,6 +87,18 @@ struct MailClient {
 }
 
 impl MailClient {
+    fn new(node: &NodeContext, counters: Arc<MailCounters>, takes_utf8: Arc<AtomicBool>) -> Result<Self> {
+        let NodeContext { config, clock, random, .. } = node;
+        let smtp = MailServer::new(&config.mail, &settings::public_url(&config.listen), takes_utf8)?;
+        Ok(Self {
+            smtp,
+            sender: config.mail.sender()?,
+            counters,
+            clock: clock.clone(),
+            random: random.clone(),
+        })
+    }
+
     async fn run(self, mut mails: mpsc::Receiver<Mail>, stop: CancellationToken) {
         // A wrong setting shows when the server starts, and not when somebody needs a mail.
         match stop.run_until_cancelled(self.smtp.check()).await {
@@ -132,13 +153,25 @@ impl MailClient {
         }
     }
 
-    async fn send(&self, mail: &Mail) -> Result<(), Failure> {
-        let to = address(&mail.to).ok_or(Failure::Final)?;
+    fn compose(&self, mail: &Mail) -> Option<(Envelope, String)> {
+        let to = address(&mail.to)?;
         let date = UNIX_EPOCH + Duration::from_millis(self.clock.now());
         let message = message::compose(mail, &to, &self.sender, date, self.random.bits());
-        let envelope = Envelope::new(Some(self.sender.address.clone()), vec![to]);
-        let envelope = envelope.map_err(|_| Failure::Final)?;
-        if let Err(error) = self.smtp.send(&envelope, message.as_bytes()).await {
+        Some((Envelope::new(Some(self.sender.address.clone()), vec![to]).ok()?, message))
+    }
+
+    async fn deliver(&self, envelope: &Envelope, message: &str) -> Result<(), SmtpError> {
+        let sent = self.smtp.send(envelope, message.as_bytes()).await;
+        // A mail server that refuses one recipient works.
+        self.counters
+            .is_failing
+            .store(sent.as_ref().is_err_and(|error| !error.is_final()), Ordering::Relaxed);
+        sent
+    }
+
+    async fn send(&self, mail: &Mail) -> Result<(), Failure> {
+        let (envelope, message) = self.compose(mail).ok_or(Failure::Final)?;
+        if let Err(error) = self.deliver(&envelope, &message).await {
             tracing::warn!(%error, subject = mail.subject, "a mail could not be sent");
             return Err(if error.is_final() { Failure::Final } else { Failure::Temporary });
         }

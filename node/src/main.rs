@@ -12,7 +12,7 @@
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
 //! * `cleanup`: deletes old records;
 //! * `admin`: commands and HTTP endpoints for operators;
-//! * `metrics`: all metrics, for Prometheus and OpenTelemetry.
+//! * `metrics`: all metrics, for Prometheus and OpenTelemetry; `health`: what the administrators' page shows of the servers.
 
 mod admin;
 mod advice;
@@ -27,6 +27,7 @@ mod console;
 mod context;
 mod environment;
 mod file_storage;
+mod health;
 mod integrations;
 mod mail;
 mod message_search;

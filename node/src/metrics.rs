@@ -37,7 +37,9 @@ use tokio::{
 };
 
 pub(crate) use self::disks::Disks;
-use crate::{cluster_view::ClusterView, context::NodeContext, settings::CertificateFile};
+use crate::{
+    clock_check::ClockCheck, cluster_view::ClusterView, context::NodeContext, settings::CertificateFile,
+};
 
 /// Time limit for the last export when the server stops. Short, because rooms and clients need the time.
 const LAST_EXPORT: Duration = Duration::from_secs(1);
@@ -45,6 +47,7 @@ const LAST_EXPORT: Duration = Duration::from_secs(1);
 /// The parts of the server that have metrics.
 pub(crate) struct Metrics {
     pub(crate) node: NodeContext,
+    pub(crate) clock_check: Arc<ClockCheck>,
     pub(crate) meter: Meter,
     pub(crate) operations: Arc<Operations>,
     pub(crate) files: FileAccess,

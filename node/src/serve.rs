@@ -14,7 +14,7 @@ use gateway::{
     rest::{Health, MessageSearch, RestParts, RestSettings, router},
 };
 use integrations::Integrations;
-use operations::{Operations, digest::Digests, file_service::FileAccess};
+use operations::{Operations, Registration, digest::Digests, file_service::FileAccess};
 use telemetry::{LogThrottle, Tracer, metrics::Exporter, output};
 use tokio::{
     runtime::Handle,
@@ -30,9 +30,9 @@ use crate::{
     cluster_database,
     cluster_join::{self, ClusterJoin},
     cluster_view::ClusterView,
-    config::{Config, Registration},
+    config::Config,
     context::NodeContext,
-    file_storage, mail, message_search,
+    file_storage, health, mail, message_search,
     metrics::{Disks, Metrics},
     notifications::Notifications,
     open_files,
@@ -81,10 +81,12 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     server.join_cluster(join, &gateway, reload).await?;
     server.start_digests();
     server.start_deliveries();
-    let metrics = server.start_metrics(&gateway, repeats)?;
-    server.open_admin(metrics, clock_check).await?;
+    let metrics = server.start_metrics(&gateway, repeats, clock_check)?;
+    health::offer(&metrics);
+    server.open_admin(metrics.clone()).await?;
     server.start_maintenance(repeats).await;
     let stop_delay = server.run(&gateway, &manager, &mut signals).await?;
+    drop(metrics);
     server.announce_stop(&manager);
     tokio::select! {
         () = server.stop(gateway, stop_delay) => tracing::info!("stopped"),
@@ -218,7 +220,12 @@ impl Server {
     }
 
     /// Collects the sources of metrics, and exports them if a collector is configured.
-    fn start_metrics(&self, gateway: &Gateway, repeats: &LogThrottle) -> Result<Arc<Metrics>> {
+    fn start_metrics(
+        &self,
+        gateway: &Gateway,
+        repeats: &LogThrottle,
+        clock_check: Arc<ClockCheck>,
+    ) -> Result<Arc<Metrics>> {
         let NodeContext { config, tasks, leaving, .. } = &self.node;
         let cluster = ClusterView {
             rooms: self.actors.rooms.clone(),
@@ -230,6 +237,7 @@ impl Server {
         };
         let metrics = Arc::new(Metrics {
             node: self.node.clone(),
+            clock_check,
             meter: gateway.meter(),
             operations: self.operations.clone(),
             files: self.files.clone(),
@@ -251,12 +259,17 @@ impl Server {
     }
 
     /// Listens for operators.
-    async fn open_admin(&self, metrics: Arc<Metrics>, clock_check: Arc<ClockCheck>) -> Result<()> {
+    async fn open_admin(&self, metrics: Arc<Metrics>) -> Result<()> {
         let NodeContext { config, tasks, stop, .. } = self.node.clone();
         let service = AdminService {
             cluster: Some(metrics.cluster.clone()),
             metrics: Some(metrics.clone()),
-            ..AdminService::new(&self.node, clock_check, self.operations.clone(), self.files.clone())
+            ..AdminService::new(
+                &self.node,
+                metrics.clock_check.clone(),
+                self.operations.clone(),
+                self.files.clone(),
+            )
         };
         let admin = AdminServer { service, metrics, health: self.health.clone(), tasks, stop };
         if let Some(path) = config.admin_socket() {
@@ -269,12 +282,13 @@ impl Server {
         Ok(())
     }
 
-    /// Starts the summaries in the log, the deletion of old records, the job queue, and the removal of erased names.
+    /// Starts the summaries in the log, the deletion of old records, the job queue, the usage counts, and the removal of erased names.
     async fn start_maintenance(&self, repeats: &LogThrottle) {
         let node = &self.node;
         node.spawn_until_stop(log_repeats(repeats.clone()));
         node.spawn_until_stop(cleanup::run(node.clone()));
         node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(self.operations.clone().run_jobs()));
+        node.tasks.spawn(self.operations.clone().count_usage(node.stop.clone()));
         let operations = self.operations.clone();
         let erasing = async move { operations.erase_leftover_names_once().await };
         let erasing = node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(erasing));
@@ -293,7 +307,10 @@ impl Server {
         signals: &mut StopSignals,
     ) -> Result<Duration> {
         let NodeContext { config, leaving, .. } = &self.node;
-        log_registration(config.auth.registration);
+        if let Ok(settings) = self.operations.settings().await {
+            log_registration(settings.registration);
+        }
+        let setup_link = self.first_setup_link().await;
         self.health.set_started(true);
         tokio::select! {
             biased;
@@ -309,6 +326,9 @@ impl Server {
         }
         tracing::info!(address = %gateway.local_addr(), folder = ?config.store.folder, "ready");
         output::stdout().print(&format!("Rookery is at {}/", settings::public_url(&config.listen)));
+        if let Some(link) = setup_link {
+            output::stdout().print(&format!("Create the administrator's account within an hour: {link}"));
+        }
         manager.tell_ready();
         let is_interrupted = tokio::select! {
             signal = signals.next() => signal == SignalKind::interrupt(),
@@ -320,6 +340,20 @@ impl Server {
         } else {
             Duration::from_secs(config.listen.stop_delay_s.into())
         })
+    }
+
+    /// Creates a setup link if this is a single server without accounts. In a cluster, each server would replace the others' links.
+    async fn first_setup_link(&self) -> Option<String> {
+        let create = async {
+            if self.cluster.is_some() || !self.operations.is_new_server().await? {
+                return Ok(None);
+            }
+            self.operations.create_setup_link().await.map(|(link, _)| Some(link))
+        };
+        let created = create.await.inspect_err(
+            |error| tracing::warn!(%error, "can't create a setup link: run `rookery admin setup-link`"),
+        );
+        created.ok().flatten()
     }
 
     /// Reports this server as ready until it stops; in a cluster, only while the cluster considers it ready. Returns when the

@@ -14,7 +14,7 @@ use gateway::{
 };
 use hyper::Uri;
 use operations::{
-    Policy, Registration,
+    Allowed, Policy, Registration,
     auth::{AuthSettings, Seal},
 };
 use store::{
@@ -233,13 +233,18 @@ pub(crate) fn rest(config: &Config) -> RestSettings {
 pub(crate) fn policy(config: &Config) -> Policy {
     Policy {
         public_url: public_url(&config.listen),
-        registration: match config.auth.registration {
-            config::Registration::Open => Registration::Open,
-            config::Registration::Invited => Registration::Invited,
-            config::Registration::Closed => Registration::Closed,
-        },
+        registration: config.chosen.contains_key("auth.registration").then_some(
+            match config.auth.registration {
+                config::Registration::Open => Registration::Open,
+                config::Registration::Invited => Registration::Invited,
+                config::Registration::Closed => Registration::Closed,
+            },
+        ),
         administrators: config.admin.accounts.clone(),
-        users_create_bots: config.bots.creators == config::BotCreators::Everybody,
+        bot_creators: config.chosen.contains_key("bots.creators").then_some(match config.bots.creators {
+            config::BotCreators::Everybody => Allowed::Everybody,
+            config::BotCreators::Administrators => Allowed::Administrators,
+        }),
         retention: actors(config).retention,
     }
 }

@@ -30,9 +30,12 @@ impl RoomAccess {
         Ok(self)
     }
 
-    /// Members who are neither muted nor blocked. The room itself checks that again for each message.
+    /// Members who are neither muted nor blocked, unless the room is archived. The room itself checks that again for each message.
     pub fn may_send(self, now: Millis) -> Result<Self, Error> {
         require_joined(self.member.state)?;
+        if self.room.archived {
+            return Err(Error::new(ErrorCode::Forbidden, "this room is archived"));
+        }
         if self.member.blocked {
             return Err(Error::new(ErrorCode::Blocked, "the other user has blocked you"));
         }

@@ -4,7 +4,7 @@ use actors::{rooms::RoomCommand, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, RoomId, UserId};
 use store::{
     accounts::{ProfileChange, UserRecord},
-    bots::{Bot, DeletedBot, OwnedBot, bot_id},
+    bots::{Bot, DeletedBot, ListedBot, OwnedBot, bot_id},
     documents::Record,
     files::FileOwner,
     ownership,
@@ -12,12 +12,16 @@ use store::{
 };
 
 use crate::{
-    audit::Action, auth::secret::RandomSecret, context::Operations, error::Error, principal::SignedIn,
+    audit::Action,
+    auth::secret::RandomSecret,
+    context::Operations,
+    error::{Error, may_succeed_later},
+    principal::SignedIn,
     validate::Validator,
 };
 
 /// Most bots of one user.
-const MAX_BOTS: usize = 20;
+pub(crate) const MAX_BOTS: usize = 20;
 /// Rooms of a bot that are read at once.
 const PAGE: usize = 100;
 
@@ -30,7 +34,7 @@ impl Operations {
         display_name: Option<&str>,
     ) -> Result<UserRecord, Error> {
         let owner = caller.user;
-        if !self.policy.users_create_bots && !self.is_administrator(caller.into()) {
+        if !self.permissions(owner).await?.create_bots {
             return Err(Error::new(
                 ErrorCode::Forbidden,
                 "only administrators of this server may create bots",
@@ -105,9 +109,7 @@ impl Operations {
     /// Takes a bot out of a room. It stays if it is the last owner.
     pub async fn remove_bot_from(&self, room: RoomId, bot: UserId) -> Result<(), Error> {
         match self.rooms.command(room, bot, RoomCommand::Leave).await {
-            Err(refusal) if refusal.code.is_transient() || refusal.code == ErrorCode::Unknown => {
-                Err(refusal.into())
-            }
+            Err(refusal) if may_succeed_later(&refusal) => Err(refusal.into()),
             Ok(_) | Err(_) => Ok(()),
         }
     }
@@ -117,7 +119,7 @@ impl Operations {
         let bot = self.bot(bot).await?.ok_or_else(no_such_bot)?;
         match bot.room {
             Some(room) => self.access(room, caller.user).await?.may_administer().map(|_| bot),
-            None if bot.owner == caller.user || self.is_administrator(caller.into()) => Ok(bot),
+            None if bot.owner == caller.user || self.admin_role(caller.into()).await?.is_some() => Ok(bot),
             None => Err(no_such_bot()),
         }
     }
@@ -147,6 +149,7 @@ impl Operations {
     ) -> Result<(), Error> {
         self.store_account(account).await?;
         self.records().create(&Bot { id: account.user, owner, room }).await?;
+        self.records().create(&ListedBot { bot: account.user }).await?;
         Ok(())
     }
 

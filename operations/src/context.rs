@@ -1,11 +1,14 @@
 //! What all operations share.
 
-use std::{ops::Deref, sync::Arc, time::Duration};
+use std::{
+    ops::Deref,
+    sync::{Arc, OnceLock, Weak},
+    time::Duration,
+};
 
 use actors::{Clock, Rooms, SecureRandom, Users};
-use protocol::{ErrorCode, UserId, limits::Rate};
+use protocol::{UserId, limits::Rate};
 use search::IndexerHandle;
-use serde::Serialize;
 use store::{
     Store,
     documents::{Record, Records},
@@ -17,11 +20,13 @@ use tokio_util::task::TaskTracker;
 use crate::{
     auth::Auth,
     error::Error,
+    health::HealthSource,
     jobs::JobQueue,
     key_service::{KeyService, limits::KeyLimits},
     mail::Mailer,
-    principal::Principal,
     rate_limits::KeyedRateLimiter,
+    server_settings::{AdministrationCache, Allowed, Registration},
+    usage_counter::UsageCounter,
 };
 
 /// What the operator has configured.
@@ -29,12 +34,12 @@ use crate::{
 pub struct Policy {
     /// The URL under which users reach the server, for links. It has no slash at the end.
     pub public_url: String,
-    /// Who may create an account.
-    pub registration: Registration,
-    /// The users who administer the server.
+    /// Who may create an account; `None` leaves that to the administrators.
+    pub registration: Option<Registration>,
+    /// The users with the role [`Limited`](crate::AdminRole::Limited).
     pub administrators: Vec<UserId>,
-    /// Whether every user may create bots, or only administrators.
-    pub users_create_bots: bool,
+    /// Who may create bots; `None` leaves that to the administrators.
+    pub bot_creators: Option<Allowed>,
     /// The retention of rooms that have none of their own.
     pub retention: RetentionPolicy,
 }
@@ -43,25 +48,12 @@ impl Default for Policy {
     fn default() -> Self {
         Self {
             public_url: "http://127.0.0.1:8080".into(),
-            registration: Registration::Open,
+            registration: None,
             administrators: Vec::new(),
-            users_create_bots: true,
+            bot_creators: None,
             retention: RetentionPolicy::default(),
         }
     }
-}
-
-/// Who may create an account.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Registration {
-    /// Everybody.
-    #[default]
-    Open,
-    /// Everybody with an invitation link.
-    Invited,
-    /// Nobody. Administrators create accounts.
-    Closed,
 }
 
 /// What operations work with.
@@ -96,6 +88,9 @@ pub struct Operations {
     /// Background work.
     pub jobs: JobQueue,
     pub(crate) rates: RateLimiters,
+    pub(crate) administration_cache: AdministrationCache,
+    pub(crate) usage: UsageCounter,
+    pub(crate) health_source: OnceLock<Weak<dyn HealthSource>>,
     /// Held while an account is created with an invitation to the server, so that its uses are counted exactly.
     pub(crate) server_invites: Mutex<()>,
     /// Held while a new record is stored and counted, so that simultaneous requests don't refuse each other.
@@ -115,6 +110,10 @@ pub(crate) struct RateLimiters {
     pub(crate) resets_of_user: KeyedRateLimiter,
     /// New bots, webhooks and commands, by user.
     pub(crate) integrations: KeyedRateLimiter,
+    /// Invitations and test mails that an administrator sends, by that user.
+    pub(crate) mails_by_administrator: KeyedRateLimiter,
+    /// Links to the server, by the user who creates them. Administrators have no such limit.
+    pub(crate) server_invites: KeyedRateLimiter,
 }
 
 impl Operations {
@@ -129,6 +128,8 @@ impl Operations {
             mails_by_user: one_every(600, 5),
             mails_to_address: one_every(600, 3),
             resets_of_user: one_every(600, 3),
+            mails_by_administrator: one_every(10, 200),
+            server_invites: one_every(60 * 60, 20),
             integrations: one_every(24 * 60 * 60 / 200, 200),
         };
         let keys = KeyService::new(store.clone(), rooms.clone(), clock.clone());
@@ -140,6 +141,9 @@ impl Operations {
             key_limits,
             jobs,
             rates,
+            administration_cache: AdministrationCache::default(),
+            usage: UsageCounter::default(),
+            health_source: OnceLock::new(),
             server_invites: Mutex::default(),
             counting: Mutex::default(),
         })
@@ -171,21 +175,6 @@ impl Operations {
     /// The user whose quotas an account uses: the owner of a bot, or else the account itself.
     pub async fn quota_holder(&self, account: UserId) -> Result<UserId, Error> {
         Ok(store::bots::quota_holder(&*self.store, account).await?)
-    }
-
-    /// Whether this is the operator or an administrator of the server.
-    pub fn is_administrator(&self, who: Principal) -> bool {
-        match who {
-            Principal::Operator => true,
-            Principal::User(user, _) => self.policy.administrators.contains(&user),
-            Principal::Anonymous(_) => false,
-        }
-    }
-
-    /// Refuses everybody else as `forbidden`.
-    pub fn require_administrator(&self, who: Principal) -> Result<(), Error> {
-        let refusal = || Error::new(ErrorCode::Forbidden, "only administrators of this server may do this");
-        self.is_administrator(who).then_some(()).ok_or_else(refusal)
     }
 }
 

@@ -43,15 +43,16 @@ impl Operations {
     /// Erases a user now. It can't be undone.
     ///
     /// # Errors
-    /// `forbidden` or `not_found` before anything has happened. Once the account is disabled, the job queue goes on after any error.
+    /// `forbidden`, `not_found`, or `conflict` for the last administrator, before anything has happened. Once the account is disabled, the job queue goes on after any error.
     pub async fn erase_user(
         &self,
         by: Principal,
         user: UserId,
         progress: &dyn Progress<ErasureReport>,
     ) -> Result<(), Error> {
-        self.require_administrator(by)?;
-        self.existing_user(user).await?;
+        self.require_administrator(by).await?;
+        self.managed_account(by, user).await?;
+        self.remove_role_before_disabling(by, user).await?;
         let erasure = async {
             let recorded = self.try_audit(by.action(Action::AccountErased, user)).await;
             self.erase_with_bots(user, progress).await.and(recorded)

@@ -84,3 +84,8 @@ impl From<JoinError> for Error {
         Self::new(ErrorCode::Internal, "internal server error")
     }
 }
+
+/// Whether a request to a room is worth repeating.
+pub(crate) fn may_succeed_later(refusal: &Refusal) -> bool {
+    refusal.code.is_transient() || refusal.code == ErrorCode::Unknown
+}

@@ -10,13 +10,7 @@ use store::{
     strangers::rooms_ever_of,
 };
 
-use crate::{
-    audit::Action,
-    auth::secret::InviteSecret,
-    context::{Operations, Registration},
-    error::Error,
-    principal::Principal,
-};
+use crate::{auth::secret::InviteSecret, context::Operations, error::Error};
 
 impl Operations {
     /// The invitation with this secret, if it is valid. The room checks it again, because only the room counts the uses
@@ -39,47 +33,9 @@ impl Operations {
         Ok(administers && account.is_some_and(|account| !account.disabled))
     }
 
-    /// Creates a link with which users can create accounts, and returns it with its URL. `lifetime` is in milliseconds.
-    pub async fn create_server_invite(
-        &self,
-        by: Principal,
-        lifetime: Millis,
-        max_uses: u32,
-    ) -> Result<(InviteRecord, String), Error> {
-        self.require_administrator(by)?;
-        if self.policy.registration == Registration::Closed {
-            let reason = "nobody can create an account with a link while auth.registration is \"closed\"";
-            return Err(Error::new(ErrorCode::Conflict, reason));
-        }
-        let (now, nobody) = (self.clock.now(), UserId::from_u128(0));
-        let (invite, secret) =
-            new_invite(&*self.random, SERVER_INVITES, nobody, now..now + lifetime, Some(max_uses));
-        self.store.create_invite(&invite).await?;
-        self.try_audit(by.action(Action::InviteCreated, invite.invite)).await?;
-        Ok((invite, link(&self.policy.public_url, SERVER_INVITES, &secret)))
-    }
-
-    /// The valid links to the server, newest first.
-    pub async fn server_invites(&self, by: Principal) -> Result<Vec<InviteRecord>, Error> {
-        self.require_administrator(by)?;
-        let mut invites = self.store.invites(SERVER_INVITES, self.clock.now()).await?;
-        invites.retain(|invite| invite.max_uses.is_none_or(|most| invite.uses < most));
-        Ok(invites)
-    }
-
-    /// Revokes a link to the server.
-    pub async fn revoke_server_invite(&self, by: Principal, invite: InviteId) -> Result<(), Error> {
-        self.require_administrator(by)?;
-        if self.store.invite(SERVER_INVITES, invite).await?.is_none() {
-            return Err(Error::new(ErrorCode::NotFound, format!("there is no invitation {invite}")));
-        }
-        self.store.revoke_invite(SERVER_INVITES, invite).await?;
-        self.try_audit(by.action(Action::InviteRevoked, invite)).await
-    }
-
-    /// Revokes the links that a user has created for rooms, so that they stay invalid when the account is enabled again.
+    /// Revokes the links that a user has created, so that they stay invalid when the account is enabled again.
     pub(crate) async fn revoke_all_invites_of(&self, user: UserId) -> Result<(), Error> {
-        for room in rooms_ever_of(&*self.store, user).await? {
+        for room in rooms_ever_of(&*self.store, user).await?.into_iter().chain([SERVER_INVITES]) {
             revoke_invites_of(&*self.store, room, user, self.clock.now()).await?;
         }
         Ok(())

@@ -19,6 +19,15 @@ impl Operations {
             Job::CleanUpRoom { room } => self.clean_up_room(room).await,
             Job::CleanUpAllRooms => self.clean_up_all_rooms().await,
             Job::ApplyRetention => self.apply_scheduled_retention().await,
+            Job::JoinFirstRooms { user, invite, wants_defaults } => {
+                self.admit_to_first_rooms(user, invite, wants_defaults).await
+            }
+            Job::AnnounceReport { id } => self.send_report_notices(id).await,
+            Job::CleanUpLinks => {
+                self.delete_old_invite_details().await?;
+                self.delete_reset_links(|link| link.expires_at <= self.clock.now()).await
+            }
+            Job::ListAllBots => self.list_all_bots().await,
             Job::Unknown => Ok(()),
         }
     }

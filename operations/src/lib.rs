@@ -6,12 +6,14 @@
 //!
 //! * `context`: [`Operations`], and the operator's [`Policy`]; `principal`: who is acting; `error`: why an operation fails;
 //! * [`validate`]: the rules for input; [`access`]: who may see a room; [`audit`]: the activity log; [`rate_limits`];
-//! * [`accounts`], with [`invitations`]; [`sessions`], on top of [`auth`] (passwords and tokens);
+//! * `server_settings`: what administrators have chosen; `rights`: what follows from that for each user;
+//! * [`registration`], with [`invitations`] and [`server_invites`]; [`accounts`]; [`sessions`], on top of [`auth`] (passwords and tokens);
 //! * `emails` and `password_reset`, with `mail_links`; [`mail`]: the outgoing queue; [`digest`]: mails about unread messages;
 //! * `bots` and `bot_tokens`; `room_integrations`: webhooks and commands;
 //! * [`file_service`]: uploaded files and pictures;
 //! * `own_keys` and `room_keys`, on top of `key_service`: public keys and MLS commits of encrypted rooms;
-//! * `administration`, [`erasure`] (with `erased_names`), [`retention`] and `room_deletion`;
+//! * [`administration`], with [`health`], `usage_counter`, `notices` and [`names`];
+//! * [`erasure`] (with `erased_names`), [`retention`] and `room_deletion`;
 //! * [`jobs`]: the durable queue for background work; `job_runner`: what each job does.
 //!
 //! ```text
@@ -22,7 +24,7 @@
 
 pub mod access;
 pub mod accounts;
-mod administration;
+pub mod administration;
 pub mod audit;
 pub mod auth;
 mod bot_tokens;
@@ -36,28 +38,39 @@ mod error;
 #[cfg(test)]
 mod fakes;
 pub mod file_service;
+pub mod health;
 pub mod invitations;
 mod job_runner;
 pub mod jobs;
 mod key_service;
 pub mod mail;
 mod mail_links;
+pub mod names;
+mod notices;
 mod own_keys;
 mod password_reset;
 mod principal;
 mod progress;
 pub mod rate_limits;
+pub mod registration;
 pub mod retention;
+mod rights;
 mod room_deletion;
 mod room_integrations;
 mod room_keys;
+pub mod server_invites;
+mod server_settings;
 pub mod sessions;
 #[cfg(test)]
 mod stored_documents;
+mod usage_counter;
 pub mod validate;
 
-pub use context::{OperationParts, Operations, Policy, Registration};
+pub use context::{OperationParts, Operations, Policy};
 pub use error::{Error, FieldError};
+pub use notices::NOTICES_BOT;
 pub use principal::{Principal, SignedIn};
 pub use progress::Progress;
+pub use rights::{AdminRole, Permissions};
 pub use room_integrations::RoomBotState;
+pub use server_settings::{Allowed, Registration, Settings};

@@ -1,7 +1,7 @@
 //! Mails to users: their texts, and the queue from which the node sends them.
 //!
-//! Except for mails about unread messages, the texts hold nothing that users choose freely: only account names, which have no line
-//! breaks, and links to this server.
+//! Except for mails about unread messages, the texts hold nothing that users choose freely: only the names of accounts and of the
+//! server, which have no line breaks, and links to this server.
 
 mod address;
 
@@ -10,10 +10,12 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use protocol::ErrorCode;
 use telemetry::metrics::{Counter, Gauge};
 use tokio::sync::mpsc;
 
 pub use self::address::{AddressError, MailAddress};
+use crate::error::Error;
 
 /// Mails that wait to be sent, with those that are tried again later. Further ones are dropped: without its mail server, the
 /// server must not fill its memory, and people ask for a mail again if none comes.
@@ -50,6 +52,8 @@ pub struct MailCounters {
     pub failed: Counter,
     /// Mails dropped because too many were waiting.
     pub dropped: Counter,
+    /// Whether the last attempt has failed.
+    pub is_failing: AtomicBool,
 }
 
 /// Queues mails. Cheap to clone.
@@ -126,6 +130,48 @@ pub(crate) fn reset_password(to: &str, name: &str, server: &str, link: &str) -> 
          If it wasn't you, ignore this mail: your password stays as it is.\n"
     );
     Mail { to: to.to_owned(), subject: "Choose a new password", text, unsubscribe: None }
+}
+
+/// Tells the owner of an account that an administrator can take it over.
+pub(crate) fn reset_link_created(to: &str, name: &str, server: &str) -> Mail {
+    let text = format!(
+        "An administrator has created a link to reset the password of your account {name}\n\
+         at {server}\n\n\
+         Whoever opens it within 24 hours can take over your account.\n\n\
+         If you have asked for it, there is nothing to do. If not, change your password now: that makes the link invalid.\n"
+    );
+    Mail { to: to.to_owned(), subject: "A link to reset your password was created", text, unsubscribe: None }
+}
+
+/// Has a link with which one account can be created within so many `days`.
+pub(crate) fn invitation(
+    to: &str,
+    server_name: Option<&str>,
+    inviter: Option<&str>,
+    link: &str,
+    days: u64,
+) -> Mail {
+    let inviter = inviter.map_or("An administrator".to_owned(), without_link);
+    let place = server_name.map_or("a Rookery chat server".to_owned(), |name| format!("the chat of {name}"));
+    let time = if days == 1 { "a day".to_owned() } else { format!("{days} days") };
+    let text = format!(
+        "{inviter} has invited you to {place}.\n\n\
+         To create your account, open this link within {time}:\n\n\
+         {link}\n\n\
+         It works once. If you don't want an account, ignore this mail.\n"
+    );
+    Mail { to: to.to_owned(), subject: "You are invited to a chat", text, unsubscribe: None }
+}
+
+/// Shows an administrator that mail works.
+pub(crate) fn test(to: &str, server: &str) -> Mail {
+    let text = format!("An administrator has sent this mail to test the settings of {server}\n");
+    Mail { to: to.to_owned(), subject: "Test mail", text, unsubscribe: None }
+}
+
+/// The refusal of an administrator's request that needs mail.
+pub(crate) fn not_configured() -> Error {
+    Error::new(ErrorCode::Conflict, "this server sends no mail: the operator has to set mail.server")
 }
 
 /// Tells the old address of an account that it has a new one, or none any more.

@@ -89,7 +89,7 @@ fn invalid_link() -> Error {
     Error::new(ErrorCode::NotFound, "this link is no longer valid")
 }
 
-fn account_state(user: &UserRecord) -> [u8; 32] {
+pub(crate) fn account_state(user: &UserRecord) -> [u8; 32] {
     let mut hasher = blake3::Hasher::new();
     // Neither holds a zero byte.
     for part in [user.email.as_deref().unwrap_or_default(), &user.password_hash] {

@@ -1,4 +1,4 @@
-//! Replaces a forgotten password by way of a link in a mail. Without a mail server, these operations fail as `not_found`.
+//! Replaces a forgotten password by way of a link, which comes in a mail or from an administrator.
 
 use std::{net::IpAddr, sync::Arc, time::Duration};
 
@@ -18,6 +18,7 @@ const MAIL_DEADLINE: Duration = Duration::from_secs(30);
 
 impl Operations {
     /// Mails a link if `login` names an account with a confirmed address. Neither the result nor its timing reveals whether it does.
+    /// Without a mail server, it fails as `not_found`.
     pub fn request_password_reset(self: &Arc<Self>, address: IpAddr, login: String) -> Result<(), Error> {
         self.mailer()?;
         self.rates.mails_by_network.take(&network_of(address))?;
@@ -45,7 +46,6 @@ impl Operations {
         password: &str,
         unless_keys: bool,
     ) -> Result<(), Error> {
-        self.mailer()?;
         Validator::check(|rules| rules.password("new_password", password))?;
         let link = self.valid_mail_link(secret, LinkPurpose::ResetPassword).await?;
         let user = link.user.user;

@@ -6,6 +6,8 @@ use protocol::{DeviceId, UserId};
 
 use crate::auth::Rights;
 
+pub(crate) const OPERATOR: UserId = UserId::from_u128(0);
+
 /// A user whose access token has been checked.
 #[derive(Debug, Clone, Copy)]
 pub struct SignedIn {
@@ -28,6 +30,16 @@ pub enum Principal {
     User(UserId, IpAddr),
     /// A client that is not signed in, from this IP address.
     Anonymous(IpAddr),
+}
+
+impl Principal {
+    /// The author in a room's log and of an invitation. The operator has the id 0, which no account has.
+    pub(crate) const fn author(self) -> UserId {
+        match self {
+            Self::User(user, _) => user,
+            Self::Operator | Self::Anonymous(_) => OPERATOR,
+        }
+    }
 }
 
 impl From<SignedIn> for Principal {

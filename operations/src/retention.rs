@@ -41,8 +41,11 @@ impl Operations {
         room: RoomId,
         policy: Option<RetentionPolicy>,
     ) -> Result<(), Error> {
-        self.require_administrator(by)?;
-        self.require_room(room).await?;
+        self.require_administrator(by).await?;
+        match by {
+            Principal::Operator => self.require_room(room).await?,
+            Principal::User(..) | Principal::Anonymous(_) => _ = self.named_room(room).await?,
+        }
         self.store.set_retention_policy(room, policy).await?;
         self.try_audit(by.action(Action::RoomRetentionSet, room)).await
     }
@@ -54,7 +57,7 @@ impl Operations {
         room: Option<RoomId>,
         progress: &dyn Progress<RetentionReport>,
     ) -> Result<(), Error> {
-        self.require_administrator(by)?;
+        self.require_administrator(by).await?;
         let (rooms, subject) = match room {
             Some(room) => self.require_room(room).await.map(|()| (vec![room], room.to_string()))?,
             None => (self.rooms_with_full_buckets().await?, "all rooms".to_owned()),

@@ -2,11 +2,17 @@
 
 use std::time::Duration;
 
-use actors::rooms::RoomCommand;
+use actors::rooms::{AdminCommand, RoomCommand};
 use protocol::{Millis, RoomId, entry::Role};
 use store::{bots::is_bot, ownership, paging::Pager, reader::current_room};
 
-use crate::{audit::Action, context::Operations, error::Error, jobs::Job, principal::SignedIn};
+use crate::{
+    audit::Action,
+    context::Operations,
+    error::Error,
+    jobs::Job,
+    principal::{Principal, SignedIn},
+};
 
 /// After this time it is certain whether a request has deleted its room.
 const CERTAIN_AFTER: Duration = Duration::from_secs(10 * 60);
@@ -23,6 +29,16 @@ impl Operations {
         self.rooms.command(room, caller.user, RoomCommand::Delete).await?;
         self.audit(caller.action(Action::RoomDeleted, room)).await;
         self.schedule_clean_up(room, Duration::ZERO).await
+    }
+
+    /// Deletes any room but direct rooms and group conversations. Only for administrators.
+    pub async fn delete_any_room(&self, by: Principal, room: RoomId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.named_room(room).await?;
+        self.schedule_clean_up(room, CERTAIN_AFTER).await?;
+        self.rooms.administer(room, by.author(), AdminCommand::Delete).await?;
+        self.schedule_clean_up(room, Duration::ZERO).await?;
+        self.try_audit(by.action(Action::RoomDeleted, room)).await
     }
 
     async fn schedule_clean_up(&self, room: RoomId, delay: Duration) -> Result<(), Error> {

@@ -60,6 +60,7 @@ impl Operations {
             }
         };
         let (user, device) = (tokens.user.user, tokens.device);
+        self.usage.note_active(user, self.clock.now());
         if resumable.devices.contains(&device) {
             // The device can get keys of rooms again, so these rooms must learn of its next sign-out.
             self.schedule_key_check(user).await?;
@@ -75,7 +76,9 @@ impl Operations {
 
     /// Exchanges a refresh token for new tokens. A token that was replaced [revokes its session](crate::auth::family).
     pub async fn refresh(&self, address: IpAddr, token: &str) -> Result<SignInTokens, Error> {
-        self.unless_reused(address, self.auth.refresh(token, address).await).await
+        let tokens = self.unless_reused(address, self.auth.refresh(token, address).await).await?;
+        self.usage.note_active(tokens.user.user, self.clock.now());
+        Ok(tokens)
     }
 
     /// Signs out one of the caller's devices.

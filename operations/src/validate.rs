@@ -94,11 +94,16 @@ impl Validator {
 
     /// An e-mail address that can get mail: from `mailer`, if this server sends any.
     pub fn email(&mut self, email: &str, mailer: Option<&Mailer>) -> String {
+        self.email_in("email", email, mailer)
+    }
+
+    /// The same in a field with another name.
+    pub(crate) fn email_in(&mut self, field: &'static str, email: &str, mailer: Option<&Mailer>) -> String {
         let email = email.trim();
         let checked =
             MailAddress::parse(email).and_then(|to| mailer.map_or(Ok(()), |mailer| mailer.check(&to)));
         if let Err(reason) = checked {
-            self.require(false, "email", reason.to_string());
+            self.require(false, field, reason.to_string());
         }
         email.to_owned()
     }

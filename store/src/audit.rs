@@ -2,7 +2,7 @@
 //! or passwords.
 
 use async_trait::async_trait;
-use protocol::{Millis, UserId};
+use protocol::{Millis, RoomId, UserId};
 
 use crate::{Accounts, Listing, StoreError};
 
@@ -48,6 +48,8 @@ pub struct AuditQuery {
     /// Ids and names that the record must mention as actor, subject or in the details, at least one of them. Empty for
     /// all.
     pub about: Vec<String>,
+    /// Only records that also mention this room.
+    pub room: Option<RoomId>,
     /// Only records from this time on.
     pub since: Millis,
     /// Only records before this time.
@@ -56,7 +58,7 @@ pub struct AuditQuery {
 
 impl Default for AuditQuery {
     fn default() -> Self {
-        Self { action: String::new(), about: Vec::new(), since: 0, until: Millis::MAX }
+        Self { action: String::new(), about: Vec::new(), room: None, since: 0, until: Millis::MAX }
     }
 }
 
@@ -66,6 +68,7 @@ impl AuditQuery {
         (self.since..self.until).contains(&act.at)
             && act.action.starts_with(&self.action)
             && (self.about.is_empty() || self.about.iter().any(|one| mentions(act, one)))
+            && self.room.is_none_or(|room| mentions(act, &room.to_string()))
     }
 
     /// Matching records, newest first, at most `limit`. A page may have fewer or none although there is a next one,

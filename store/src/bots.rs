@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use crate::{
     Store, StoreError,
     documents::{Record, Records},
-    kinds::Kind,
+    kinds::{Kind, SLOTS},
 };
 
 /// The first 48 bits of a bot's id.
@@ -58,6 +58,21 @@ impl Record for OwnedBot {
 
     fn key(&self) -> (u128, u128) {
         (self.owner.as_u128(), self.bot.as_u128())
+    }
+}
+
+/// A bot in the list of all bots, including those of webhooks and commands.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ListedBot {
+    /// The bot.
+    pub bot: UserId,
+}
+
+impl Record for ListedBot {
+    const KIND: Kind = Kind::ListedBot;
+
+    fn key(&self) -> (u128, u128) {
+        (self.bot.as_u128() % SLOTS, self.bot.as_u128())
     }
 }
 

@@ -131,3 +131,19 @@ pub(crate) fn failed(what: &str, path: &Path, error: &io::Error) -> StoreError {
         _ => StoreError::Unavailable(text),
     }
 }
+
+/// The file in the data folder that has the time of the last backup.
+const LAST_BACKUP: &str = "last-backup";
+
+/// Notes that a backup of the database in `folder` was made at this time.
+///
+/// # Errors
+/// When the file can't be written.
+pub fn note_backup(folder: &Path, at: protocol::Millis) -> std::io::Result<()> {
+    std::fs::write(folder.join(LAST_BACKUP), format!("{at}\n"))
+}
+
+/// The time of the last [`note_backup`].
+pub fn last_backup(folder: &Path) -> Option<protocol::Millis> {
+    std::fs::read_to_string(folder.join(LAST_BACKUP)).ok()?.trim().parse().ok()
+}

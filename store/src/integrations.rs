@@ -26,6 +26,9 @@ pub struct IncomingHook {
     pub created_by: UserId,
     /// When.
     pub created_at: Millis,
+    /// Whether an administrator of the server has switched it off.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub switched_off: bool,
 }
 
 impl Record for IncomingHook {
@@ -76,6 +79,9 @@ pub struct OutgoingHook {
     pub failures: u32,
     /// The last attempts, newest first.
     pub deliveries: Vec<Delivery>,
+    /// Whether an administrator of the server has switched it off.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub switched_off: bool,
 }
 
 impl Record for OutgoingHook {
@@ -175,6 +181,9 @@ pub struct Command {
     pub created_by: UserId,
     /// When.
     pub created_at: Millis,
+    /// Whether an administrator of the server has switched it off.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub switched_off: bool,
 }
 
 impl Command {

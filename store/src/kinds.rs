@@ -94,6 +94,12 @@ kinds! {
     Job = "job", Server, Permanent;
     Restore = "restore", Server, Permanent;
     ResumedSession = "resumed_session", Server, Permanent;
+    Administration = "administration", Server, Permanent;
+    InviteDetails = "invite_details", Server, Permanent;
+    ResetLink = "reset_link", ListedUser, Permanent;
+    ListedBot = "listed_bot", ListedUser, Permanent;
+    DailyUsage = "daily_usage", Server, Expiring;
+    StorageUsage = "storage_usage", Server, Permanent;
 }
 
 #[cfg(test)]

@@ -3,7 +3,10 @@
 
 use protocol::UserId;
 
-use crate::{Listing, Store, StoreError, members::UserRoom};
+use crate::{
+    Listing, Store, StoreError,
+    members::{RoomRecord, UserRoom},
+};
 
 /// Items per query.
 const BATCH: usize = 500;
@@ -46,6 +49,12 @@ impl Pager {
 pub trait Listed {
     /// The cursor with which its list continues behind it.
     fn cursor(&self) -> String;
+}
+
+impl Listed for RoomRecord {
+    fn cursor(&self) -> String {
+        self.room.to_string()
+    }
 }
 
 impl Listed for UserRoom {

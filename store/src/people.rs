@@ -5,7 +5,7 @@ use std::str::FromStr;
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, Seq, UserId, entry::Durability};
 
-use crate::{Listing, StoreError, listing, paging::Listed};
+use crate::{Listing, Store, StoreError, listing, paging::Listed};
 
 /// Stands for the administrators of the server, to whom messages can be reported. No room has this id.
 pub const SERVER_REPORTS: RoomId = RoomId::from_u128(0);
@@ -66,6 +66,21 @@ impl FromStr for ReportPlace {
         let (seq, reporter) = rest.split_once('.').ok_or(())?;
         Ok(Self(room.parse().map_err(drop)?, seq.parse().map_err(drop)?, reporter.parse().map_err(drop)?))
     }
+}
+
+/// One of the reports of a message to the administrators of the server.
+///
+/// # Errors
+/// When the store fails.
+pub async fn first_report_of(
+    store: &dyn Store,
+    room: RoomId,
+    seq: Seq,
+) -> Result<Option<Report>, StoreError> {
+    // No account has the id 0, so this is the place just before the reports of the message.
+    let before = format!("{room}.{seq}.{}", UserId::from_u128(0));
+    let next = store.reports(SERVER_REPORTS, Some(&before), 1).await?.items.pop();
+    Ok(next.filter(|report| (report.room, report.seq) == (room, seq)))
 }
 
 /// How long reports from a room are kept, in milliseconds.

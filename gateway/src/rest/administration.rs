@@ -1,10 +1,31 @@
-//! The activity log, and reports of messages.
+//! What the administrators of the server do, and the reports of messages that they review. `views` has what these files share.
 
 mod activity;
+mod health;
+mod integrations;
+mod invites;
+mod report_text;
 mod reports;
+mod reset_links;
+mod rooms;
+mod settings;
+mod usage;
+mod user_actions;
+mod users;
+mod views;
 
 use super::context::Routes;
 
 pub(super) fn routes() -> Routes {
-    activity::routes().merge(reports::routes())
+    users::routes()
+        .merge(user_actions::routes())
+        .merge(reset_links::routes())
+        .merge(invites::routes())
+        .merge(reports::routes())
+        .merge(rooms::routes())
+        .merge(settings::routes())
+        .merge(health::routes())
+        .merge(usage::routes())
+        .merge(activity::routes())
+        .merge(integrations::routes())
 }

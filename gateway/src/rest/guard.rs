@@ -9,7 +9,7 @@ use axum::{
 };
 use http::{HeaderValue, Method, header};
 use operations::{
-    Principal,
+    AdminRole, Principal,
     auth::{Credential, refusals::refusal_text},
     rate_limits::network_of,
 };
@@ -48,8 +48,11 @@ pub(crate) async fn authenticate(
         if is_bot(identity.user) {
             route.admit_bot(identity.rights, request.uri().path())?;
         }
+        let caller = Principal::User(identity.user, address(request.extensions()));
         if permission == Permission::Administrator {
-            rest.require_administrator(Principal::User(identity.user, address(request.extensions())))?;
+            rest.require_administrator(caller).await?;
+        } else if permission == Permission::LimitedAdministrator {
+            rest.require_role(caller, AdminRole::Limited).await?;
         }
         request.extensions_mut().insert(identity);
     }

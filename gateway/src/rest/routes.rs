@@ -17,7 +17,9 @@ pub enum Permission {
     Proof,
     /// Every signed-in user.
     SignedIn,
-    /// Administrators of the server, whom the operator has named.
+    /// Administrators of the server, and the accounts in `admin.accounts`.
+    LimitedAdministrator,
+    /// Administrators of the server.
     Administrator,
     /// Invited users; in a public room everybody who is not banned.
     Enter,
@@ -42,7 +44,7 @@ pub enum Permission {
 /// The access rule of a route.
 #[derive(Debug, Clone, Copy)]
 pub struct Access {
-    /// Who may use the route. The guard checks the access token and [`Permission::Administrator`]; the handler checks the rest.
+    /// Who may use the route. The guard checks the access token and the roles on the server; the handler checks the rest.
     pub permission: Permission,
     /// The scopes that a bot's token needs; `None` if the route is for people only.
     scopes: Option<&'static [Scope]>,

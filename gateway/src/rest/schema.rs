@@ -208,3 +208,30 @@ pub(crate) struct Page {
     /// In order of their sequence numbers, without gaps.
     entries: Vec<Entry>,
 }
+
+/// The role of a user on the server. `full`: an administrator. `limited`: an account in `admin.accounts`, which reads the activity
+/// log, reads and closes reports, and manages bots.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum AdminRole {
+    Limited,
+    Full,
+}
+
+/// Which users may do something.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum Allowed {
+    Everybody,
+    Administrators,
+}
+
+/// The kind of an integration.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum IntegrationKind {
+    Bot,
+    IncomingWebhook,
+    Command,
+    OutgoingWebhook,
+}

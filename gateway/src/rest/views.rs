@@ -1,6 +1,6 @@
 //! The JSON of users, rooms and members in responses.
 
-use operations::SignedIn;
+use operations::{Permissions, SignedIn};
 use protocol::{
     DeviceId, ErrorCode, FileId, InviteId, Millis, RoomId, Seq, UserId,
     current::CurrentMessage,
@@ -14,7 +14,7 @@ use store::{
 };
 use utoipa::{IntoParams, ToSchema};
 
-use crate::rest::{context::RestContext, problem::Problem, schema};
+use crate::rest::{context::RestContext, problem::Problem, schema, server_views::PermissionsView};
 
 /// The default number of items in a page.
 const PAGE_DEFAULT: usize = 50;
@@ -165,13 +165,16 @@ pub(crate) struct OwnProfile {
     email: Option<String>,
     /// When the account was created, in milliseconds since 1970.
     created_at: Millis,
+    /// What you may do on this server. Absent on servers of earlier releases.
+    #[schema(required = false)]
+    permissions: PermissionsView,
 }
 
-impl From<UserRecord> for OwnProfile {
-    fn from(mut user: UserRecord) -> Self {
+impl OwnProfile {
+    pub(crate) fn new(mut user: UserRecord, permissions: Permissions) -> Self {
         let (full_name, email) = (user.full_name.take(), user.email.take());
         let created_at = user.created_at;
-        Self { profile: user.into(), full_name, email, created_at }
+        Self { profile: user.into(), full_name, email, created_at, permissions: permissions.into() }
     }
 }
 
@@ -179,7 +182,8 @@ impl RestContext {
     /// A user's own profile, with what they want others to know now.
     pub(crate) async fn own_profile(&self, user: UserRecord) -> Result<OwnProfile, Problem> {
         let profile = self.profile(user.clone()).await?;
-        Ok(OwnProfile { profile, ..user.into() })
+        let (_, permissions) = self.displayed_settings(user.user).await;
+        Ok(OwnProfile { profile, ..OwnProfile::new(user, permissions) })
     }
 }
 
@@ -254,6 +258,10 @@ pub(crate) struct RoomView {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     encrypted: bool,
+    /// Whether an administrator of the server has made it read-only. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    archived: bool,
 }
 
 impl From<RoomRecord> for RoomView {
@@ -271,6 +279,7 @@ impl From<RoomRecord> for RoomView {
             member_count: room.joined,
             avatar: room.avatar,
             encrypted: room.encryption.is_some(),
+            archived: room.archived,
         }
     }
 }

@@ -3,13 +3,13 @@
 use std::{future::pending, time::Duration};
 
 use async_trait::async_trait;
-use operations::{Error, Policy, Principal, Progress, erasure::ErasureReport};
+use operations::{Error, Principal, Progress, erasure::ErasureReport};
 use protocol::{ErrorCode, RoomId, UserId};
 use serde_json::json;
 use store::kinds::{Kind, Owner};
 use tokio::{sync::Notify, time::sleep};
 
-use crate::support::rest::{RestServer, SignedInUser, lenient, server, server_on, server_with_policy};
+use crate::support::rest::{RestServer, SignedInUser, lenient, server, server_on};
 
 /// Longer than the lease of a job.
 const LEASE_EXPIRED: Duration = Duration::from_secs(45);
@@ -132,10 +132,8 @@ async fn a_deleted_room_loses_its_commands_and_webhooks() {
 
 #[tokio::test]
 async fn only_administrators_administer_and_the_activity_log_names_them() {
-    let first = server().await;
-    let (ann, bob) = (first.sign_up("ann").await, first.sign_up("bob").await);
-    let policy = Policy { administrators: vec![ann.id], ..Policy::default() };
-    let server = server_with_policy(first.store.clone(), policy).await;
+    let server = server().await;
+    let (ann, bob) = (server.administrator("ann").await, server.sign_up("bob").await);
     let (operations, address) = (&server.operations, [127, 0, 0, 1].into());
     for other in [Principal::User(bob.id, address), Principal::Anonymous(address)] {
         for result in [
@@ -145,7 +143,7 @@ async fn only_administrators_administer_and_the_activity_log_names_them() {
             operations.set_password(other, ann.id, "a password of Bob's choice").await,
             operations.erase_user(other, ann.id, &()).await,
             operations.create_account(other, "eve", "a password of Bob's choice").await.map(drop),
-            operations.create_server_invite(other, 60_000, 1).await.map(drop),
+            operations.appoint(other, bob.id).await,
             operations.apply_retention(other, None, &()).await,
         ] {
             assert!(

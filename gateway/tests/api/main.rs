@@ -4,6 +4,14 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod admin_integrations;
+mod admin_invites;
+mod admin_people;
+mod admin_reports;
+mod admin_rights;
+mod admin_rooms;
+mod admin_settings;
+mod admin_setup;
 mod administration;
 mod auth_keys;
 mod auth_released;

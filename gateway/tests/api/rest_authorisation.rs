@@ -35,8 +35,8 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
         (Permission::Proof, _) => unreachable!("expected by route"),
         (_, Caller::Anonymous) => return Err(&["unauthenticated"]),
         (_, Caller::Disabled) => return Err(&["disabled"]),
-        // The operator names them; nobody here is.
-        (Permission::Administrator, _) => return Err(&["forbidden"]),
+        // Nobody here has a role on the server: `admin_rights` has those who do.
+        (Permission::Administrator | Permission::LimitedAdministrator, _) => return Err(&["forbidden"]),
         // It belongs to somebody else here.
         (Permission::Own, _) => return Err(&["not_found"]),
         (Permission::SignedIn, _) | (_, Caller::Owner) => return Ok(()),
@@ -67,6 +67,7 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
             | Permission::Proof
             | Permission::SignedIn
             | Permission::Administrator
+            | Permission::LimitedAdministrator
             | Permission::Own,
             _,
         ) => {
@@ -78,7 +79,8 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
 /// Where the route itself judges what is shown.
 fn expected_of_proof(route: &Route, caller: Caller) -> Outcome {
     match (route.path.as_str(), caller) {
-        ("/v1/accounts", _) => Ok(()),
+        ("/v1/accounts" | "/v1/invites/check", _) => Ok(()),
+        ("/v1/setup/check", _) => Err(&["invite_invalid"]),
         ("/v1/password-reset", _) if route.method == Method::POST => Ok(()),
         (
             "/v1/password-reset"
@@ -314,7 +316,12 @@ impl Scene {
             ("PUT", "/v1/rooms/{room}/threads/{seq}") => json!({ "following": true }),
             ("PUT", "/v1/rooms/{room}/read") => json!({ "seq": 1 }),
             ("POST", "/v1/rooms/{room}/invites") => json!({}),
-            ("POST", "/v1/invites/preview") => json!({ "room": self.room, "secret": self.secret }),
+            (_, path) if path.starts_with("/v1/admin/") => return None,
+            ("POST", "/v1/invites") => return None,
+            ("POST", "/v1/setup/check") => json!({ "token": "guessed" }),
+            ("POST", "/v1/invites/preview" | "/v1/invites/check") => {
+                json!({ "room": self.room, "secret": self.secret })
+            }
             (method, path) => integrations::body(path)
                 .or_else(|| encryption::body(route))
                 .unwrap_or_else(|| panic!("{method} {path} needs a request here")),

@@ -3,7 +3,7 @@
 use std::{collections::BTreeSet, sync::Arc};
 
 use http::Method;
-use operations::Policy;
+use operations::{Allowed, Policy};
 use protocol::RoomId;
 use rookery_gateway::rest::routes::Permission;
 use serde_json::json;
@@ -166,7 +166,11 @@ async fn nobody_brings_a_bot_where_they_have_no_say() {
 async fn an_operator_can_leave_bots_to_administrators_who_can_end_every_bot() {
     let first = server().await;
     let (ann, bob) = (first.sign_up("ann").await, first.sign_up("bob").await);
-    let policy = Policy { users_create_bots: false, administrators: vec![ann.id], ..Policy::default() };
+    let policy = Policy {
+        bot_creators: Some(Allowed::Administrators),
+        administrators: vec![ann.id],
+        ..Policy::default()
+    };
     let server = server_with_policy(Arc::new(MemoryStore::new()), policy).await;
     // Test servers give the same ids in the same order.
     let (admin, other) = (server.sign_up("ann").await, server.sign_up("bob").await);

@@ -67,6 +67,20 @@ async fn members_read_each_other_and_only_messages_count_as_unread() {
 }
 
 #[tokio::test]
+async fn administrators_of_the_server_add_nobody_to_an_encrypted_room() {
+    let server = server().await;
+    let ((_, bob, room), boss) = (ann_and_bob(&server).await, server.administrator("boss").await);
+    for request in [format!("PUT rooms/{room}/members/{}", boss.id), format!("PUT rooms/{room}/owner")] {
+        server.administer(&boss, &request, json!({ "user": boss.id })).await.refused("encrypted");
+    }
+    server.administer(&boss, "PATCH settings", json!({ "default_rooms": [room] })).await.refused("invalid");
+    server
+        .administer(&boss, &format!("PUT rooms/{room}/owner"), json!({ "user": bob.user }))
+        .await
+        .expect(204);
+}
+
+#[tokio::test]
 async fn a_room_takes_nothing_but_what_is_sealed_with_its_newest_key() {
     let server = server().await;
     let (mut ann, _, room) = ann_and_bob(&server).await;

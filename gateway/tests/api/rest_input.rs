@@ -1,11 +1,12 @@
 //! How requests are read, tried on every operation of the OpenAPI document: arrays, `null` and empty values.
 
 use http::Method;
+use operations::Principal;
 use serde_json::{Value, json};
 
 use crate::support::rest::{RestServer, SignedInUser, TestResponse, server};
 
-/// A server with a user who owns a room.
+/// A server with an administrator who owns a room.
 struct Fixture {
     server: RestServer,
     api: Value,
@@ -16,6 +17,7 @@ impl Fixture {
     async fn new() -> Self {
         let server = server().await;
         let ann = server.sign_up("ann").await;
+        server.operations.appoint(Principal::Operator, ann.id).await.unwrap();
         let room = server.create_room(&ann, json!({ "name": "Birds", "visibility": "public" })).await;
         let api = server.get("/v1/openapi.json").send().await.expect(200).json();
         Self { server, api, room: room.to_string() }

@@ -79,7 +79,6 @@ async fn without_a_mail_server_the_routes_do_not_exist_and_no_address_signs_in()
         change_email(&server, &ann, "new@example.org").await,
         confirm(&server, "guessed").await,
         ask_for_reset(&server, "ann").await,
-        reset(&server, "guessed").await,
     ] {
         assert_eq!((answer.status, &answer.text), (nothing.status, &nothing.text));
     }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use operations::{Policy, Principal, Registration};
+use operations::{Policy, Principal, Registration, server_invites::InviteWish};
 use protocol::{InviteId, RoomId};
 use serde_json::{Value, json};
 use store::{accounts::SERVER_INVITES, memory::MemoryStore};
@@ -12,14 +12,18 @@ use crate::support::rest::{
 };
 
 async fn server(registration: Registration) -> RestServer {
-    server_with_policy(Arc::new(MemoryStore::new()), Policy { registration, ..Policy::default() }).await
+    server_with_policy(
+        Arc::new(MemoryStore::new()),
+        Policy { registration: Some(registration), ..Policy::default() },
+    )
+    .await
 }
 
 /// A server that needs invitations, and a user from before that.
 async fn server_with_ann() -> (RestServer, SignedInUser) {
     let before = server(Registration::Open).await;
     before.sign_up("ann").await;
-    let policy = Policy { registration: Registration::Invited, ..Policy::default() };
+    let policy = Policy { registration: Some(Registration::Invited), ..Policy::default() };
     let server = server_with_policy(before.store.clone(), policy).await;
     let ann = server.sign_in("ann").await;
     (server, ann)
@@ -32,7 +36,8 @@ async fn register(server: &RestServer, name: &str, invite: Option<&Value>) -> Te
 
 /// A link to the server itself, as an account is created with it.
 async fn server_invite(server: &RestServer, max_uses: u32) -> (InviteId, Value) {
-    let made = server.operations.create_server_invite(Principal::Operator, 60_000, max_uses).await;
+    let wish = InviteWish { lifetime: 60_000, max_uses: Some(max_uses), ..InviteWish::default() };
+    let made = server.operations.create_server_invite(Principal::Operator, wish).await;
     let (invite, url) = made.unwrap();
     let path = url.strip_prefix(ORIGIN).unwrap().strip_prefix("/#/invite/").unwrap();
     let (room, secret) = path.split_once('/').unwrap();
@@ -52,7 +57,7 @@ async fn everybody_can_ask_who_may_create_an_account() {
         [(Registration::Open, "open"), (Registration::Invited, "invited"), (Registration::Closed, "closed")]
     {
         let told = server(registration).await.get("/v1/registration").send().await.expect(200).json();
-        assert_eq!(told, json!({ "registration": word, "mail": true }));
+        assert_eq!(told, json!({ "registration": word, "mail": true, "server": {} }));
     }
 }
 
@@ -60,7 +65,7 @@ async fn everybody_can_ask_who_may_create_an_account() {
 async fn a_closed_server_creates_no_accounts_whatever_is_shown() {
     let before = server(Registration::Invited).await;
     let (_, invite) = server_invite(&before, 1).await;
-    let policy = Policy { registration: Registration::Closed, ..Policy::default() };
+    let policy = Policy { registration: Some(Registration::Closed), ..Policy::default() };
     let server = server_with_policy(before.store.clone(), policy).await;
     for shown in [None, Some(&invite)] {
         register(&server, "bob", shown).await.expect(403).refused("forbidden");

@@ -150,7 +150,11 @@ async fn nobody_notices_what_is_hidden_from_them() {
     let is_for_members = |permission| {
         !matches!(
             permission,
-            Permission::Administrator | Permission::Admin | Permission::Owner | Permission::Own
+            Permission::Administrator
+                | Permission::LimitedAdministrator
+                | Permission::Admin
+                | Permission::Owner
+                | Permission::Own
         )
     };
     let routes = ROUTES.iter().filter(|route| is_for_members(route.access.permission));

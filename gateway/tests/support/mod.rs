@@ -14,6 +14,7 @@ use std::time::Duration;
 
 use tokio::time::timeout;
 
+pub mod administrators;
 pub mod devices;
 pub mod empty_index;
 #[path = "../../../operations/src/fakes.rs"]

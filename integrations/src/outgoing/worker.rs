@@ -98,7 +98,7 @@ impl HookWorker {
             self.hooks().delete(self.key()).await?;
             return self.forget().await;
         }
-        if hook.state != HookState::Active {
+        if hook.state != HookState::Active || hook.switched_off {
             return Ok(Next::End);
         }
         let page =
@@ -130,6 +130,9 @@ impl HookWorker {
             hook = saved;
             if hook.state != HookState::Active {
                 tracing::warn!(room.id = %hook.room, hook.id = %hook.id, state = ?hook.state, "an outgoing webhook has stopped");
+                return Ok(Next::End);
+            }
+            if hook.switched_off {
                 return Ok(Next::End);
             }
             if !is_success(&attempt) {

@@ -1,8 +1,7 @@
 //! Shows the activity log.
 
-use std::collections::BTreeSet;
-
 use anyhow::{Result, ensure};
+use operations::names::{Names, ids_in};
 use protocol::{Kind, RoomId, entry::RoomChange};
 use serde_json::{Value, json};
 use store::{
@@ -15,8 +14,8 @@ use store::{
 
 use super::{
     activity_filter::ActivityFilter,
-    names::{Names, readable_time},
     service::{AdminService, OutputSender, PAGE, send_item},
+    times::readable_time,
 };
 
 const ROOM_DELETED: &str = "room.deleted";
@@ -98,7 +97,7 @@ impl AdminService {
         let now = self.clock.now();
         let since = filter.since.map_or(0, |ago| now.saturating_sub(ago));
         let until = filter.until.map_or(u64::MAX, |ago| now.saturating_sub(ago));
-        Ok(AuditQuery { action: filter.action.clone(), about, since, until })
+        Ok(AuditQuery { action: filter.action.clone(), about, room: None, since, until })
     }
 
     /// The room with this id, or else all with this name, whatever its case and accents. Deleted rooms keep their names.
@@ -144,12 +143,7 @@ impl AdminService {
     }
 
     async fn send_readable(&self, acts: &[AuditRecord], output: &OutputSender) -> Result<()> {
-        let (mut users, mut rooms) = (BTreeSet::new(), BTreeSet::new());
-        for act in acts {
-            users.extend(act.actor.into_iter().chain(ids_in(act).filter_map(|id| id.parse().ok())));
-            rooms.extend(ids_in(act).filter_map(|id| id.parse::<RoomId>().ok()));
-        }
-        let names = Names::of(&*self.store, users, rooms).await?;
+        let names = Names::in_records(&*self.store, acts).await?;
         for act in acts {
             send_item(output, readable(act, &names)).await?;
         }
@@ -157,19 +151,10 @@ impl AdminService {
     }
 }
 
-/// The words of a record that may be ids. Leaves out what a client has chosen: the name of a failed sign-in, and the label of a
-/// device.
-fn ids_in(act: &AuditRecord) -> impl Iterator<Item = &str> {
-    let is_chosen = matches!(act.action.as_str(), "session.created" | "session.refused");
-    std::iter::once(act.subject.as_str()).chain(act.detail.split(' ')).filter(move |_| !is_chosen)
-}
-
 fn readable(act: &AuditRecord, names: &Names) -> Value {
-    let user_name = ids_in(act).find_map(|id| names.user(id.parse().ok()?));
-    let room = ids_in(act).filter_map(|id| id.parse().ok()).find(|room| names.room(*room).is_some());
     json!({
         "time": readable_time(act.at), "action": act.action, "actor": act.actor,
-        "actor_name": act.actor.and_then(|actor| names.user(actor)), "subject": act.subject, "user_name": user_name,
-        "room_name": room.and_then(|room| names.room(room)), "address": act.address, "detail": act.detail,
+        "actor_name": act.actor.and_then(|actor| names.user(actor)), "subject": act.subject, "user_name": names.user_in(act),
+        "room_name": names.room_in(act), "address": act.address, "detail": act.detail,
     })
 }

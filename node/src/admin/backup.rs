@@ -47,6 +47,9 @@ pub(super) async fn back_up(config: &Config, file: &Path, files: Option<&Path>) 
     if missing > 0 {
         warn(&format!("{missing} uploaded files are not in the backup: check files.store and files.folder"));
     }
+    if let Err(error) = store::folder::note_backup(&config.store.folder, now) {
+        warn(&format!("the backup is complete, but the administrators' page won't show it: {error}"));
+    }
     let bytes = std::fs::metadata(file)?.len();
     print(&json!({ "backup": file, "bytes": bytes, "files": files, "missing_files": missing }))
 }

@@ -7,49 +7,38 @@ use std::{
 
 use anyhow::{Context, Result, ensure};
 use files::{ContentKey, FileStorage, StoredContent};
-use futures_util::{StreamExt, TryStreamExt, stream};
-use operations::{Principal::Operator, audit::Action, file_service::key_of};
+use operations::{
+    Principal::Operator,
+    administration::{StorageUsage, UserStorage},
+    audit::Action,
+    file_service::key_of,
+    names::Names,
+};
 use serde_json::json;
 use store::{
     accounts::UserRecord,
-    files::{FileOwner, FileSpace, FileState},
+    files::{FileOwner, FileState},
     paging::Pager,
 };
 
 use super::service::{AdminService, OutputSender, PAGE, send_item};
 
-/// Users whose files are counted at the same time.
-const CONCURRENT: usize = 16;
 /// Bytes that are younger than this may belong to an upload that is being processed. In milliseconds.
 const SETTLED: u64 = 2 * 24 * 60 * 60_000;
 
 impl AdminService {
     /// Sends the users whose files take most, and at last the totals. Equal files are counted for each user.
     pub(super) async fn files(&self, limit: usize, output: &OutputSender) -> Result<()> {
-        let (mut total, mut users) = (FileSpace::default(), 0_u64);
-        let mut largest: Vec<(UserRecord, FileSpace)> = Vec::new();
-        let mut pager = Pager::default();
-        while pager.has_more() {
-            let page = pager.advance(self.store.all_users(pager.cursor(), PAGE).await?);
-            let count = async |user: UserRecord| {
-                let space = self.store.file_space(FileOwner::User(user.user)).await?;
-                anyhow::Ok((user, space))
-            };
-            let counted: Vec<_> =
-                stream::iter(page).map(count).buffer_unordered(CONCURRENT).try_collect().await?;
-            for (_, space) in &counted {
-                total = FileSpace { files: total.files + space.files, bytes: total.bytes + space.bytes };
-                users += u64::from(space.files > 0);
-            }
-            largest.extend(counted.into_iter().filter(|(_, space)| space.files > 0));
-            largest.sort_by_key(|(_, space)| std::cmp::Reverse(space.bytes));
-            largest.truncate(limit);
+        let StorageUsage { users, files, bytes, largest, .. } = self.count_files(Operator, limit).await?;
+        let names = Names::of(&*self.store, largest.iter().map(|one| one.user).collect(), [].into()).await?;
+        for UserStorage { user, files, bytes } in largest {
+            send_item(
+                output,
+                json!({ "user": user, "name": names.user(user), "files": files, "bytes": bytes }),
+            )
+            .await?;
         }
-        for (user, FileSpace { files, bytes }) in largest {
-            let line = json!({ "user": user.user, "name": user.name, "files": files, "bytes": bytes });
-            send_item(output, line).await?;
-        }
-        send_item(output, json!({ "users": users, "files": total.files, "bytes": total.bytes })).await
+        send_item(output, json!({ "users": users, "files": files, "bytes": bytes })).await
     }
 
     /// Deletes bytes that belong to no file, and names files whose bytes are missing. Both can be after a restore.

@@ -1,7 +1,8 @@
 //! Commands for invitations to the server: links with which people create accounts.
 
 use anyhow::Result;
-use operations::Principal::Operator;
+use operations::{Principal::Operator, server_invites::InviteWish};
+use protocol::RoomId;
 use serde_json::{Value, json};
 use store::members::InviteRecord;
 
@@ -10,15 +11,24 @@ use super::service::{AdminService, OutputSender, send_item};
 const DAY_MS: u64 = 24 * 60 * 60_000;
 
 impl AdminService {
-    pub(super) async fn create_invite(&self, max_uses: u32, days: u32, output: &OutputSender) -> Result<()> {
-        let (invite, url) = self.create_server_invite(Operator, u64::from(days) * DAY_MS, max_uses).await?;
+    pub(super) async fn create_invite(
+        &self,
+        max_uses: u32,
+        days: u32,
+        rooms: Vec<RoomId>,
+        output: &OutputSender,
+    ) -> Result<()> {
+        let wish =
+            InviteWish { lifetime: u64::from(days) * DAY_MS, max_uses: Some(max_uses), rooms, email: None };
+        let (invite, url) = self.create_server_invite(Operator, wish).await?;
         let mut line = shown(&invite);
         line["url"] = url.into();
         send_item(output, line).await
     }
 
     pub(super) async fn list_invites(&self, output: &OutputSender) -> Result<()> {
-        for invite in self.server_invites(Operator).await? {
+        let invites = self.server_invites(Operator).await?.into_iter();
+        for invite in invites.filter(|invite| invite.max_uses.is_none_or(|most| invite.uses < most)) {
             send_item(output, shown(&invite)).await?;
         }
         Ok(())

@@ -13,6 +13,20 @@ use super::activity_filter::ActivityFilter;
 #[derive(Debug, Clone, Subcommand, Serialize, Deserialize)]
 #[serde(tag = "command", rename_all = "snake_case")]
 pub(crate) enum AdminRequest {
+    /// Create a link with which the first administrator creates their account. It is valid once, and for an hour.
+    SetupLink,
+    /// Make a user an administrator of the server.
+    Appoint {
+        /// Name or id of the user.
+        user: String,
+    },
+    /// Take that role from a user, unless they are the last administrator.
+    RemoveAdministrator {
+        /// Name or id of the user.
+        user: String,
+    },
+    /// List the administrators, and the accounts in admin.accounts.
+    ListAdministrators,
     /// Create an account. Asks for the password, or reads it from standard input.
     CreateUser {
         /// User name: 3 to 32 characters of a to z, 0 to 9, `_`, `.` and `-`.
@@ -26,6 +40,29 @@ pub(crate) enum AdminRequest {
         user: String,
         #[arg(skip)]
         password: NewPassword,
+    },
+    /// Create a link with which a user chooses a new password within 24 hours. The user is told.
+    ResetLink {
+        /// Name or id of the user.
+        user: String,
+    },
+    /// Change the name that a user signs in with, or their display name.
+    Rename {
+        /// Name or id of the user.
+        user: String,
+        /// New user name.
+        #[arg(long, required_unless_present = "display_name")]
+        name: Option<String>,
+        /// New display name.
+        #[arg(long)]
+        display_name: Option<String>,
+    },
+    /// Give the rooms, bots and webhooks of a user to another one.
+    HandOver {
+        /// Name or id of the user who leaves.
+        user: String,
+        /// Name or id of the recipient.
+        to: String,
     },
     /// Disable an account: its connections close, and it can't sign in.
     Disable {
@@ -48,7 +85,7 @@ pub(crate) enum AdminRequest {
         #[arg(default_value = "")]
         prefix: String,
     },
-    /// Create a link with which people can create an account while auth.registration is "invited".
+    /// Create a link with which people can create an account, unless registration is closed.
     CreateInvite {
         /// Number of accounts that can be created with it, 1 to 10000.
         #[arg(long, default_value_t = 1, value_parser = value_parser!(u32).range(1..=10_000))]
@@ -56,6 +93,10 @@ pub(crate) enum AdminRequest {
         /// Days until it expires, 1 to 365.
         #[arg(long, default_value_t = 7, value_parser = value_parser!(u32).range(1..=365))]
         days: u32,
+        /// Id of a room that these accounts join. Can be repeated.
+        #[arg(long = "room", value_name = "ROOM")]
+        #[serde(default)]
+        rooms: Vec<RoomId>,
     },
     /// List the links with which people can create an account.
     ListInvites,
@@ -77,6 +118,36 @@ pub(crate) enum AdminRequest {
         room: RoomId,
         /// Name or id of the member.
         user: String,
+    },
+    /// Make a user the only owner of any room. The earlier owners become administrators of the room.
+    TransferRoom {
+        /// Id of the room.
+        room: RoomId,
+        /// Name or id of the user.
+        user: String,
+    },
+    /// Make a user a member of a room.
+    AddMember {
+        /// Id of the room.
+        room: RoomId,
+        /// Name or id of the user.
+        user: String,
+    },
+    /// Make a room read-only.
+    ArchiveRoom {
+        /// Id of the room.
+        room: RoomId,
+        /// Make it writable again.
+        #[arg(long)]
+        undo: bool,
+    },
+    /// Delete a room. Can't be undone.
+    DeleteRoom {
+        /// Id of the room.
+        room: RoomId,
+        /// Confirm the deletion.
+        #[arg(long)]
+        yes: bool,
     },
     /// Set how many messages of a room are kept, instead of the server's default. Without options: all.
     SetRetention {
@@ -209,7 +280,7 @@ impl AdminRequest {
 
     /// Whether the command makes sense before the first start of a server.
     pub(crate) fn may_create_database(&self) -> bool {
-        matches!(self, Self::CreateUser { .. } | Self::CreateInvite { .. })
+        matches!(self, Self::SetupLink | Self::CreateUser { .. } | Self::CreateInvite { .. })
     }
 
     /// How to draw a flame graph, if the command draws one.

@@ -4,11 +4,18 @@ use std::{ops::Deref, sync::Arc};
 
 use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
-use operations::{Operations, Principal::Operator, Progress, audit::Action, file_service::FileAccess};
-use protocol::RoomId;
+use operations::{
+    Operations, Principal::Operator, Progress, administration::HandOver, audit::Action,
+    file_service::FileAccess,
+};
+use protocol::{Millis, RoomId};
 use serde::Serialize;
 use serde_json::{Value, json};
-use store::{accounts::UserRecord, paging::Pager, retention::RetentionPolicy};
+use store::{
+    accounts::{SERVER_INVITES, UserRecord},
+    paging::Pager,
+    retention::RetentionPolicy,
+};
 use tokio::sync::mpsc;
 
 use super::request::{AdminRequest, OutputLine};
@@ -70,6 +77,35 @@ impl AdminService {
 
     async fn carry_out(&self, request: AdminRequest, output: &OutputSender) -> Result<()> {
         match request {
+            AdminRequest::SetupLink => send_link(output, self.create_setup_link().await?).await,
+            AdminRequest::Appoint { user } => {
+                Ok(self.appoint(Operator, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::RemoveAdministrator { user } => {
+                Ok(self.remove_administrator(Operator, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::ListAdministrators => self.list_administrators(output).await,
+            AdminRequest::ResetLink { user } => {
+                send_link(output, self.create_reset_link(Operator, self.find(&user).await?.user).await?).await
+            }
+            AdminRequest::Rename { user, name, display_name } => {
+                let (user, name, display_name) =
+                    (self.find(&user).await?.user, name.as_deref(), display_name.as_deref());
+                send_item(output, shown(&self.rename_account(Operator, user, name, display_name).await?))
+                    .await
+            }
+            AdminRequest::HandOver { user, to } => self.hand_over_to(&user, &to, output).await,
+            AdminRequest::TransferRoom { room, user } => {
+                Ok(self.transfer_room(Operator, room, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::AddMember { room, user } => {
+                Ok(self.add_member(Operator, room, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::ArchiveRoom { room, undo } => Ok(self.set_archived(Operator, room, !undo).await?),
+            AdminRequest::DeleteRoom { room, yes: false } => {
+                bail!("this permanently deletes room {room}: confirm with --yes")
+            }
+            AdminRequest::DeleteRoom { room, yes: true } => Ok(self.delete_any_room(Operator, room).await?),
             AdminRequest::CreateUser { name, password } => {
                 send_item(output, shown(&self.create_account(Operator, &name, &password.0).await?)).await
             }
@@ -86,9 +122,13 @@ impl AdminService {
                 Ok(self.revoke_account(Operator, self.find(&user).await?.user).await?)
             }
             AdminRequest::ListUsers { prefix } => self.list_users(&prefix, output).await,
-            AdminRequest::CreateInvite { max_uses, days } => self.create_invite(max_uses, days, output).await,
+            AdminRequest::CreateInvite { max_uses, days, rooms } => {
+                self.create_invite(max_uses, days, rooms, output).await
+            }
             AdminRequest::ListInvites => self.list_invites(output).await,
-            AdminRequest::RevokeInvite { invite } => Ok(self.revoke_server_invite(Operator, invite).await?),
+            AdminRequest::RevokeInvite { invite } => {
+                Ok(self.revoke_any_invite(Operator, SERVER_INVITES, invite).await?)
+            }
             AdminRequest::ListRooms => self.list_rooms(output).await,
             AdminRequest::ExportRoom { room } => self.export(room, output).await,
             AdminRequest::SetOwner { room, user } => self.set_owner(room, &user, output).await,
@@ -125,6 +165,23 @@ impl AdminService {
             bail!("stop all servers, and use --offline");
         }
         send_item(output, json!({ "expired": self.expire_sessions(Operator).await? })).await
+    }
+
+    async fn list_administrators(&self, output: &OutputSender) -> Result<()> {
+        for summary in self.summarise_accounts(self.administrators(Operator).await?).await? {
+            let mut line = shown(&summary.account);
+            line["role"] = json!(summary.role);
+            send_item(output, line).await?;
+        }
+        Ok(())
+    }
+
+    async fn hand_over_to(&self, user: &str, to: &str, output: &OutputSender) -> Result<()> {
+        let (from, to) = (self.find(user).await?.user, self.find(to).await?.user);
+        let HandOver { rooms, bots, webhooks, skipped } = self.hand_over(Operator, from, to).await?;
+        let skipped: Vec<RoomId> = skipped.iter().map(|room| room.room).collect();
+        send_item(output, json!({ "rooms": rooms, "bots": bots, "webhooks": webhooks, "skipped": skipped }))
+            .await
     }
 
     async fn set_owner(&self, room: RoomId, user: &str, output: &OutputSender) -> Result<()> {
@@ -180,6 +237,7 @@ impl AdminService {
                 let line = json!({
                     "room": room.room, "name": room.name, "visibility": room.visibility,
                     "durability": room.durability, "joined": room.joined, "head": head, "deleted": room.deleted,
+                    "archived": room.archived,
                 });
                 send_item(output, line).await?;
             }
@@ -231,6 +289,10 @@ fn shown(user: &UserRecord) -> Value {
         "user": user.user, "name": user.name, "display_name": user.display_name, "disabled": user.disabled,
         "created_at": user.created_at,
     })
+}
+
+async fn send_link(output: &OutputSender, (url, expires_at): (String, Millis)) -> Result<()> {
+    send_item(output, json!({ "url": url, "expires_at": expires_at })).await
 }
 
 pub(super) async fn send_item(output: &OutputSender, item: Value) -> Result<()> {

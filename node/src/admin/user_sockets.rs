@@ -7,13 +7,14 @@ use anyhow::{Context, Result, anyhow, bail};
 use cluster::NodeName;
 use futures_util::{FutureExt, future::join_all};
 use gateway::session::reports::{ClosedSocket, SocketError, SocketReport, SocketReports, UserSockets};
+use operations::names::Names;
 use protocol::{CloseCode, RoomId, Seq, UserId};
 use serde_json::{Value, json};
 use tokio::time::timeout;
 
 use super::{
-    names::{Names, readable_time},
     service::{AdminService, OutputSender, send_item},
+    times::readable_time,
 };
 use crate::cluster_view::ClusterView;
 

@@ -8,6 +8,7 @@ use std::{
     time::Duration,
 };
 
+use operations::health::Disk;
 use telemetry::metrics::Family;
 
 use crate::config::{Config, FileStore};
@@ -54,6 +55,15 @@ impl Disks {
             }
         })?;
         Ok(Self(latest))
+    }
+
+    pub(crate) fn latest(&self) -> Vec<Disk> {
+        let disk = |space: &Space| Disk {
+            folder: space.folder.to_owned(),
+            free_bytes: space.free,
+            size_bytes: space.size,
+        };
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).iter().map(disk).collect()
     }
 
     pub(super) fn read(&self) -> Vec<Family> {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::{Millis, RoomId, UserId};
+use protocol::{InviteId, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
     documents::Record,
@@ -32,22 +32,32 @@ pub(crate) enum Job {
     CleanUpAllRooms,
     /// Applies retention to all rooms.
     ApplyRetention,
+    /// Makes a new user a member of the rooms of their invitation, and of those for all newcomers.
+    JoinFirstRooms { user: UserId, invite: Option<InviteId>, wants_defaults: bool },
+    /// Tells the administrators of a report.
+    AnnounceReport { id: RecordId },
+    /// Deletes what is stored of invitations and reset links that have expired.
+    CleanUpLinks,
+    /// Adds the bots that earlier releases have created to the list of all bots.
+    ListAllBots,
     /// A job of a newer version, which is left to the servers that know it.
     #[serde(other)]
     Unknown,
 }
 
 /// The jobs that repeat, with their intervals. The id of each is its position in this list, so add new ones at the end.
-pub(super) const RECURRING: [(Job, Duration); 3] = [
+pub(super) const RECURRING: [(Job, Duration); 5] = [
     (Job::CheckAllKeys, Duration::from_secs(HOUR)),
     (Job::ApplyRetention, Duration::from_secs(24 * HOUR)),
     (Job::CleanUpAllRooms, Duration::from_secs(30 * 24 * HOUR)),
+    (Job::CleanUpLinks, Duration::from_secs(24 * HOUR)),
+    (Job::ListAllBots, Duration::from_secs(7 * 24 * HOUR)),
 ];
 
 impl Job {
     /// Whether it does harm if the clock is ahead.
     pub(super) const fn needs_trusted_clock(self) -> bool {
-        matches!(self, Self::CheckAllKeys | Self::ApplyRetention)
+        matches!(self, Self::CheckAllKeys | Self::ApplyRetention | Self::CleanUpLinks)
     }
 
     /// `None` for a job that runs once.

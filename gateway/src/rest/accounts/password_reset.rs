@@ -53,7 +53,7 @@ async fn request_reset(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Choose a new password with the secret of the link from the mail, and sign out all devices.
+/// Choose a new password with the secret of a link from a mail or from an administrator, and sign out all devices.
 #[utoipa::path(put, path = "/v1/password-reset", tag = "accounts", operation_id = "reset_password",
     request_body = PasswordReset, responses((status = 204)), security(()))]
 async fn reset(

@@ -37,13 +37,20 @@ struct NewAccount {
     password: String,
     /// An e-mail address. Only you see it. If the server sends mail, you get a link to confirm it.
     email: Option<String>,
+    /// The name that others see: 1 to 64 characters. Default: `name`.
+    display_name: Option<String>,
     /// At most 64 characters.
     full_name: Option<String>,
+    /// The last part of the setup link. The account becomes the first administrator, whoever may register.
+    setup_token: Option<String>,
+    /// Whether to join the rooms that the administrators have chosen for newcomers. Default: only if their settings say so.
+    join_default_rooms: Option<bool>,
     /// With `web`, the refresh token is set as a cookie. Otherwise it is in the response body.
     client: Option<String>,
     /// The name of this device in the list of devices.
     device_label: Option<String>,
-    /// An invitation link, if `GET /v1/registration` says `invited`. With a link to a room you also join it.
+    /// An invitation link, if `GET /v1/registration` says `invited`. You then also join its rooms. If it says `open`, only a link
+    /// to the server has that effect.
     #[serde(default, deserialize_with = "unless_empty")]
     invite: Option<InviteLink>,
 }
@@ -80,15 +87,18 @@ async fn create(
 ) -> Result<Response, Problem> {
     let web = wants_cookie(&rest, &headers, request.client.as_deref())?;
     let label = Validator::label(request.device_label.as_deref(), request.client.as_deref());
-    let account = operations::accounts::NewAccount {
+    let account = operations::registration::NewAccount {
         name: &request.name,
         password: &request.password,
         email: request.email.as_deref(),
+        display_name: request.display_name.as_deref(),
         full_name: request.full_name.as_deref(),
+        setup_token: request.setup_token.as_deref(),
+        joins_default_rooms: request.join_default_rooms == Some(true),
         invite: request.invite.as_ref().map(|link| (link.room, &*link.secret)),
     };
     let tokens = rest.operations.register(address, account, &label).await?;
-    Ok(sign_in_response(&rest, &headers, StatusCode::CREATED, tokens, web))
+    Ok(sign_in_response(&rest, &headers, StatusCode::CREATED, tokens, web).await)
 }
 
 /// Get your own profile.

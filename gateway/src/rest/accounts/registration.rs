@@ -1,15 +1,21 @@
-//! Who may create an account.
+//! Who may create an account, and whether a link lets them.
 
-use axum::{Json, extract::State};
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
 use operations::Registration;
-use serde::Serialize;
+use protocol::Millis;
+use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
+    extract::{AnonymousClient, Json},
+    problem::Problem,
+    rooms::invites::InviteLink,
     routes::{Access, Permission},
     schema,
+    server_views::ServerInfo,
 };
 
 /// How to get an account.
@@ -20,15 +26,65 @@ struct RegistrationInfo {
     registration: Registration,
     /// Whether this server sends mail, so that people can reset a forgotten password.
     mail: bool,
+    /// The name, logo and colour of the server. Absent on servers of earlier releases.
+    #[schema(required = false)]
+    server: ServerInfo,
+}
+
+/// The secret of a setup link.
+#[derive(Deserialize, ToSchema)]
+struct SetupLink {
+    /// The last part of the link.
+    token: String,
+}
+
+/// An invitation link with which an account can be created.
+#[derive(Serialize, ToSchema)]
+struct CheckedInvite {
+    /// When it expires, in milliseconds since 1970.
+    expires_at: Millis,
+    /// The display name of its creator. Absent for the operator.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    invited_by: Option<String>,
 }
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(registration), Access::of(Permission::Anyone))
+    Routes::default()
+        .add(routes!(registration), Access::of(Permission::Anyone))
+        .add(routes!(check_setup_link), Access::of(Permission::Proof))
+        .add(routes!(check_invite), Access::of(Permission::Proof))
 }
 
 /// Get who may create an account on this server, and whether it sends mail.
 #[utoipa::path(get, path = "/v1/registration", tag = "accounts", operation_id = "get_registration",
     responses((status = 200, body = RegistrationInfo)), security(()))]
-async fn registration(State(rest): State<Rest>) -> Json<RegistrationInfo> {
-    Json(RegistrationInfo { registration: rest.policy.registration, mail: rest.mailer.is_some() })
+async fn registration(State(rest): State<Rest>) -> Result<Answer<RegistrationInfo>, Problem> {
+    let settings = rest.operations.settings().await?;
+    let (mail, server) = (rest.mailer.is_some(), ServerInfo::from(&settings));
+    Ok(Answer(RegistrationInfo { registration: settings.registration, mail, server }))
+}
+
+/// Check that the first administrator can be created with a setup link. This does not use the link up.
+#[utoipa::path(post, path = "/v1/setup/check", tag = "accounts", operation_id = "check_setup_link",
+    request_body = SetupLink, responses((status = 204)), security(()))]
+async fn check_setup_link(
+    State(rest): State<Rest>,
+    AnonymousClient(_): AnonymousClient,
+    Json(link): Json<SetupLink>,
+) -> Result<StatusCode, Problem> {
+    rest.check_setup_link(&link.token).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Check that an account can be created with an invitation link. This does not use the link up.
+#[utoipa::path(post, path = "/v1/invites/check", tag = "invites", operation_id = "check_invite",
+    request_body = InviteLink, responses((status = 200, body = CheckedInvite)), security(()))]
+async fn check_invite(
+    State(rest): State<Rest>,
+    AnonymousClient(_): AnonymousClient,
+    Json(link): Json<InviteLink>,
+) -> Result<Answer<CheckedInvite>, Problem> {
+    let invite = rest.invite_for_new_account(link.room, &link.secret).await?;
+    let invited_by = rest.store.user(invite.created_by).await?.map(|creator| creator.display_name);
+    Ok(Answer(CheckedInvite { expires_at: invite.expires_at, invited_by }))
 }

@@ -27,6 +27,7 @@ use crate::rest::{
     extract::{Address, AnonymousClient, Json, MaybeJson, Path, bearer},
     problem::Problem,
     routes::{Access, Permission},
+    server_views::ServerInfo,
     views::{All, DeviceView, OwnProfile},
 };
 
@@ -88,6 +89,9 @@ struct RefreshRequest {
 pub(crate) struct SignInResponse {
     /// The user who signed in.
     user: OwnProfile,
+    /// The name, logo and colour of the server. Absent on servers of earlier releases.
+    #[schema(required = false)]
+    server: ServerInfo,
     /// The id of this sign-in. Each sign-in is a device of its own, unless it resumes an earlier one.
     #[schema(value_type = String)]
     device: DeviceId,
@@ -133,7 +137,7 @@ async fn sign_in(
             .or_else(|| cookies::device_proof(&headers, &rest.settings)),
         resumable: Resumable { devices: request.resume.as_deref().unwrap_or_default(), has_cookie: web },
     };
-    Ok(sign_in_response(&rest, &headers, StatusCode::OK, rest.sign_in(address, request).await?, web))
+    Ok(sign_in_response(&rest, &headers, StatusCode::OK, rest.sign_in(address, request).await?, web).await)
 }
 
 /// Get new tokens for a refresh token.
@@ -154,7 +158,7 @@ async fn refresh(
     // A token that came in a cookie stays in one: scripts must not read it.
     let web = by_cookie || wants_cookie(&rest, &headers, request.client.as_deref())?;
     match rest.refresh(address, &token).await {
-        Ok(tokens) => Ok(sign_in_response(&rest, &headers, StatusCode::OK, tokens, web)),
+        Ok(tokens) => Ok(sign_in_response(&rest, &headers, StatusCode::OK, tokens, web).await),
         Err(error) => {
             let problem = Problem::from(error);
             let is_useless = by_cookie && problem.code() == ErrorCode::Unauthenticated;
@@ -253,7 +257,7 @@ async fn ticket(
 }
 
 /// The response to a sign-in or refresh.
-pub(crate) fn sign_in_response(
+pub(crate) async fn sign_in_response(
     rest: &Rest,
     request: &HeaderMap,
     status: StatusCode,
@@ -265,13 +269,15 @@ pub(crate) fn sign_in_response(
     if web {
         cookies::set(&mut set_cookies, request, &rest.settings, &tokens, lifetime);
     }
+    let (settings, permissions) = rest.displayed_settings(tokens.user.user).await;
     let body = SignInResponse {
         device: tokens.device,
         access_token: tokens.access_token,
         expires_at: tokens.access_expires_at,
         refresh_token: (!web).then_some(tokens.refresh_token),
         device_proof: (!web).then_some(tokens.device_proof),
-        user: tokens.user.into(),
+        user: OwnProfile::new(tokens.user, permissions),
+        server: ServerInfo::from(&settings),
     };
     let mut response = (status, Answer(body)).into_response();
     response.headers_mut().extend(set_cookies);

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use actors::rooms::{RoomCommand, direct_room};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::SignedIn;
+use operations::{NOTICES_BOT, SignedIn};
 use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Deserialize;
 use store::{
@@ -127,6 +127,9 @@ async fn block(
 ) -> Result<StatusCode, Problem> {
     if other == caller.user {
         return Err(Problem::new(ErrorCode::Invalid, "you can't block yourself"));
+    }
+    if other == NOTICES_BOT {
+        return Err(Problem::new(ErrorCode::Invalid, "the server's notices can't be blocked"));
     }
     rest.existing_user(other).await?;
     let blocked = rest.store.blocked_by(caller.user).await?;

@@ -1,7 +1,8 @@
-//! Reading the activity log, for accounts that the operator has named.
+//! Reading the activity log, for the administrators of the server.
 
 use axum::{Json as Answer, extract::State};
-use protocol::{Millis, UserId};
+use operations::{AdminRole, SignedIn, names::Names};
+use protocol::{Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::audit::{AuditQuery, AuditRecord};
 use utoipa::{IntoParams, ToSchema};
@@ -16,7 +17,7 @@ use crate::rest::{
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::Administrator))
+    Routes::default().add(routes!(list), Access::of(Permission::LimitedAdministrator))
 }
 
 /// Which entries of the activity log to list.
@@ -27,6 +28,9 @@ struct ActivityQuery {
     action: Option<String>,
     /// Only actions by, on or about this one: the name of a user, or the id of a user, room or device. Default: all.
     about: Option<String>,
+    /// Only actions in the room with this id.
+    #[param(value_type = Option<String>)]
+    room: Option<RoomId>,
     /// Only actions at or after this time, in milliseconds since 1970.
     since: Option<Millis>,
     /// Only actions before this time, in milliseconds since 1970.
@@ -55,12 +59,24 @@ struct ActivityEntry {
     address: Option<String>,
     /// Further information, such as the room or the reason.
     detail: String,
+    /// The user name of `actor`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    actor_name: Option<String>,
+    /// The name of the first user in `subject` or `detail`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user_name: Option<String>,
+    /// The name of the first room there. Empty for a direct room, and absent for callers with the role `limited`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    room_name: Option<String>,
 }
 
-impl From<AuditRecord> for ActivityEntry {
-    fn from(act: AuditRecord) -> Self {
+impl ActivityEntry {
+    fn new(act: AuditRecord, names: &Names, shows_rooms: bool) -> Self {
+        let actor_name = act.actor.and_then(|actor| names.user(actor)).map(str::to_owned);
+        let user_name = names.user_in(&act).map(str::to_owned);
+        let room_name = names.room_in(&act).filter(|_| shows_rooms).map(str::to_owned);
         let AuditRecord { at, actor, action, subject, address, detail } = act;
-        Self { at, actor, action, subject, address, detail }
+        Self { at, actor, action, subject, address, detail, actor_name, user_name, room_name }
     }
 }
 
@@ -72,6 +88,7 @@ impl From<AuditRecord> for ActivityEntry {
     params(ActivityQuery), responses((status = 200, body = Items<ActivityEntry>)))]
 async fn list(
     State(rest): State<Rest>,
+    caller: SignedIn,
     Query(query): Query<ActivityQuery>,
 ) -> Result<Answer<Items<ActivityEntry>>, Problem> {
     let about = match &query.about {
@@ -81,9 +98,13 @@ async fn list(
     let acts = AuditQuery {
         action: query.action.unwrap_or_default(),
         about,
+        room: query.room,
         since: query.since.unwrap_or(0),
         until: query.until.unwrap_or(Millis::MAX),
     };
     let found = acts.find(&*rest.store, query.cursor.as_deref(), page_size(query.limit)).await?;
-    Ok(Answer(Items { items: found.items.into_iter().map(ActivityEntry::from).collect(), next: found.next }))
+    let names = Names::in_records(&*rest.store, &found.items).await?;
+    let shows_rooms = rest.admin_role(caller.into()).await? == Some(AdminRole::Full);
+    let items = found.items.into_iter().map(|act| ActivityEntry::new(act, &names, shows_rooms)).collect();
+    Ok(Answer(Items { items, next: found.next }))
 }

@@ -5,17 +5,15 @@ use std::collections::{BTreeSet, HashMap};
 use actors::rooms::is_group;
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, audit::Action, validate::Validator};
+use operations::{AdminRole, SignedIn, audit::Action, validate::Validator};
 use protocol::{
-    Entry, ErrorCode, Millis, RoomId, Seq, UserId,
-    encryption::is_sealed,
+    ErrorCode, Millis, RoomId, Seq, UserId,
     entry::{Durability, Visibility},
-    files,
 };
 use serde::{Deserialize, Serialize};
-use serde_json::{Map, Value};
 use store::{
     Listing, StoreError,
+    members::RoomRecord,
     paging::{Listed, visible_page},
     people::{Report, SERVER_REPORTS, report_lifetime},
     readable::Readable,
@@ -24,6 +22,7 @@ use store::{
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
+use super::report_text::text_of;
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{MaybeJson, Path, Query},
@@ -42,8 +41,9 @@ pub(super) fn routes() -> Routes {
         .add(routes!(report), Access::of(Permission::Read))
         .add(routes!(of_room), Access::of(Permission::Admin))
         .add(routes!(close_in_room), Access::of(Permission::Admin))
-        .add(routes!(of_server), Access::of(Permission::Administrator))
-        .add(routes!(close_on_server), Access::of(Permission::Administrator))
+        .add(routes!(of_server), Access::of(Permission::LimitedAdministrator))
+        .add(routes!(close_on_server), Access::of(Permission::LimitedAdministrator))
+        .add(routes!(delete_message), Access::of(Permission::Administrator))
 }
 
 /// Why a message is reported.
@@ -67,6 +67,7 @@ struct ReportsQuery {
 struct Expiring {
     report: Report,
     expires_at: Millis,
+    room: Option<RoomRecord>,
 }
 
 impl Listed for Expiring {
@@ -96,6 +97,39 @@ struct ReportView {
     expires_at: Millis,
     /// Why, in the reporter's words.
     reason: String,
+    /// The kind of its room. Only in the server's list, for callers with the role `full`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    room_kind: Option<RoomKind>,
+    /// For those callers, the name of a room of the kind `room`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    room_name: Option<String>,
+}
+
+/// `direct`: a direct room. `group`: a group conversation. `room`: any other.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, ToSchema)]
+#[serde(rename_all = "snake_case")]
+enum RoomKind {
+    Room,
+    Direct,
+    Group,
+}
+
+impl RoomKind {
+    fn of(room: &RoomRecord) -> Self {
+        match (room.visibility == Visibility::Direct, is_group(room.room)) {
+            (true, _) => Self::Direct,
+            (false, true) => Self::Group,
+            (false, false) => Self::Room,
+        }
+    }
+}
+
+/// What has become of a report in one list.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Added {
+    New,
+    Replaced,
+    TooMany,
 }
 
 /// Report a message to the administrators of its room and of the server. They see what it says, who has written it, and who
@@ -124,18 +158,20 @@ async fn report(
         reason,
         text: text_of(&message),
     };
-    let has_administrators = place.visibility != Visibility::Direct && !is_group(room);
-    let is_taken = {
+    let has_administrators = RoomKind::of(&place) == RoomKind::Room;
+    let (to_server, is_taken_by_room) = {
         let _one = rest.reporting.lock().await;
-        let by_server = rest.add_report(SERVER_REPORTS, &told).await?;
-        let by_room = has_administrators && rest.add_report(room, &told).await?;
-        by_server || by_room
+        let to_server = rest.add_report(SERVER_REPORTS, &told).await?;
+        (to_server, has_administrators && rest.add_report(room, &told).await? != Added::TooMany)
     };
-    if !is_taken {
+    if to_server == Added::TooMany && !is_taken_by_room {
         return Err(Problem::new(ErrorCode::TooMany, format!("you have {PER_REPORTER} open reports")));
     }
     rest.audit(caller.action(Action::MessageReported, message.from).with_detail(format!("{seq} in {room}")))
         .await;
+    if to_server == Added::New {
+        rest.announce_report().await;
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -151,14 +187,16 @@ async fn of_room(
     let access = rest.access(room, caller.user).await?.may_administer()?;
     if access.room.durability == Durability::Durable {
         let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Member, room).await?;
-        return rest.reports(room, query, |report| readable.is_some_and(|of| of.contains(report.seq))).await;
+        return rest
+            .reports(room, query, false, |report| readable.is_some_and(|of| of.contains(report.seq)))
+            .await;
     }
     // The messages of an ephemeral room are not in its log, so only times can be compared.
     let openings = rest.store.openings(room).await?;
     let first = store::openings::first_for_member(access.room.history, &openings, access.member.joined_seq);
     let rows = rest.store.rows_after(room, first.saturating_sub(1), first, 1).await?;
     let since = rows.first().map_or(0, |row| row.at);
-    rest.reports(room, query, |report| report.at >= since).await
+    rest.reports(room, query, false, |report| report.at >= since).await
 }
 
 /// Close all reports of a message for the administrators of its room.
@@ -179,9 +217,11 @@ async fn close_in_room(
     params(ReportsQuery), responses((status = 200, body = Items<ReportView>)))]
 async fn of_server(
     State(rest): State<Rest>,
+    caller: SignedIn,
     Query(query): Query<ReportsQuery>,
 ) -> Result<Answer<Items<ReportView>>, Problem> {
-    rest.reports(SERVER_REPORTS, query, |_| true).await
+    let shows_rooms = rest.admin_role(caller.into()).await? == Some(AdminRole::Full);
+    rest.reports(SERVER_REPORTS, query, shows_rooms, |_| true).await
 }
 
 /// Close all reports of a message for the administrators of the server.
@@ -189,21 +229,35 @@ async fn of_server(
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn close_on_server(
     State(rest): State<Rest>,
+    caller: SignedIn,
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<StatusCode, Problem> {
-    rest.store.delete_reports(SERVER_REPORTS, room, seq).await?;
+    rest.dismiss_reports(caller.into(), room, seq).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Delete a reported message, also in a direct room, and close all its reports.
+#[utoipa::path(post, path = "/v1/admin/reports/{room}/{seq}/delete-message", tag = "administration",
+    operation_id = "delete_reported_message", params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
+async fn delete_message(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, seq)): Path<(RoomId, Seq)>,
+) -> Result<StatusCode, Problem> {
+    rest.delete_reported_message(caller.into(), room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 impl RestContext {
-    /// Adds a report to a list, unless its reporter has too many there. Returns whether it did.
-    async fn add_report(&self, to: RoomId, report: &Report) -> Result<bool, StoreError> {
+    /// Adds a report to a list, unless its reporter has too many there.
+    async fn add_report(&self, to: RoomId, report: &Report) -> Result<Added, StoreError> {
         let open = self.store.reported_by(to, report.reporter).await?;
-        let has_space = open.len() < PER_REPORTER || open.contains(&(report.room, report.seq));
-        if has_space {
-            self.store.put_report(to, report).await?;
+        let is_repeat = open.contains(&(report.room, report.seq));
+        if !is_repeat && open.len() >= PER_REPORTER {
+            return Ok(Added::TooMany);
         }
-        Ok(has_space)
+        self.store.put_report(to, report).await?;
+        Ok(if is_repeat { Added::Replaced } else { Added::New })
     }
 
     async fn expiring_reports(
@@ -216,10 +270,11 @@ impl RestContext {
         let mut rooms: Vec<RoomId> = items.iter().map(|report| report.room).collect();
         rooms.dedup();
         let rooms = self.store.rooms(&rooms).await?.into_iter();
-        let rooms: HashMap<RoomId, Durability> = rooms.map(|room| (room.room, room.durability)).collect();
+        let rooms: HashMap<RoomId, RoomRecord> = rooms.map(|room| (room.room, room)).collect();
         let expiring = |report: Report| {
-            let lifetime = report_lifetime(rooms.get(&report.room).copied().unwrap_or(Durability::Durable));
-            Expiring { expires_at: report.at + lifetime, report }
+            let room = rooms.get(&report.room).cloned();
+            let lifetime = report_lifetime(room.as_ref().map_or(Durability::Durable, |room| room.durability));
+            Expiring { expires_at: report.at + lifetime, report, room }
         };
         Ok(Listing { items: items.into_iter().map(expiring).collect(), next })
     }
@@ -228,6 +283,7 @@ impl RestContext {
         &self,
         to: RoomId,
         query: ReportsQuery,
+        shows_rooms: bool,
         may_read: impl Fn(&Report) -> bool,
     ) -> Result<Answer<Items<ReportView>>, Problem> {
         let (now, limit) = (self.clock.now(), query.limit.unwrap_or(LISTED).clamp(1, LISTED));
@@ -240,37 +296,25 @@ impl RestContext {
         let users = self.store.users(&people).await?;
         let users: HashMap<UserId, Profile> =
             users.into_iter().map(|user| (user.user, user.into())).collect();
-        let view = |Expiring { report: told, expires_at }| {
+        let view = |Expiring { report: told, expires_at, room: place }| {
+            let place = place.filter(|_| shows_rooms);
+            let room_kind = place.as_ref().map(RoomKind::of);
+            let room_name = place.filter(|_| room_kind == Some(RoomKind::Room)).map(|place| place.name);
             let (author, reporter) = (users.get(&told.author)?.clone(), users.get(&told.reporter)?.clone());
             let Report { room, seq, at, reason, text, .. } = told;
-            Some(ReportView { room, seq, text, author, reporter, at, expires_at, reason })
+            Some(ReportView {
+                room,
+                seq,
+                text,
+                author,
+                reporter,
+                at,
+                expires_at,
+                reason,
+                room_kind,
+                room_name,
+            })
         };
         Ok(Answer(Items { items: reports.into_iter().filter_map(view).collect(), next }))
-    }
-}
-
-/// All words of a message, or its whole body if that has no text. Cards, the sender's name and the names of files follow the text, each in a
-/// line, because clients show them instead of the text or beside it.
-fn text_of(message: &Entry) -> String {
-    let Some(body) = message.body.as_ref().filter(|body| !is_sealed(body)) else { return String::new() };
-    let Some(mut text) = files::text_of(body) else { return body.as_json().to_owned() };
-    let mut fields: Map<String, Value> = body.parse().unwrap_or_default();
-    fields.remove("mentions");
-    for file in fields.get_mut("files").and_then(Value::as_array_mut).into_iter().flatten() {
-        *file = file.get("name").cloned().unwrap_or_default();
-    }
-    fields.values().for_each(|value| add_words(&mut text, value));
-    text
-}
-
-/// Appends the strings of `value` that `text` lacks.
-fn add_words(text: &mut String, value: &Value) {
-    match value {
-        Value::String(words) if !text.contains(words) => text.extend(["\n", words]),
-        Value::Array(items) => items.iter().for_each(|item| add_words(text, item)),
-        Value::Object(fields) => {
-            fields.iter().filter(|(key, _)| *key != "colour").for_each(|(_, field)| add_words(text, field))
-        }
-        _ => {}
     }
 }

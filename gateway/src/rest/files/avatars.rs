@@ -1,4 +1,4 @@
-//! Pictures of users and rooms. Each has an address of its own that nobody can guess, and that everybody may use who has it.
+//! Pictures of users, rooms and the server. Each has a URL that nobody can guess, and that everybody may use who has it.
 
 use std::time::Duration;
 
@@ -13,7 +13,7 @@ use bytes::{Bytes, BytesMut};
 use files::Variant;
 use futures_util::{StreamExt, TryStreamExt};
 use http::{StatusCode, header};
-use operations::{SignedIn, audit::Action, file_service::key_of};
+use operations::{NOTICES_BOT, SignedIn, audit::Action, file_service::key_of};
 use protocol::{ErrorCode, FileId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::files::{FilePurpose, FileState};
@@ -47,6 +47,8 @@ pub(super) fn routes() -> Routes {
         .add(routes!(remove_of_bot), Access::of(Permission::Own))
         .add(routes!(set_of_room), Access::of(Permission::Admin).transfer())
         .add(routes!(remove_of_room), Access::of(Permission::Admin))
+        .add(routes!(set_logo), Access::of(Permission::Administrator).transfer())
+        .add(routes!(remove_logo), Access::of(Permission::Administrator))
         .add(routes!(show), Access::of(Permission::Proof))
 }
 
@@ -171,6 +173,31 @@ async fn remove_of_room(
     rest.rooms.command(room, caller.user, RoomCommand::SetAvatar(None)).await?;
     rest.audit(caller.action(Action::RoomChanged, room)).await;
     rest.drop_picture(access.room.avatar).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Set the logo of the server, as the picture of a user.
+#[utoipa::path(put, path = "/v1/admin/logo", tag = "administration", operation_id = "set_server_logo",
+    request_body(content = inline(schema::Binary), content_type = "application/octet-stream"),
+    responses((status = 200, body = Avatar)))]
+async fn set_logo(State(rest): State<Rest>, caller: SignedIn, body: Body) -> Result<Answer<Avatar>, Problem> {
+    let files = rest.file_service()?.clone();
+    let bytes = picture(body).await?;
+    let changing = rest.clone();
+    let change = async move {
+        changing.prepare_logo(caller.into()).await?;
+        let avatar = files.store_avatar(NOTICES_BOT, None, bytes).await?;
+        changing.set_logo(caller.into(), Some(avatar)).await?;
+        Ok(Answer(Avatar { avatar }))
+    };
+    rest.finish(change).await
+}
+
+/// Remove the logo of the server.
+#[utoipa::path(delete, path = "/v1/admin/logo", tag = "administration", operation_id = "remove_server_logo",
+    responses((status = 204)))]
+async fn remove_logo(State(rest): State<Rest>, caller: SignedIn) -> Result<StatusCode, Problem> {
+    rest.set_logo(caller.into(), None).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

@@ -51,11 +51,19 @@ struct BotView {
     profile: Profile,
     /// When it was made, in milliseconds since 1970.
     created_at: Millis,
+    /// Whether an administrator of the server has switched it off. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    switched_off: bool,
 }
 
 impl BotView {
     fn new(account: UserRecord, owner: UserId) -> Self {
-        Self { created_at: account.created_at, profile: Profile { owner: Some(owner), ..account.into() } }
+        Self {
+            created_at: account.created_at,
+            switched_off: account.disabled,
+            profile: Profile { owner: Some(owner), ..account.into() },
+        }
     }
 }
 

@@ -22,6 +22,7 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, Routes},
     extract::{MaybeJson, Path},
+    integrations::hooks::switched_off,
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -81,6 +82,9 @@ async fn run(
     }
     let room_name = rest.access(room, caller.user).await?.may_send(now)?.not_encrypted("commands")?.room.name;
     let command = rest.command(room, &name).await?;
+    if command.switched_off {
+        return Err(switched_off());
+    }
     let thread = match request.thread {
         Some(seq) => {
             let message = rest.messages(caller.user, room, &[seq]).await?.pop();

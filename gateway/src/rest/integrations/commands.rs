@@ -70,15 +70,31 @@ struct CommandView {
     /// Whether its bot can write in the room.
     #[schema(value_type = schema::RoomBotState)]
     state: RoomBotState,
+    /// Whether an administrator of the server has switched it off. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    switched_off: bool,
     /// The secret that signs requests. Only in the answer that creates it.
     #[serde(skip_serializing_if = "Option::is_none")]
     secret: Option<String>,
 }
 
 async fn view(rest: &Rest, command: Command) -> Result<CommandView, Problem> {
-    let Command { room, name, description, usage, receiver, bot, created_by, created_at } = command;
+    let Command { room, name, description, usage, receiver, bot, created_by, created_at, switched_off } =
+        command;
     let (host, state) = (host_of(&receiver), rest.room_bot_state(room, bot).await?);
-    Ok(CommandView { name, description, usage, bot, host, created_by, created_at, state, secret: None })
+    Ok(CommandView {
+        name,
+        description,
+        usage,
+        bot,
+        host,
+        created_by,
+        created_at,
+        state,
+        switched_off,
+        secret: None,
+    })
 }
 
 /// Create a command. Its program gets the form that Slack sends.
@@ -118,6 +134,7 @@ async fn create(
         bot,
         created_by: caller.user,
         created_at: rest.clock.now(),
+        switched_off: false,
     };
     if !rest.store_integration(&command, room, Some(bot)).await? {
         return Err(taken());

@@ -69,6 +69,10 @@ struct Hook {
     /// Whether its bot can write in the room.
     #[schema(value_type = schema::RoomBotState)]
     state: RoomBotState,
+    /// Whether an administrator of the server has switched it off. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    switched_off: bool,
     /// Its address, which is a secret. Only in the answers that create and renew it.
     #[serde(skip_serializing_if = "Option::is_none")]
     url: Option<String>,
@@ -76,9 +80,18 @@ struct Hook {
 
 /// With a `token`, the view has the webhook's address.
 async fn view(rest: &Rest, hook: IncomingHook, token: Option<KeyedSecret>) -> Result<Hook, Problem> {
-    let IncomingHook { room, bot, name, created_by, created_at, .. } = hook;
+    let IncomingHook { room, bot, name, created_by, created_at, switched_off, .. } = hook;
     let url = token.map(|token| format!("{}/v1/hooks/{}", rest.settings.public_url, token.text()));
-    Ok(Hook { id: bot, name, bot, created_by, created_at, state: rest.room_bot_state(room, bot).await?, url })
+    Ok(Hook {
+        id: bot,
+        name,
+        bot,
+        created_by,
+        created_at,
+        state: rest.room_bot_state(room, bot).await?,
+        switched_off,
+        url,
+    })
 }
 
 /// Create an incoming webhook.
@@ -101,6 +114,7 @@ async fn create(
         hash: token.hash(),
         created_by: caller.user,
         created_at: rest.clock.now(),
+        switched_off: false,
     };
     rest.store_integration(&hook, room, Some(bot)).await?;
     rest.audit(caller.action(Action::HookCreated, bot).with_detail(room)).await;
@@ -238,9 +252,18 @@ async fn hook_of(rest: &Rest, token: &str) -> Result<IncomingHook, SenderError> 
     let unknown = || SenderError::new(StatusCode::NOT_FOUND, "no_service");
     let token = KeyedSecret::parse(token).ok_or_else(unknown)?;
     let hook = rest.records::<IncomingHook>().get(token.key()).await?;
-    hook.filter(|hook| hook.hash == token.hash()).ok_or_else(unknown)
+    let hook = hook.filter(|hook| hook.hash == token.hash()).ok_or_else(unknown)?;
+    if hook.switched_off {
+        Err(SenderError::new(StatusCode::FORBIDDEN, "action_prohibited"))
+    } else {
+        Ok(hook)
+    }
 }
 
 pub(crate) fn no_such_hook() -> Problem {
     Problem::new(ErrorCode::NotFound, "no such webhook")
+}
+
+pub(crate) fn switched_off() -> Problem {
+    Problem::new(ErrorCode::Forbidden, "an administrator of the server has switched this off")
 }

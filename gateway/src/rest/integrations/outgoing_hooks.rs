@@ -16,7 +16,7 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Json, Path},
-    integrations::hooks::no_such_hook,
+    integrations::hooks::{no_such_hook, switched_off},
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -76,6 +76,10 @@ struct OutgoingHookView {
     /// Whether it delivers.
     #[schema(value_type = schema::HookState)]
     state: HookState,
+    /// Whether an administrator of the server has switched it off. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    switched_off: bool,
     /// Everything up to this entry is delivered.
     after: Seq,
     /// Failed attempts since the last success.
@@ -118,6 +122,7 @@ impl OutgoingHookView {
             after,
             failures,
             deliveries,
+            switched_off,
             ..
         } = hook;
         let shown = |Delivery { id, seq, at, status, answer }| DeliveryView { id, seq, at, status, answer };
@@ -135,6 +140,7 @@ impl OutgoingHookView {
             after,
             failures,
             deliveries,
+            switched_off,
             secret: None,
         }
     }
@@ -169,6 +175,7 @@ async fn create(
         after: rest.rooms.page(caller.user, room, None, 1).await?.head,
         failures: 0,
         deliveries: Vec::new(),
+        switched_off: false,
     };
     rest.store_integration(&hook, room, None).await?;
     if let Err(error) =
@@ -233,6 +240,9 @@ async fn resume(
     };
     let hook =
         rest.records().change((room.as_u128(), id.as_u128()), resumed).await?.ok_or_else(no_such_hook)?;
+    if hook.switched_off {
+        return Err(switched_off());
+    }
     start(&rest, &hook).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -102,6 +102,12 @@ async fn create(
     let topic = rules.topic(request.topic.as_deref().unwrap_or_default());
     not_direct(&mut rules, Some(request.visibility));
     rules.finish()?;
+    if !rest.permissions(caller.user).await?.create_rooms {
+        return Err(Problem::new(
+            ErrorCode::Forbidden,
+            "only administrators of this server may create rooms",
+        ));
+    }
     rest.rates.new_rooms.take(&caller.user)?;
     let new = NewRoom {
         room: RoomId::from_u128(rest.random.bits()),

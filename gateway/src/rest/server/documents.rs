@@ -57,6 +57,7 @@ pub(super) fn routes() -> Routes {
         (name = "webhooks", description = "Messages from other programs, and entries for them"),
         (name = "commands", description = "Commands such as /deploy, which other programs answer"),
         (name = "previews", description = "Previews of links"),
+        (name = "administration", description = "Users, invitations, rooms, settings and health, for administrators of this server"),
         (name = "activity", description = "The activity log, for administrators of this server"),
         (name = "gateway", description = "Where to open a WebSocket"),
         (name = "documents", description = "API documents and public keys"),

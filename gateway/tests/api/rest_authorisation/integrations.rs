@@ -19,7 +19,15 @@ pub(super) async fn add_to(server: &RestServer, room: RoomId, created_by: UserId
     let (store, name, created_at) = (&*server.store, "deploy".to_owned(), 0);
     let receiver =
         Receiver { url: OtherServer::start(|_| Response::default()).await.url, secret: String::new() };
-    let incoming = IncomingHook { room, bot: ID, name: name.clone(), hash: [0; 32], created_by, created_at };
+    let incoming = IncomingHook {
+        room,
+        bot: ID,
+        name: name.clone(),
+        hash: [0; 32],
+        created_by,
+        created_at,
+        switched_off: false,
+    };
     let outgoing = OutgoingHook {
         room,
         id: RecordId::from_u128(ID.as_u128()),
@@ -32,6 +40,7 @@ pub(super) async fn add_to(server: &RestServer, room: RoomId, created_by: UserId
         after: 0,
         failures: 0,
         deliveries: Vec::new(),
+        switched_off: false,
     };
     let command = Command {
         room,
@@ -42,6 +51,7 @@ pub(super) async fn add_to(server: &RestServer, room: RoomId, created_by: UserId
         bot: ID,
         created_by,
         created_at,
+        switched_off: false,
     };
     Records::new(store).create(&incoming).await.unwrap();
     Records::new(store).create(&outgoing).await.unwrap();
@@ -49,7 +59,7 @@ pub(super) async fn add_to(server: &RestServer, room: RoomId, created_by: UserId
 }
 
 pub(super) fn path(route: &str) -> String {
-    let ids = ["{bot}", "{token_id}", "{hook}", "{run}", "{picture}"];
+    let ids = ["{bot}", "{token_id}", "{hook}", "{run}", "{picture}", "{integration}"];
     ids.iter().fold(route.replace("{command}", "deploy"), |path, name| path.replace(name, &ID.to_string()))
 }
 

@@ -28,8 +28,11 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         | "/v1/openapi.json"
         | "/v1/asyncapi.yaml"
         | "/v1/gateway"
+        | "/v1/server"
         | "/v1/registration" => "describes the server",
         "/v1/accounts"
+        | "/v1/invites"
+        | "/v1/setup/check"
         | "/v1/sessions"
         | "/v1/sessions/refresh"
         | "/v1/sessions/current"
@@ -63,6 +66,7 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         path if path.starts_with("/v1/me/keys") || path.contains("}/group") => {
             "is about keys, and reads no message"
         }
+        path if path.starts_with("/v1/admin/") => "refuses all viewers before it reads anything of a room",
         path if path.starts_with("/v1/bots") => "is about the caller's own bots",
         path if path.contains("hooks") || path.contains("command") => {
             "passes between administrators and other servers, and reads no entry"
@@ -131,7 +135,7 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
 
         "POST /v1/users/query" => with(json!({ "ids": [ann, bob] })),
         "PUT /v1/groups" => with(json!({ "users": [ann, bob] })),
-        "POST /v1/invites/preview" => {
+        "POST /v1/invites/preview" | "POST /v1/invites/check" => {
             ["a guess", secret].map(|secret| (path.clone(), json!({ "room": room, "secret": secret }))).into()
         }
         "POST ROOM/links" => with(
@@ -216,6 +220,7 @@ fn is_read(route: &Route) -> bool {
             route.path.as_str(),
             "/v1/users/query"
                 | "/v1/invites/preview"
+                | "/v1/invites/check"
                 | "/v1/rooms/{room}/links"
                 | "/v1/rooms/{room}/previews"
                 | "/v1/feed"

@@ -1,0 +1,110 @@
+//! The bots, webhooks and commands of everybody.
+
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use integrations::receivers::host_of;
+use operations::{
+    SignedIn,
+    administration::{Integration, IntegrationKind},
+};
+use serde::{Deserialize, Serialize};
+use store::integrations::{HookState, RecordId};
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::views::{Referenced, RoomName};
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::{Json, Path, Query},
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
+    views::{Items, PageQuery, Profile, page_size},
+};
+
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Administrator))
+        .add(routes!(switch), Access::of(Permission::Administrator))
+}
+
+/// A bot, webhook or command, without its secrets.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Integration)]
+pub(super) struct IntegrationView {
+    /// Its kind.
+    #[schema(value_type = schema::IntegrationKind)]
+    kind: IntegrationKind,
+    /// Its id.
+    #[schema(value_type = String)]
+    id: RecordId,
+    /// Its name. For an outgoing webhook, the host of the receiver.
+    name: String,
+    /// The owner of a bot, and otherwise its creator.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    owner: Option<Profile>,
+    /// The room of a webhook or command.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    room: Option<RoomName>,
+    /// Whether an administrator has switched it off.
+    switched_off: bool,
+    /// Whether an outgoing webhook delivers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<schema::HookState>)]
+    state: Option<HookState>,
+    /// Its failed attempts since the last success.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failures: Option<u32>,
+}
+
+/// Whether an integration works.
+#[derive(Deserialize, ToSchema)]
+struct IntegrationSwitch {
+    /// `true` switches it off, and `false` on again.
+    switched_off: bool,
+}
+
+pub(super) async fn views(rest: &Rest, all: Vec<Integration>) -> Result<Vec<IntegrationView>, Problem> {
+    let (owners, rooms) =
+        (all.iter().map(|one| one.owner).collect(), all.iter().filter_map(|one| one.room).collect());
+    let found = Referenced::read(rest, owners, rooms).await?;
+    let view = |Integration { kind, id, name, owner, room, switched_off, outgoing }| IntegrationView {
+        kind,
+        id,
+        name: outgoing.as_ref().map_or(name, |hook| host_of(&hook.receiver)),
+        owner: found.user(owner),
+        room: found.rooms(room.as_slice()).pop(),
+        switched_off,
+        state: outgoing.as_ref().map(|hook| hook.state),
+        failures: outgoing.map(|hook| hook.failures),
+    };
+    Ok(all.into_iter().map(view).collect())
+}
+
+/// List the bots, webhooks and commands of everybody, by id. A page may hold fewer items than `limit`, and still have a next page.
+#[utoipa::path(get, path = "/v1/admin/integrations", tag = "administration", operation_id = "list_integrations",
+    params(PageQuery), responses((status = 200, body = Items<IntegrationView>)))]
+async fn list(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Query(query): Query<PageQuery>,
+) -> Result<Answer<Items<IntegrationView>>, Problem> {
+    let after = query.cursor.map(|cursor| cursor.parse()).transpose();
+    let after = after.map_err(|_| Problem::field("cursor", "belongs to another list"))?;
+    let found = rest.operations.integrations(caller.into(), after, page_size(query.limit)).await?;
+    Ok(Answer(Items { items: views(&rest, found.items).await?, next: found.next }))
+}
+
+/// Switch a bot, webhook or command off, or on again. Its tokens and URLs stay the same, and its owner can't undo it.
+#[utoipa::path(put, path = "/v1/admin/integrations/{integration}", tag = "administration", operation_id = "switch_integration",
+    params(("integration" = String, Path)), request_body = IntegrationSwitch, responses((status = 204)))]
+async fn switch(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(id): Path<RecordId>,
+    Json(request): Json<IntegrationSwitch>,
+) -> Result<StatusCode, Problem> {
+    rest.switch_integration(caller.into(), id, request.switched_off).await?;
+    rest.integrations.outgoing.list_changed();
+    Ok(StatusCode::NO_CONTENT)
+}

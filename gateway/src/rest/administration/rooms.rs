@@ -1,0 +1,191 @@
+//! Lists and changes all rooms but direct rooms and group conversations.
+
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use operations::{SignedIn, administration::RoomSummary, validate::Validator};
+use protocol::{Millis, RoomId, UserId, limits::MAX_COUNTER};
+use serde::{Deserialize, Serialize};
+use store::retention::RetentionPolicy;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::views::{Confirmation, Referenced, Retention, SearchQuery};
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::{Json, Path, Query},
+    problem::Problem,
+    routes::{Access, Permission},
+    views::{Items, Profile, RoomView, page_size},
+};
+
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Administrator))
+        .add(routes!(show), Access::of(Permission::Administrator))
+        .add(routes!(add_member), Access::of(Permission::Administrator))
+        .add(routes!(set_owner), Access::of(Permission::Administrator))
+        .add(routes!(set_archived), Access::of(Permission::Administrator))
+        .add(routes!(set_retention), Access::of(Permission::Administrator))
+        .add(routes!(delete), Access::of(Permission::Administrator))
+}
+
+/// A room, as administrators of the server see it.
+#[derive(Serialize, ToSchema)]
+struct AdminRoom {
+    #[serde(flatten)]
+    room: RoomView,
+    /// Its owners. A list may lack some for a room with more than 1,000 members.
+    owners: Vec<Profile>,
+    /// The time of its newest stored entry, in milliseconds since 1970.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_activity: Option<Millis>,
+    /// Its own retention. Absent if the server's applies.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retention: Option<Retention>,
+}
+
+/// The new owner of a room.
+#[derive(Deserialize, ToSchema)]
+struct OwnerRequest {
+    /// The user's id.
+    #[schema(value_type = String)]
+    user: UserId,
+    /// Your own password.
+    password: String,
+}
+
+/// Whether a room is read-only.
+#[derive(Deserialize, ToSchema)]
+struct ArchiveRequest {
+    /// `true` archives the room, and `false` makes it writable again.
+    archived: bool,
+}
+
+/// The new retention of a room.
+#[derive(Deserialize, ToSchema)]
+struct RetentionRequest {
+    /// Default: that of the server.
+    retention: Option<Retention>,
+    /// Your own password.
+    password: String,
+}
+
+async fn views(rest: &Rest, rooms: Vec<RoomSummary>) -> Result<Vec<AdminRoom>, Problem> {
+    let owners = rooms.iter().flat_map(|summary| &summary.owners).copied().collect();
+    let found = Referenced::read(rest, owners, [].into()).await?;
+    let view = |RoomSummary { room, owners, last_activity, retention }| AdminRoom {
+        room: room.into(),
+        owners: found.users(&owners),
+        last_activity,
+        retention: retention.map(Retention::from),
+    };
+    Ok(rooms.into_iter().map(view).collect())
+}
+
+/// List all rooms by id, without direct rooms and group conversations.
+///
+/// `q` is a part of the name. A page may hold fewer items than `limit`, or none, and still have a next page.
+#[utoipa::path(get, path = "/v1/admin/rooms", tag = "administration", operation_id = "list_all_rooms",
+    params(SearchQuery), responses((status = 200, body = Items<AdminRoom>)))]
+async fn list(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Query(query): Query<SearchQuery>,
+) -> Result<Answer<Items<AdminRoom>>, Problem> {
+    let text = query.q.unwrap_or_default();
+    let found = rest.find_rooms(caller.into(), &text, query.cursor, page_size(query.limit)).await?;
+    Ok(Answer(Items { items: views(&rest, found.items).await?, next: found.next }))
+}
+
+/// Get any of these rooms.
+#[utoipa::path(get, path = "/v1/admin/rooms/{room}", tag = "administration", operation_id = "get_any_room",
+    params(("room" = String, Path)), responses((status = 200, body = AdminRoom)))]
+async fn show(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+) -> Result<Answer<AdminRoom>, Problem> {
+    let summary = rest.room_summary(caller.into(), room).await?;
+    Ok(Answer(views(&rest, vec![summary]).await?.pop().expect("each room has a view")))
+}
+
+/// Make a user a member of a room that is not encrypted. The members see who has done it.
+#[utoipa::path(put, path = "/v1/admin/rooms/{room}/members/{user}", tag = "administration", operation_id = "add_member",
+    params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
+async fn add_member(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, user)): Path<(RoomId, UserId)>,
+) -> Result<StatusCode, Problem> {
+    rest.add_member(caller.into(), room, user).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Make a user the only owner of a room, and a member if necessary. The earlier owners become administrators of the room.
+#[utoipa::path(put, path = "/v1/admin/rooms/{room}/owner", tag = "administration", operation_id = "transfer_room",
+    params(("room" = String, Path)), request_body = OwnerRequest, responses((status = 204)))]
+async fn set_owner(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Json(request): Json<OwnerRequest>,
+) -> Result<StatusCode, Problem> {
+    let by = rest.confirm_password(caller, &request.password).await?;
+    rest.transfer_room(by, room, request.user).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Archive a room, or make it writable again. An archived room can be read, searched, joined and left.
+#[utoipa::path(put, path = "/v1/admin/rooms/{room}/archived", tag = "administration", operation_id = "set_room_archived",
+    params(("room" = String, Path)), request_body = ArchiveRequest, responses((status = 204)))]
+async fn set_archived(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Json(request): Json<ArchiveRequest>,
+) -> Result<StatusCode, Problem> {
+    rest.set_archived(caller.into(), room, request.archived).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Set how much of a room is kept.
+///
+/// Entries are deleted at least once a day, in whole blocks of `retention_step` entries, and never those of the newest block.
+#[utoipa::path(put, path = "/v1/admin/rooms/{room}/retention", tag = "administration", operation_id = "set_room_retention",
+    params(("room" = String, Path)), request_body = RetentionRequest, responses((status = 204)))]
+async fn set_retention(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Json(request): Json<RetentionRequest>,
+) -> Result<StatusCode, Problem> {
+    let by = rest.confirm_password(caller, &request.password).await?;
+    let policy = request
+        .retention
+        .map(|Retention { max_age_days, max_entries }| RetentionPolicy { max_age_days, max_entries });
+    let RetentionPolicy { max_age_days, max_entries } = policy.unwrap_or_default();
+    Validator::check(|rules| {
+        rules.require(max_age_days != Some(0), "max_age_days", "must be at least 1");
+        rules.require(
+            max_entries.is_none_or(|most| (1..=MAX_COUNTER).contains(&most)),
+            "max_entries",
+            format!("1 to {MAX_COUNTER}"),
+        );
+    })?;
+    rest.set_retention(by, room, policy).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Delete a room. It can't be undone.
+#[utoipa::path(post, path = "/v1/admin/rooms/{room}/delete", tag = "administration", operation_id = "delete_any_room",
+    params(("room" = String, Path)), request_body = Confirmation, responses((status = 204)))]
+async fn delete(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Json(request): Json<Confirmation>,
+) -> Result<StatusCode, Problem> {
+    let by = rest.confirm_password(caller, &request.password).await?;
+    rest.delete_any_room(by, room).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

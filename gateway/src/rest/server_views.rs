@@ -1,0 +1,51 @@
+//! The JSON of what the settings of the server mean for its users.
+
+use operations::{AdminRole, Permissions, Settings};
+use protocol::FileId;
+use serde::Serialize;
+use utoipa::ToSchema;
+
+use crate::rest::schema;
+
+/// How the server presents itself. Each field is absent until an administrator sets it.
+#[derive(Debug, Serialize, ToSchema)]
+pub(crate) struct ServerInfo {
+    /// Its name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    name: Option<String>,
+    /// Its colour as `#rrggbb`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    colour: Option<String>,
+    /// The id of its logo: `GET /v1/avatars/{id}`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<String>)]
+    logo: Option<FileId>,
+}
+
+impl From<&Settings> for ServerInfo {
+    fn from(settings: &Settings) -> Self {
+        Self { name: settings.name.clone(), colour: settings.colour.clone(), logo: settings.logo }
+    }
+}
+
+/// What a user may do on this server.
+#[derive(Debug, Clone, Serialize, ToSchema)]
+#[schema(as = Permissions)]
+pub(crate) struct PermissionsView {
+    /// The user's role on the server, if they have one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<schema::AdminRole>)]
+    administration: Option<AdminRole>,
+    /// Whether their invitation links create accounts.
+    invite: bool,
+    /// Whether they may create rooms, other than direct rooms and group conversations.
+    create_rooms: bool,
+    /// Whether they may create bots.
+    create_bots: bool,
+}
+
+impl From<Permissions> for PermissionsView {
+    fn from(Permissions { administration, invite, create_rooms, create_bots }: Permissions) -> Self {
+        Self { administration, invite, create_rooms, create_bots }
+    }
+}

@@ -1,0 +1,99 @@
+//! How administrators learn of reports, and what they do about them.
+
+use operations::Policy;
+use protocol::RoomId;
+use serde_json::{Value, json};
+
+use crate::support::{
+    administrators::column,
+    rest::{RestServer, SignedInUser, TestResponse, server, server_with_policy},
+};
+
+async fn report(server: &RestServer, by: &SignedInUser, room: RoomId, seq: u64) {
+    server.post(&format!("/v1/rooms/{room}/entries/{seq}/report")).by(by).send().await.expect(204);
+}
+
+async fn delete(server: &RestServer, by: &SignedInUser, room: RoomId, seq: u64) -> TestResponse {
+    server.administer(by, &format!("POST reports/{room}/{seq}/delete-message"), json!({})).await
+}
+
+async fn open_reports(server: &RestServer, by: &SignedInUser) -> Value {
+    server.get("/v1/reports").by(by).send().await.expect(200).json()["items"].take()
+}
+
+#[tokio::test]
+async fn a_report_from_a_direct_room_reaches_each_administrator_once_and_its_message_can_be_deleted() {
+    let server = server().await;
+    let administrators = [server.administrator("boss").await, server.administrator("deputy").await];
+    let (boss, ann, eve) = (&administrators[0], server.sign_up("ann").await, server.sign_up("eve").await);
+    let room = server.put(&format!("/v1/direct/{}", ann.id)).by(&eve).send().await.expect(200).json();
+    let room: RoomId = room["id"].as_str().unwrap().parse().unwrap();
+    let (rude, other) =
+        (server.send_message(&eve, room, "you weed").await, server.send_message(&eve, room, "hello").await);
+    report(&server, &ann, room, rude).await;
+    report(&server, &ann, room, rude).await;
+    for administrator in &administrators {
+        assert_eq!(server.notices(administrator).await, [json!({ "type": "report" })]);
+    }
+    let listed = open_reports(&server, boss).await;
+    assert_eq!([&listed[0]["text"], &listed[0]["room_kind"]], ["you weed", "direct"]);
+
+    delete(&server, boss, room, other).await.refused("not_found");
+    delete(&server, boss, room, rude).await.expect(204);
+    assert_eq!(column(&json!(server.entries_of_kind(&ann, room, "message").await), "/body/text"), ["hello"]);
+    assert_eq!(open_reports(&server, boss).await, json!([]));
+    server.get(&format!("/v1/rooms/{room}/entries")).by(boss).send().await.refused("not_found");
+    assert_eq!(server.store.room(room).await.unwrap().unwrap().joined, 2);
+}
+
+#[tokio::test]
+async fn reports_are_closed_in_archived_and_ephemeral_rooms_and_when_the_message_is_gone() {
+    let server = server().await;
+    let (boss, ann) = (server.administrator("boss").await, server.sign_up("ann").await);
+    for durability in ["durable", "ephemeral"] {
+        let room = server
+            .create_room(&ann, json!({ "name": "Ovens", "visibility": "private", "durability": durability }))
+            .await;
+        let mut seqs = Vec::new();
+        for text in ["withdrawn", "rude", "harmless"] {
+            seqs.push(server.send_message(&ann, room, text).await);
+            report(&server, &ann, room, seqs[seqs.len() - 1]).await;
+        }
+        server
+            .send_entry(&ann, room, json!({ "kind": "deletion", "target": seqs[0], "body": {} }))
+            .await
+            .expect(201);
+        server
+            .administer(&boss, &format!("PUT rooms/{room}/archived"), json!({ "archived": true }))
+            .await
+            .expect(204);
+        assert_eq!(column(&open_reports(&server, &boss).await, "/room_name"), ["Ovens"; 3]);
+        delete(&server, &boss, room, seqs[0]).await.expect(204);
+        delete(&server, &boss, room, seqs[1]).await.expect(204);
+        server.delete(&format!("/v1/reports/{room}/{}", seqs[2])).by(&boss).send().await.expect(204);
+        assert_eq!(
+            column(&json!(server.entries_of_kind(&ann, room, "message").await), "/body/text"),
+            ["harmless"]
+        );
+        assert_eq!(open_reports(&server, &boss).await, json!([]));
+        let for_room = server.get(&format!("/v1/rooms/{room}/reports")).by(&ann).send().await.json();
+        assert_eq!(column(&for_room["items"], "/text"), ["harmless"]);
+    }
+}
+
+#[tokio::test]
+async fn a_later_message_with_the_number_of_a_reported_one_is_not_deleted() {
+    let first = server().await;
+    let (boss, ann) = (first.administrator("boss").await, first.sign_up("ann").await);
+    let room = first
+        .create_room(&ann, json!({ "name": "Live", "visibility": "public", "durability": "ephemeral" }))
+        .await;
+    let seq = first.send_message(&ann, room, "rude").await;
+    report(&first, &ann, room, seq).await;
+    let next = server_with_policy(first.store.clone(), Policy::default()).await;
+    next.random.seek(1_000);
+    next.clock.advance(1);
+    while next.send_message(&ann, room, "harmless").await < seq {}
+    delete(&next, &boss, room, seq).await.expect(204);
+    assert_eq!(next.entries_of_kind(&ann, room, "deletion").await, [Value::Null; 0]);
+}

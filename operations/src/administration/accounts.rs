@@ -1,0 +1,146 @@
+//! Changes the accounts of other users.
+
+use actors::users::SignOutScope;
+use protocol::{CloseCode, ErrorCode, UserId};
+use store::{
+    accounts::{ProfileChange, UserRecord},
+    bots::is_bot,
+    restores,
+};
+
+use crate::{
+    accounts::name_taken, audit::Action, context::Operations, error::Error, principal::Principal,
+    validate::Validator,
+};
+
+impl Operations {
+    /// Sets a user's password, and signs out all their devices.
+    pub async fn set_password(&self, by: Principal, user: UserId, password: &str) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.existing_user(user).await?;
+        Validator::check(|rules| rules.password_length("password", password))?;
+        self.store.set_password(user, &self.auth.hash_password(password).await?).await?;
+        self.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
+        self.try_audit(by.action(Action::AccountPasswordReset, user)).await
+    }
+
+    /// Signs out all devices of a user, and revokes the tokens of their bots.
+    pub async fn revoke_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.managed_account(by, user).await?;
+        self.revoke_credentials(user, CloseCode::SignedOut).await?;
+        self.try_audit(by.action(Action::SessionAllEnded, user)).await
+    }
+
+    /// Disables an account, and revokes its sessions, its invitation links and the tokens of its bots. An administrator loses that role.
+    ///
+    /// # Errors
+    /// `conflict` for the last administrator, unless the operator asks.
+    pub async fn disable_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.managed_account(by, user).await?;
+        self.remove_role_before_disabling(by, user).await?;
+        self.disable(user).await?;
+        self.try_audit(by.action(Action::AccountDisabled, user)).await
+    }
+
+    /// Lets a user sign in again.
+    pub async fn enable_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        let account = self.managed_account(by, user).await?;
+        if account.is_erased() && !matches!(by, Principal::Operator) {
+            return Err(erased());
+        }
+        if account.disabled {
+            // Older versions disabled accounts without revoking their links.
+            self.revoke_all_invites_of(user).await?;
+        }
+        self.store.set_disabled(user, false).await?;
+        self.users.profile_changed(user);
+        self.try_audit(by.action(Action::AccountEnabled, user)).await
+    }
+
+    /// Changes the name that a user signs in with, their display name, or both.
+    ///
+    /// # Errors
+    /// `invalid` or `taken`; `conflict` for an erased account.
+    pub async fn rename_account(
+        &self,
+        by: Principal,
+        user: UserId,
+        name: Option<&str>,
+        display_name: Option<&str>,
+    ) -> Result<UserRecord, Error> {
+        self.require_administrator(by).await?;
+        let before = self.person(user).await?;
+        if before.is_erased() {
+            return Err(erased());
+        }
+        let (name, display_name) = Validator::check(|rules| {
+            (name.map(|name| rules.user_name(name)), display_name.map(|name| rules.display_name(name)))
+        })?;
+        if let Some(name) = &name
+            && !self.store.rename_user(user, name).await?
+        {
+            return Err(name_taken());
+        }
+        self.store.update_profile(user, &ProfileChange { display_name, ..ProfileChange::default() }).await?;
+        self.users.profile_changed(user);
+        let old_name = if name.is_some_and(|name| name != before.name) { &before.name } else { "" };
+        self.try_audit(by.action(Action::AccountRenamed, user).with_detail(old_name)).await?;
+        self.existing_user(user).await
+    }
+
+    /// Lets all sessions expire after a restore, and returns their number. No server may be running.
+    pub async fn expire_sessions(&self, by: Principal) -> Result<u64, Error> {
+        self.require_administrator(by).await?;
+        let count = restores::expire_sessions(&*self.store, self.clock.now()).await?;
+        self.try_audit(by.action(Action::SessionAllExpired, count)).await?;
+        Ok(count)
+    }
+
+    /// The account of a person, or `not_found`.
+    pub(crate) async fn person(&self, user: UserId) -> Result<UserRecord, Error> {
+        let found = self.store.user(user).await?.filter(|_| !is_bot(user));
+        found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such user"))
+    }
+
+    /// The same, but the operator can also name a bot.
+    pub(crate) async fn managed_account(&self, by: Principal, user: UserId) -> Result<UserRecord, Error> {
+        if matches!(by, Principal::Operator) {
+            self.existing_user(user).await
+        } else {
+            self.person(user).await
+        }
+    }
+
+    /// The account of a person who can sign in; `conflict` if it is disabled.
+    pub(crate) async fn enabled_person(&self, user: UserId) -> Result<UserRecord, Error> {
+        let account = self.person(user).await?;
+        if account.disabled {
+            return Err(Error::new(ErrorCode::Conflict, format!("the account {} is disabled", account.name)));
+        }
+        Ok(account)
+    }
+
+    pub(crate) async fn disable(&self, user: UserId) -> Result<(), Error> {
+        self.store.set_disabled(user, true).await?;
+        self.users.profile_changed(user);
+        self.revoke_credentials(user, CloseCode::Disabled).await?;
+        self.delete_reset_link(user).await?;
+        self.revoke_all_invites_of(user).await
+    }
+
+    async fn revoke_credentials(&self, user: UserId, code: CloseCode) -> Result<(), Error> {
+        self.revoke_sessions(user, SignOutScope::AllExcept(None), code).await?;
+        // Whoever had the account may have created a bot token for themselves.
+        for bot in self.bots_of(user).await? {
+            self.revoke_sessions(bot, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
+        }
+        Ok(())
+    }
+}
+
+fn erased() -> Error {
+    Error::new(ErrorCode::Conflict, "this account is erased")
+}

@@ -1,0 +1,184 @@
+//! Gives the rooms, bots and webhooks of a user to another one. Every step can be repeated, so a request that fails is sent again.
+
+use actors::rooms::{AdminCommand, RoomCommand};
+use protocol::{
+    ErrorCode, RoomId, UserId,
+    entry::{Role, Visibility},
+};
+use store::{
+    bots::{Bot, BotToken, OwnedBot},
+    documents::Record,
+    integrations::{Command, IncomingHook, OutgoingHook},
+    members::{RoomRecord, UserRoom},
+    paging::Pager,
+    strangers::rooms_ever_of,
+};
+
+use super::rooms::is_named;
+use crate::{
+    audit::Action, bots::MAX_BOTS, context::Operations, error::Error, notices::Notice, principal::Principal,
+};
+
+/// Rooms of a bot that are read at once.
+const PAGE: usize = 100;
+
+/// What was handed over.
+#[derive(Debug, Default)]
+pub struct HandOver {
+    /// The number of rooms.
+    pub rooms: u64,
+    /// The number of bots.
+    pub bots: u64,
+    /// The number of webhooks and commands.
+    pub webhooks: u64,
+    /// Rooms that the recipient can't be added to, because they are encrypted or have banned them. Nothing has changed there.
+    pub skipped: Vec<RoomRecord>,
+}
+
+/// The webhooks and commands that one user has created in a room.
+struct Created {
+    incoming: Vec<IncomingHook>,
+    outgoing: Vec<OutgoingHook>,
+    commands: Vec<Command>,
+}
+
+impl Operations {
+    /// Makes `to` the owner of the rooms and bots of `from`, and the creator of their webhooks and commands.
+    ///
+    /// # Errors
+    /// `too_many` if `to` would have too many bots; then nothing has changed.
+    pub async fn hand_over(&self, by: Principal, from: UserId, to: UserId) -> Result<HandOver, Error> {
+        self.require_administrator(by).await?;
+        self.rooms.require_updated_cluster()?;
+        let (leaver, recipient) = (self.person(from).await?, self.enabled_person(to).await?);
+        if from == to {
+            return Err(Error::field("to", "must be another user"));
+        }
+        let (bots, owned) = (self.bots_of(from).await?, self.bots_of(to).await?);
+        let count = bots.iter().filter(|bot| !owned.contains(bot)).count() + owned.len();
+        Error::limit(count, MAX_BOTS, format!("{} would have more than {MAX_BOTS} bots", recipient.name))?;
+        // First, so that the log also shows a hand-over that is interrupted.
+        self.try_audit(by.action(Action::AccountHandedOver, from).with_detail(to)).await?;
+        if !leaver.is_erased() {
+            let notice = Notice::HandOver { by: self.name_of(by).await?, to: recipient.name };
+            self.send_notice(from, self.random.bits(), &notice).await?;
+        }
+        let mut done = HandOver::default();
+        for room in rooms_ever_of(&*self.store, from).await? {
+            if let Some(room) = self.store.room(room).await?.filter(is_named) {
+                self.hand_over_room(by, room, (from, to), &mut done).await?;
+            }
+        }
+        for bot in bots {
+            self.hand_over_bot(bot, from, to).await?;
+            done.bots += 1;
+        }
+        Ok(done)
+    }
+
+    async fn hand_over_room(
+        &self,
+        by: Principal,
+        record: RoomRecord,
+        (from, to): (UserId, UserId),
+        done: &mut HandOver,
+    ) -> Result<(), Error> {
+        let room = record.room;
+        let role_of = async |user| {
+            Ok::<_, Error>(self.store.member(room, user).await?.map_or(Role::Member, |member| member.role))
+        };
+        let (is_owner, created) = (role_of(from).await? == Role::Owner, self.created_by(from, room).await?);
+        // An outgoing webhook reads the room with the rights of its creator, who has to administer it.
+        let needed = if is_owner {
+            Role::Owner
+        } else if created.outgoing.is_empty() {
+            Role::Member
+        } else {
+            Role::Admin
+        };
+        if role_of(to).await? < needed {
+            match self.add_with_role(by, room, to, needed).await {
+                Err(Error::Refused(refusal))
+                    if matches!(refusal.code, ErrorCode::Encrypted | ErrorCode::Conflict) =>
+                {
+                    done.skipped.push(record);
+                    return Ok(());
+                }
+                added => added?,
+            }
+        }
+        done.webhooks += self.set_creator(created, to).await?;
+        if is_owner {
+            self.rooms
+                .administer(room, by.author(), AdminCommand::SetRole { user: from, role: Role::Member })
+                .await?;
+            done.rooms += 1;
+        }
+        Ok(())
+    }
+
+    async fn created_by(&self, user: UserId, room: RoomId) -> Result<Created, Error> {
+        let room = room.as_u128();
+        let mut created = Created {
+            incoming: self.records().list(room).await?,
+            outgoing: self.records().list(room).await?,
+            commands: self.records().list(room).await?,
+        };
+        created.incoming.retain(|hook| hook.created_by == user);
+        created.outgoing.retain(|hook| hook.created_by == user);
+        created.commands.retain(|command| command.created_by == user);
+        Ok(created)
+    }
+
+    /// Returns how many there are.
+    async fn set_creator(
+        &self,
+        Created { incoming, outgoing, commands }: Created,
+        created_by: UserId,
+    ) -> Result<u64, Error> {
+        for hook in &incoming {
+            self.records().change(hook.key(), |hook| Some(IncomingHook { created_by, ..hook? })).await?;
+        }
+        for command in &commands {
+            self.records().change(command.key(), |command| Some(Command { created_by, ..command? })).await?;
+        }
+        for hook in &outgoing {
+            let changed =
+                self.records().change(hook.key(), |hook| Some(OutgoingHook { created_by, ..hook? })).await?;
+            if let Some(hook) = changed {
+                self.restart_deliveries(&hook).await?;
+            }
+        }
+        Ok((incoming.len() + outgoing.len() + commands.len()) as u64)
+    }
+
+    async fn hand_over_bot(&self, bot: UserId, from: UserId, owner: UserId) -> Result<(), Error> {
+        let (mut rooms, mut pager) = (Vec::<UserRoom>::new(), Pager::default());
+        while pager.has_more() {
+            rooms.extend(pager.advance(self.store.rooms_of(bot, pager.cursor(), PAGE).await?));
+        }
+        let mut kept = Vec::new();
+        // Before the new owner can create a token: a bot sees no more than its owner may.
+        for UserRoom { room, member } in rooms {
+            let has_owner =
+                self.store.member(room.room, owner).await?.is_some_and(|member| member.is_joined());
+            if member.is_joined() && (has_owner || room.visibility == Visibility::Direct) {
+                kept.push(room.room);
+            } else {
+                self.remove_bot_from(room.room, bot).await?;
+            }
+        }
+        self.records().create(&OwnedBot { owner, bot }).await?;
+        self.records().change((bot.as_u128(), 0), |stored| Some(Bot { owner, ..stored? })).await?;
+        for token in self.records::<BotToken>().list(bot.as_u128()).await? {
+            self.records().change(token.key(), |token| Some(BotToken { owner, ..token? })).await?;
+        }
+        for room in kept {
+            // A room that is active remembers the owner, and looks it up again with this command.
+            self.rooms.command(room, bot, RoomCommand::Join { invite: None }).await?;
+        }
+        self.records::<OwnedBot>().delete(OwnedBot { owner: from, bot }.key()).await?;
+        self.users.profile_changed(bot);
+        Ok(())
+    }
+}

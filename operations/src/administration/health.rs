@@ -1,0 +1,50 @@
+//! Asks the servers how they are doing, and tests the mail server.
+
+use std::sync::{Arc, Weak};
+
+use protocol::ErrorCode;
+
+use super::integrations::Integration;
+use crate::{
+    audit::Action,
+    context::Operations,
+    error::Error,
+    health::{ClusterHealth, HealthSource},
+    mail,
+    principal::Principal,
+    validate::Validator,
+};
+
+impl Operations {
+    /// Only the first call has an effect. The reference is weak, because the source holds the operations.
+    pub fn set_health_source(&self, source: Weak<dyn HealthSource>) {
+        let _ = self.health_source.set(source);
+    }
+
+    /// The state of all servers, and the outgoing webhooks that fail.
+    pub async fn cluster_health(&self, by: Principal) -> Result<(ClusterHealth, Vec<Integration>), Error> {
+        self.require_administrator(by).await?;
+        let source = self.running_health_source()?;
+        let (health, webhooks) = tokio::join!(source.cluster(), self.failing_webhooks());
+        Ok((health, webhooks?))
+    }
+
+    /// Sends a mail, and waits until the mail server has accepted it.
+    ///
+    /// # Errors
+    /// `conflict` with the reason if it has not, or if there is no mail server.
+    pub async fn send_test_mail(&self, by: Principal, to: &str) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        let mailer = self.mailer.as_ref().ok_or_else(mail::not_configured)?;
+        let to = Validator::check(|rules| rules.email_in("to", to, Some(mailer)))?;
+        self.rates.mails_by_administrator.take(&by.author())?;
+        self.try_audit(by.action(Action::MailTested, "")).await?;
+        let sent = self.running_health_source()?.send_now(mail::test(&to, &self.policy.public_url)).await;
+        sent.map_err(|reason| Error::new(ErrorCode::Conflict, reason))
+    }
+
+    fn running_health_source(&self) -> Result<Arc<dyn HealthSource>, Error> {
+        let source = self.health_source.get().and_then(Weak::upgrade);
+        source.ok_or_else(|| Error::new(ErrorCode::Unavailable, "this server is starting or stopping"))
+    }
+}

@@ -1,0 +1,241 @@
+//! Lists the bots, webhooks and commands of everybody, and switches them off.
+
+use actors::users::SignOutScope;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::{CloseCode, ErrorCode, RoomId, UserId};
+use serde::Serialize;
+use store::{
+    Listing,
+    bots::{Bot, ListedBot, is_bot},
+    documents::Record,
+    integrations::{Command, HookState, IncomingHook, ListedHook, OutgoingHook, RecordId},
+    kinds::SLOTS,
+    paging::Pager,
+};
+
+use super::rooms::CONCURRENT;
+use crate::{audit::Action, context::Operations, error::Error, principal::Principal};
+
+/// Accounts that are read at once.
+const PAGE: usize = 1_000;
+
+/// The kind of an [`Integration`].
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[expect(missing_docs, reason = "the names say it")]
+pub enum IntegrationKind {
+    Bot,
+    IncomingWebhook,
+    Command,
+    OutgoingWebhook,
+}
+
+/// A bot, webhook or command.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Integration {
+    /// Its kind.
+    pub kind: IntegrationKind,
+    /// The id of an outgoing webhook, and otherwise that of the bot which writes for it.
+    pub id: RecordId,
+    /// Its name. An outgoing webhook has none.
+    pub name: String,
+    /// The owner of a bot, and otherwise its creator.
+    pub owner: UserId,
+    /// The room of a webhook or command.
+    pub room: Option<RoomId>,
+    /// Whether an administrator has switched it off.
+    pub switched_off: bool,
+    /// The record of an outgoing webhook, which has secrets.
+    pub outgoing: Option<OutgoingHook>,
+}
+
+impl Operations {
+    /// All integrations, by id.
+    pub async fn integrations(
+        &self,
+        by: Principal,
+        after: Option<RecordId>,
+        limit: usize,
+    ) -> Result<Listing<Integration>, Error> {
+        self.require_administrator(by).await?;
+        if !self.administration().await?.are_bots_listed {
+            self.list_all_bots().await?;
+        }
+        let from = after.map_or(0, |id| id.as_u128().saturating_add(1));
+        let mut ids: Vec<u128> = self
+            .records::<ListedHook>()
+            .list_from(0, from)
+            .await?
+            .iter()
+            .map(|hook| hook.id.as_u128())
+            .collect();
+        for slot in 0..SLOTS {
+            ids.extend(
+                self.records::<ListedBot>()
+                    .list_from(slot, from)
+                    .await?
+                    .iter()
+                    .map(|listed| listed.bot.as_u128()),
+            );
+        }
+        ids.sort_unstable();
+        let next = (ids.len() > limit).then(|| RecordId::from_u128(ids[limit - 1]).to_string());
+        ids.truncate(limit);
+        Ok(Listing { items: self.find_integrations(ids).await?, next })
+    }
+
+    /// Switches an integration off, or on again. Its tokens and URLs stay the same, and its owner can't undo it.
+    pub async fn switch_integration(
+        &self,
+        by: Principal,
+        id: RecordId,
+        switched_off: bool,
+    ) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        let found = self.find_integration(id.as_u128()).await?;
+        let found =
+            found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such bot, webhook or command"))?;
+        match found.room {
+            None => self.switch_bot(UserId::from_u128(id.as_u128()), switched_off).await?,
+            Some(room) => self.switch_in_room(room, &found, switched_off).await?,
+        }
+        let action =
+            if switched_off { Action::IntegrationSwitchedOff } else { Action::IntegrationSwitchedOn };
+        let room = found.room.map(|room| room.to_string()).unwrap_or_default();
+        self.try_audit(by.action(action, id).with_detail(room)).await
+    }
+
+    /// The outgoing webhooks whose last attempt has failed, or which have stopped for that reason.
+    pub(super) async fn failing_webhooks(&self) -> Result<Vec<Integration>, Error> {
+        let listed = self.records::<ListedHook>().list(0).await?;
+        let mut hooks = self.find_integrations(listed.iter().map(|hook| hook.id.as_u128()).collect()).await?;
+        let is_failing = |hook: &OutgoingHook| {
+            matches!(
+                (hook.state, hook.failures),
+                (HookState::Failed | HookState::Gone, _) | (HookState::Active, 1..)
+            )
+        };
+        hooks.retain(|hook| !hook.switched_off && hook.outgoing.as_ref().is_some_and(is_failing));
+        Ok(hooks)
+    }
+
+    /// Adds the bots that earlier releases have created to the list of all bots.
+    pub(crate) async fn list_all_bots(&self) -> Result<(), Error> {
+        let (is_final, mut pager) = (self.rooms.require_updated_cluster().is_ok(), Pager::default());
+        while pager.has_more() {
+            for account in pager.advance(self.store.all_users(pager.cursor(), PAGE).await?) {
+                if is_bot(account.user) && self.bot(account.user).await?.is_some() {
+                    let listed = ListedBot { bot: account.user };
+                    self.records()
+                        .change(listed.key(), |stored| stored.is_none().then(|| listed.clone()))
+                        .await?;
+                }
+            }
+        }
+        self.change_administration(|document| {
+            document.are_bots_listed = is_final;
+            Ok(())
+        })
+        .await
+    }
+
+    /// Makes the server that delivers an outgoing webhook read it again.
+    pub(super) async fn restart_deliveries(&self, hook: &OutgoingHook) -> Result<(), Error> {
+        let next = |listed: Option<ListedHook>| Some(ListedHook::of(hook, listed?.resumed + 1));
+        self.records().change(ListedHook::of(hook, 0).key(), next).await?;
+        Ok(())
+    }
+
+    async fn switch_bot(&self, bot: UserId, switched_off: bool) -> Result<(), Error> {
+        self.store.set_disabled(bot, switched_off).await?;
+        if switched_off {
+            self.users.sign_out(bot, SignOutScope::AllExcept(None), CloseCode::Disabled);
+        }
+        Ok(())
+    }
+
+    async fn switch_in_room(
+        &self,
+        room: RoomId,
+        found: &Integration,
+        switched_off: bool,
+    ) -> Result<(), Error> {
+        self.rooms.require_updated_cluster()?;
+        let key = (room.as_u128(), found.id.as_u128());
+        if found.kind == IntegrationKind::IncomingWebhook {
+            self.records().change(key, |hook| Some(IncomingHook { switched_off, ..hook? })).await?;
+        } else if found.kind == IntegrationKind::Command {
+            let key = Command::key_of(room, found.name.trim_start_matches('/'));
+            self.records().change(key, |command| Some(Command { switched_off, ..command? })).await?;
+        } else if let Some(hook) =
+            self.records().change(key, |hook| Some(OutgoingHook { switched_off, ..hook? })).await?
+        {
+            self.restart_deliveries(&hook).await?;
+        }
+        Ok(())
+    }
+
+    async fn find_integrations(&self, ids: Vec<u128>) -> Result<Vec<Integration>, Error> {
+        let found = stream::iter(ids).map(|id| self.find_integration(id)).buffered(CONCURRENT);
+        Ok(found.try_collect::<Vec<_>>().await?.into_iter().flatten().collect())
+    }
+
+    async fn find_integration(&self, id: u128) -> Result<Option<Integration>, Error> {
+        let described = |kind, name, owner, room, switched_off| Integration {
+            kind,
+            id: RecordId::from_u128(id),
+            name,
+            owner,
+            room,
+            switched_off,
+            outgoing: None,
+        };
+        let bot = UserId::from_u128(id);
+        if !is_bot(bot) {
+            let Some(ListedHook { room, .. }) = self.records().get((0, id)).await? else { return Ok(None) };
+            return Ok(self.records::<OutgoingHook>().get((room.as_u128(), id)).await?.map(|hook| {
+                Integration {
+                    outgoing: Some(hook.clone()),
+                    ..described(
+                        IntegrationKind::OutgoingWebhook,
+                        String::new(),
+                        hook.created_by,
+                        Some(room),
+                        hook.switched_off,
+                    )
+                }
+            }));
+        }
+        let Some(Bot { owner, room, .. }) = self.bot(bot).await? else { return Ok(None) };
+        let Some(place) = room else {
+            let account = self.store.user(bot).await?;
+            return Ok(account.map(|account| {
+                described(IntegrationKind::Bot, account.display_name, owner, None, account.disabled)
+            }));
+        };
+        if let Some(hook) = self.records::<IncomingHook>().get((place.as_u128(), id)).await? {
+            return Ok(Some(described(
+                IntegrationKind::IncomingWebhook,
+                hook.name,
+                hook.created_by,
+                room,
+                hook.switched_off,
+            )));
+        }
+        let command = self
+            .records::<Command>()
+            .list(place.as_u128())
+            .await?
+            .into_iter()
+            .find(|command| command.bot == bot);
+        Ok(command.map(|command| {
+            described(
+                IntegrationKind::Command,
+                format!("/{}", command.name),
+                command.created_by,
+                room,
+                command.switched_off,
+            )
+        }))
+    }
+}

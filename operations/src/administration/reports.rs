@@ -1,0 +1,71 @@
+//! Tells the administrators of reports, and carries out what they decide.
+
+use protocol::{ErrorCode, RoomId, Seq, UserId};
+use store::{
+    integrations::RecordId,
+    people::{Report, SERVER_REPORTS, first_report_of},
+};
+
+use crate::{
+    audit::Action, context::Operations, error::Error, jobs::Job, notices::Notice, principal::Principal,
+    rights::AdminRole,
+};
+
+impl Operations {
+    /// Sends each appointed administrator a notice of a new report. After a failure, a job goes on.
+    pub async fn announce_report(&self) {
+        if self.administration().await.is_ok_and(|document| document.administrators.is_empty()) {
+            return;
+        }
+        let id = RecordId::from_u128(self.random.bits());
+        if let Err(error) =
+            self.jobs.run_now(Job::AnnounceReport { id }, Box::pin(self.send_report_notices(id))).await
+        {
+            tracing::warn!(%error, "the administrators could not be told of a report yet");
+        }
+    }
+
+    pub(crate) async fn send_report_notices(&self, id: RecordId) -> Result<(), Error> {
+        for administrator in &self.administration().await?.administrators {
+            self.send_notice(*administrator, id.as_u128(), &Notice::Report).await?;
+        }
+        Ok(())
+    }
+
+    /// Closes the reports of a message for the administrators of the server. Also for [`AdminRole::Limited`].
+    pub async fn dismiss_reports(&self, by: Principal, room: RoomId, seq: Seq) -> Result<(), Error> {
+        self.require_role(by, AdminRole::Limited).await?;
+        let Some(Report { author, .. }) = first_report_of(&*self.store, room, seq).await? else {
+            return Ok(());
+        };
+        self.close_reports(by, Action::ReportDismissed, author, (room, seq)).await
+    }
+
+    /// Deletes a reported message, in any room, and closes its reports.
+    ///
+    /// # Errors
+    /// `not_found` if the message has no open report.
+    pub async fn delete_reported_message(&self, by: Principal, room: RoomId, seq: Seq) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        let report = first_report_of(&*self.store, room, seq).await?;
+        let Report { author, at, .. } =
+            report.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such report"))?;
+        match self.rooms.delete_reported(room, seq, by.author(), at).await {
+            Err(refusal) if refusal.code != ErrorCode::NotFound => return Err(refusal.into()),
+            // The message is gone, in one way or another.
+            Ok(()) | Err(_) => self.store.delete_reports(room, room, seq).await?,
+        }
+        self.close_reports(by, Action::ReportMessageDeleted, author, (room, seq)).await
+    }
+
+    async fn close_reports(
+        &self,
+        by: Principal,
+        action: Action,
+        author: UserId,
+        (room, seq): (RoomId, Seq),
+    ) -> Result<(), Error> {
+        self.store.delete_reports(SERVER_REPORTS, room, seq).await?;
+        self.try_audit(by.action(action, author).with_detail(format!("{seq} in {room}"))).await
+    }
+}

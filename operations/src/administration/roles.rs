@@ -1,0 +1,95 @@
+//! Appoints and removes the administrators of the server.
+
+use protocol::{ErrorCode, UserId};
+use store::{
+    accounts::{SERVER_INVITES, UserRecord},
+    members::revoke_invites_of,
+};
+
+use crate::{audit::Action, context::Operations, error::Error, principal::Principal};
+
+/// Most administrators. Each of them is notified of each report.
+const MAX_ADMINISTRATORS: usize = 100;
+
+impl Operations {
+    /// The appointed administrators, and then the accounts in `admin.accounts`.
+    pub async fn administrators(&self, by: Principal) -> Result<Vec<UserRecord>, Error> {
+        self.require_administrator(by).await?;
+        let appointed = &self.administration().await?.administrators;
+        let configured = self.policy.administrators.iter().filter(|user| !appointed.contains(user));
+        Ok(self.store.users(&appointed.iter().chain(configured).copied().collect::<Vec<_>>()).await?)
+    }
+
+    /// Makes a user an administrator. A setup link is invalid from then on.
+    pub async fn appoint(&self, by: Principal, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.enabled_person(user).await?;
+        self.change_administration(|document| {
+            document.setup_link = None;
+            if !document.administrators.contains(&user) {
+                document.administrators.push(user);
+            }
+            let rule = format!("a server has at most {MAX_ADMINISTRATORS} administrators");
+            Error::limit(document.administrators.len(), MAX_ADMINISTRATORS, rule)
+        })
+        .await?;
+        self.users.profile_changed(user);
+        self.try_audit(by.action(Action::AdministratorAppointed, user)).await
+    }
+
+    /// Takes the role from an administrator, and revokes their invitations to the server and the reset links that they have created.
+    ///
+    /// # Errors
+    /// `conflict` for the last one, and for an account that only `admin.accounts` names.
+    pub async fn remove_administrator(&self, by: Principal, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.person(user).await?;
+        if self.administration().await?.administrators.contains(&user) {
+            self.remove_role(by, user, false).await
+        } else if self.policy.administrators.contains(&user) {
+            Err(Error::new(
+                ErrorCode::Conflict,
+                "the operator has to remove this account from admin.accounts",
+            ))
+        } else {
+            Ok(())
+        }
+    }
+
+    /// The operator can disable any account, and appoint another administrator afterwards.
+    pub(crate) async fn remove_role_before_disabling(
+        &self,
+        by: Principal,
+        user: UserId,
+    ) -> Result<(), Error> {
+        if self.administration().await?.administrators.contains(&user) {
+            self.remove_role(by, user, matches!(by, Principal::Operator)).await?;
+        }
+        Ok(())
+    }
+
+    /// Those whose account an earlier release has disabled, or was never stored.
+    pub(crate) async fn inactive_administrators(&self) -> Result<Vec<UserId>, Error> {
+        let mut administrators = self.administration().await?.administrators.clone();
+        let accounts = self.store.users(&administrators).await?;
+        administrators
+            .retain(|user| !accounts.iter().any(|account| account.user == *user && !account.disabled));
+        Ok(administrators)
+    }
+
+    async fn remove_role(&self, by: Principal, user: UserId, may_be_last: bool) -> Result<(), Error> {
+        let inactive = self.inactive_administrators().await?;
+        self.change_administration(|document| {
+            document.administrators.retain(|administrator| *administrator != user);
+            if may_be_last || document.administrators.iter().any(|other| !inactive.contains(other)) {
+                return Ok(());
+            }
+            Err(Error::new(ErrorCode::Conflict, "this is the last administrator: appoint another one first"))
+        })
+        .await?;
+        self.users.profile_changed(user);
+        revoke_invites_of(&*self.store, SERVER_INVITES, user, self.clock.now()).await?;
+        self.delete_reset_links(|link| link.created_by == user).await?;
+        self.try_audit(by.action(Action::AdministratorRemoved, user)).await
+    }
+}

@@ -1,0 +1,177 @@
+//! Lists and changes rooms. Direct rooms and group conversations don't exist for administrators.
+
+use actors::rooms::{AdminCommand, RoomCommand, is_group};
+use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::{
+    ErrorCode, Millis, RoomId, UserId,
+    entry::{Role, Visibility},
+};
+use store::{
+    Listing,
+    bots::is_bot,
+    fold,
+    members::{MemberState, RoomRecord},
+    paging::{Pager, visible_page},
+    retention::RetentionPolicy,
+};
+
+use crate::{audit::Action, context::Operations, error::Error, principal::Principal};
+
+/// Members that are read at once.
+const PAGE: usize = 1_000;
+/// Rooms of a list that are described at the same time.
+pub(super) const CONCURRENT: usize = 8;
+
+/// A room in a list.
+#[derive(Debug)]
+pub struct RoomSummary {
+    /// The room.
+    pub room: RoomRecord,
+    /// Its owners. In a list, only those among its creator and its first 1,000 members.
+    pub owners: Vec<UserId>,
+    /// The time of the newest entry in its log.
+    pub last_activity: Option<Millis>,
+    /// Its own retention; `None` if that of the server applies.
+    pub retention: Option<RetentionPolicy>,
+}
+
+/// Whether it is an existing room with a name, and so neither a direct room nor a group conversation.
+pub(super) fn is_named(room: &RoomRecord) -> bool {
+    !room.deleted && room.visibility != Visibility::Direct && !is_group(room.room)
+}
+
+impl Operations {
+    /// The rooms with this text in their name, by id.
+    pub async fn find_rooms(
+        &self,
+        by: Principal,
+        text: &str,
+        cursor: Option<String>,
+        limit: usize,
+    ) -> Result<Listing<RoomSummary>, Error> {
+        self.require_administrator(by).await?;
+        let Listing { items, next } = self.named_rooms(text, cursor, limit).await?;
+        let summaries = stream::iter(items).map(|room| self.summarise_room(room, 1)).buffered(CONCURRENT);
+        Ok(Listing { items: summaries.try_collect().await?, next })
+    }
+
+    /// One room, with all its owners.
+    pub async fn room_summary(&self, by: Principal, room: RoomId) -> Result<RoomSummary, Error> {
+        self.require_administrator(by).await?;
+        self.summarise_room(self.named_room(room).await?, usize::MAX).await
+    }
+
+    /// Makes a user a member. The room's log shows its members who has done that.
+    ///
+    /// # Errors
+    /// `encrypted` in an encrypted room; `conflict` if the user is banned or disabled.
+    pub async fn add_member(&self, by: Principal, room: RoomId, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.named_room(room).await?;
+        self.enabled_person(user).await?;
+        self.rooms.administer(room, by.author(), AdminCommand::Add(user)).await?;
+        self.try_audit(by.action(Action::MemberAdded, user).with_detail(room)).await
+    }
+
+    /// Makes a user the only owner of a room, and a member if necessary. The earlier owners become administrators of the room.
+    pub async fn transfer_room(&self, by: Principal, room: RoomId, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.named_room(room).await?;
+        self.enabled_person(user).await?;
+        self.add_with_role(by, room, user, Role::Owner).await?;
+        for owner in self.owners_of(room, usize::MAX).await?.into_iter().filter(|owner| *owner != user) {
+            self.rooms
+                .administer(room, by.author(), AdminCommand::SetRole { user: owner, role: Role::Admin })
+                .await?;
+        }
+        self.try_audit(by.action(Action::RoomOwnerSet, room).with_detail(user)).await
+    }
+
+    /// Makes a member owner of a room, in the name of an owner who is disabled, erased or a bot.
+    ///
+    /// # Errors
+    /// `conflict` if the room has an owner who could do that.
+    pub async fn set_room_owner(&self, by: Principal, room: RoomId, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        let owners = self.owners_of(room, usize::MAX).await?;
+        if let Some(active) =
+            self.store.users(&owners).await?.iter().find(|account| !account.disabled && !is_bot(account.user))
+        {
+            let reason = format!("{} owns this room and can make others owners", active.name);
+            return Err(Error::new(ErrorCode::Conflict, reason));
+        }
+        let owner = owners
+            .first()
+            .ok_or_else(|| Error::new(ErrorCode::NotFound, format!("room {room} has no owner")))?;
+        self.rooms.command(room, *owner, RoomCommand::SetRole { user, role: Role::Owner }).await?;
+        self.try_audit(by.action(Action::RoomOwnerSet, room).with_detail(user)).await
+    }
+
+    /// Makes a room read-only, or writable again.
+    pub async fn set_archived(&self, by: Principal, room: RoomId, archived: bool) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.named_room(room).await?;
+        self.rooms.administer(room, by.author(), AdminCommand::SetArchived(archived)).await?;
+        self.try_audit(by.action(if archived { Action::RoomArchived } else { Action::RoomUnarchived }, room))
+            .await
+    }
+
+    /// The room, or `not_found` if it is deleted, a direct room or a group conversation.
+    pub async fn named_room(&self, room: RoomId) -> Result<RoomRecord, Error> {
+        self.store
+            .room(room)
+            .await?
+            .filter(is_named)
+            .ok_or_else(|| Error::new(ErrorCode::NotFound, "no such room"))
+    }
+
+    pub(super) async fn named_rooms(
+        &self,
+        text: &str,
+        cursor: Option<String>,
+        limit: usize,
+    ) -> Result<Listing<RoomRecord>, Error> {
+        let text = fold(text.trim().trim_start_matches('#'));
+        let read = |cursor: Option<String>, limit| async move {
+            self.store.all_rooms(cursor.as_deref(), limit).await
+        };
+        Ok(visible_page(cursor, limit, read, |room| is_named(room) && fold(&room.name).contains(&text))
+            .await?)
+    }
+
+    pub(super) async fn add_with_role(
+        &self,
+        by: Principal,
+        room: RoomId,
+        user: UserId,
+        role: Role,
+    ) -> Result<(), Error> {
+        self.rooms.administer(room, by.author(), AdminCommand::Add(user)).await?;
+        self.rooms.administer(room, by.author(), AdminCommand::SetRole { user, role }).await?;
+        Ok(())
+    }
+
+    async fn summarise_room(&self, room: RoomRecord, pages_of_members: usize) -> Result<RoomSummary, Error> {
+        let id = room.room;
+        let mut owners = self.owners_of(id, pages_of_members).await?;
+        if room.joined > PAGE as u64 && !owners.contains(&room.created_by) {
+            let creator = self.store.member(id, room.created_by).await?;
+            owners.extend(creator.filter(|member| member.role == Role::Owner).map(|member| member.user));
+        }
+        let head = self.store.heads(&[id]).await?.first().copied().unwrap_or(0);
+        let newest = self.store.rows_after(id, head.saturating_sub(1), head, 1).await?;
+        let retention = self.store.retention_policy(id).await?;
+        Ok(RoomSummary { room, owners, last_activity: newest.first().map(|row| row.at), retention })
+    }
+
+    async fn owners_of(&self, room: RoomId, most_pages: usize) -> Result<Vec<UserId>, Error> {
+        let (mut owners, mut pager) = (Vec::new(), Pager::default());
+        while pager.has_more() && pager.pages() < most_pages {
+            let members = pager
+                .advance(self.store.members(room, Some(MemberState::Joined), pager.cursor(), PAGE).await?);
+            owners
+                .extend(members.iter().filter(|member| member.role == Role::Owner).map(|member| member.user));
+        }
+        Ok(owners)
+    }
+}

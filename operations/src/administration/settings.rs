@@ -1,0 +1,144 @@
+//! Changes the settings of the server.
+
+use protocol::{ErrorCode, FileId, RoomId, limits};
+
+use crate::{
+    audit::Action,
+    context::Operations,
+    error::Error,
+    notices::NOTICES_BOT,
+    principal::Principal,
+    server_settings::{Allowed, Registration, Settings},
+    validate::Validator,
+};
+
+/// Most rooms that a newcomer joins by the settings, and by an invitation.
+const MAX_FIRST_ROOMS: usize = 20;
+
+/// New values for the fields of [`Settings`]. `None` keeps a value, and an empty text removes it.
+#[derive(Debug, Clone, Default)]
+#[expect(missing_docs, reason = "`Settings` describes the fields")]
+pub struct SettingsChange {
+    pub name: Option<String>,
+    pub colour: Option<String>,
+    pub registration: Option<Registration>,
+    pub inviters: Option<Allowed>,
+    pub room_creators: Option<Allowed>,
+    pub bot_creators: Option<Allowed>,
+    pub default_rooms: Option<Vec<RoomId>>,
+    pub default_rooms_for_api: Option<bool>,
+}
+
+impl SettingsChange {
+    /// Returns the names of the settings that have changed.
+    fn apply(self, to: &mut Settings) -> Vec<&'static str> {
+        fn set<T: PartialEq>(setting: &mut T, new: Option<T>) -> bool {
+            new.filter(|new| new != setting).map(|new| *setting = new).is_some()
+        }
+        let unless_empty = |text: String| Some(text).filter(|text| !text.is_empty());
+        let changes = [
+            ("name", set(&mut to.name, self.name.map(unless_empty))),
+            ("colour", set(&mut to.colour, self.colour.map(unless_empty))),
+            ("registration", set(&mut to.registration, self.registration)),
+            ("inviters", set(&mut to.inviters, self.inviters)),
+            ("room_creators", set(&mut to.room_creators, self.room_creators)),
+            ("bot_creators", set(&mut to.bot_creators, self.bot_creators)),
+            ("default_rooms", set(&mut to.default_rooms, self.default_rooms)),
+            ("default_rooms_for_api", set(&mut to.default_rooms_for_api, self.default_rooms_for_api)),
+        ];
+        changes.into_iter().filter_map(|(name, has_changed)| has_changed.then_some(name)).collect()
+    }
+}
+
+impl Operations {
+    /// Changes the settings on all servers, and returns them.
+    ///
+    /// # Errors
+    /// `invalid`, also for another value of a setting that the configuration fixes; `conflict` for a restriction that some servers
+    /// would not enforce.
+    pub async fn change_settings(&self, by: Principal, change: SettingsChange) -> Result<Settings, Error> {
+        self.require_administrator(by).await?;
+        let mut change = self.checked_change(change)?;
+        if let Some(rooms) = change.default_rooms.take() {
+            change.default_rooms = Some(self.rooms_for_newcomers("default_rooms", rooms).await?);
+        }
+        let limited = [change.inviters, change.room_creators, change.bot_creators]
+            .contains(&Some(Allowed::Administrators));
+        if limited || change.registration.is_some_and(|registration| registration != Registration::Open) {
+            self.rooms.require_updated_cluster()?;
+        }
+        let mut changed = Vec::new();
+        self.change_administration(|document| {
+            changed = change.clone().apply(&mut document.settings);
+            Ok(())
+        })
+        .await?;
+        if !changed.is_empty() {
+            self.try_audit(by.action(Action::SettingsChanged, changed.join(" "))).await?;
+        }
+        self.settings().await
+    }
+
+    /// Creates the account that a logo has to be stored for.
+    pub async fn prepare_logo(&self, by: Principal) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.create_notices_bot().await
+    }
+
+    /// Sets or removes the logo, which is a picture of [`NOTICES_BOT`].
+    pub async fn set_logo(&self, by: Principal, logo: Option<FileId>) -> Result<(), Error> {
+        self.prepare_logo(by).await?;
+        let before = self.store.set_avatar(NOTICES_BOT, logo).await?;
+        self.change_administration(|document| {
+            document.settings.logo = logo;
+            Ok(())
+        })
+        .await?;
+        if let Some(before) = before {
+            self.store.put_file_checks(&[before.as_u128()], self.clock.now()).await?;
+        }
+        self.try_audit(by.action(Action::SettingsChanged, "logo")).await
+    }
+
+    /// Checks the rooms that new accounts are to join, and removes repeats.
+    pub(crate) async fn rooms_for_newcomers(
+        &self,
+        field: &'static str,
+        chosen: Vec<RoomId>,
+    ) -> Result<Vec<RoomId>, Error> {
+        let is_short = chosen.len() <= MAX_FIRST_ROOMS;
+        Validator::check(|rules| rules.require(is_short, field, format!("at most {MAX_FIRST_ROOMS} rooms")))?;
+        let mut rooms = Vec::new();
+        for room in chosen {
+            self.rooms.require_updated_cluster()?;
+            match self.named_room(room).await {
+                Ok(found) if found.encryption.is_some() => {
+                    return Err(Error::field(field, "must not name an encrypted room"));
+                }
+                Ok(_) => rooms.extend((!rooms.contains(&room)).then_some(room)),
+                Err(Error::Refused(refusal)) if refusal.code == ErrorCode::NotFound => {
+                    return Err(Error::field(field, "names a room that does not exist"));
+                }
+                Err(error) => return Err(error),
+            }
+        }
+        Ok(rooms)
+    }
+
+    /// Normalises the texts, and leaves out what the configuration fixes.
+    fn checked_change(&self, mut change: SettingsChange) -> Result<SettingsChange, Error> {
+        let mut rules = Validator::default();
+        change.name = change.name.map(|name| rules.line("name", &name, limits::ROOM_NAME_CHARS));
+        change.colour =
+            change.colour.map(|colour| if colour.is_empty() { colour } else { rules.colour(&colour) });
+        if let Some(fixed) = self.policy.registration {
+            let is_kept = change.registration.take().is_none_or(|new| new == fixed);
+            rules.require(is_kept, "registration", "is fixed by auth.registration in the configuration");
+        }
+        if let Some(fixed) = self.policy.bot_creators {
+            let is_kept = change.bot_creators.take().is_none_or(|new| new == fixed);
+            rules.require(is_kept, "bot_creators", "is fixed by bots.creators in the configuration");
+        }
+        rules.finish().map(|()| change)
+    }
+}

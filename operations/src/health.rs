@@ -1,0 +1,211 @@
+//! How the servers are doing, and what an administrator should do about it.
+
+use async_trait::async_trait;
+use protocol::Millis;
+use serde::{Deserialize, Serialize};
+
+use crate::mail::Mail;
+
+/// A backup that is older than this is a problem: a week.
+const OLD_BACKUP: Millis = 7 * 24 * 60 * 60_000;
+/// A disk with less free space than a tenth of its size, and than this many bytes, is a problem.
+const AMPLE_BYTES: u64 = 10 << 30;
+
+/// What only the program around the operations knows.
+#[async_trait]
+pub trait HealthSource: Send + Sync {
+    /// Asks all servers.
+    async fn cluster(&self) -> ClusterHealth;
+
+    /// Sends a mail without the queue. The error says why the mail server has not accepted it.
+    async fn send_now(&self, mail: Mail) -> Result<(), String>;
+}
+
+/// The state of all servers.
+#[derive(Debug, Clone, Default)]
+pub struct ClusterHealth {
+    /// Whether the database is SQLite, of which Rookery makes the backups.
+    pub is_embedded: bool,
+    /// When the last such backup was made.
+    pub last_backup: Option<Millis>,
+    /// The servers, by name.
+    pub servers: Vec<ServerHealth>,
+}
+
+/// One server.
+#[derive(Debug, Clone, Default)]
+pub struct ServerHealth {
+    /// `None` outside a cluster.
+    pub name: Option<String>,
+    /// Whether it is the one that answers.
+    pub is_this: bool,
+    /// Its state in the cluster, such as `ready`.
+    pub state: &'static str,
+    /// The version of its program; empty if that is not known.
+    pub version: String,
+    /// Whether it belongs to the previous release.
+    pub is_outdated: bool,
+    /// Its active rooms.
+    pub rooms: u64,
+    /// Its WebSocket connections.
+    pub connections: u64,
+    /// `None` if it has not answered.
+    pub report: Option<ServerReport>,
+}
+
+/// What a server says about itself. Servers exchange its JSON.
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct ServerReport {
+    /// Jobs that are overdue, or wait for another attempt.
+    pub job_backlog: u64,
+    /// Whether its clock has jumped ahead, so that deletions for age wait for the operator.
+    pub is_clock_ahead: bool,
+    /// Whether the last attempt to send a mail has failed.
+    pub is_mail_failing: bool,
+    /// The file systems that it writes to.
+    pub disks: Vec<Disk>,
+    /// Its latest warnings and errors, the newest first.
+    pub errors: Vec<LoggedError>,
+}
+
+/// A file system.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct Disk {
+    /// `store` or `files`.
+    pub folder: String,
+    /// What can still be written.
+    pub free_bytes: u64,
+    /// Its size.
+    pub size_bytes: u64,
+}
+
+/// What one log statement has reported.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub struct LoggedError {
+    /// Whether it is an error; otherwise a warning.
+    pub is_error: bool,
+    /// The message, without the values that were logged with it.
+    pub message: String,
+    /// The place in the code.
+    pub source: String,
+    /// How often since the server has started.
+    pub times: u64,
+    /// When last, within some seconds.
+    pub at: Millis,
+}
+
+macro_rules! problems {
+    ($($problem:ident = $code:literal, $text:literal, $advice:literal;)*) => {
+        /// Something that needs attention.
+        #[derive(Debug, Clone, Copy, PartialEq, Eq)]
+        pub enum Problem {
+            $(#[doc = $text] $problem,)*
+        }
+
+        impl Problem {
+            /// Its public code, what is wrong, and what to do.
+            pub const fn describe(self) -> (&'static str, &'static str, &'static str) {
+                match self { $(Self::$problem => ($code, $text, $advice),)* }
+            }
+        }
+    };
+}
+
+problems! {
+    NoBackup = "no_backup", "No backup has been made.", "Run `rookery admin backup FILE` every day, and keep the file on another machine.";
+    OldBackup = "old_backup", "The last backup is more than a week old.", "Check the scheduled task that runs `rookery admin backup`.";
+    FailingWebhooks = "failing_webhooks", "Outgoing webhooks are failing.", "Ask their creators to repair the receivers, or switch the webhooks off.";
+    Unreachable = "server_unreachable", "The server does not answer.", "Check that it runs, and that the other servers can reach it.";
+    Outdated = "outdated_server", "The server runs the previous release.", "Update it. Until then, administrators can't change rooms or add restrictions.";
+    DiskFull = "disk_full", "A disk is almost full.", "Enlarge it, or set a retention for large rooms.";
+    JobBacklog = "job_backlog", "Background jobs are overdue or have failed.", "They are repeated automatically. If this lasts, look at the server's errors and at the database.";
+    MailFailing = "mail_failing", "The last mail could not be sent.", "Send a test mail to see the reason, and check the section `mail` of the configuration.";
+    ClockUntrusted = "clock_untrusted", "The clock has jumped ahead, so nothing is deleted for its age.", "Check the server's clock, and run `rookery admin confirm-time` with today's date.";
+}
+
+impl ClusterHealth {
+    /// The problems, each with the name of the server that has it.
+    pub fn problems(&self, has_failing_webhooks: bool, now: Millis) -> Vec<(Problem, Option<&str>)> {
+        let general = [
+            (Problem::NoBackup, self.is_embedded && self.last_backup.is_none()),
+            (Problem::OldBackup, self.last_backup.is_some_and(|at| at + OLD_BACKUP < now)),
+            (Problem::FailingWebhooks, has_failing_webhooks),
+        ];
+        let of_servers = self.servers.iter().flat_map(|server| {
+            server.problems().into_iter().map(|problem| (problem, server.name.as_deref()))
+        });
+        of_servers.chain(present(general).into_iter().map(|problem| (problem, None))).collect()
+    }
+}
+
+impl ServerHealth {
+    fn problems(&self) -> Vec<Problem> {
+        let Some(report) = &self.report else {
+            return vec![if self.is_outdated { Problem::Outdated } else { Problem::Unreachable }];
+        };
+        present([
+            (
+                Problem::DiskFull,
+                report.disks.iter().any(|disk| disk.free_bytes < AMPLE_BYTES.min(disk.size_bytes / 10)),
+            ),
+            (Problem::JobBacklog, report.job_backlog > 0),
+            (Problem::MailFailing, report.is_mail_failing),
+            (Problem::ClockUntrusted, report.is_clock_ahead),
+        ])
+    }
+}
+
+fn present<const N: usize>(checks: [(Problem, bool); N]) -> Vec<Problem> {
+    checks.into_iter().filter_map(|(problem, is_present)| is_present.then_some(problem)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn server(name: &str, report: Option<ServerReport>) -> ServerHealth {
+        ServerHealth { name: Some(name.into()), report, ..ServerHealth::default() }
+    }
+
+    fn with_disk(free_gib: u64, size_gib: u64) -> Option<ServerReport> {
+        let disks =
+            vec![Disk { folder: "store".into(), free_bytes: free_gib << 30, size_bytes: size_gib << 30 }];
+        Some(ServerReport { disks, ..ServerReport::default() })
+    }
+
+    #[test]
+    fn each_problem_names_its_server() {
+        let troubled = ServerReport {
+            job_backlog: 1,
+            is_clock_ahead: true,
+            is_mail_failing: true,
+            ..ServerReport::default()
+        };
+        let servers = vec![
+            server("full", with_disk(9, 100)),
+            server("huge", with_disk(90, 1_000)),
+            server("silent", None),
+            ServerHealth { is_outdated: true, ..server("old", None) },
+            server("troubled", Some(troubled)),
+        ];
+        let expected = [
+            (Problem::DiskFull, Some("full")),
+            (Problem::Unreachable, Some("silent")),
+            (Problem::Outdated, Some("old")),
+            (Problem::JobBacklog, Some("troubled")),
+            (Problem::MailFailing, Some("troubled")),
+            (Problem::ClockUntrusted, Some("troubled")),
+            (Problem::FailingWebhooks, None),
+        ];
+        assert_eq!(ClusterHealth { servers, ..ClusterHealth::default() }.problems(true, 0), expected);
+    }
+
+    #[test]
+    fn the_embedded_database_needs_a_backup_from_the_last_week() {
+        let health = |last_backup| ClusterHealth { is_embedded: true, last_backup, servers: Vec::new() };
+        assert_eq!(health(None).problems(false, 0), [(Problem::NoBackup, None)]);
+        assert_eq!(health(Some(0)).problems(false, OLD_BACKUP), []);
+        assert_eq!(health(Some(0)).problems(false, OLD_BACKUP + 1), [(Problem::OldBackup, None)]);
+    }
+}

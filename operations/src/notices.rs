@@ -1,0 +1,105 @@
+//! Notices: direct messages from the server. As ordinary messages, they reach every client, and cause notifications and mails.
+
+use actors::rooms::{NewEntry, NewRoom, RoomCommand, direct_room};
+use protocol::{
+    Body, Kind, UserId, WriterId,
+    entry::{Durability, HistoryAccess, Visibility},
+};
+use serde::Serialize;
+use serde_json::json;
+use store::{accounts::UserRecord, bots::bot_id};
+use telemetry::TraceContext;
+
+use crate::{
+    context::Operations,
+    error::{Error, may_succeed_later},
+    principal::Principal,
+};
+
+/// The author of all notices. Clients trust the field `notice` only in its messages.
+pub const NOTICES_BOT: UserId = bot_id(0);
+/// No user can choose a name with a colon.
+const BOT_NAME: &str = "rookery:notices";
+
+/// The field `notice` of the message, from which clients write the text in their own language. `by` is the name of an administrator,
+/// and absent for the operator.
+#[derive(Serialize)]
+#[serde(tag = "type", rename_all = "snake_case")]
+pub(crate) enum Notice {
+    Report,
+    ResetLink {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        by: Option<String>,
+    },
+    HandOver {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        by: Option<String>,
+        to: String,
+    },
+}
+
+impl Notice {
+    fn text(&self, public_url: &str) -> String {
+        let who = |by: &Option<String>| {
+            by.as_ref().map_or("The operator of this server".to_owned(), |name| {
+                format!("The administrator `{name}`")
+            })
+        };
+        match self {
+            Self::Report => format!("A message was reported. Review it at {public_url}/#/admin/reports"),
+            Self::ResetLink { by } => format!(
+                "{} has created a link to reset your password. Whoever opens it within 24 hours can take over your account. If you \
+                 did not ask for it, change your password now: that makes the link invalid.",
+                who(by)
+            ),
+            Self::HandOver { by, to } => {
+                format!("{} has handed your rooms, bots and webhooks over to `{to}`.", who(by))
+            }
+        }
+    }
+}
+
+impl Operations {
+    /// Sends a notice, once for each `id`.
+    pub(crate) async fn send_notice(&self, to: UserId, id: u128, notice: &Notice) -> Result<(), Error> {
+        self.create_notices_bot().await?;
+        let room = direct_room(NOTICES_BOT, to);
+        let new = NewRoom {
+            room,
+            by: NOTICES_BOT,
+            peer: Some(to),
+            name: String::new(),
+            topic: String::new(),
+            visibility: Visibility::Direct,
+            durability: Durability::Durable,
+            history: HistoryAccess::All,
+        };
+        self.rooms.create(new).await?;
+        // Otherwise it would count as a stranger's request.
+        self.rooms.command(room, to, RoomCommand::Join { invite: None }).await?;
+        let body = json!({ "text": notice.text(&self.policy.public_url), "notice": notice });
+        let body = Body::new(&body).expect("a notice is a short object");
+        let (writer, trace) = (WriterId::from_u128(id), TraceContext::NONE);
+        let message =
+            NewEntry { user: NOTICES_BOT, writer, n: 1, kind: Kind::Message, target: None, body, trace };
+        match self.rooms.post(room, message).await {
+            Err(refusal) if may_succeed_later(&refusal) => Err(refusal.into()),
+            // The user has encrypted the room, or this is a repeat.
+            Ok(_) | Err(_) => Ok(()),
+        }
+    }
+
+    /// The user name of an administrator; `None` for the operator.
+    pub(crate) async fn name_of(&self, who: Principal) -> Result<Option<String>, Error> {
+        Ok(self.store.user(who.author()).await?.map(|account| account.name))
+    }
+
+    /// The account is disabled, so that nobody finds it.
+    pub(crate) async fn create_notices_bot(&self) -> Result<(), Error> {
+        if self.store.user(NOTICES_BOT).await?.is_some() {
+            return Ok(());
+        }
+        let account = self.new_bot_account(BOT_NAME.to_owned(), "Server notices".to_owned()).await?;
+        self.store_account(&UserRecord { user: NOTICES_BOT, disabled: true, ..account }).await
+    }
+}

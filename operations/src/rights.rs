@@ -1,0 +1,143 @@
+//! Who administers the server, and what its settings allow everybody else.
+//!
+//! Every decision reads the settings from the store, so a change holds on all servers at once. Only what clients display comes from a
+//! copy in memory, because each page load needs it.
+
+use std::sync::Arc;
+
+use protocol::{ErrorCode, UserId};
+use serde::Serialize;
+
+use crate::{
+    context::Operations,
+    error::Error,
+    principal::{Principal, SignedIn},
+    server_settings::{Administration, Allowed, Registration, Settings},
+};
+
+/// The rights of an administrator of the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AdminRole {
+    /// An account in `admin.accounts`: reads the activity log, reads and closes reports, and manages bots.
+    Limited,
+    /// An appointed administrator, or the operator.
+    Full,
+}
+
+/// What a user may do on this server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Permissions {
+    /// `None` for users who administer nothing.
+    pub administration: Option<AdminRole>,
+    /// Whether their invitation links create accounts.
+    pub invite: bool,
+    /// Whether they may create rooms.
+    pub create_rooms: bool,
+    /// Whether they may create bots.
+    pub create_bots: bool,
+}
+
+impl Operations {
+    /// The settings that apply: those of the configuration, and otherwise the stored ones.
+    pub async fn settings(&self) -> Result<Settings, Error> {
+        Ok(self.settings_in(&*self.administration().await?))
+    }
+
+    /// What a user may do.
+    pub async fn permissions(&self, user: UserId) -> Result<Permissions, Error> {
+        Ok(self.permissions_in(&*self.administration().await?, user))
+    }
+
+    /// The settings and a user's permissions, for display. They may be outdated for a moment, or while the store is unavailable.
+    pub async fn displayed_settings(&self, user: UserId) -> (Settings, Permissions) {
+        let document = match self.administration_cache.get() {
+            Some((version, copy)) if version == self.rooms.servers().settings_version() => copy,
+            outdated => self.administration().await.unwrap_or_else(|_| outdated.unwrap_or_default().1),
+        };
+        (self.settings_in(&document), self.permissions_in(&document, user))
+    }
+
+    /// `None` for everybody but the operator and the administrators of the server.
+    pub async fn admin_role(&self, who: Principal) -> Result<Option<AdminRole>, Error> {
+        Ok(match who {
+            Principal::Operator => Some(AdminRole::Full),
+            Principal::User(user, _) => self.permissions(user).await?.administration,
+            Principal::Anonymous(_) => None,
+        })
+    }
+
+    /// Refuses everybody with less than this role as `forbidden`.
+    pub async fn require_role(&self, who: Principal, least: AdminRole) -> Result<(), Error> {
+        let refusal = || Error::new(ErrorCode::Forbidden, "only administrators of this server may do this");
+        (self.admin_role(who).await? >= Some(least)).then_some(()).ok_or_else(refusal)
+    }
+
+    /// The same for [`AdminRole::Full`].
+    pub async fn require_administrator(&self, who: Principal) -> Result<(), Error> {
+        self.require_role(who, AdminRole::Full).await
+    }
+
+    /// Asks for the caller's password before a grave action, which a stolen session must not be enough for.
+    ///
+    /// # Errors
+    /// `invalid` for a wrong password; `rate_limited` after several.
+    pub async fn confirm_password(&self, caller: SignedIn, password: &str) -> Result<Principal, Error> {
+        match self.auth.check_password(&self.own_record(caller.user).await?, password, caller.device).await {
+            Ok(()) => Ok(caller.into()),
+            Err(refusal) if refusal.code == ErrorCode::Forbidden => Err(Error::field("password", "is wrong")),
+            Err(refusal) => Err(refusal.into()),
+        }
+    }
+
+    pub(crate) async fn administration(&self) -> Result<Arc<Administration>, Error> {
+        let version = self.rooms.servers().settings_version();
+        let document: Arc<Administration> =
+            Arc::new(self.records().get(Administration::KEY).await?.unwrap_or_default());
+        self.administration_cache.set(version, Arc::clone(&document));
+        Ok(document)
+    }
+
+    /// Changes the document, unless `change` fails. `change` is called again if another change came first.
+    pub(crate) async fn change_administration(
+        &self,
+        mut change: impl FnMut(&mut Administration) -> Result<(), Error> + Send,
+    ) -> Result<(), Error> {
+        let mut outcome = Ok(());
+        let apply = |stored: Option<Administration>| {
+            let before = stored.unwrap_or_default();
+            let mut after = before.clone();
+            outcome = change(&mut after);
+            (outcome.is_ok() && after != before).then_some(after)
+        };
+        let stored = self.records().change(Administration::KEY, apply).await;
+        // After an error, the change may have been stored.
+        if !matches!(stored, Ok(None)) {
+            self.rooms.servers().settings_changed();
+        }
+        stored?;
+        outcome
+    }
+
+    pub(crate) fn settings_in(&self, document: &Administration) -> Settings {
+        let stored = document.settings.clone();
+        Settings {
+            registration: self.policy.registration.unwrap_or(stored.registration),
+            bot_creators: self.policy.bot_creators.unwrap_or(stored.bot_creators),
+            ..stored
+        }
+    }
+
+    pub(crate) fn permissions_in(&self, document: &Administration, user: UserId) -> Permissions {
+        let (settings, is_appointed) = (self.settings_in(document), document.administrators.contains(&user));
+        let configured = self.policy.administrators.contains(&user).then_some(AdminRole::Limited);
+        let administration = is_appointed.then_some(AdminRole::Full).or(configured);
+        let allows = |allowed| allowed == Allowed::Everybody || is_appointed;
+        Permissions {
+            administration,
+            invite: settings.registration != Registration::Closed && allows(settings.inviters),
+            create_rooms: allows(settings.room_creators),
+            create_bots: allows(settings.bot_creators) || administration.is_some(),
+        }
+    }
+}

@@ -1,0 +1,102 @@
+//! The settings that administrators change while the servers run, and who these administrators are. All of it is one document, so
+//! that a compare-and-set decides who uses the setup link, and that the last administrator stays.
+
+use std::sync::{Arc, Mutex, PoisonError};
+
+use protocol::{FileId, Millis, RoomId, UserId};
+use serde::{Deserialize, Serialize};
+use store::{documents::Record, kinds::Kind};
+
+/// Who may create an account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Registration {
+    /// Everybody.
+    #[default]
+    Open,
+    /// Everybody with an invitation link.
+    Invited,
+    /// Nobody. The operator creates accounts.
+    Closed,
+}
+
+/// Which users may do something.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Allowed {
+    /// All users.
+    #[default]
+    Everybody,
+    /// The administrators of the server.
+    Administrators,
+}
+
+/// What administrators have chosen. Its JSON is a stored format.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Settings {
+    /// The name of the server.
+    pub name: Option<String>,
+    /// Its colour, as `#rrggbb`.
+    pub colour: Option<String>,
+    /// Its logo, which is stored as the picture of the account that sends notices.
+    pub logo: Option<FileId>,
+    /// Who may create an account.
+    pub registration: Registration,
+    /// Whose invitation links create accounts.
+    pub inviters: Allowed,
+    /// Who may create rooms, other than direct rooms and group conversations.
+    pub room_creators: Allowed,
+    /// Who may create bots.
+    pub bot_creators: Allowed,
+    /// The rooms that newcomers join.
+    pub default_rooms: Vec<RoomId>,
+    /// Whether accounts join these rooms even if their client does not ask for it.
+    pub default_rooms_for_api: bool,
+}
+
+/// The link with which the first administrator creates their account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) struct SetupLink {
+    pub(crate) hash: [u8; 32],
+    pub(crate) expires_at: Millis,
+    /// Whether there were no accounts when it was made.
+    pub(crate) is_new_server: bool,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub(crate) struct Administration {
+    /// The appointed administrators, without those of `admin.accounts`.
+    pub(crate) administrators: Vec<UserId>,
+    pub(crate) setup_link: Option<SetupLink>,
+    pub(crate) settings: Settings,
+    /// Whether the list of all bots includes those that earlier releases have created.
+    pub(crate) are_bots_listed: bool,
+}
+
+impl Administration {
+    pub(crate) const KEY: (u128, u128) = (0, 0);
+}
+
+impl Record for Administration {
+    const KIND: Kind = Kind::Administration;
+
+    fn key(&self) -> (u128, u128) {
+        Self::KEY
+    }
+}
+
+/// This server's copy of the document, with the [version](actors::Servers::settings_version) from before it was read.
+#[derive(Default)]
+pub(crate) struct AdministrationCache(Mutex<Option<(u64, Arc<Administration>)>>);
+
+impl AdministrationCache {
+    pub(crate) fn get(&self) -> Option<(u64, Arc<Administration>)> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    pub(crate) fn set(&self, version: u64, document: Arc<Administration>) {
+        *self.0.lock().unwrap_or_else(PoisonError::into_inner) = Some((version, document));
+    }
+}
