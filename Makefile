@@ -117,7 +117,7 @@ test-programs: rust web
 	cargo test --workspace --locked --no-run --tests
 
 test-long: rust web chromium cassandra s3
-	cargo test --workspace --locked --test store --test cluster -- --ignored --test-threads 1 scylla_ rivals:: pauses:: upgrade::
+	cargo test --workspace --locked --test store --test cluster -- --ignored --test-threads 1 scylla_ rivals:: pauses:: upgrade:: many_people::
 	cargo test --workspace --locked --test api many_stories -- --ignored
 	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --lib --test protocol
 	cargo test --workspace --locked --test black_box rust_sdk -- --ignored --skip expired_token

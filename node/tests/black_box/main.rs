@@ -25,6 +25,7 @@
 //! * [`terminal`]: the commands for scripts;
 //! * [`traces`]: the spans of a message, from its sender to its receivers;
 //! * [`admin`]: admin commands; [`diagnostics`]: those about sockets, memory and deleted rooms;
+//! * [`administrators`]: the setup link, their commands, and the health of a server;
 //! * [`retention`]: deleting old messages and erasing users;
 //! * [`clocks`]: a clock that is set back, or far ahead;
 //! * [`support`]: what these tests share with those of clusters.
@@ -32,6 +33,7 @@
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
 mod admin;
+mod administrators;
 mod backup;
 mod bots;
 mod clocks;

@@ -12,6 +12,7 @@
 //! * [`mass_return`]: everybody connects at once;
 //! * [`upgrade`]: operators update from a release to this build and back;
 //! * [`files`]: people upload files while a node fails;
+//! * [`administration`]: what an administrator does on one server holds on the others; [`many_people`]: their lists with many accounts;
 //! * [`programs`]: bots and webhooks;
 //! * [`connect_advice`]: clients are told which node to connect to;
 //! * [`costs`], [`unread`]: what the actions of a web client and unread counts cost the database;
@@ -34,6 +35,7 @@ mod addresses;
 #[allow(dead_code, reason = "presence is tested with the rest")]
 mod switch;
 
+mod administration;
 mod clocks;
 mod connect_advice;
 mod costs;
@@ -41,6 +43,7 @@ mod database_cuts;
 mod diagnostics;
 mod failover;
 mod files;
+mod many_people;
 mod mass_return;
 mod monitoring;
 mod nodes;

@@ -8,7 +8,7 @@
 mod clients;
 mod layout;
 mod memberships;
-mod population;
+pub(crate) mod population;
 
 use std::{
     path::Path,

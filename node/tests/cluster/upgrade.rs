@@ -1,5 +1,6 @@
 //! Operators update servers from a release to this build and back, and clients notice nothing.
 
+mod administration;
 mod encrypted;
 mod meeting;
 mod outdated;
@@ -187,6 +188,12 @@ mod from_the_previous_release {
     #[ignore = "builds the release: make test-update"]
     async fn encrypted_rooms_work_on_both_versions() {
         encrypted::go_back_and_update_again().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "builds the release: make test-update"]
+    async fn administrators_add_no_restrictions_beside_it() {
+        administration::restrict_after_the_update_and_go_back().await;
     }
 }
 

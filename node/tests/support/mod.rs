@@ -2,12 +2,14 @@
 //!
 //! * [`server`]: a server process with a folder of its own, and what operators ask of it; [`wall_clock`]: its clock;
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets; [`keys`]: their devices with keys;
+//! * [`administrators`]: administrators of the server;
 //! * [`browser`]: the requests and frames of the web client;
 //! * [`uploads`]: files over connections that break;
 //! * [`programs`]: bots, webhooks and their receivers;
 //! * [`release`]: released servers;
 //! * [`windows_text`]: files of Windows editors.
 
+pub(crate) mod administrators;
 pub(crate) mod browser;
 mod clients;
 pub(crate) mod keys;

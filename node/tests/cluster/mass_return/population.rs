@@ -65,10 +65,10 @@ fn random() -> u128 {
 }
 
 /// The keyspace of a cluster.
-pub(super) struct Database(Arc<ScyllaStore>);
+pub(crate) struct Database(Arc<ScyllaStore>);
 
 impl Database {
-    pub(super) async fn open(keyspace: &str) -> Self {
+    pub(crate) async fn open(keyspace: &str) -> Self {
         let options = ScyllaOptions {
             contact_points: vec![shared().unwrap().contact_points()[0].to_string()],
             keyspace: keyspace.to_owned(),
@@ -86,22 +86,36 @@ impl Database {
         let settings = AuthSettings { access_ms: TOKEN_MS, ..AuthSettings::default() };
         let auth = &Auth::start(self.0.clone(), machine.clone(), machine, settings).await.unwrap();
         let create = |person| async move {
-            let record = UserRecord {
-                user: user(person),
-                name: format!("person{person}"),
-                display_name: format!("person{person}"),
-                full_name: None,
-                email: None,
-                colour: "#336699".to_owned(),
-                password_hash: String::new(),
-                disabled: false,
-                created_at: now(),
-                avatar: None,
-            };
-            assert_eq!(self.0.create_user(&record).await.unwrap(), NewUser::Created);
+            let record = self.create_account(person).await;
             auth.create_sign_in(record, "test").await.unwrap().access_token
         };
         stream::iter(0..people).map(create).buffered(AT_ONCE).collect().await
+    }
+
+    /// Creates accounts without login sessions.
+    pub(crate) async fn create_idle_accounts(&self, people: usize) {
+        stream::iter(0..people)
+            .map(|person| self.create_account(person))
+            .buffer_unordered(AT_ONCE)
+            .count()
+            .await;
+    }
+
+    async fn create_account(&self, person: usize) -> UserRecord {
+        let record = UserRecord {
+            user: user(person),
+            name: format!("person{person}"),
+            display_name: format!("person{person}"),
+            full_name: None,
+            email: None,
+            colour: "#336699".to_owned(),
+            password_hash: String::new(),
+            disabled: false,
+            created_at: now(),
+            avatar: None,
+        };
+        assert_eq!(self.0.create_user(&record).await.unwrap(), NewUser::Created);
+        record
     }
 
     /// Returns their number.
@@ -120,6 +134,7 @@ impl Database {
             name: "room".to_owned(),
             topic: String::new(),
             slow_mode_s: 0,
+            archived: false,
             created_at: at,
             created_by: AUTHOR,
             joined: room.members(people).len() as u64,

@@ -1,0 +1,55 @@
+//! Restrictions of administrators wait until all servers know them, and the previous release opens what they have stored.
+
+use serde_json::{Value, json};
+
+use super::{NO_STOP_DELAY, assert_no_errors, start, stop};
+use crate::{
+    nodes::Nodes,
+    support::{
+        POLL, Release,
+        administrators::{ask, done},
+        browser::get,
+        on,
+        programs::create_hook,
+        within,
+    },
+};
+
+pub(super) async fn restrict_after_the_update_and_go_back() {
+    let released = Release::PREVIOUS.program();
+    let mut nodes = Nodes::three_with(&[NO_STOP_DELAY]).await;
+    let (boss, ann) = (nodes.servers[0].administrator("boss").await, nodes.servers[0].user("ann").await);
+    let (room, ann_id) = (ann.create_room("ovens").await.unwrap(), ann.session().user.id);
+    create_hook(&ann, room).await;
+    let hook = get(&boss, "/v1/admin/integrations").await["items"][0]["id"].take();
+    let restrictions = [
+        (format!("PUT /v1/admin/rooms/{room}/archived"), json!({ "archived": true })),
+        (format!("PUT /v1/admin/integrations/{}", hook.as_str().unwrap()), json!({ "switched_off": true })),
+        ("PATCH /v1/admin/settings".to_owned(), json!({ "room_creators": "administrators" })),
+    ];
+    done(&boss, &format!("PUT /v1/admin/rooms/{room}/members/{}", boss.session().user.id), Value::Null).await;
+    for (request, body) in &restrictions {
+        done(&boss, request, body.clone()).await;
+    }
+
+    stop(&mut nodes.servers[2]).await;
+    start(&mut nodes.servers[2], &released);
+    within("the report of an outdated server", async {
+        while !get(&boss, "/v1/admin/health").await["problems"].to_string().contains("outdated_server") {
+            tokio::time::sleep(POLL).await;
+        }
+    })
+    .await;
+    for (request, body) in &restrictions {
+        assert_eq!(ask(&boss, request, body.clone()).await.body["code"], "conflict", "{request}");
+    }
+    // What concerns only an account works, and holds there.
+    done(&boss, &format!("PATCH /v1/admin/users/{ann_id}"), json!({ "name": "anna" })).await;
+    done(&boss, &format!("POST /v1/admin/users/{ann_id}/reset-link"), json!({})).await;
+    let there = on(&nodes.servers[2], &ann);
+    done(&there, "POST /v1/sessions", json!({ "name": "anna" })).await;
+    assert!(get(&there, "/v1/rooms").await.to_string().contains("rookery:notices"));
+    assert_eq!(get(&there, &format!("/v1/rooms/{room}")).await["slow_mode_s"], 1 << 30);
+    assert_eq!(there.log(room).await.unwrap(), ann.log(room).await.unwrap());
+    nodes.servers.iter().for_each(assert_no_errors);
+}
