@@ -82,6 +82,16 @@ export class Server {
     return this;
   }
 
+  /** The token of the link that a server without accounts prints. Whoever registers with it becomes the administrator. */
+  setupToken(): Promise<string> {
+    return until(() => [...this.output.matchAll(/\/#\/setup\/(\S+)\n/g)].at(-1)?.[1], "the setup link");
+  }
+
+  /** That link, for browsers. Call `serveDist` first. */
+  async setupLink(): Promise<string> {
+    return `${this.page}/#/setup/${await this.setupToken()}`;
+  }
+
   /** Runs an admin command, and gives the lines that it prints. */
   admin(command: string[], input = ""): Record<string, unknown>[] {
     const env = { ROOKERY__STORE__FOLDER: join(this.folder, "data") };

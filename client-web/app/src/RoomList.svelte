@@ -11,7 +11,7 @@
   import { notifier } from "./lib/notifier.svelte.js";
   import { FixedOrder } from "./lib/order.js";
   import { isMac } from "./lib/platform.js";
-  import { roomHref, router } from "./lib/route.svelte.js";
+  import { adminHref, roomHref, router } from "./lib/route.svelte.js";
   import { settings } from "./lib/settings.svelte.js";
   import Avatar from "./parts/Avatar.svelte";
   import ConnectionNote from "./parts/ConnectionNote.svelte";
@@ -101,6 +101,7 @@
       <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.link.state === "ready" ? chat.status : "offline"} />
       <span class="grow cut"><bdi>{chat.me?.display_name}</bdi>{#if doing}<span class="doing">{` · ${isolated(doing.text)}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>
     </button>
+    {#if chat.permissions.administration}<a class="icon-button" href={adminHref()} aria-label={t.administration} title={t.administration}><Icon name="admin" /></a>{/if}
     <button class="icon-button" type="button" aria-label={t.browseRooms} title={t.browseRooms} onclick={() => onopen("browse")}><Icon name="browse" /></button>
   </header>
   <button class="find" type="button" onclick={() => onopen("find")}><Icon name="search" size={16} /><span class="grow cut">{t.find}</span><kbd>{isMac ? "⌘K" : `${t.controlKey} K`}</kbd></button>

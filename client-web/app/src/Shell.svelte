@@ -24,7 +24,7 @@
   import { isMac } from "./lib/platform.js";
   import { presence } from "./lib/presence.js";
   import { previews } from "./lib/previews.svelte.js";
-  import { router } from "./lib/route.svelte.js";
+  import { adminHref, roomHref, router } from "./lib/route.svelte.js";
   import { searchPanel } from "./lib/search.svelte.js";
   import { settings } from "./lib/settings.svelte.js";
   import { update } from "./lib/update.svelte.js";
@@ -51,7 +51,19 @@
   const route = $derived(router.current);
   const close = () => (dialog = null);
 
-  let sidebar: RoomList;
+  let sidebar = $state<RoomList>();
+
+  const loadAdmin = () => import("./admin/AdminPage.svelte");
+  const isAdministering = $derived(route.page === "admin" && !!chat.permissions.administration);
+  /** Where the page for administrators returns to. */
+  let lastHref = "#/";
+  $effect(() => {
+    if (route.page !== "admin") lastHref = route.page === "room" ? roomHref(route.room) : "#/";
+    else if (!isAdministering && chat.started) {
+      chat.tell(t.onlyAdministrators);
+      router.replace(lastHref);
+    }
+  });
 
   // The room list shows the presence and the names of the people in conversations.
   const MOST_WATCHED = 250;
@@ -68,6 +80,7 @@
     { name: t.searchMessages, icon: "search", run: () => (searchPanel.text = "") },
     { name: t.savedMessages, icon: "bookmark", run: () => (dialog = "saved") },
     { name: t.settings, icon: "settings", run: () => (dialog = "profile") },
+    ...(chat.permissions.administration ? [{ name: t.administration, icon: "admin", run: () => router.go(adminHref()) } satisfies Command] : []),
     ...Object.entries(t.themes).map(([theme, name]): Command => ({ name: `${t.theme}: ${name}`, icon: "theme", run: () => settings.change({ theme }) })),
     { name: t.signOut, icon: "leave", run: () => chat.signOut().catch(chat.tellError) },
   ]);
@@ -78,7 +91,7 @@
       dialog = dialog === "find" ? null : "find";
     } else if (!dialog && event.altKey && !event.shiftKey && (event.key === "ArrowDown" || event.key === "ArrowUp")) {
       event.preventDefault();
-      sidebar.step(event.key === "ArrowDown" ? 1 : -1);
+      sidebar?.step(event.key === "ArrowDown" ? 1 : -1);
     }
   }
 
@@ -95,6 +108,16 @@
 
 <svelte:window {onkeydown} />
 
+{#if route.page === "admin" && isAdministering}
+  {#await loadAdmin() then { default: AdminPage }}
+    <AdminPage {route} onclose={() => router.go(lastHref)} />
+  {:catch}
+    <main class="nothing whole">
+      <p role="alert">{t.reasons["unreachable"]}</p>
+      <button class="button primary" type="button" onclick={() => location.reload()}>{t.tryAgain}</button>
+    </main>
+  {/await}
+{:else}
 <div class="shell" class:inside={route.page !== "rooms"} class:searching={searchPanel.text !== null}>
   <RoomList bind:this={sidebar} current={route.page === "room" ? route.room : null} onopen={(what) => (dialog = what)} />
   {#if route.page === "room"}
@@ -116,6 +139,7 @@
   {/if}
   {#if searchPanel.text !== null}<SearchPanel />{/if}
 </div>
+{/if}
 
 <div class="notice" role="status" aria-live="polite">
   {#if chat.notice}<p>{chat.notice}</p>{/if}
@@ -136,6 +160,7 @@
   .shell { display: grid; grid-template-columns: 272px minmax(0, 1fr); height: 100dvh; }
   .shell.searching { grid-template-columns: 272px minmax(0, 1fr) minmax(300px, 26%); }
   .nothing { display: grid; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); text-align: center; }
+  .whole { height: 100dvh; }
   .nothing .line { margin-top: var(--s2); flex-wrap: wrap; justify-content: center; }
   .keys { margin-top: var(--s5); }
   .notice { position: fixed; inset: calc(var(--head) + var(--s2)) 0 auto; display: grid; gap: var(--s2); justify-items: center; pointer-events: none; z-index: 10; }

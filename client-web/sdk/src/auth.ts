@@ -9,7 +9,7 @@ import { checkOrigin } from "./diagnosis.js";
 import { Emitter } from "./emitter.js";
 import { timeOfDay, type Channel, type Platform } from "./platform.js";
 import { hasStatus, Refusal, readAnswer } from "./refusal.js";
-import type { OwnProfile } from "./resources.js";
+import type { OwnProfile, ServerInfo } from "./resources.js";
 import type { Id, Millis } from "./wire.js";
 
 /** An access token is refreshed when less than this share of its lifetime is left. */
@@ -43,6 +43,8 @@ export interface Session {
    * Missing where it is in a cookie.
    */
   device_proof?: string;
+  /** Older servers omit this field, and so does the session of a bot. */
+  server?: ServerInfo;
 }
 
 /** A session, with the times of day at which its access token has to be refreshed and expires, by the local clock. */
@@ -77,6 +79,8 @@ export interface AccountOptions {
   registration: RegistrationPolicy;
   /** Whether the server sends mail, so that people can reset a forgotten password. */
   mail: boolean;
+  /** Older servers omit this field. */
+  server?: ServerInfo;
 }
 
 export interface AuthOptions {
@@ -256,6 +260,11 @@ export class Auth extends Emitter<AuthEvents> {
   /** Updates the user's profile in the session. */
   profileChanged(user: OwnProfile): void {
     if (this.#session) this.#adopt({ ...this.#session, user }, true);
+  }
+
+  /** Updates the server's name and look in the session, also in other tabs. */
+  serverChanged(server: ServerInfo): void {
+    if (this.#session) this.#adopt({ ...this.#session, server }, true);
   }
 
   close(): void {

@@ -32,8 +32,8 @@ export { Refusal } from "./refusal.js";
 export { Rest } from "./rest.js";
 export type {
   Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
-  NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom, RoomNotifications, StatusText,
-  TextPart, ThreadPage, ThreadSummary,
+  NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom, RoomNotifications, ServerInfo,
+  StatusText, TextPart, ThreadPage, ThreadSummary,
 } from "./resources.js";
 export { BOT_SCOPES, HOOK_EVENTS } from "./integrations.js";
 export type {

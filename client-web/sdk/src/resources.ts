@@ -31,6 +31,25 @@ export interface OwnProfile extends Profile {
   full_name?: string;
   email?: string;
   created_at: Millis;
+  /** Older servers omit this field: they allow everything, and have no page for administrators. */
+  permissions?: Permissions;
+}
+/** What the user may do on this server. */
+export interface Permissions {
+  /** `limited`: only the activity log and reports. Missing for users who are not administrators. */
+  administration?: "full" | "limited";
+  /** Whether the user may create invitation links to the server. */
+  invite: boolean;
+  create_rooms: boolean;
+  create_bots: boolean;
+}
+/** The name and look that the administrators have given the server. */
+export interface ServerInfo {
+  name?: string;
+  /** As `#rrggbb`. */
+  colour?: string;
+  /** The id of a square picture; `rookery.avatarUrl(logo)` is its URL. */
+  logo?: string;
 }
 /** The user's e-mail address. It is used only after the user has confirmed it by the link in a mail. */
 export interface EmailState {
@@ -64,6 +83,8 @@ export interface Room {
   avatar?: string;
   /** It is encrypted end to end, permanently. Missing otherwise. */
   encrypted?: boolean;
+  /** The room is read-only. Missing or false otherwise. */
+  archived?: boolean;
 }
 /** A room, with the user's membership. `role` is null without one. */
 export interface MyRoom extends Room {

@@ -1,7 +1,7 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
   isChange, isMessage, reactionKey, Rookery, type ConnectionState, type Id, type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage,
-  type PresenceStatus, type Profile, type Refusal, type Seq, type StatusText, type Timeline,
+  type Permissions, type PresenceStatus, type Profile, type Refusal, type Seq, type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
@@ -38,6 +38,10 @@ const KNOWN = "known";
 const KEYS = "keys";
 /** Set for the page after the reload, when the session has ended by itself. */
 const FAREWELL = "farewell";
+/** The server's name and look at the last visit, which are shown until it has answered. */
+const SERVER_INFO = "server";
+/** Older servers restrict nobody. */
+const UNRESTRICTED: Permissions = { invite: true, create_rooms: true, create_bots: true };
 /** Without a server, the page tries again at this interval, and when the network comes back. */
 const START_AGAIN_MS = 5_000;
 /** The copy for the next visit is written at most this often. */
@@ -65,6 +69,9 @@ class Chat {
   areKeysKept = $state(false);
   startError = $state.raw<unknown>(null);
   me = $state.raw<OwnProfile | null>(null);
+  readonly permissions: Permissions = $derived(this.me?.permissions ?? UNRESTRICTED);
+  /** The server's name and look. Change it with `setServer`. */
+  server = $state.raw<ServerInfo>({ ...(browser.get(SERVER_INFO) as ServerInfo | null) });
   status = $state<PresenceStatus>("online");
   rooms = $state.raw<ListedRoom[]>([]);
   link = $state.raw<Link>({ state: "offline" });
@@ -93,7 +100,10 @@ class Chat {
 
   constructor() {
     const { rookery } = this;
-    rookery.on("session", (session) => this.#signedIn(session.user));
+    rookery.on("session", (session) => {
+      this.#showServer(session.server ?? {});
+      this.#signedIn(session.user);
+    });
     rookery.on("signed_out", ({ reason }) => void this.#signedOut(reason));
     rookery.on("state", ({ retryAt, ...link }) => {
       this.link = { ...link, ...(retryAt !== undefined && { retryAt: steadyNow() + retryAt - Date.now() }) };
@@ -180,6 +190,19 @@ class Chat {
     await this.rookery.register({ name, password, ...(email && { email }), ...(invite && { invite }) });
     if (invite && isForServer(invite.room)) router.go("#/");
     await this.#start();
+  }
+
+  /** Shows a new name or look of the server, in all tabs. Other fields of the argument are ignored. */
+  setServer({ name, colour, logo }: ServerInfo): void {
+    const info = { ...(name && { name }), ...(colour && { colour }), ...(logo && { logo }) };
+    this.#showServer(info);
+    this.rookery.auth.serverChanged(info);
+  }
+
+  #showServer(info: ServerInfo): void {
+    if (JSON.stringify(info) === JSON.stringify(this.server)) return;
+    this.server = info;
+    browser.set(SERVER_INFO, info);
   }
 
   /** Asks first if the keys of encrypted rooms are nowhere else. */

@@ -7,7 +7,18 @@ export interface MailLinkRoute {
   secret: string;
 }
 
+export const ADMIN_SECTIONS = ["people", "invitations", "reports", "rooms", "settings", "health", "activity", "integrations"] as const;
+export type AdminSection = (typeof ADMIN_SECTIONS)[number];
+
+/** The page for administrators. Without a section, the page chooses one. `id`: a user or room in that section. */
+export interface AdminRoute {
+  page: "admin";
+  section?: AdminSection;
+  id?: Id;
+}
+
 export type Route =
+  | AdminRoute
   | MailLinkRoute
   | { page: "rooms" }
   | { page: "room"; room: Id; seq?: Seq }
@@ -24,7 +35,13 @@ export function parseRoute(hash: string): Route {
   if (page === "room" && room && ID.test(room)) return rest && SEQ.test(rest) ? { page, room, seq: Number(rest) } : { page, room };
   if (page === "invite" && room && ID.test(room) && rest) return { page, room, secret: decoded(rest) };
   if ((page === "confirm-email" || page === "reset-password" || page === "end-digest") && room) return { page, secret: decoded(room) };
+  if (page === "admin") return adminRoute(room, rest);
   return { page: "rooms" };
+}
+
+function adminRoute(name: string | undefined, id = ""): AdminRoute {
+  const section = ADMIN_SECTIONS.find((one) => one === name);
+  return { page: "admin", ...(section && { section }), ...(section && ID.test(id) && { id }) };
 }
 
 export const isMailLink = (route: Route): route is MailLinkRoute => "secret" in route && route.page !== "invite";
@@ -43,6 +60,9 @@ export const isForServer = (room: Id): boolean => room === SERVER;
 
 /** The address of a room, or of a message in it. */
 export const roomHref = (room: Id, seq?: Seq): string => (seq === undefined ? `#/room/${room}` : `#/room/${room}/${seq}`);
+
+/** The address of the page for administrators, of one of its sections, or of a user or room there. */
+export const adminHref = (section?: AdminSection, id?: Id): string => ["#/admin", section, id].filter(Boolean).join("/");
 
 class Router {
   current = $state.raw<Route>(parseRoute(location.hash));

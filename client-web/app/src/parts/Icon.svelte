@@ -41,6 +41,7 @@
   import Search from "lucide/dist/esm/icons/search.mjs";
   import SendHorizontal from "lucide/dist/esm/icons/send-horizontal.mjs";
   import Settings from "lucide/dist/esm/icons/settings.mjs";
+  import Shield from "lucide/dist/esm/icons/shield.mjs";
   import SmilePlus from "lucide/dist/esm/icons/face-slightly-smiling-plus.mjs";
   import Smile from "lucide/dist/esm/icons/face-slightly-smiling.mjs";
   import Star from "lucide/dist/esm/icons/star.mjs";
@@ -54,7 +55,7 @@
   import ZoomOut from "lucide/dist/esm/icons/zoom-out.mjs";
 
   const ICONS = {
-    attach: Paperclip, back: ArrowLeft, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
+    admin: Shield, attach: Paperclip, back: ArrowLeft, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
     door: DoorClosed, down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
     link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
     right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, zoomIn: ZoomIn, zoomOut: ZoomOut,

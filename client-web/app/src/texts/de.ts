@@ -25,6 +25,9 @@ export const de: Texts = {
   status: { online: "online", away: "abwesend", dnd: "bitte nicht stören", invisible: "offline", offline: "offline" },
   members: (count) => s(count, "Mitglied", "Mitglieder"),
 
+  administration: "Verwaltung",
+  onlyAdministrators: "Diese Seite ist nur für die Administratoren dieses Servers.",
+
   disconnected: (reason) => (reason ? `Getrennt: ${reason}` : "Getrennt"),
   offline: "Offline. Neuer Versuch in",
   connecting: "Verbindung wird hergestellt …",

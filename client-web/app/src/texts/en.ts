@@ -25,6 +25,10 @@ export const en = {
   status: { online: "online", away: "away", dnd: "do not disturb", invisible: "offline", offline: "offline" } as Record<string, string>,
   members: (count: number) => s(count, "member"),
 
+  // Administration
+  administration: "Administration",
+  onlyAdministrators: "That page is only for the administrators of this server.",
+
   // Connection
   disconnected: (reason: string) => (reason ? `Disconnected: ${reason}` : "Disconnected"),
   offline: "Offline. Trying again in",
