@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { paintAccent } from "./lib/accent.js";
   import { chat } from "./lib/chat.svelte.js";
   import { language, t } from "./lib/language.svelte.js";
   import { reason } from "./lib/reasons.js";
@@ -6,20 +7,33 @@
   import { settings } from "./lib/settings.svelte.js";
   import { loadShell } from "./lib/shell.js";
   import MailLink from "./MailLink.svelte";
+  import Logo from "./parts/Logo.svelte";
   import SignIn from "./SignIn.svelte";
 
   $effect(() => void language.choose(settings.language));
   $effect(() => {
-    const { badge } = chat;
-    document.title = badge ? `(${badge}) Rookery` : "Rookery";
+    const { badge, serverName } = chat;
+    document.title = badge ? `(${badge}) ${serverName}` : serverName;
     // The icon of the installed application.
     void (badge ? navigator.setAppBadge?.(badge) : navigator.clearAppBadge?.())?.catch(() => {});
   });
+  $effect(() => paintAccent(chat.server.colour));
+
+  const icon = document.querySelector<HTMLLinkElement>('link[rel="icon"]')!;
+  const ownIcon = icon.href;
+  $effect(() => {
+    const { logo } = chat.server;
+    const href = logo ? chat.rookery.avatarUrl(logo) : ownIcon;
+    if (icon.href !== href) Object.assign(icon, { href, type: "" });
+  });
+
+  const route = $derived(router.current);
+  const loadSetup = async () => (await loadShell()).loadSetup();
 </script>
 
 {#snippet starting(error?: string)}
   <main>
-    <img src="rook.svg" alt="" width="56" height="56" />
+    <Logo size={56} />
     {#if error}
       <p role="alert">{error}</p>
       <button class="button primary" type="button" onclick={() => (chat.startError ? chat.again() : location.reload())}>{t.tryAgain}</button>
@@ -27,8 +41,10 @@
   </main>
 {/snippet}
 
-{#if isMailLink(router.current)}
-  {#key router.current}<MailLink route={router.current} />{/key}
+{#if isMailLink(route)}
+  {#key route}<MailLink {route} />{/key}
+{:else if route.page === "setup" && (route.token ? chat.phase !== "starting" : chat.me)}
+  {#await loadSetup()}{@render starting()}{:then { default: Setup }}<Setup token={route.token} />{:catch}{@render starting(t.reasons["unreachable"])}{/await}
 {:else if chat.phase === "ready"}
   {#await loadShell()}{@render starting()}{:then { default: Shell }}<Shell />{:catch}{@render starting(t.reasons["unreachable"])}{/await}
 {:else if chat.phase === "signed_out"}<SignIn />

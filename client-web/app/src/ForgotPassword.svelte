@@ -5,8 +5,8 @@
   import { t } from "./lib/language.svelte.js";
   import Failure from "./parts/Failure.svelte";
 
-  /** `typed`: what the user has entered as their name so far. */
-  let { typed, onclose }: { typed: string; onclose: () => void } = $props();
+  /** `typed`: what the user has entered as their name so far. `hasMail`: whether the server sends mail. */
+  let { typed, hasMail, onclose }: { typed: string; hasMail: boolean; onclose: () => void } = $props();
   let name = $state(untrack(() => typed));
   let sent = $state(false);
   const attempt = new Attempt(() => (sent = true));
@@ -15,7 +15,8 @@
 </script>
 
 <form class="form" onsubmit={submit}>
-  {#if sent}<p class="note" role="status">{t.resetSent}</p>
+  {#if !hasMail}<p class="note" role="status">{t.askForResetLink}</p>
+  {:else if sent}<p class="note" role="status">{t.resetSent}</p>
   {:else}
     <div class="field">
       <label for="forgotten">{t.nameOrEmail}</label>

@@ -6,9 +6,10 @@
   import { t } from "./lib/language.svelte.js";
   import { fieldsOf, reason } from "./lib/reasons.js";
   import { router, type MailLinkRoute } from "./lib/route.svelte.js";
+  import Entrance from "./parts/Entrance.svelte";
   import Failure from "./parts/Failure.svelte";
 
-  /** The page behind a link in a mail. A button uses the link: programs that check mails open links, too. */
+  /** The page behind a link in a mail, or from an administrator. A button uses the link: programs that check mails open links, too. */
   let { route }: { route: MailLinkRoute } = $props();
   const isReset = $derived(route.page === "reset-password");
   const words = $derived({
@@ -25,6 +26,9 @@
 
   // The link leaves the address bar: it is secret, and a reload after signing out must not open it again.
   untrack(() => history.replaceState(null, "", "#/"));
+
+  // For the server's name and logo, which otherwise come with the session.
+  if (chat.phase === "signed_out") chat.accountOptions().catch(() => {});
 
   function why(error: unknown): string {
     if (!(error instanceof Refusal)) return reason(error);
@@ -50,31 +54,25 @@
   });
 </script>
 
-<main>
-  <div class="card">
-    <img src="rook.svg" alt="" width="52" height="52" />
-    <h1>{words.title}</h1>
-    {#if done}
-      <p role="status">{words.done}</p>
-      <button class="button primary" type="button" onclick={() => router.go("#/")}>{t.goOn}</button>
-    {:else}
-      <form class="form" onsubmit={submit}>
-        {#if isReset}
-          <div class="field">
-            <label for="new-password">{t.newPassword}</label>
-            <input class="input" id="new-password" type="password" autocomplete="new-password" required minlength="8" maxlength="256" bind:value={password} aria-describedby="new-password-help" />
-            <small id="new-password-help" class:error={fields.length}>{fields[0]?.message ?? t.passwordHelp}</small>
-          </div>
-        {/if}
-        <Failure error={!fields.length && attempt.failure} {why} />
-        <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : isWarned ? t.resetAnyway : isReset ? t.save : t.confirm}</button>
-      </form>
-    {/if}
-  </div>
-</main>
+<Entrance title={words.title}>
+  {#if done}
+    <p role="status">{words.done}</p>
+    <button class="button primary" type="button" onclick={() => router.go("#/")}>{t.goOn}</button>
+  {:else}
+    <form class="form" onsubmit={submit}>
+      {#if isReset}
+        <div class="field">
+          <label for="new-password">{t.newPassword}</label>
+          <input class="input" id="new-password" type="password" autocomplete="new-password" required minlength="8" maxlength="256" bind:value={password} aria-describedby="new-password-help" />
+          <small id="new-password-help" class:error={fields.length}>{fields[0]?.message ?? t.passwordHelp}</small>
+        </div>
+      {/if}
+      <Failure error={!fields.length && attempt.failure} {why} />
+      <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : isWarned ? t.resetAnyway : isReset ? t.save : t.confirm}</button>
+    </form>
+  {/if}
+</Entrance>
 
 <style>
-  main { display: grid; place-items: center; height: 100%; padding: var(--s5); overflow-y: auto; background: var(--side); }
-  .card { display: grid; gap: var(--s4); justify-items: center; width: min(400px, 100%); padding: var(--s6); border: 1px solid var(--line); border-radius: 16px; background: var(--page); text-align: center; }
-  form { width: 100%; text-align: start; }
+  p { text-align: center; }
 </style>

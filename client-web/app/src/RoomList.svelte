@@ -16,10 +16,11 @@
   import Avatar from "./parts/Avatar.svelte";
   import ConnectionNote from "./parts/ConnectionNote.svelte";
   import Icon from "./parts/Icon.svelte";
+  import Logo from "./parts/Logo.svelte";
   import RoomSign from "./parts/RoomSign.svelte";
   import StorageNote from "./parts/StorageNote.svelte";
 
-  let { current, onopen }: { current: Id | null; onopen: (what: "find" | "browse" | "new" | "direct" | "profile" | "threads") => void } = $props();
+  let { current, onopen }: { current: Id | null; onopen: (what: "find" | "browse" | "new" | "direct" | "profile" | "threads" | "invite") => void } = $props();
 
   interface Section {
     name: string;
@@ -97,11 +98,8 @@
 
 <div class="sidebar">
   <header>
-    <button class="me" type="button" onclick={() => onopen("profile")}>
-      <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.link.state === "ready" ? chat.status : "offline"} />
-      <span class="grow cut"><bdi>{chat.me?.display_name}</bdi>{#if doing}<span class="doing">{` · ${isolated(doing.text)}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>
-    </button>
-    {#if chat.permissions.administration}<a class="icon-button" href={adminHref()} aria-label={t.administration} title={t.administration}><Icon name="admin" /></a>{/if}
+    <p class="server"><Logo size={26} /><span class="cut" dir="auto">{chat.serverName}</span></p>
+    {#if chat.permissions.invite}<button class="icon-button" type="button" aria-label={t.inviteColleagues} title={t.inviteColleagues} onclick={() => onopen("invite")}><Icon name="invite" /></button>{/if}
     <button class="icon-button" type="button" aria-label={t.browseRooms} title={t.browseRooms} onclick={() => onopen("browse")}><Icon name="browse" /></button>
   </header>
   <button class="find" type="button" onclick={() => onopen("find")}><Icon name="search" size={16} /><span class="grow cut">{t.find}</span><kbd>{isMac ? "⌘K" : `${t.controlKey} K`}</kbd></button>
@@ -153,11 +151,20 @@
     {/each}
     {#if chat.rooms.length === 0}<p class="empty soft">{t.noRooms} <button type="button" class="link" onclick={() => onopen("browse")}>{t.findOne}</button></p>{/if}
   </nav>
+  <footer>
+    <button class="me" type="button" onclick={() => onopen("profile")}>
+      <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.link.state === "ready" ? chat.status : "offline"} />
+      <span class="grow cut"><bdi>{chat.me?.display_name}</bdi>{#if doing}<span class="doing">{` · ${isolated(doing.text)}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>
+    </button>
+    {#if chat.permissions.administration}<a class="icon-button" href={adminHref()} aria-label={t.administration} title={t.administration}><Icon name="admin" /></a>{/if}
+  </footer>
 </div>
 
 <style>
   .sidebar { --under: var(--side); display: flex; flex-direction: column; min-height: 0; border-inline-end: 1px solid var(--line); background: var(--side); }
-  header { display: flex; align-items: center; gap: var(--s1); height: var(--head); flex: none; padding: 0 var(--s2); }
+  header { display: flex; align-items: center; height: var(--head); flex: none; padding: 0 var(--s2); }
+  .server { display: flex; align-items: center; gap: var(--s2); flex: 1; min-width: 0; padding-inline-start: 6px; font-weight: 650; }
+  footer { display: flex; align-items: center; gap: var(--s1); flex: none; padding: var(--s2) var(--s2) max(var(--s2), env(safe-area-inset-bottom)); border-top: 1px solid var(--line); }
   .me { display: flex; align-items: center; gap: var(--s2); flex: 1; min-width: 0; height: var(--tap); padding: 0 var(--s2); border: 0; border-radius: var(--radius); background: none; font-weight: 600; text-align: start; }
   .me:hover { background: var(--press); }
   .find { display: flex; align-items: center; gap: var(--s2); flex: none; height: 32px; margin: 0 var(--s3) var(--s2); padding: 0 var(--s2); border: 1px solid var(--line); border-radius: var(--radius); background: var(--raised); color: var(--soft); font-size: var(--text-m); text-align: start; }

@@ -4,6 +4,8 @@
     update.ready = true;
     throw error;
   });
+  /** From here for the same reason. */
+  export const loadSetup = () => import("./setup/Setup.svelte");
 </script>
 
 <script lang="ts">
@@ -31,7 +33,9 @@
   import { viewer } from "./lib/viewer.svelte.js";
   import { watchUsers } from "./lib/watch.svelte.js";
   import Icon from "./parts/Icon.svelte";
+  import Logo from "./parts/Logo.svelte";
   import ProfileCard from "./parts/ProfileCard.svelte";
+  import WelcomeSlot from "./parts/WelcomeSlot.svelte";
   import InvitePage from "./room/InvitePage.svelte";
   import RoomView from "./room/RoomView.svelte";
   import RoomList from "./RoomList.svelte";
@@ -46,12 +50,17 @@
     void attachments.begin();
   });
 
-  type DialogName = "find" | "browse" | "new" | "direct" | "profile" | "saved" | "threads";
+  type DialogName = "find" | "browse" | "new" | "direct" | "profile" | "saved" | "threads" | "invite";
   let dialog = $state<DialogName | null>(null);
   const route = $derived(router.current);
   const close = () => (dialog = null);
 
   let sidebar = $state<RoomList>();
+
+  const loadInvitation = () => import("./welcome/TeamLinkDialog.svelte").catch(() => {
+    close();
+    chat.tell(t.reasons["unreachable"]!);
+  });
 
   const loadAdmin = () => import("./admin/AdminPage.svelte");
   const isAdministering = $derived(route.page === "admin" && !!chat.permissions.administration);
@@ -74,6 +83,7 @@
 
   const commands = $derived<Command[]>([
     { name: t.createRoom, icon: "plus", run: () => (dialog = "new") },
+    ...(chat.permissions.invite ? [{ name: t.inviteColleagues, icon: "invite", run: () => (dialog = "invite") } satisfies Command] : []),
     { name: t.newMessage, icon: "message", run: () => (dialog = "direct") },
     { name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") },
     ...(chat.threads.followed ? [{ name: t.threads, icon: "thread", run: () => (dialog = "threads") } satisfies Command] : []),
@@ -126,7 +136,8 @@
     {#key route}<InvitePage room={route.room} secret={route.secret} />{/key}
   {:else}
     <main class="nothing">
-      <img src="rook.svg" alt="" width="56" height="56" />
+      <WelcomeSlot />
+      <Logo size={56} />
       <h1>{chat.rooms.length ? t.chooseRoom : t.noConversations}</h1>
       <p class="soft">{chat.rooms.length ? t.conversationsLeft : t.beginHere}</p>
       <div class="line">
@@ -155,11 +166,12 @@
 {#if dialog === "profile"}<ProfileDialog onclose={close} />{/if}
 {#if dialog === "threads"}<ThreadsDialog onclose={close} />{/if}
 {#if dialog === "saved"}<SavedDialog onclose={close} />{/if}
+{#if dialog === "invite"}{#await loadInvitation() then loaded}{#if loaded}<loaded.default onclose={close} />{/if}{/await}{/if}
 
 <style>
   .shell { display: grid; grid-template-columns: 272px minmax(0, 1fr); height: 100dvh; }
   .shell.searching { grid-template-columns: 272px minmax(0, 1fr) minmax(300px, 26%); }
-  .nothing { display: grid; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); text-align: center; }
+  .nothing { display: flex; flex-direction: column; align-items: center; justify-content: center; gap: var(--s3); padding: var(--s4); text-align: center; }
   .whole { height: 100dvh; }
   .nothing .line { margin-top: var(--s2); flex-wrap: wrap; justify-content: center; }
   .keys { margin-top: var(--s5); }

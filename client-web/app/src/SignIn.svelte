@@ -1,42 +1,70 @@
 <script lang="ts">
-  import type { AccountOptions } from "@rookery/sdk";
+  import { Refusal, type AccountOptions, type CheckedInvite } from "@rookery/sdk";
   import { Attempt } from "./lib/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
+  import { isolated } from "./lib/direction.js";
   import { isForServer, router } from "./lib/route.svelte.js";
   import { t } from "./lib/language.svelte.js";
   import { fieldsOf } from "./lib/reasons.js";
   import { loadShell } from "./lib/shell.js";
   import ForgotPassword from "./ForgotPassword.svelte";
+  import Entrance from "./parts/Entrance.svelte";
   import Failure from "./parts/Failure.svelte";
+  import PasswordField from "./parts/PasswordField.svelte";
   import StorageNote from "./parts/StorageNote.svelte";
+  import RegistrationForm from "./RegistrationForm.svelte";
 
-  // Whoever has signed in in this browser before wants to do it again; a stranger has no account yet.
-  let chosen = $state<"in" | "new">(chat.isKnown ? "in" : "new");
+  let chosen = $state<"in" | "new">();
   let name = $state("");
   let password = $state("");
-  let email = $state("");
-  let shown = $state(false);
   const attempt = new Attempt();
   const fields = $derived(fieldsOf(attempt.failure));
   const about = (field: string) => fields.find((one) => one.field === field)?.message;
-  const route = $derived(router.current);
-  const invited = $derived(route.page === "invite");
   let options = $state.raw<AccountOptions>();
   let isForgotten = $state(false);
   const policy = $derived(options?.registration);
-  const mayRegister = $derived(policy === "open" || (policy === "invited" && invited));
 
-  const mode = $derived(mayRegister ? chosen : "in");
+  const route = $derived(router.current);
+  const link = $derived(route.page === "invite" ? { room: route.room, secret: route.secret } : undefined);
+  const isServerLink = $derived(!!link && isForServer(link.room));
+  /** What the server has said about the last link. */
+  let checked = $state.raw<Partial<CheckedInvite> | "checking" | "dead">({});
+  const invite = $derived(checked === "dead" ? undefined : link);
+  const mayRegister = $derived(policy === "open" || (policy === "invited" && !!invite));
+  // Whoever has signed in in this browser before wants to do it again; a stranger has no account yet.
+  const mode = $derived(mayRegister ? (chosen ?? (chat.isKnown && !isServerLink ? "in" : "new")) : "in");
 
   // Without an answer, the form is shown: the server decides anyway.
-  chat.rookery.auth.accountOptions().then((told) => (options = told), () => (options = { registration: "open", mail: false }));
+  chat.accountOptions().then((told) => (options = told), () => (options = { registration: "open", mail: false }));
+
+  $effect(() => {
+    const asked = link;
+    if (!asked) return void (checked = {});
+    [checked, chosen] = ["checking", undefined];
+    void chat.rookery.auth.checkInvite(asked.room, asked.secret)
+      .catch((error: unknown) => (error instanceof Refusal && ["invite_invalid", "invalid"].includes(error.code) ? ("dead" as const) : {}))
+      .then((told) => link === asked && (checked = told));
+  });
 
   // Once this page can be read, the rest of the application may take the network and the processor.
   $effect(() => {
     if (policy) requestAnimationFrame(() => setTimeout(() => loadShell().catch(() => {})));
   });
 
-  const submit = attempt.submit(() => (mode === "in" ? chat.signIn(name.trim(), password) : chat.register(name.trim(), password, email.trim())));
+  const title = $derived.by(() => {
+    if (mode === "new") return t.joinServer(isolated(chat.serverName));
+    return chat.server.name ? t.signInTo(isolated(chat.server.name)) : t.welcomeBack;
+  });
+  const lead = $derived.by(() => {
+    // A closed server accepts no link for new accounts, but a link to a room still works after signing in.
+    if (link && !isServerLink && policy === "closed") return t.invitedToRoom;
+    if (!invite || !mayRegister) return mode === "in" ? t.continueWhere : t.onlyNameAndPassword;
+    if (!isServerLink) return t.invitedToRoomNew;
+    const inviter = typeof checked === "object" && checked.invited_by;
+    return inviter ? t.invitedToServerBy(isolated(inviter)) : t.invitedToServer;
+  });
+
+  const submit = attempt.submit(() => chat.signIn(name.trim(), password));
 
   function change(to: "in" | "new") {
     chosen = to;
@@ -45,76 +73,41 @@
   }
 </script>
 
-<main>
-  <!-- Until the server has said who may register, nobody knows which form is the right one. -->
-  <div class="card" class:waiting={!policy}>
-    <header>
-      <img src="rook.svg" alt="" width="52" height="52" />
-      <h1>{mode === "in" ? t.welcomeBack : t.joinRookery}</h1>
-      <p class="soft">
-        {#if route.page === "invite" && mayRegister}
-          {isForServer(route.room) ? t.invitedToServer : t.invitedToRoomNew}
-        {:else if route.page === "invite" && !isForServer(route.room)}{t.invitedToRoom}
-        {:else if mode === "in"}{t.continueWhere}
-        {:else}{t.onlyNameAndPassword}{/if}
-      </p>
-    </header>
-    {#if chat.areKeysKept}<p class="note" role="status">{t.signedOutWithKeys}</p>
-    {:else if chat.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
-    <StorageNote />
-    {#if mayRegister}
-      <div class="modes" role="group" aria-label={t.signInOrCreate}>
-        <button type="button" aria-pressed={mode === "new"} onclick={() => change("new")}>{t.createAccount}</button>
-        <button type="button" aria-pressed={mode === "in"} onclick={() => change("in")}>{t.signIn}</button>
-      </div>
-    {/if}
-    {#if isForgotten}<ForgotPassword typed={name} onclose={() => (isForgotten = false)} />{:else}
+<!-- Until the server has said who may register, nobody knows which form is the right one. -->
+<Entrance {title} {lead} waiting={!policy || checked === "checking"}>
+  {#if checked === "dead" && policy !== "closed"}<p class="note danger" role="alert">{policy === "open" ? t.deadLinkButOpen : t.deadLink}</p>{/if}
+  {#if chat.areKeysKept}<p class="note" role="status">{t.signedOutWithKeys}</p>
+  {:else if chat.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
+  <StorageNote />
+  {#if mayRegister}
+    <div class="modes" role="group" aria-label={t.signInOrCreate}>
+      <button type="button" aria-pressed={mode === "new"} onclick={() => change("new")}>{t.createAccount}</button>
+      <button type="button" aria-pressed={mode === "in"} onclick={() => change("in")}>{t.signIn}</button>
+    </div>
+  {/if}
+  {#if mode === "new"}<RegistrationForm link={invite ? { invite } : {}} ondead={() => (checked = "dead")} />
+  {:else if isForgotten}<ForgotPassword typed={name} hasMail={!!options?.mail} onclose={() => (isForgotten = false)} />
+  {:else}
     <form class="form" onsubmit={submit}>
       <div class="field">
-        <label for="name">{options?.mail && mode === "in" ? t.nameOrEmail : t.name}</label>
-        <input class="input" id="name" bind:value={name} required maxlength={mode === "in" ? 254 : 32} autocomplete="username" autocapitalize="none" spellcheck="false" aria-describedby="name-help" />
-        <small id="name-help" class:error={about("name")}>{about("name") ?? (mode === "new" ? t.nameHelp : "")}</small>
+        <label for="name">{options?.mail ? t.nameOrEmail : t.userName}</label>
+        <input class="input" id="name" bind:value={name} required maxlength="254" autocomplete="username" autocapitalize="none" spellcheck="false" />
+        {#if about("name")}<small class="error" role="alert">{about("name")}</small>{/if}
       </div>
-      <div class="field">
-        <label for="password">{t.password}</label>
-        <div class="secret">
-          <input class="input" id="password" bind:value={password} required type={shown ? "text" : "password"} minlength={mode === "new" ? 8 : 1} maxlength="256"
-            autocomplete={mode === "in" ? "current-password" : "new-password"} aria-describedby="password-help" />
-          <button type="button" class="reveal" aria-pressed={shown} onclick={() => (shown = !shown)}>{shown ? t.hide : t.show}<span class="unseen">{t.thePassword}</span></button>
-        </div>
-        <small id="password-help" class:error={about("password")}>{about("password") ?? (mode === "new" ? t.passwordHelp : "")}</small>
-      </div>
-      {#if mode === "new"}
-        <div class="field">
-          <label for="email">{t.email} <span class="soft">{t.optional}</span></label>
-          <input class="input" id="email" type="email" bind:value={email} autocomplete="email" />
-          {#if about("email")}<small class="error">{about("email")}</small>{/if}
-        </div>
-      {/if}
+      <PasswordField bind:value={password} error={about("password")} />
       <Failure error={!fields.length && attempt.failure} />
-      <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : mode === "in" ? t.signIn : t.createAccount}</button>
-      {#if options?.mail && mode === "in"}<button class="link" type="button" onclick={() => (isForgotten = true)}>{t.forgotPassword}</button>{/if}
+      <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : t.signIn}</button>
+      <button class="link" type="button" onclick={() => (isForgotten = true)}>{t.forgotPassword}</button>
     </form>
-    {/if}
-    {#if policy === "invited" && !invited}<p class="soft tiny">{t.needsInvitation}</p>{/if}
-  </div>
-</main>
+  {/if}
+  {#if policy === "invited" && !link}<p class="soft tiny hint">{t.needsInvitation}</p>
+  {:else if policy === "closed" && isServerLink}<p class="note" role="status">{t.registrationClosed}</p>{/if}
+</Entrance>
 
 <style>
-  main { display: grid; place-items: center; height: 100%; padding: var(--s5); overflow-y: auto; background: var(--side); }
-  .card { display: grid; gap: var(--s5); width: min(400px, 100%); padding: var(--s6); border: 1px solid var(--line); border-radius: 16px; background: var(--page); }
-  .waiting { visibility: hidden; }
-  header { display: grid; justify-items: center; gap: var(--s1); text-align: center; }
-  header img { margin-bottom: var(--s2); }
   .modes { display: grid; grid-template-columns: 1fr 1fr; gap: 3px; padding: 3px; border-radius: var(--radius-l); background: var(--side); }
   .modes button { min-height: 34px; border: 0; border-radius: 9px; background: none; color: var(--soft); font-size: var(--text-m); font-weight: 550; }
   .modes button[aria-pressed="true"] { background: var(--raised); color: var(--ink); box-shadow: 0 1px 3px rgb(0 0 0 / 14%); }
-  .secret { position: relative; }
-  .secret .input { padding-inline-end: 4.5rem; }
-  .reveal { position: absolute; inset-block: 3px; inset-inline-end: 3px; padding: 0 var(--s3); border: 0; border-radius: 6px; background: none; color: var(--accent); font-size: var(--text-m); }
-  small:empty { display: none; }
-  @media (max-width: 480px) {
-    main { padding: 0; background: var(--page); }
-    .card { border: 0; padding: var(--s5); }
-  }
+  .link { font-size: var(--text-m); }
+  .hint { text-align: center; }
 </style>

@@ -67,8 +67,21 @@ export interface Registration {
   password: string;
   email?: string;
   full_name?: string;
-  /** An invitation link, if the server needs one. With a link to a room the new user also joins it. */
+  /** The name that others see. Default: `name`. */
+  display_name?: string;
+  /** An invitation link, if the server needs one. The new user also joins the rooms of the link. */
   invite?: { room: Id; secret: string };
+  /** The last part of the server's setup link. It makes the new user the administrator. */
+  setup_token?: string;
+  /** Joins the rooms that the administrators have chosen for newcomers. */
+  join_default_rooms?: boolean;
+}
+
+/** An invitation link with which an account can be created. */
+export interface CheckedInvite {
+  expires_at: Millis;
+  /** The display name of its creator. */
+  invited_by?: string;
 }
 
 /** Who may create an account: everybody, people with an invitation link, or nobody. */
@@ -176,6 +189,16 @@ export class Auth extends Emitter<AuthEvents> {
       if (hasStatus(error, 404)) return { registration: "open", mail: false };
       throw error;
     }
+  }
+
+  /** Fails as `invite_invalid` if no account can be created with this invitation link. Does not use the link up. */
+  checkInvite(room: Id, secret: string): Promise<CheckedInvite> {
+    return this.#call("POST", "/v1/invites/check", { room, secret });
+  }
+
+  /** The same for the last part of a setup link. */
+  checkSetup(token: string): Promise<void> {
+    return this.#call("POST", "/v1/setup/check", { token });
   }
 
   /**

@@ -14,7 +14,9 @@ export { decodeServer, decodeClient, DecodeError } from "./decode.js";
 export { Rookery, type RookeryOptions } from "./rookery.js";
 export type { RookeryEvents } from "./client.js";
 export type { PendingMessage } from "./pendinglist.js";
-export { Auth, type AccountOptions, type Session, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
+export {
+  Auth, type AccountOptions, type CheckedInvite, type Session, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason,
+} from "./auth.js";
 export { Connection, type ConnectionState } from "./connection.js";
 export { People } from "./people.js";
 export { bodyOf, editedBody, isMessage, reactionKey, textOf, type Bodies, type Mentions, type ReactionBody, type TextBody } from "./bodies.js";
@@ -32,8 +34,8 @@ export { Refusal } from "./refusal.js";
 export { Rest } from "./rest.js";
 export type {
   Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
-  NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom, RoomNotifications, ServerInfo,
-  StatusText, TextPart, ThreadPage, ThreadSummary,
+  NewServerInvite, NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom,
+  RoomNotifications, ServerInfo, StatusText, TextPart, ThreadPage, ThreadSummary,
 } from "./resources.js";
 export { BOT_SCOPES, HOOK_EVENTS } from "./integrations.js";
 export type {

@@ -128,6 +128,14 @@ export interface NewInvite extends Invite {
   secret: string;
   url: string;
 }
+/** A new invitation link to the server. No other response contains its URL. */
+export interface NewServerInvite {
+  id: Id;
+  url: string;
+  expires_at: Millis;
+  /** Missing: any number of people may use it. */
+  max_uses?: number;
+}
 export interface InvitePreview {
   room: { id: Id; name?: string | null; topic?: string | null; member_count?: number | null };
   expires_at: Millis;

@@ -5,7 +5,8 @@ import type { FileInfo, FileLinkList, FilePlace, UploadLimits } from "./fileinfo
 import { botRequests, botTokenRequests, commandRequests, incomingHookRequests, outgoingHookRequests } from "./integrations.js";
 import type {
   Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
-  NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage, ThreadSummary,
+  NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage,
+  ThreadSummary,
 } from "./resources.js";
 import type { Body, Durability, Entry, HistoryAccess, HistoryFrom, Id, Kind, Millis, PageOfLog, Role, Seq } from "./wire.js";
 
@@ -176,6 +177,9 @@ export class Rest {
 
   createInvite = (room: Id, options: { expires_in_s?: number; max_uses?: number } = {}) =>
     this.ask<NewInvite>("POST", `/v1/rooms/${room}/invites`, options);
+  /** A link with which people create accounts. Needs `permissions.invite`; only administrators may name `rooms`. */
+  createServerInvite = (options: { expires_in_s?: number; max_uses?: number; rooms?: Id[] } = {}) =>
+    this.ask<NewServerInvite>("POST", "/v1/invites", options);
   invites = (room: Id) => this.ask<List<Invite>>("GET", `/v1/rooms/${room}/invites`);
   revokeInvite = (room: Id, invite: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/invites/${invite}`);
   previewInvite = (room: Id, secret: string) => this.ask<InvitePreview>("POST", "/v1/invites/preview", { room, secret });

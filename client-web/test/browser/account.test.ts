@@ -30,7 +30,7 @@ async function signIn(person: Person, name = person.name): Promise<Person> {
   const { page } = person;
   if (!page.url().startsWith(server.page)) await page.goto(server.page);
   await page.getByRole("group").getByRole("button", { name: "Sign in" }).click();
-  await page.getByLabel("Name", { exact: true }).fill(name);
+  await page.getByLabel("User name", { exact: true }).fill(name);
   await page.getByLabel("Password", { exact: true }).fill(PASSWORD);
   await page.locator("form").getByRole("button", { name: "Sign in" }).click();
   await person.ready();

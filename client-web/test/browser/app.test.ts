@@ -216,7 +216,7 @@ test("profile, sign-ins and signing out", async () => {
   await ada.page.getByRole("button", { name: "Sign out", exact: true }).click();
   await ada.page.getByRole("heading", { name: "Welcome back" }).waitFor();
   await second.getByRole("heading", { name: "Welcome back" }).waitFor();
-  await ada.page.getByLabel("Name", { exact: true }).fill("profile");
+  await ada.page.getByLabel("User name", { exact: true }).fill("profile");
   await ada.page.getByLabel("Password", { exact: true }).fill(PASSWORD);
   await ada.page.locator("form").getByRole("button", { name: "Sign in" }).click();
   await ada.page.getByText("Ada Lovelace").first().waitFor();

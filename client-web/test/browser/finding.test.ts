@@ -43,7 +43,7 @@ test("with the keyboard alone one registers, finds a room, writes, reacts and re
       }, name.source);
     }, `a stop at ${name.source}`);
   };
-  await tabTo(/^\s*Name/);
+  await tabTo(/^\s*Your name/);
   await keyboard.type("typist");
   await tabTo(/^\s*Password/);
   await keyboard.type("correct horse battery");

@@ -2,7 +2,6 @@
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { MailServer } from "../mailserver.js";
 import { freePort, Server } from "../server.js";
-import { PASSWORD } from "../users.js";
 import { Person } from "./person.js";
 
 let mails: MailServer;
@@ -29,10 +28,8 @@ test("people confirm their address, and choose a new password when they have for
   const button = (name: string) => page.getByRole("button", { name, exact: true });
   await page.goto(server.page);
   await button("Create account").first().click();
-  await page.getByLabel("Name", { exact: true }).fill("ann");
-  await page.getByLabel("Password", { exact: true }).fill(PASSWORD);
   await page.getByLabel("E-mail").fill("ann@example.org");
-  await page.locator("form").getByRole("button", { name: "Create account" }).click();
+  await person.createAccount("ann");
   await person.ready();
 
   await page.goto(`${server.page}/#${await mails.link()}`);

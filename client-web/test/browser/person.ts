@@ -68,14 +68,23 @@ export class Person {
     if ((!this.networkMayFail || !NETWORK.test(text)) && ![WITHOUT_FILES, SCREENSHOT, BLOCKED].some((known) => known.test(text))) this.complaints.push(text);
   }
 
+  /** Creates an account, and dismisses the welcome. */
   async register(page = this.page, url = this.url): Promise<this> {
     await page.goto(url);
     await page.getByRole("button", { name: "Create account" }).first().click();
-    await page.getByLabel("Name", { exact: true }).fill(this.name);
+    await page.getByLabel("User name", { exact: true }).fill(this.name);
+    await this.createAccount(this.name, page);
+    await this.ready(page);
+    // Not by its role: a phone hides the welcome behind the list of rooms.
+    await page.locator('[aria-label="Dismiss the welcome"]').dispatchEvent("click");
+    return this;
+  }
+
+  /** Completes the form for a new account, and submits it. */
+  async createAccount(realName: string, page = this.page): Promise<void> {
+    await page.getByLabel("Your name").fill(realName);
     await page.getByLabel("Password", { exact: true }).fill(PASSWORD);
     await page.locator("form").getByRole("button", { name: "Create account" }).click();
-    await this.ready(page);
-    return this;
   }
 
   /** Waits until the page is connected. */

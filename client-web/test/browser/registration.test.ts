@@ -27,7 +27,7 @@ test("a closed server has a form to sign in and none to create an account", asyn
   const told = person.page.waitForResponse((answer) => answer.url().endsWith("/v1/registration"));
   await person.page.goto(server.page);
   await (await told).finished();
-  await person.page.getByLabel("Name", { exact: true }).fill("newcomer");
+  await person.page.getByLabel("User name", { exact: true }).fill("newcomer");
   await person.page.getByLabel("Password", { exact: true }).fill(PASSWORD);
   expect(await signUp().count()).toBe(0);
   await person.page.getByRole("button", { name: "Sign in" }).click();
@@ -42,10 +42,7 @@ test("with the link of an administrator, the page creates an account", async () 
   const [link] = server.admin(["create-invite"]);
   await person.page.goto(String(link!["url"]).replace(/^.*#/, `${server.page}/#`));
   await person.page.getByText("You have been invited.").waitFor();
-  await signUp().first().click();
-  await person.page.getByLabel("Name", { exact: true }).fill("newcomer");
-  await person.page.getByLabel("Password", { exact: true }).fill(PASSWORD);
-  await person.page.locator("form").getByRole("button", { name: "Create account" }).click();
+  await person.createAccount("New Comer");
   await person.ready();
   await person.page.getByRole("heading", { name: "No conversations yet" }).waitFor();
 });

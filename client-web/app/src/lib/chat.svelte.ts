@@ -1,7 +1,8 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  isChange, isMessage, reactionKey, Rookery, type ConnectionState, type Id, type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage,
-  type Permissions, type PresenceStatus, type Profile, type Refusal, type Seq, type ServerInfo, type StatusText, type Timeline,
+  isChange, isMessage, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id, type ListedRoom, type MyRoom,
+  type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal, type Registration, type Seq,
+  type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
@@ -72,6 +73,7 @@ class Chat {
   readonly permissions: Permissions = $derived(this.me?.permissions ?? UNRESTRICTED);
   /** The server's name and look. Change it with `setServer`. */
   server = $state.raw<ServerInfo>({ ...(browser.get(SERVER_INFO) as ServerInfo | null) });
+  readonly serverName: string = $derived(this.server.name ?? "Rookery");
   status = $state<PresenceStatus>("online");
   rooms = $state.raw<ListedRoom[]>([]);
   link = $state.raw<Link>({ state: "offline" });
@@ -183,13 +185,24 @@ class Chat {
     await this.#start();
   }
 
-  /** Creates an account. Uses the invitation that the page was opened with, if the server needs one. */
-  async register(name: string, password: string, email: string): Promise<void> {
+  /** Asks what the server offers to people without a session, and shows its name and look. */
+  async accountOptions(): Promise<AccountOptions> {
+    const options = await this.rookery.auth.accountOptions();
+    this.#showServer(options.server ?? {});
+    return options;
+  }
+
+  /** Creates an account, and opens its first room unless the address names another page. */
+  async register(account: Registration): Promise<void> {
+    await this.rookery.register({ ...account, join_default_rooms: true });
+    settings.showWelcome(true);
     const route = router.current;
-    const invite = route.page === "invite" ? { room: route.room, secret: route.secret } : undefined;
-    await this.rookery.register({ name, password, ...(email && { email }), ...(invite && { invite }) });
-    if (invite && isForServer(invite.room)) router.go("#/");
+    // The link has done its work, and Back must not lead to it.
+    if (route.page === "setup") router.replace("#/setup");
+    else if (route.page === "invite" && isForServer(route.room)) router.replace("#/");
     await this.#start();
+    const first = this.rooms.find((room) => room.role && !room.archived && !isConversation(room));
+    if (first && router.current.page === "rooms") router.go(roomHref(first.id));
   }
 
   /** Shows a new name or look of the server, in all tabs. Other fields of the argument are ignored. */

@@ -21,6 +21,8 @@ export type Route =
   | AdminRoute
   | MailLinkRoute
   | { page: "rooms" }
+  /** With the token of the setup link until the administrator's account exists. */
+  | { page: "setup"; token?: string }
   | { page: "room"; room: Id; seq?: Seq }
   | { page: "invite"; room: Id; secret: string };
 
@@ -35,6 +37,7 @@ export function parseRoute(hash: string): Route {
   if (page === "room" && room && ID.test(room)) return rest && SEQ.test(rest) ? { page, room, seq: Number(rest) } : { page, room };
   if (page === "invite" && room && ID.test(room) && rest) return { page, room, secret: decoded(rest) };
   if ((page === "confirm-email" || page === "reset-password" || page === "end-digest") && room) return { page, secret: decoded(room) };
+  if (page === "setup") return room ? { page, token: decoded(room) } : { page };
   if (page === "admin") return adminRoute(room, rest);
   return { page: "rooms" };
 }

@@ -24,6 +24,8 @@ class Settings {
   readonly density = $derived(DENSITIES.find((one) => one === preferences.values["density"]) ?? "comfortable");
   /** Of the texts; empty for the browser's. */
   readonly language = $derived(String(preferences.values["language"] ?? ""));
+  /** From the registration until the user dismisses the welcome. */
+  readonly isWelcomed = $derived(preferences.values["welcome"] === true);
   /** In the order of the list. */
   readonly favourites: readonly Id[] = $derived(numbers("favourite").map(([room]) => room));
   /** Messages for later, newest first. Only where they are: their text stays in their room. */
@@ -36,6 +38,10 @@ class Settings {
 
   change(change: Partial<Record<"theme" | "density" | "language", string>>): void {
     preferences.change(change);
+  }
+
+  showWelcome(isShown: boolean): void {
+    preferences.change({ welcome: isShown || null });
   }
 
   isFavourite(room: Id): boolean {

@@ -4,6 +4,7 @@
   import ArrowLeft from "lucide/dist/esm/icons/arrow-left.mjs";
   import AtSign from "lucide/dist/esm/icons/at-sign.mjs";
   import AudioLines from "lucide/dist/esm/icons/audio-lines.mjs";
+  import Bell from "lucide/dist/esm/icons/bell.mjs";
   import BellOff from "lucide/dist/esm/icons/bell-off.mjs";
   import Bookmark from "lucide/dist/esm/icons/bookmark.mjs";
   import BookmarkCheck from "lucide/dist/esm/icons/bookmark-check.mjs";
@@ -55,7 +56,7 @@
   import ZoomOut from "lucide/dist/esm/icons/zoom-out.mjs";
 
   const ICONS = {
-    admin: Shield, attach: Paperclip, back: ArrowLeft, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
+    admin: Shield, attach: Paperclip, back: ArrowLeft, bell: Bell, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
     door: DoorClosed, down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
     link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
     right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, zoomIn: ZoomIn, zoomOut: ZoomOut,

@@ -6,17 +6,18 @@
   import { isForServer, roomHref, router } from "../lib/route.svelte.js";
   import { moment, t } from "../lib/language.svelte.js";
   import { reason } from "../lib/reasons.js";
-  import Icon from "../parts/Icon.svelte";
+  import Logo from "../parts/Logo.svelte";
 
   let { room, secret }: { room: Id; secret: string } = $props();
   let preview = $state.raw<InvitePreview | null>(null);
   const attempt = new Attempt();
 
   // Whoever created an account with this link is a member already. Back does not lead here again.
-  const leadsTo = $derived(isForServer(room) ? "#/" : chat.room(room)?.role ? roomHref(room) : null);
+  const leadsTo = $derived(chat.room(room)?.role ? roomHref(room) : null);
 
   $effect(() => {
     if (leadsTo) return router.replace(leadsTo);
+    if (isForServer(room)) return;
     chat.rookery.rest.previewInvite(room, secret).then((told) => (preview = told), (error) => (attempt.failure = error));
   });
 
@@ -25,12 +26,17 @@
 
 <main>
   <div class="card">
-    {#if attempt.failure}
+    <Logo size={56} />
+    {#if isForServer(room)}
+      <h1>{t.alreadyMember(isolated(chat.serverName))}</h1>
+      <p class="soft">{t.linkForNewcomers(isolated(chat.me?.display_name ?? ""))}</p>
+      <a class="button primary" href="#/">{t.backToYourRooms}</a>
+    {:else if attempt.failure}
       <h1>{t.invalidInvitation}</h1>
       <p class="soft" role="alert">{reason(attempt.failure)}</p>
       <a class="button" href="#/">{t.backToYourRooms}</a>
     {:else if preview}
-      <span class="sign"><Icon name="link" size={28} /></span>
+      {#if chat.server.name}<h2 dir="auto">{chat.server.name}</h2>{/if}
       <p class="soft">{preview.invited_by ? t.invitesYou(isolated(preview.invited_by.display_name)) : t.invitedTo}</p>
       <h1 dir="auto">{preview.room.name ?? t.aRoom}</h1>
       {#if preview.room.topic}<p dir="auto">{preview.room.topic}</p>{/if}
@@ -46,7 +52,6 @@
 
 <style>
   main { display: grid; place-items: center; padding: 1rem; }
-  .card { display: grid; justify-items: center; gap: 0.6rem; max-width: 420px; text-align: center; }
-  .sign { color: var(--accent); }
+  .card { display: grid; justify-items: center; gap: 0.6rem; max-width: 420px; text-align: center; overflow-wrap: anywhere; }
   .line { margin: 0.6rem 0; }
 </style>

@@ -18,6 +18,7 @@
   import DropNote from "../parts/DropNote.svelte";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
+  import WelcomeSlot from "../parts/WelcomeSlot.svelte";
   import Composer from "./Composer.svelte";
   import Members from "./Members.svelte";
   import MessageList from "./MessageList.svelte";
@@ -140,6 +141,7 @@
       </header>
       <div class="phone-note"><ConnectionNote /></div>
       {#if listed.durability === "ephemeral"}<p class="note ephemeral">{t.notStored}</p>{/if}
+      {#if !conversation && thread === null}<WelcomeSlot />{/if}
       {@render chat.encryption?.roomNotices(listed)}
       {#if !chat.encryption?.hidesMessages(listed)}
         <!-- After a copy of the last visit, the list opens anew: there may be unread messages. -->
