@@ -43,7 +43,7 @@
     const all: Section[] = [
       { name: t.invitations, rooms: others.filter((room) => !room.role) },
       { name: t.favourites, rooms: settings.favourites.flatMap((id) => chat.room(id) ?? []), own: true },
-      { name: t.rooms, rooms: others.filter((room) => room.role && !isConversation(room)), add: { label: t.createRoom, what: "new" } },
+      { name: t.rooms, rooms: others.filter((room) => room.role && !isConversation(room)), ...(chat.permissions.create_rooms && { add: { label: t.createRoom, what: "new" } }) },
       { name: t.directMessages, rooms: others.filter((room) => room.role && isConversation(room)), add: { label: t.newMessage, what: "direct" } },
     ];
     return all.filter((section) => section.add || section.rooms.length > 0);
@@ -67,6 +67,7 @@
   let over = $state<Id | null>(null);
 
   function lastLine(room: ListedRoom): string {
+    if (room.archived) return t.archived;
     if (chat.typing.get(room.id)?.some((user) => user !== chat.me?.id)) return t.isTyping;
     const last = room.last;
     if (!room.role && room.invited_by) return t.invitedBy(isolated(room.invited_by.display_name));

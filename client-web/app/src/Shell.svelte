@@ -82,7 +82,7 @@
   });
 
   const commands = $derived<Command[]>([
-    { name: t.createRoom, icon: "plus", run: () => (dialog = "new") },
+    ...(chat.permissions.create_rooms ? [{ name: t.createRoom, icon: "plus", run: () => (dialog = "new") } satisfies Command] : []),
     ...(chat.permissions.invite ? [{ name: t.inviteColleagues, icon: "invite", run: () => (dialog = "invite") } satisfies Command] : []),
     { name: t.newMessage, icon: "message", run: () => (dialog = "direct") },
     { name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") },
@@ -139,10 +139,10 @@
       <WelcomeSlot />
       <Logo size={56} />
       <h1>{chat.rooms.length ? t.chooseRoom : t.noConversations}</h1>
-      <p class="soft">{chat.rooms.length ? t.conversationsLeft : t.beginHere}</p>
+      <p class="soft">{chat.rooms.length ? t.conversationsLeft : chat.permissions.create_rooms ? t.beginHere : t.beginWithoutCreating}</p>
       <div class="line">
         <button class="button primary" type="button" onclick={() => (dialog = "browse")}><Icon name="browse" size={16} />{t.browseRooms}</button>
-        <button class="button" type="button" onclick={() => (dialog = "new")}><Icon name="plus" size={16} />{t.createRoom}</button>
+        {#if chat.permissions.create_rooms}<button class="button" type="button" onclick={() => (dialog = "new")}><Icon name="plus" size={16} />{t.createRoom}</button>{/if}
         <button class="button" type="button" onclick={() => (dialog = "direct")}><Icon name="message" size={16} />{t.newMessage}</button>
       </div>
       <p class="soft tiny keys"><kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>K</kbd> {t.keyFind} · <kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {t.keyStep}</p>

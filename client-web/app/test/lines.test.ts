@@ -28,6 +28,15 @@ const pending = (local: string, kind: string, more: Partial<PendingMessage> = {}
 });
 
 describe("the lines of a room", () => {
+  test("what an administrator of the server has done has a line of its own, and names them", () => {
+    const joined = (seq: number, user: string, more = {}) => entry(seq, ada, "", { kind: "membership", body: { user, change: "joined", ...more } });
+    const lines = build([joined(1, bob), joined(2, ada, { by_administrator: true }), joined(3, bob, { by_administrator: true }), joined(4, bob), joined(5, ada)]);
+    const told = lines.list.flatMap((line) => (line.type === "events" ? [line.events.map(({ what, from }) => en.happened(what, from, (user) => user[0]!))] : []));
+    expect(told).toEqual([
+      ["b joined"], ["a joined, using their rights as an administrator of this server"], ["a, an administrator of this server, added b"], ["b joined", "a joined"],
+    ]);
+  });
+
   test("have the files of a message, as its last edit keeps them, and none after its deletion", () => {
     const files = ["a", "b"].map((id) => ({ id, name: `${id}.png`, type: "image/png", size: 1 }));
     const edits = [entry(1, ada, "x", { body: { text: "x", files } }), entry(2, ada, "", { kind: "edit", target: 1, body: { text: "y", files: files.slice(1) } })];

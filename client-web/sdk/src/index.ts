@@ -25,6 +25,7 @@ export { Files } from "./files.js";
 export { filesOf, type FileInfo, type FileLink, type FilePlace, type Upload, type UploadLimits } from "./fileinfo.js";
 export type { FileStore, StoredFile } from "./storage/filestore.js";
 export { isMentioned, mentionsOf, withMentions } from "./mentions.js";
+export { noticeOf, NOTICES_BOT, OPERATOR, type Notice } from "./notices.js";
 export { inThread, isOnlyInThread, threadOf } from "./threads.js";
 export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, type FoldedReaction } from "./fold.js";
 export type { Message, Person, Quote, Reaction } from "./messages.js";

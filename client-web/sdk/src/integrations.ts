@@ -8,6 +8,8 @@ import type { Body, Id, Millis, Seq } from "./wire.js";
 /** A bot account that the user owns. */
 export interface Bot extends Profile {
   created_at: Millis;
+  /** An administrator of the server has switched it off. Only an administrator can undo that. */
+  switched_off?: boolean;
 }
 
 /** What a bot token can be allowed to do. */
@@ -36,6 +38,8 @@ export interface IncomingHook {
   bot: Id;
   /** Older servers omit this field. */
   state?: RoomBotState;
+  /** An administrator of the server has switched it off. Only an administrator can undo that. */
+  switched_off?: boolean;
   created_by: Id;
   created_at: Millis;
 }
@@ -78,6 +82,8 @@ export interface OutgoingHook {
   /** Consecutive failed attempts. */
   failures: number;
   deliveries?: HookDelivery[];
+  /** An administrator of the server has switched it off. Only an administrator can undo that. */
+  switched_off?: boolean;
 }
 
 /** A slash command of a room, which the server forwards to a URL. */
@@ -91,6 +97,8 @@ export interface RoomCommand {
   bot: Id;
   /** Older servers omit this field. */
   state?: RoomBotState;
+  /** An administrator of the server has switched it off. Only an administrator can undo that. */
+  switched_off?: boolean;
   /** The host of its URL. */
   host: string;
   created_by: Id;

@@ -182,8 +182,8 @@ export function settingsIn(entries: readonly Entry[], me: Id): Partial<ListedRoo
 }
 
 function named(change: RoomChange | undefined): Partial<ListedRoom> {
-  const { name, topic, visibility, history, slow_mode_s, avatar } = change ?? {};
-  return defined({ name, topic, visibility, history, slow_mode_s, avatar }) as Partial<ListedRoom>;
+  const { name, topic, visibility, history, slow_mode_s, avatar, archived } = change ?? {};
+  return defined({ name, topic, visibility, history, slow_mode_s, avatar, archived }) as Partial<ListedRoom>;
 }
 
 function roleOf(change: MembershipChange | undefined, me: Id): Partial<ListedRoom> {

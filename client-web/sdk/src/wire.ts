@@ -59,6 +59,8 @@ export interface MembershipChange {
   role?: Role;
   until?: Millis;
   invite?: Id;
+  /** An administrator of the server has done this, who needs no rights in the room. */
+  by_administrator?: boolean;
 }
 
 /** The body of a `room` entry: the settings that have changed. */
@@ -72,6 +74,7 @@ export interface RoomChange {
   slow_mode_s?: number;
   /** Null if the room has no picture any more. */
   avatar?: string | null;
+  archived?: boolean;
 }
 
 /** Why a request or message was refused. */

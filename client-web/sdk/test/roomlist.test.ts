@@ -78,6 +78,14 @@ describe("the list of rooms", () => {
     expect(applyOpened(list(room()), id, "owner").get(id)!.role).toBe("owner");
   });
 
+  test("a room is archived and restored by its entries", () => {
+    const archiving = (seq: number, archived: boolean) => [entry(seq, { kind: "room", body: { archived } })];
+    const archived = applySettings(list(room()), id, archiving(4, true), me);
+    expect(archived.get(id)!.archived).toBe(true);
+    expect(applySettings(archived, id, archiving(5, false), me).get(id)!.archived).toBe(false);
+    expect(listRoom(archived, room({ head: 5 })).get(id)!.archived).toBeUndefined();
+  });
+
   test("a topic missing from an answer is removed", () => {
     expect(listRoom(list(room({ topic: "old" })), room()).get(id)!.topic).toBeNull();
   });

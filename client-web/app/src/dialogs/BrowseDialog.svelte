@@ -68,7 +68,7 @@
         <button class="button small" class:primary={!member} type="button" onclick={() => open(room)} aria-label={member ? t.openNamed(room.name ?? "") : t.joinNamed(room.name ?? "")}>{member ? t.open : t.join}</button>
       </li>
     {:else}
-      {#if searched !== null}<li class="soft">{t.nothingFound} <button type="button" class="button small" onclick={oncreate}>{t.createRoom}</button></li>{/if}
+      {#if searched !== null}<li class="soft">{t.nothingFound} {#if chat.permissions.create_rooms}<button type="button" class="button small" onclick={oncreate}>{t.createRoom}</button>{:else}{t.administratorsCreateRooms}{/if}</li>{/if}
     {/each}
   </ul>
   {#if next}<button class="button" type="button" onclick={() => search(text.trim(), next!)}>{t.showMore}</button>{/if}

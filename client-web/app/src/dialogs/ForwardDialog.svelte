@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Id, ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
+  import { isReadOnly } from "../lib/conversations.js";
   import { fold } from "../lib/fold.js";
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
@@ -15,7 +16,7 @@
   let text = $state("");
   const MOST = 50;
   const order = new FixedOrder<ListedRoom>(({ id }) => id);
-  const found = $derived(order.of(chat.rooms).filter((room) => room.role && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
+  const found = $derived(order.of(chat.rooms).filter((room) => room.role && !isReadOnly(room) && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
   const highlighted = new Highlighted(() => found, ({ id }) => id);
 
   /** As a quotation with the name of its author. Files need a connection: the server makes them readable in the other room. */

@@ -35,7 +35,7 @@
         <div class="text" dir="auto"><Markup text={textOf(pin)} mentions={mentionsOf(pin)} /><Files files={filesOf(pin)} place={{ room: room.id, seq: pin.seq }} onopen={(file) => view(pin, file)} /></div>
         <div class="line">
           <button class="button small" type="button" onclick={() => open(pin)}>{t.showInRoom}</button>
-          {#if room.role !== "member"}<button class="button small" type="button" onclick={() => unpin(pin)}><Icon name="unpin" size={15} />{t.unpin}</button>{/if}
+          {#if room.role !== "member" && !room.archived}<button class="button small" type="button" onclick={() => unpin(pin)}><Icon name="unpin" size={15} />{t.unpin}</button>{/if}
         </div>
       </li>
     {:else}<li class="soft">{t.nothingPinned}</li>{/each}

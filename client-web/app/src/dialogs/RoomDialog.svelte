@@ -3,6 +3,7 @@
   import { untrack } from "svelte";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { isNotices } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -40,7 +41,8 @@
 </script>
 
 <Dialog title={t.about(chat.title(room))} {onclose}>
-  {#if admin}
+  {#if room.archived}<p class="note">{t.archivedNote}</p>{/if}
+  {#if admin && !room.archived}
     <div class="line"><RoomSign {room} size="large" /><AvatarField isSet={!!room.avatar} onsave={(picture) => chat.setRoomAvatar(room, picture)} /></div>
     <form class="form" onsubmit={save}>
       <div class="field"><label for="name">{t.name}</label><input class="input" id="name" bind:value={name} required maxlength="64" autocomplete="off" /></div>
@@ -61,11 +63,11 @@
     <p>{room.topic || t.hasNoTopic}</p>
     <p class="soft tiny">{room.visibility === "private" ? t.privateLong : t.publicLong}</p>
   {:else}
-    <p class="soft">{t.onlyTwo}</p>
+    <p class="soft">{isNotices(room) ? t.noticesNote : t.onlyTwo}</p>
   {/if}
   {#if admin}<Reports {room} onleave={onclose} />{/if}
   <RoomNotifications {room} />
-  {#if admin || direct}<RoomIntegrations {room} />{/if}
+  {#if (admin && !room.archived) || (direct && !isNotices(room))}<RoomIntegrations {room} />{/if}
   <Failure error={attempt.failure} />
   {#if asking}
     <div class="note danger form">
@@ -77,7 +79,7 @@
     </div>
   {:else}
     <div class="line">
-      {#if direct}<button class="button danger" type="button" onclick={block}>{t.block(room.peer?.display_name ?? "")}</button>{/if}
+      {#if direct && !isNotices(room)}<button class="button danger" type="button" onclick={block}>{t.block(room.peer?.display_name ?? "")}</button>{/if}
       <button class="button danger" type="button" onclick={() => (asking = "leave")}><Icon name="leave" size={18} />{t.leave}</button>
       {#if room.role === "owner" && !direct}<button class="button danger" type="button" onclick={() => (asking = "delete")}><Icon name="trash" size={18} />{t.delete}</button>{/if}
     </div>

@@ -34,13 +34,15 @@
 </script>
 
 <Dialog title={t.bots} {onclose} wide>
-  <Section title={words.yourBots} help={words.botsHelp} add={words.newBot} {listing} isComplete={!!name.trim()} oncreate={create} {why}>
+  <Section title={words.yourBots} help={words.botsHelp} add={words.newBot} {listing} isComplete={!!name.trim()} oncreate={create} {why}
+    refusal={chat.permissions.create_bots ? "" : words.onlyAdministrators}>
     {#snippet item(bot)}
       {@const isOpen = !!opened.get(bot.id)}
       <div class="line">
         <BotFace bot={bot.id} name={bot.display_name} about="@{bot.name}" />
         <button class="button small" type="button" aria-expanded={isOpen} aria-label="{t.settings}: {bot.display_name}" onclick={() => opened.set(bot.id, !isOpen)}>{t.settings}</button>
       </div>
+      {#if bot.switched_off}<p class="note danger">{words.switchedOff}</p>{/if}
       {#if opened.has(bot.id)}<div class="settings" class:closed={!isOpen}><BotSettings {bot} onchange={learn} ondelete={() => remove(bot)} /></div>{/if}
     {/snippet}
     {#snippet fields()}

@@ -44,7 +44,7 @@
   {#snippet item(hook)}
     {@const url = addresses[hook.id]}
     <BotFace bot={hook.bot} name={hook.name} about={words.madeBy(isolated(chat.name(hook.created_by)), moment(hook.created_at))} />
-    <BotState name={hook.name} state={hook.state} onrestore={() => restore(hook)} />
+    <BotState name={hook.name} state={hook.state} isSwitchedOff={!!hook.switched_off} onrestore={() => restore(hook)} />
     {#if url}<Secret values={[{ label: words.address, value: url, help: words.addressHelp }, { label: words.githubAddress, value: `${url}/github`, help: words.githubHelp }]} />{/if}
     <div class="actions">
       <BotPicture bot={hook.bot} />

@@ -64,7 +64,8 @@
       <p class="soft tiny">{hook.events.map((kind) => words.events[kind as HookEvent] ?? kind).join(", ")} · {words.format}: {words.formats[hook.format] ?? hook.format}</p>
       <p class="soft tiny">{words.madeBy(isolated(chat.name(hook.created_by)), moment(hook.created_at))}</p>
     </div>
-    <p class="state" class:well={isWell} class:ended={hook.state !== "active"}>{hook.state === "active" && hook.failures ? words.failing(hook.failures) : (words.states[hook.state] ?? hook.state)}</p>
+    {#if hook.switched_off}<p class="note danger">{words.switchedOff}</p>
+    {:else}<p class="state" class:well={isWell} class:ended={hook.state !== "active"}>{hook.state === "active" && hook.failures ? words.failing(hook.failures) : (words.states[hook.state] ?? hook.state)}</p>{/if}
     {#if secret}<Secret values={[{ label: words.secret, value: secret, help: words.outgoingSecretHelp }]} />{/if}
     {#if hook.deliveries?.length}
       <details>
@@ -83,7 +84,7 @@
       </details>
     {:else if hook.url}<p class="soft tiny">{words.noDeliveries}</p>{/if}
     <div class="actions">
-      {#if !isWell && hook.created_by === chat.me?.id}<button class="button small" type="button" aria-label="{words.resume}: {hook.host}" onclick={() => resume(hook)}>{words.resume}</button>{/if}
+      {#if !isWell && !hook.switched_off && hook.created_by === chat.me?.id}<button class="button small" type="button" aria-label="{words.resume}: {hook.host}" onclick={() => resume(hook)}>{words.resume}</button>{/if}
       <button class="button small danger" type="button" aria-label="{t.delete}: {hook.host}" onclick={() => remove(hook)}>{t.delete}</button>
     </div>
   {/snippet}

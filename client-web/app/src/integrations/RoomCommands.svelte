@@ -48,7 +48,7 @@
     {@const secret = secrets.get(command.name)}
     <BotFace bot={command.bot!} name="/{command.name}" about={[command.usage, command.description, command.host].filter(Boolean).join(" · ")} />
     {#if isBuiltIn(command.name)}<p class="note danger">{words.isBuiltIn(command.name)}</p>{/if}
-    <BotState name="/{command.name}" state={command.state} onrestore={() => restore(command)} />
+    <BotState name="/{command.name}" state={command.state} isSwitchedOff={!!command.switched_off} onrestore={() => restore(command)} />
     {#if secret}<Secret values={[{ label: words.secret, value: secret, help: words.commandSecretHelp }]} />{/if}
     <div class="actions">
       <BotPicture bot={command.bot!} />

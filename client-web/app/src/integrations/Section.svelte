@@ -8,11 +8,11 @@
 
   /**
    * A list with a heading, and a form that adds to it. `add`: the words on the button that opens the form. `fields` are those of the
-   * form, and `oncreate` sends them. `why` finds the words for an error.
+   * form, and `oncreate` sends them. `why` finds the words for an error. `refusal`: why the user may not add anything.
    */
-  let { title, help, add, level = 3, listing, item, fields, isComplete = true, oncreate, why = whyRefused }: {
+  let { title, help, add, level = 3, listing, item, fields, isComplete = true, oncreate, why = whyRefused, refusal = "" }: {
     title: string; help: string; add: string; level?: 3 | 4; listing: Listing<T>; item: Snippet<[T]>; fields: Snippet;
-    isComplete?: boolean; oncreate: () => Promise<void>; why?: (error: unknown) => string;
+    isComplete?: boolean; oncreate: () => Promise<void>; why?: (error: unknown) => string; refusal?: string;
   } = $props();
   const id = $props.id();
   let isAdding = $state(false);
@@ -79,6 +79,7 @@
     <Failure error={listing.failure} {why} />
     <div>
       {#if listing.failure && !listing.items}<button class="button" type="button" onclick={load}>{t.tryAgain}</button>
+      {:else if refusal}<p class="note">{refusal}</p>
       {:else}<button class="button" type="button" bind:this={opener} onclick={() => ([isAdding, listing.failure] = [true, null])}><Icon name="plus" size={16} />{add}</button>{/if}
     </div>
   {/if}

@@ -1,6 +1,6 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  isChange, isMessage, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id, type ListedRoom, type MyRoom,
+  isChange, isMessage, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id, type ListedRoom, type MyRoom,
   type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal, type Registration, type Seq,
   type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
@@ -289,6 +289,7 @@ class Chat {
   /** Undefined until it is loaded. That of a copy may be old, so it is asked for, too. */
   profile(user: Id): Profile | undefined {
     if (user === this.me?.id) return this.me;
+    if (user === OPERATOR) return { id: user, name: "", display_name: t.operator, colour: "" };
     const profile = this.profiles.get(user);
     if (!profile || this.started) this.rookery.people.profile(user);
     return profile;

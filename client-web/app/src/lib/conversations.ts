@@ -1,14 +1,20 @@
 /** Conversations between people, which the list names after them: direct rooms and group conversations. Functions without side effects. */
-import { bodyOf, type Entry, type Id, type MyRoom } from "@rookery/sdk";
+import { bodyOf, NOTICES_BOT, type Entry, type Id, type MyRoom } from "@rookery/sdk";
 
 /** People in one group conversation, besides the user. */
 export const MOST_OTHERS = 19;
 
 export const isConversation = ({ visibility, people }: Pick<MyRoom, "visibility" | "people">): boolean => visibility === "direct" || !!people;
 
+/** Whether this is the direct room in which the server sends its notices. */
+export const isNotices = (room: Pick<MyRoom, "peer"> | undefined): boolean => room?.peer?.id === NOTICES_BOT;
+
+/** Whether the user can't write, react or change messages there. */
+export const isReadOnly = (room: Pick<MyRoom, "peer" | "archived"> | undefined): boolean => !!room?.archived || isNotices(room);
+
 /** The sign of a room in lists without faces. The lock is for encrypted rooms alone. */
-export const iconOf = (room: Pick<MyRoom, "visibility" | "people">): "people" | "message" | "door" | "hash" =>
-  room.people ? "people" : room.visibility === "direct" ? "message" : room.visibility === "private" ? "door" : "hash";
+export const iconOf = (room: Pick<MyRoom, "visibility" | "people" | "archived">): "archive" | "people" | "message" | "door" | "hash" =>
+  room.archived ? "archive" : room.people ? "people" : room.visibility === "direct" ? "message" : room.visibility === "private" ? "door" : "hash";
 
 /**
  * The name that somebody has given to a group conversation; empty if nobody has. The server names each one after its first people,

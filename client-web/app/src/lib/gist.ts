@@ -1,5 +1,5 @@
 /** A message in one line, for lists, quotations and notifications. */
-import { filesOf, textOf, type Entry, type FileInfo } from "@rookery/sdk";
+import { filesOf, noticeOf, textOf, type Entry, type FileInfo } from "@rookery/sdk";
 import { kindOf } from "./files.js";
 import { t } from "./language.svelte.js";
 import { plain } from "./markup.js";
@@ -17,4 +17,7 @@ export function nameFiles(files: readonly FileInfo[]): string {
 /** The text of a message, or what stands for its files. */
 export const gist = (text: string, files: readonly FileInfo[] = []): string => plain(text) || nameFiles(files);
 
-export const gistOf = (entry: Pick<Entry, "body">): string => gist(textOf(entry), filesOf(entry));
+export function gistOf(entry: Pick<Entry, "from" | "body">): string {
+  const notice = noticeOf(entry);
+  return notice ? t.notice(notice) : gist(textOf(entry), filesOf(entry));
+}

@@ -1,7 +1,7 @@
 /** The lines of the message list. They are kept up to date entry by entry, so that a message costs the same in a long list. */
 import {
-  filesOf, isChange, isMessage, isOnlyInThread, mentionsOf, MessageFold, textOf, threadOf, type Body, type Entry, type FileInfo, type FoldedReaction,
-  type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
+  filesOf, isChange, isMessage, isOnlyInThread, mentionsOf, MessageFold, OPERATOR, textOf, threadOf, type Body, type Entry, type FileInfo,
+  type FoldedReaction, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
 } from "@rookery/sdk";
 import { midnight } from "./calendar.js";
 import { appearanceOf } from "./cards.js";
@@ -54,7 +54,7 @@ export interface PendingLine {
   pending: PendingMessage;
 }
 
-/** Events that follow each other share a line. */
+/** Events that follow each other share a line, except those that members must not overlook. */
 export interface EventsLine {
   type: "events";
   key: string;
@@ -80,9 +80,10 @@ export type Line =
 
 /** An event in a room other than a message. */
 export type Happening =
-  | { type: "membership"; change: MembershipChange["change"]; user: Id; role?: Role | undefined }
+  | { type: "membership"; change: MembershipChange["change"]; user: Id; role?: Role | undefined; authority?: "administrator" | "operator" }
   | { type: "created" }
   | { type: "deleted" }
+  | { type: "archived"; isArchived: boolean }
   | { type: "renamed"; name: string }
   | { type: "topic"; topic: string }
   | { type: "pin"; seq: Seq; isPinned: boolean }
@@ -233,7 +234,7 @@ export class Lines {
     const what = happening(entry);
     const { direct, group } = this.#options;
     const isExpected = direct ? what && isSetUp(what) : group && this.#places.size === 0 && what && (isSetUp(what) || isInvitation(what));
-    if (what && !isExpected) this.#happen({ seq: entry.seq, at: entry.at, from: entry.from, what });
+    if (what && (!isExpected || isByAdministrator(what))) this.#happen({ seq: entry.seq, at: entry.at, from: entry.from, what });
   }
 
   /** Counts a reply in its thread. Returns whether the room does not show it. */
@@ -273,7 +274,8 @@ export class Lines {
   #happen(event: RoomEvent): void {
     this.#date(event.seq, event.at);
     const last = this.list.at(-1);
-    if (last?.type !== "events") return this.#push({ type: "events", key: `e${event.seq}`, events: [event] });
+    const isShared = last?.type === "events" && !isByAdministrator(event.what) && !isByAdministrator(last.events[0]!.what);
+    if (!isShared) return this.#push({ type: "events", key: `e${event.seq}`, events: [event] });
     this.#changed = Math.min(this.#changed, this.list.length - 1);
     this.list[this.list.length - 1] = { ...last, events: [...last.events, event] };
   }
@@ -335,13 +337,16 @@ export function intentOf({ pending, text }: PendingLine, message: (seq: Seq) => 
   return line ? { type: kind as "reply" | "edit", line, text } : null;
 }
 
+/** Whether an administrator of the server has changed the room's members, for which they need no rights in the room. */
+export const isByAdministrator = (what: Happening): boolean => what.type === "membership" && !!what.authority;
+
 const isSetUp = (what: Happening): boolean => what.type === "created" || (what.type === "membership" && what.change === "joined");
 const isInvitation = (what: Happening): boolean => what.type === "membership" && what.change === "invited";
 
 function happening(entry: Entry): Happening | null {
   if (entry.kind === "membership" && entry.body) {
-    const { user, change, role } = entry.body as unknown as MembershipChange;
-    return { type: "membership", user, change, role };
+    const { user, change, role, by_administrator } = entry.body as unknown as MembershipChange;
+    return { type: "membership", user, change, role, ...(by_administrator && { authority: entry.from === OPERATOR ? "operator" : "administrator" }) };
   }
   if (entry.kind === "pins" && entry.body) {
     const { pins, changed } = entry.body;
@@ -355,6 +360,7 @@ function happening(entry: Entry): Happening | null {
   const change = entry.body as RoomChange;
   if (change.created) return { type: "created" };
   if (change.deleted) return { type: "deleted" };
+  if (change.archived !== undefined) return { type: "archived", isArchived: change.archived };
   if (change.name !== undefined) return { type: "renamed", name: change.name };
   if (change.topic !== undefined) return { type: "topic", topic: change.topic };
   return { type: "settings" };

@@ -1,5 +1,6 @@
 <script lang="ts" module>
   // Each from its own file: the package has thousands.
+  import Archive from "lucide/dist/esm/icons/archive.mjs";
   import ArrowDown from "lucide/dist/esm/icons/arrow-down.mjs";
   import ArrowLeft from "lucide/dist/esm/icons/arrow-left.mjs";
   import AtSign from "lucide/dist/esm/icons/at-sign.mjs";
@@ -56,7 +57,7 @@
   import ZoomOut from "lucide/dist/esm/icons/zoom-out.mjs";
 
   const ICONS = {
-    admin: Shield, attach: Paperclip, back: ArrowLeft, bell: Bell, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
+    admin: Shield, archive: Archive, attach: Paperclip, back: ArrowLeft, bell: Bell, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
     door: DoorClosed, down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
     link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,
     right: ChevronRight, search: Search, send: SendHorizontal, settings: Settings, smile: Smile, sound: AudioLines, star: Star, theme: SunMoon, thread: MessagesSquare, trash: Trash, unpin: PinOff, unread: Eye, warn: TriangleAlert, zoomIn: ZoomIn, zoomOut: ZoomOut,

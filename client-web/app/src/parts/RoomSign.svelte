@@ -2,10 +2,11 @@
   import type { MyRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
   import { initials, painted } from "../lib/colour.js";
-  import { iconOf } from "../lib/conversations.js";
+  import { iconOf, isNotices } from "../lib/conversations.js";
   import Avatar from "./Avatar.svelte";
   import AvatarImage from "./AvatarImage.svelte";
   import Icon from "./Icon.svelte";
+  import Logo from "./Logo.svelte";
 
   /** What stands for a room beside its title: the people of a conversation, or a sign. */
   let { room, size = "small" }: { room: MyRoom; size?: "small" | "normal" | "large" } = $props();
@@ -14,9 +15,10 @@
   const WIDTHS = { small: 22, normal: 36, large: 64 };
 </script>
 
-{#if room.visibility === "direct"}
+{#if isNotices(room)}<Logo size={WIDTHS[size]} />
+{:else if room.visibility === "direct"}
   <Avatar {size} name={chat.title(room)} colour={room.peer ? chat.colour(room.peer.id) : ""} avatar={room.peer && (chat.profiles.get(room.peer.id) ?? room.peer).avatar || undefined} status={room.peer ? (chat.presence.get(room.peer.id) ?? "offline") : undefined} />
-{:else if room.avatar}
+{:else if room.avatar && !room.archived}
   <span class="own {size}" aria-hidden="true"><AvatarImage avatar={room.avatar} width={WIDTHS[size]} /></span>
 {:else if room.people?.length}
   <span class="group {size}" aria-hidden="true">

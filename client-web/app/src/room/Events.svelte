@@ -2,8 +2,9 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/direction.js";
   import { clockTime, t } from "../lib/language.svelte.js";
-  import { splitSentence, type EventsLine, type RoomEvent } from "../lib/lines.js";
+  import { isByAdministrator, splitSentence, type EventsLine, type RoomEvent } from "../lib/lines.js";
   import { roomHref } from "../lib/route.svelte.js";
+  import Icon from "../parts/Icon.svelte";
 
   let { line, room }: { line: EventsLine; room: string } = $props();
 
@@ -30,14 +31,18 @@
     return sentences;
   });
   const at = $derived(line.events.at(-1)!.at);
+  const standsOut = $derived(isByAdministrator(line.events[0]!.what));
 </script>
 
-<p class="soft">
+<p class="soft" class:stands-out={standsOut}>
+  {#if standsOut}<span class="sign"><Icon name="admin" size={16} /></span>{/if}
   {#each told as { seq, parts: [text, written, after], href }, index (seq)}{index ? " · " : ""}{#if href}<a {href} tabindex="-1">{text}</a>{:else}<span>{text}{#if written}<bdi>{written}</bdi>{after}{/if}</span>{/if}{/each} <time datetime={new Date(at).toISOString()}>{clockTime(at)}</time>
 </p>
 
 <style>
   p { padding: var(--s1) var(--s4) var(--s1) calc(var(--gutter) + var(--s3)); font-size: var(--text-m); overflow-wrap: anywhere; }
+  .stands-out { position: relative; padding-block: var(--s2); border-block: 2px solid var(--page); border-radius: var(--radius-l); background: var(--warn-wash); color: var(--warn); }
+  .sign { position: absolute; top: 10px; left: calc(var(--gutter) - 26px); }
   /* Without a frame, a topic such as "x · Ada left" would read as two events. */
   bdi { padding: 0 var(--s1); border: 1px solid var(--line); border-radius: 4px; background: var(--side); color: var(--ink); }
   a { color: inherit; text-decoration: none; }

@@ -17,10 +17,12 @@
 </script>
 
 <script lang="ts">
+  import { noticeOf, NOTICES_BOT } from "@rookery/sdk";
   import Files from "../files/Files.svelte";
   import { foreignPictures, leadOf } from "../lib/cards.js";
   import { chat } from "../lib/chat.svelte.js";
   import { claimsOf } from "../lib/claims.js";
+  import { isReadOnly } from "../lib/conversations.js";
   import { isolated, isRightToLeft } from "../lib/direction.js";
   import { likes } from "../lib/emoji.svelte.js";
   import { gist } from "../lib/gist.js";
@@ -28,11 +30,12 @@
   import type { Quotation } from "../lib/log.svelte.js";
   import { whileOnScreen } from "../lib/onscreen.js";
   import { longPress } from "../lib/press.js";
-  import { roomHref } from "../lib/route.svelte.js";
+  import { adminHref, roomHref } from "../lib/route.svelte.js";
   import { hasLinks, hidesPreviews, NOTHING } from "../lib/unfurls.js";
   import Avatar from "../parts/Avatar.svelte";
   import BotBadge from "../parts/BotBadge.svelte";
   import Icon from "../parts/Icon.svelte";
+  import Logo from "../parts/Logo.svelte";
   import Markup from "../parts/Markup.svelte";
   import Cards from "./Cards.svelte";
   import LinkPreviews from "./LinkPreviews.svelte";
@@ -64,6 +67,8 @@
   const isForMe = $derived(line.from !== me && !line.masked && (line.mentions.room || line.mentions.users.includes(me)));
   /** Only the active message has places where the Tab key stops. */
   const stop = $derived(active ? 0 : -1);
+  const notice = $derived(noticeOf(line.entry));
+  const readOnly = $derived(isReadOnly(chat.room(room)));
   const showsWho = longPress((anchor) => actions.open("reactions", line, anchor));
 
   function watch(seq: number, subject: string) {
@@ -80,7 +85,7 @@
 <article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label={[name, author?.bot && t.bot, via, clockTime(line.at)].filter(Boolean).join(", ")}
   bind:this={article} {@attach watched}>
   <div class="gutter">
-    {#if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} />{/if}</button>
+    {#if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if line.from === NOTICES_BOT}<Logo size={36} />{:else if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} />{/if}</button>
     {:else}<time class="soft" datetime={new Date(line.at).toISOString()}>{bareTime(line.at)}</time>{/if}
   </div>
   <div class="content">
@@ -96,17 +101,19 @@
       </a>
     {/if}
     {#if line.masked}<p class="masked">{line.masked === "deleted" ? t.messageDeleted : t.messageErased}</p>
+    {:else if notice}
+      <p class="text">{t.notice(notice)} {#if notice.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
     {:else}
       {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
       {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} {stop} />{#if line.isEdited}<span class="soft tiny">{t.edited}</span>{/if}</div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
-      {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me ? hidePreviews : undefined} />{/if}
+      {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me && !readOnly ? hidePreviews : undefined} />{/if}
     {/if}
     {#if line.reactions.length}
       <ul class="reactions" aria-label={t.reactions}>
         {#each line.reactions as reaction (reaction.emoji)}
-          <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={reaction.users.slice(0, 30).map((user) => chat.name(user)).join(", ")} onclick={() => actions.react(line, reaction.emoji)}
-            {@attach showsWho}>{reaction.emoji} <span>{reaction.users.length}</span></button></li>
+          <li><button type="button" tabindex={stop} aria-pressed={reaction.users.includes(me)} title={reaction.users.slice(0, 30).map((user) => chat.name(user)).join(", ")}
+            onclick={(event) => (readOnly ? actions.open("reactions", line, event.currentTarget) : actions.react(line, reaction.emoji))} {@attach showsWho}>{reaction.emoji} <span>{reaction.users.length}</span></button></li>
         {/each}
       </ul>
     {/if}
@@ -116,13 +123,15 @@
   </div>
   {#if active && !line.masked}
     <div class="tools" class:left={isRightToLeft(line.text)}>
-      {#each likes.quick.slice(0, 3) as emoji (emoji)}
-        <button class="icon-button small quick" type="button" aria-label={t.reactWith(emoji)} onclick={() => actions.react(line, emoji)}>{emoji}</button>
-      {/each}
-      <button class="icon-button small" type="button" aria-label={t.react} title={t.react} onclick={(event) => actions.open("picker", line, event.currentTarget)}><Icon name="react" /></button>
-      {#if actions.reply}<button class="icon-button small" type="button" aria-label={t.reply} title={t.reply} onclick={() => actions.reply?.(line)}><Icon name="reply" /></button>{/if}
-      {#if threads}<button class="icon-button small" type="button" aria-label={t.thread} title={t.replyInThread} onclick={() => actions.thread?.(line)}><Icon name="thread" /></button>{/if}
-      {#if line.from === me}<button class="icon-button small" type="button" aria-label={t.edit} title={t.edit} onclick={() => actions.edit(line)}><Icon name="edit" size={16} /></button>{/if}
+      {#if !readOnly}
+        {#each likes.quick.slice(0, 3) as emoji (emoji)}
+          <button class="icon-button small quick" type="button" aria-label={t.reactWith(emoji)} onclick={() => actions.react(line, emoji)}>{emoji}</button>
+        {/each}
+        <button class="icon-button small" type="button" aria-label={t.react} title={t.react} onclick={(event) => actions.open("picker", line, event.currentTarget)}><Icon name="react" /></button>
+        {#if actions.reply}<button class="icon-button small" type="button" aria-label={t.reply} title={t.reply} onclick={() => actions.reply?.(line)}><Icon name="reply" /></button>{/if}
+        {#if threads}<button class="icon-button small" type="button" aria-label={t.thread} title={t.replyInThread} onclick={() => actions.thread?.(line)}><Icon name="thread" /></button>{/if}
+        {#if line.from === me}<button class="icon-button small" type="button" aria-label={t.edit} title={t.edit} onclick={() => actions.edit(line)}><Icon name="edit" size={16} /></button>{/if}
+      {/if}
       <button class="icon-button small" type="button" aria-label={t.more} title={t.more} aria-haspopup="menu" onclick={(event) => actions.open("menu", line, event.currentTarget)}><Icon name="more" /></button>
     </div>
   {/if}

@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { isConversation } from "../lib/conversations.js";
+  import { isConversation, isNotices, isReadOnly } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
   import type { MessageLine } from "../lib/lines.js";
   import { roomHref } from "../lib/route.svelte.js";
@@ -14,8 +14,9 @@
     line: MessageLine; room: ListedRoom; anchor: HTMLElement; onclose: () => void; onunread?: (() => void) | undefined; onopen: (what: "delete" | "forward" | "versions" | "report" | "reactions") => void;
   } = $props();
   const moderates = $derived(!isConversation(room) && (room.role === "admin" || room.role === "owner"));
+  const readOnly = $derived(isReadOnly(room));
 
-  const mayPin = $derived(room.role !== "member" && room.durability === "durable" && !!chat.pins.of(room.id));
+  const mayPin = $derived(!readOnly && room.role !== "member" && room.durability === "durable" && !!chat.pins.of(room.id));
   const pinned = $derived(chat.pins.has(room.id, line.seq));
   const saved = $derived(settings.isSaved(room.id, line.seq));
 
@@ -45,11 +46,11 @@
   {#if mayPin}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
   {#if line.reactions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("reactions")}><Icon name="smile" />{t.whoReacted}</button>{/if}
   {#if line.versions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
-  {#if line.from === chat.me?.id && hasLinks(line.text) && !room.encrypted && room.durability === "durable"}
+  {#if !readOnly && line.from === chat.me?.id && hasLinks(line.text) && !room.encrypted && room.durability === "durable"}
     {@const isHidden = hidesPreviews(line.body)}
     <button class="item" role="menuitem" type="button" onclick={() => { chat.hidePreviews(room.id, line, !isHidden); onclose(); }}><Icon name="picture" />{isHidden ? t.showPreviews : t.hidePreviews}</button>
   {/if}
   {#if onunread}<button class="item" role="menuitem" type="button" onclick={onunread}><Icon name="unread" />{t.markUnread}</button>{/if}
-  {#if line.from !== chat.me?.id}<button class="item" role="menuitem" type="button" onclick={() => onopen("report")}><Icon name="flag" />{t.reportMessage}</button>{/if}
-  {#if line.from === chat.me?.id || moderates}<button class="item danger" role="menuitem" type="button" onclick={() => onopen("delete")}><Icon name="trash" />{t.delete}</button>{/if}
+  {#if line.from !== chat.me?.id && !isNotices(room)}<button class="item" role="menuitem" type="button" onclick={() => onopen("report")}><Icon name="flag" />{t.reportMessage}</button>{/if}
+  {#if !readOnly && (line.from === chat.me?.id || moderates)}<button class="item danger" role="menuitem" type="button" onclick={() => onopen("delete")}><Icon name="trash" />{t.delete}</button>{/if}
 </Popover>

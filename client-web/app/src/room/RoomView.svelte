@@ -6,7 +6,7 @@
   import PinsDialog from "../dialogs/PinsDialog.svelte";
   import RoomDialog from "../dialogs/RoomDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { chosenName, invitedIn, isConversation } from "../lib/conversations.js";
+  import { chosenName, invitedIn, isConversation, isNotices, isReadOnly } from "../lib/conversations.js";
   import { isolated } from "../lib/direction.js";
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
@@ -22,6 +22,7 @@
   import Composer from "./Composer.svelte";
   import Members from "./Members.svelte";
   import MessageList from "./MessageList.svelte";
+  import ReadOnlyNote from "./ReadOnlyNote.svelte";
   import ThreadPanel from "./ThreadPanel.svelte";
 
   /** Another room needs another component. */
@@ -43,6 +44,7 @@
   const peer = $derived(listed?.peer ? chat.presence.get(listed.peer.id) : undefined);
   const typing = $derived((chat.typing.get(id) ?? []).filter((user) => user !== chat.me?.id));
   const isMember = $derived(!!listed?.role);
+  const readOnly = $derived(isReadOnly(listed));
   const favourite = $derived(settings.isFavourite(id));
 
   const pins = $derived(chat.pins.of(id)?.length ?? 0);
@@ -106,6 +108,7 @@
     if (!listed) return "";
     const { people, topic, visibility } = listed;
     if (people) return chosenName(listed, chat.me?.display_name ?? "") ? people.map((one) => one.display_name).join(", ") : t.peopleCount(people.length + 1);
+    if (isNotices(listed)) return t.serverNotices;
     const doing = listed.peer && chat.statusText(listed.peer.id)?.text;
     if (visibility === "direct") return [t.status[peer ?? "offline"], doing].filter(Boolean).join(" · ");
     return topic || (visibility === "private" ? t.privateRoom : t.publicRoom);
@@ -119,13 +122,13 @@
 <main class="room" class:wide={panel && !conversation} class:reading={thread !== null}>
   {#if listed && isMember}
     <section class="talk" aria-label={chat.title(listed)} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
-      {#if dropping}<DropNote />{/if}
+      {#if dropping && !readOnly}<DropNote />{/if}
       <header>
         <a class="icon-button back" href="#/" aria-label={t.backToRooms}><Icon name="back" /></a>
-        {#if conversation || listed.avatar}<RoomSign room={listed} size="normal" />{/if}
+        {#if conversation || (listed.avatar && !listed.archived)}<RoomSign room={listed} size="normal" />{/if}
         <div class="grow">
           <h1 class="cut" dir="auto">{chat.title(listed)}</h1>
-          <p class="soft cut" dir="auto">{@render chat.encryption?.headerLock(listed)}{about}</p>
+          <p class="soft cut" dir="auto">{#if listed.archived}<strong class="archived">{t.archived}</strong>{/if}{@render chat.encryption?.headerLock(listed)}{about}</p>
         </div>
         {#if listed.durability === "durable"}<button class="icon-button" type="button" aria-label={t.searchRoom} title={t.searchRoom} onclick={() => (listed!.encrypted ? chat.encryption?.explain("search") : (searchPanel.text = searchIn(listed!)))}><Icon name="search" /></button>{/if}
         <button class="icon-button" type="button" aria-label={favourite ? t.removeFavourite : t.addFavourite} title={favourite ? t.removeFavourite : t.addFavourite} aria-pressed={favourite}
@@ -150,7 +153,8 @@
             onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
         {/key}
       {/if}
-      {#if !chat.encryption?.isLocked(listed)}
+      {#if readOnly}<ReadOnlyNote room={listed} />
+      {:else if !chat.encryption?.isLocked(listed)}
         {#if invited.length}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}
         {#if absent}<p class="note absent">{t.cantRead(absent)}</p>{/if}
         <Composer bind:this={composer} room={listed} disabled={!!absent} oneditlast={() => messages?.editLast() ?? false} />
@@ -167,6 +171,7 @@
       <RoomSign room={visited} size="large" />
       <h1 dir="auto">{visited.name ? chat.title(visited) : t.aRoom}</h1>
       {#if visited.topic}<p class="soft" dir="auto">{visited.topic}</p>{/if}
+      {#if visited.archived}<p class="soft">{t.archivedNote}</p>{/if}
       {#if visited.state === "invited"}<p>{visited.invited_by ? t.invitedBy(isolated(visited.invited_by.display_name)) : t.invitedHere}</p>{/if}
       {#if visited.member_count}<p class="soft tiny">{t.members(visited.member_count)}</p>{/if}
       <div class="line">
@@ -196,6 +201,7 @@
   header p { font-size: var(--text-m); line-height: 1.3; }
   .back, .phone-note { display: none; }
   .typing { width: 100%; max-width: var(--column); height: 1.5rem; margin: 0 auto; padding: 0 var(--s5); font-size: var(--text-s); line-height: 1.5rem; }
+  .archived { margin-inline-end: var(--s2); padding: 0 6px; border-radius: 4px; background: var(--warn-wash); color: var(--warn); font-size: var(--text-s); font-weight: 600; }
   .absent { width: fit-content; margin: var(--s2) auto 0; }
   .ephemeral { margin: var(--s2) var(--s4) 0; }
   .visit { display: grid; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); text-align: center; }

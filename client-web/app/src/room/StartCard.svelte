@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { isConversation } from "../lib/conversations.js";
+  import { isConversation, isNotices } from "../lib/conversations.js";
   import { isolated } from "../lib/direction.js";
   import { t } from "../lib/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
@@ -10,14 +10,14 @@
   /** The beginning of a room: what it is, and what to do first. */
   let { room, oninvite, onsettings }: { room: ListedRoom; oninvite: () => void; onsettings: () => void } = $props();
   const title = $derived(chat.title(room));
-  const admin = $derived(!isConversation(room) && room.role !== "member");
+  const admin = $derived(!isConversation(room) && !room.archived && room.role !== "member");
 </script>
 
 <div class="start">
   <RoomSign {room} size="large" />
   {#if isConversation(room)}
     <h2 dir="auto">{title}</h2>
-    <p class="soft">{t.startDirect(isolated(title))}</p>
+    <p class="soft">{isNotices(room) ? t.serverNotices : t.startDirect(isolated(title))}</p>
   {:else}
     <h2>{t.startRoom(isolated(title))}</h2>
     <p class="soft" dir="auto">{room.topic || (admin ? t.startHelp : t.beginningOf(isolated(title)))}</p>

@@ -3,6 +3,7 @@
   import { onMount, untrack } from "svelte";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { isReadOnly } from "../lib/conversations.js";
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
   import { layer } from "../lib/layers.js";
@@ -18,6 +19,7 @@
   import Message, { type MessageActions } from "./Message.svelte";
   import MessageOptions, { type Opened } from "./MessageOptions.svelte";
   import Pending from "./Pending.svelte";
+  import ReadOnlyNote from "./ReadOnlyNote.svelte";
 
   /** `root`: the first message of the thread. */
   let { room, root, timeline, pending, onclose }: { room: ListedRoom; root: Seq; timeline: Timeline; pending: PendingMessage[]; onclose: () => void } = $props();
@@ -41,7 +43,7 @@
   let focused = $state(document.hasFocus());
   let dropping = $state(false);
   let box: HTMLElement;
-  let composer: Composer;
+  let composer = $state<Composer>();
   let menus: MessageOptions;
 
   const me = $derived(chat.me?.id ?? "");
@@ -110,13 +112,13 @@
   const actions: MessageActions = {
     react: (line, emoji) => menus.react(line, emoji),
     open: (what, line, anchor) => menus.open(what, line, anchor),
-    edit: (line) => composer.begin({ type: "edit", line }),
+    edit: (line) => composer?.begin({ type: "edit", line }),
     view: (line, file) => viewer.open(room.id, lines.messages(), line.seq, file.id),
   };
 
   function editLast(): boolean {
     const line = lines.messages().findLast((one) => one.from === me && !one.masked && one.seq !== root);
-    if (line) composer.begin({ type: "edit", line });
+    if (line) composer?.begin({ type: "edit", line });
     return !!line;
   }
 
@@ -132,7 +134,7 @@
       const all = [...box.querySelectorAll<HTMLElement>("[data-seq]")];
       (at ? all[all.indexOf(at) + by] : all.at(-1))?.focus();
     } else if (event.key === "Enter" && at) at.querySelector<HTMLElement>(".tools button")?.focus();
-    else if (event.key === "Escape") composer.focus();
+    else if (event.key === "Escape") composer?.focus();
     else return;
     event.preventDefault();
   }
@@ -140,8 +142,8 @@
 
 <svelte:window onfocus={() => (focused = true)} onblur={() => (focused = false)} />
 
-<aside aria-label={t.thread} {@attach dropZone((files) => composer.attach(files), (isOver) => (dropping = isOver))}>
-  {#if dropping}<DropNote />{/if}
+<aside aria-label={t.thread} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
+  {#if dropping && composer}<DropNote />{/if}
   <header>
     <h2 class="grow">{t.thread}</h2>
     <button class="button small" type="button" title={t.followHelp} disabled={!loaded.length} onclick={follow}>{following ? t.unfollow : t.follow}</button>
@@ -155,12 +157,12 @@
       {#if line.type === "message"}
         <Message {line} room={room.id} active={active === line.seq} {actions} />
         {#if line.seq === root && entries.length > 1}<p class="count soft tiny">{t.replies(entries.filter(({ kind, masked }) => kind === "reply" && !masked).length)}</p>{/if}
-      {:else if line.type === "pending"}<Pending {line} intent={intentOf(line, (seq) => lines.message(seq))} onrewrite={(unsent) => composer.begin(unsent.type === "edit" ? unsent : { ...unsent, type: "new" })} />{/if}
+      {:else if line.type === "pending"}<Pending {line} intent={intentOf(line, (seq) => lines.message(seq))} onrewrite={(unsent) => composer?.begin(unsent.type === "edit" ? unsent : { ...unsent, type: "new" })} />{/if}
     {/each}
     <Failure error={loading.failure} />
     {#if !complete && loaded.length}<button class="button small" type="button" onclick={load}>{t.moreReplies}</button>{/if}
   </div>
-  <Composer bind:this={composer} {room} thread={root} oneditlast={editLast} />
+  {#if isReadOnly(room)}<ReadOnlyNote {room} />{:else}<Composer bind:this={composer} {room} thread={root} oneditlast={editLast} />{/if}
 </aside>
 <MessageOptions bind:this={menus} bind:opened {room} />
 

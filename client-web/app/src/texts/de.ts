@@ -1,4 +1,5 @@
 /** Alle Texte auf Deutsch. */
+import type { Notice } from "@rookery/sdk";
 import type { Happening } from "../lib/lines.js";
 import type { Texts } from "./en.js";
 
@@ -27,6 +28,15 @@ export const de: Texts = {
 
   administration: "Verwaltung",
   onlyAdministrators: "Diese Seite ist nur für die Admins dieses Servers.",
+  administratorsCreateRooms: "Auf diesem Server legen nur Admins Räume an.",
+  beginWithoutCreating: "Tritt einem Raum bei oder schreib jemandem. Auf diesem Server legen nur Admins Räume an.",
+  operator: "Serverbetreiber",
+  archived: "Archiviert",
+  archivedNote: "Dieser Raum ist archiviert. Du kannst ihn lesen und durchsuchen, aber niemand kann hier schreiben.",
+  serverNotices: "Hinweise dieses Servers",
+  noticesNote: "Diese Hinweise sind automatisch. Antworten liest niemand.",
+  notice: (notice) => noticeText(notice),
+  openReports: "Meldungen öffnen",
 
   disconnected: (reason) => (reason ? `Getrennt: ${reason}` : "Getrennt"),
   offline: "Offline. Neuer Versuch in",
@@ -547,6 +557,7 @@ function sentence(what: Happening, from: string, name: Names): string {
     case "remark": return what.text();
     case "created": return `${who} hat den Raum angelegt`;
     case "deleted": return `${who} hat den Raum gelöscht`;
+    case "archived": return what.isArchived ? `${who} hat den Raum archiviert` : `${who} hat den Raum aus dem Archiv geholt`;
     case "renamed": return `${who} hat den Raum „${what.name}“ genannt`;
     case "topic": return what.topic ? `${who} hat das Thema festgelegt: ${what.topic}` : `${who} hat das Thema entfernt`;
     case "pin": return `${who} hat eine Nachricht ${what.isPinned ? "angeheftet" : "abgelöst"}`;
@@ -559,6 +570,12 @@ function sentence(what: Happening, from: string, name: Names): string {
 function membership(what: Happening & { type: "membership" }, from: string, name: Names): string {
   const whom = name(what.user);
   const by = what.user === from ? "" : ` von ${name(from)}`;
+  if (what.authority) {
+    const who = what.authority === "operator" ? "Der Betreiber des Servers" : `${name(from)}, Admin dieses Servers,`;
+    const role = what.role === "member" ? "Mitglied" : what.role === "admin" ? "Admin" : "Besitzer";
+    if (what.change === "role") return `${who} hat ${what.user === from ? "sich selbst" : whom} zum ${role} dieses Raums gemacht`;
+    if (what.change === "joined") return `${who} hat ${by ? whom : "sich selbst"} hinzugefügt`;
+  }
   switch (what.change) {
     case "joined": return `${whom} ist beigetreten`;
     case "left": return `${whom} ist gegangen`;
@@ -573,4 +590,11 @@ function membership(what: Happening & { type: "membership" }, from: string, name
     case "unblocked": return `${whom} ist nicht mehr blockiert`;
     default: return `${whom}: ${String(what.change)}`;
   }
+}
+
+function noticeText(notice: Notice): string {
+  if (notice.type === "report") return "Eine Nachricht wurde gemeldet.";
+  const who = notice.by ? `Admin @${notice.by}` : "Der Betreiber des Servers";
+  if (notice.type === "hand_over") return `${who} hat deine Räume, Bots und Webhooks an @${notice.to} übergeben.`;
+  return `${who} hat einen Link angelegt, der dein Passwort zurücksetzt. Wer ihn hat, kann dein Konto übernehmen. Wenn du nicht darum gebeten hast, sag sofort einem Admin Bescheid.`;
 }

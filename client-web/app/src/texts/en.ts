@@ -1,4 +1,5 @@
 /** All texts of the application, in English. Other languages have the same names: the compiler finds what is missing. */
+import type { Notice } from "@rookery/sdk";
 import type { Happening } from "../lib/lines.js";
 
 type Names = (user: string) => string;
@@ -28,6 +29,15 @@ export const en = {
   // Administration
   administration: "Administration",
   onlyAdministrators: "That page is only for the administrators of this server.",
+  administratorsCreateRooms: "On this server, only administrators create rooms.",
+  beginWithoutCreating: "Join a room, or write to somebody. On this server, only administrators create rooms.",
+  operator: "Server operator",
+  archived: "Archived",
+  archivedNote: "This room is archived. You can read and search it, but nobody can write here.",
+  serverNotices: "Notices from this server",
+  noticesNote: "These notices are automatic. Nobody reads replies.",
+  notice: (notice: Notice) => noticeText(notice),
+  openReports: "Open the reports",
 
   // Connection
   disconnected: (reason: string) => (reason ? `Disconnected: ${reason}` : "Disconnected"),
@@ -576,6 +586,7 @@ function sentence(what: Happening, from: string, name: Names): string {
     case "remark": return what.text();
     case "created": return `${who} created the room`;
     case "deleted": return `${who} deleted the room`;
+    case "archived": return what.isArchived ? `${who} archived the room` : `${who} restored the room from the archive`;
     case "renamed": return `${who} named the room “${what.name}”`;
     case "topic": return what.topic ? `${who} set the topic: ${what.topic}` : `${who} removed the topic`;
     case "pin": return `${who} ${what.isPinned ? "pinned" : "unpinned"} a message`;
@@ -588,6 +599,12 @@ function sentence(what: Happening, from: string, name: Names): string {
 function membership(what: Happening & { type: "membership" }, from: string, name: Names): string {
   const whom = name(what.user);
   const by = what.user === from ? "" : ` by ${name(from)}`;
+  const role = what.role === "member" ? "a member" : what.role === "admin" ? "an admin" : "an owner";
+  if (what.authority) {
+    const who = what.authority === "operator" ? "The server's operator" : `${name(from)}, an administrator of this server,`;
+    if (what.change === "role") return `${who} made ${what.user === from ? "themselves" : whom} ${role} of this room`;
+    if (what.change === "joined") return by ? `${who} added ${whom}` : `${whom} joined, using their rights as an administrator of this server`;
+  }
   switch (what.change) {
     case "joined": return `${whom} joined`;
     case "left": return `${whom} left`;
@@ -597,11 +614,18 @@ function membership(what: Happening & { type: "membership" }, from: string, name
     case "unbanned": return `${whom} was unbanned${by}`;
     case "muted": return `${whom} was muted${by}`;
     case "unmuted": return `${whom} was unmuted${by}`;
-    case "role": return `${whom} is now ${what.role === "member" ? "a member" : what.role === "admin" ? "an admin" : "an owner"}`;
+    case "role": return `${whom} is now ${role}`;
     case "blocked": return `${whom} was blocked`;
     case "unblocked": return `${whom} was unblocked`;
     default: return `${whom}: ${String(what.change)}`;
   }
+}
+
+function noticeText(notice: Notice): string {
+  if (notice.type === "report") return "A message was reported.";
+  const who = notice.by ? `The administrator @${notice.by}` : "The server's operator";
+  if (notice.type === "hand_over") return `${who} handed your rooms, bots and webhooks over to @${notice.to}.`;
+  return `${who} created a link that resets your password. Whoever has it can take over your account. If you did not ask for it, tell an administrator at once.`;
 }
 
 /** The texts in one language. */

@@ -98,6 +98,7 @@ export const BUILT_INS: Record<BuiltIn, (call: Call) => void | Promise<void>> = 
   },
 
   async create({ text }) {
+    if (!chat.permissions.create_rooms) throw new Misuse(t.administratorsCreateRooms);
     const room = await rest.createRoom({ name: text || misused("create"), visibility: "public", history: "all" });
     chat.rookery.learnRoom({ head: 1, unread: 0, read_seq: 1, ...room, role: "owner" });
     router.go(roomHref(room.id));
