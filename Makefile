@@ -1,4 +1,5 @@
 # make run          runs a server with its web client on http://127.0.0.1:8080/; optimised with PROFILE=release
+# make demo         runs a server with a sample team in a temporary folder, and prints how to sign in
 # make cluster      runs three servers as a cluster on ports 8081 to 8083, with a database
 # make lint         checks formatting, lints and types
 # make test-fast    lints and unit tests; needs no browser, Java or Prometheus
@@ -28,6 +29,7 @@
 # make simulation   simulates a cluster with faults from 1,000 seeds, and checks what clients saw
 # make simulation-bugs  the same, and expects that it finds deliberate bugs
 # make power-loss   cuts the power of a server with SQLite 1,000 times, and looks for what was acknowledged
+# make screenshots  takes the README's picture of the demo
 # make surface      adds new public names to those that must stay (before a release)
 # make bench        runs the benchmarks and writes their tables into docs/benchmarks.md
 # make bench-peers  does the same with other chat servers, which it installs
@@ -48,7 +50,7 @@ PROGRAMS := $(if $(filter dev,$(PROFILE)),$(BUILT),$(TARGET)/$(PROFILE))
 BUILD := cargo build --workspace --locked --example bot
 BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra)
 
-.PHONY: program run cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
+.PHONY: program run demo screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
 .PHONY: test-encryption image-test package-test install-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
@@ -58,6 +60,12 @@ program: rust web
 
 run: program
 	ROOKERY__STORE__FOLDER="$(DATA)" $(PROGRAMS)/rookery serve
+
+demo: program
+	@cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run --silent demo
+
+screenshots: program chromium
+	cd client-web && ROOKERY_BIN="$(abspath $(PROGRAMS))/rookery" npm run screenshots
 
 cluster: rust web cassandra
 	$(BUILD_PROGRAM) --bin rookery --bin rookery-test-cassandra
