@@ -17,7 +17,9 @@
     // The icon of the installed application.
     void (badge ? navigator.setAppBadge?.(badge) : navigator.clearAppBadge?.())?.catch(() => {});
   });
-  $effect(() => paintAccent(chat.server.colour));
+  // Only a new colour paints the page: a form may show another one meanwhile.
+  const colour = $derived(chat.server.colour);
+  $effect(() => paintAccent(colour));
 
   const icon = document.querySelector<HTMLLinkElement>('link[rel="icon"]')!;
   const ownIcon = icon.href;

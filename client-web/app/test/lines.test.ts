@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { emptyTimeline, type Entry, type PendingMessage, type Timeline } from "@rookery/sdk";
-import { intentOf, Lines, splitSentence, type Happening, type Line, type LineOptions, type MessageLine } from "../src/lib/lines.js";
+import { emptyTimeline, OPERATOR, type Entry, type PendingMessage, type Timeline } from "@rookery/sdk";
+import { intentOf, Lines, splitSentence, type EventsLine, type Happening, type Line, type LineOptions, type MessageLine } from "../src/lib/lines.js";
 import { mergeThread } from "../src/lib/thread.js";
 import { show, type Past } from "../src/lib/past.js";
 import { en } from "../src/texts/en.js";
@@ -28,6 +28,12 @@ const pending = (local: string, kind: string, more: Partial<PendingMessage> = {}
 });
 
 describe("the lines of a room", () => {
+  test("a change by the operator names no user", () => {
+    const body = { user: bob, change: "role", role: "owner", by_administrator: true };
+    const line = build([entry(1, OPERATOR, "", { kind: "membership", body })]).list.at(-1) as EventsLine;
+    expect(en.happened(line.events[0]!.what, OPERATOR, () => "Bob")).toBe("The server's operator made Bob an owner of this room");
+  });
+
   test("what an administrator of the server has done has a line of its own, and names them", () => {
     const joined = (seq: number, user: string, more = {}) => entry(seq, ada, "", { kind: "membership", body: { user, change: "joined", ...more } });
     const lines = build([joined(1, bob), joined(2, ada, { by_administrator: true }), joined(3, bob, { by_administrator: true }), joined(4, bob), joined(5, ada)]);

@@ -1,6 +1,6 @@
 /** What a member sees of the things that administrators do. */
 import { Rookery, type Id } from "@rookery/sdk";
-import { afterAll, beforeAll, expect, test } from "vitest";
+import { afterAll, beforeAll, expect, onTestFinished, test } from "vitest";
 import { Server } from "../server.js";
 import { PASSWORD } from "../users.js";
 import { Person } from "./person.js";
@@ -59,7 +59,11 @@ test("an archived room and its threads can only be read, until it is restored", 
   await composers().nth(1).waitFor();
 });
 
-test("only what the user may do is offered", async () => {
+test("only what the user may do is offered, and owners see which bots are switched off", async () => {
+  const owner = new Rookery({ server: server.url });
+  onTestFinished(() => owner.close());
+  await owner.signIn("bob", PASSWORD);
+  await act("PUT", `integrations/${(await owner.rest.bots.create({ name: "weather" })).id}`, { switched_off: true });
   await act("PATCH", "settings", { room_creators: "administrators", bot_creators: "administrators", inviters: "administrators" });
   await bob.page.reload();
   await bob.ready();
@@ -67,6 +71,7 @@ test("only what the user may do is offered", async () => {
   await bob.page.getByRole("button", { name: /profile and settings/ }).click();
   await button("Manage bots").click();
   await bob.page.getByText("only its administrators create bots").waitFor();
+  await bob.page.getByText("has switched this off").waitFor();
   await bob.page.reload();
   await bob.ready();
 });

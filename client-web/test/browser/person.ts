@@ -75,8 +75,8 @@ export class Person {
     await page.getByLabel("User name", { exact: true }).fill(this.name);
     await this.createAccount(this.name, page);
     await this.ready(page);
-    // Not by its role: a phone hides the welcome behind the list of rooms.
-    await page.locator('[aria-label="Dismiss the welcome"]').dispatchEvent("click");
+    // The page of an invitation has no welcome. Not by its role: a phone hides it behind the list of rooms.
+    if (!url.includes("#/invite/")) await page.locator('[aria-label="Dismiss the welcome"]').dispatchEvent("click");
     return this;
   }
 

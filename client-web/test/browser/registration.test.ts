@@ -34,6 +34,19 @@ test("a closed server has a form to sign in and none to create an account", asyn
   await person.ready();
 });
 
+test("the setup keeps what the configuration says, and shows no link if nobody may register", async () => {
+  await open("closed");
+  const { page } = person;
+  await page.goto(await server.setupLink());
+  await person.createAccount("Ada Lovelace");
+  await page.getByLabel("Name of the server").fill("Engine Works");
+  expect(await page.getByRole("radio", { name: /^Nobody.*configuration/ }).isDisabled()).toBe(true);
+  await page.getByRole("button", { name: "Continue" }).click();
+  await page.getByText("rookery admin create-user").waitFor();
+  await page.getByRole("button", { name: "Start chatting" }).click();
+  await page.getByRole("heading", { name: "general", exact: true }).waitFor();
+});
+
 test("with the link of an administrator, the page creates an account", async () => {
   await open("invited");
   await person.page.goto(server.page);

@@ -41,9 +41,9 @@ test("the setup link leads to a named server, a link for the team and the room g
   await button(ada, "Continue").click();
 
   await button(ada, "Copy").waitFor();
-  teamLink = await page.getByLabel("Invitation link").inputValue();
+  teamLink = await page.getByRole("textbox", { name: "Invitation link" }).inputValue();
   await page.reload();
-  expect(await page.getByLabel("Invitation link").inputValue()).toBe(teamLink);
+  expect(await page.getByRole("textbox", { name: "Invitation link" }).inputValue()).toBe(teamLink);
   await button(ada, "Start chatting").click();
   await heading(ada, "general").waitFor();
   await page.getByRole("link", { name: "Administration" }).waitFor();
@@ -79,7 +79,8 @@ test("a colleague joins with the link, is welcomed in general, and talks with th
   await heading(juergen, "general").waitFor();
   await heading(juergen, "Welcome to Engine Works, Jürgen Groß!").waitFor();
   await juergen.isAccessible("the welcome");
-  await juergen.say("Hello, Ada");
+  await page.getByRole("textbox", { name: "Message to general" }).fill("Hello, Ada");
+  await button(juergen, "Send").click();
   await ada.stored("Hello, Ada").getByText("Jürgen Groß").waitFor();
   await ada.say("Welcome aboard");
   await juergen.hears("Welcome aboard");

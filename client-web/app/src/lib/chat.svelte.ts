@@ -1,8 +1,8 @@
 /** The application's state: turns the events of the SDK into reactive values. */
 import {
-  isChange, isMessage, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id, type ListedRoom, type MyRoom,
-  type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal, type Registration, type Seq,
-  type ServerInfo, type StatusText, type Timeline,
+  isChange, isMessage, NOTICES_BOT, OPERATOR, reactionKey, Rookery, type AccountOptions, type ConnectionState, type Id,
+  type ListedRoom, type MyRoom, type OwnProfile, type PendingMessage, type Permissions, type PresenceStatus, type Profile, type Refusal,
+  type Registration, type Seq, type ServerInfo, type StatusText, type Timeline,
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
@@ -12,7 +12,7 @@ import { Batch } from "./batch.js";
 import { deleteDraftFiles } from "./draftfiles.js";
 import { clock } from "./clock.svelte.js";
 import { deleteCopy, readCopy, writeCopy, type Copy } from "./cache.js";
-import { chosenName, isConversation } from "./conversations.js";
+import { chosenName, isConversation, isNotices } from "./conversations.js";
 import { t } from "./language.svelte.js";
 import type { MessageLine } from "./lines.js";
 import { RoomLog } from "./log.svelte.js";
@@ -296,7 +296,7 @@ class Chat {
   }
 
   name(user: Id): string {
-    return this.profile(user)?.display_name ?? "…";
+    return user === NOTICES_BOT ? t.serverNotices : (this.profile(user)?.display_name ?? "…");
   }
 
   /** The name above or before a user's words, where there is no room for a badge. It says if the user is a bot. */
@@ -315,6 +315,7 @@ class Chat {
   }
 
   title(room: MyRoom): string {
+    if (isNotices(room)) return t.serverNotices;
     if (room.people) return chosenName(room, this.me?.display_name ?? "") || room.people.map((one) => one.display_name).join(", ") || t.unnamedRoom;
     if (room.visibility !== "direct") return room.name || t.unnamedRoom;
     return room.peer ? (this.profiles.get(room.peer.id) ?? room.peer).display_name : t.directMessages;

@@ -52,6 +52,6 @@
 
 <style>
   main { display: grid; place-items: center; padding: 1rem; }
-  .card { display: grid; justify-items: center; gap: 0.6rem; max-width: 420px; text-align: center; overflow-wrap: anywhere; }
+  .card { display: grid; justify-items: center; gap: 0.6rem; max-width: 520px; text-align: center; overflow-wrap: anywhere; }
   .line { margin: 0.6rem 0; }
 </style>

@@ -108,7 +108,7 @@
     if (!listed) return "";
     const { people, topic, visibility } = listed;
     if (people) return chosenName(listed, chat.me?.display_name ?? "") ? people.map((one) => one.display_name).join(", ") : t.peopleCount(people.length + 1);
-    if (isNotices(listed)) return t.serverNotices;
+    if (isNotices(listed)) return t.aboutNotices;
     const doing = listed.peer && chat.statusText(listed.peer.id)?.text;
     if (visibility === "direct") return [t.status[peer ?? "offline"], doing].filter(Boolean).join(" · ");
     return topic || (visibility === "private" ? t.privateRoom : t.publicRoom);

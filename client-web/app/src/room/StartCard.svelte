@@ -17,7 +17,7 @@
   <RoomSign {room} size="large" />
   {#if isConversation(room)}
     <h2 dir="auto">{title}</h2>
-    <p class="soft">{isNotices(room) ? t.serverNotices : t.startDirect(isolated(title))}</p>
+    <p class="soft">{isNotices(room) ? t.aboutNotices : t.startDirect(isolated(title))}</p>
   {:else}
     <h2>{t.startRoom(isolated(title))}</h2>
     <p class="soft" dir="auto">{room.topic || (admin ? t.startHelp : t.beginningOf(isolated(title)))}</p>

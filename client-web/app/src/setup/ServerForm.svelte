@@ -30,7 +30,6 @@
 
   // The page shows the colour before it is saved.
   $effect(() => {
-    void chat.server;
     paintAccent(colour);
     return () => paintAccent(chat.server.colour);
   });

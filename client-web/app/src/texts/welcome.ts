@@ -21,7 +21,7 @@ const de: typeof en = {
   isDone: " (erledigt)",
   picture: { title: "Zeig dein Bild", help: "So sehen andere auf einen Blick, wer schreibt." },
   colleagues: { title: "Triff dein Team", help: "Such jemanden nach Namen und sag Hallo." },
-  notifications: { title: "Lass dich benachrichtigen", help: "Bei Erwähnungen und Direktnachrichten, auf diesem Gerät." },
+  notifications: { title: "Benachrichtigungen", help: "Bei Erwähnungen und Direktnachrichten, auf diesem Gerät." },
   findPeople: "Suchen",
   linkHelp: (server) => `Wer diesen Link hat, kann bei ${server} ein Konto anlegen.`,
   linkWorks: (until, people) => `Gültig bis ${until}${people ? `, für bis zu ${people} Personen` : ""}.`,
