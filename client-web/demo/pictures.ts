@@ -43,11 +43,11 @@ export const logo = (): Buffer => png(256, 256, (x, y) => {
 const RIDGES: Colour[] = [[196, 140, 160], [132, 106, 152], [78, 78, 126], [36, 48, 84]];
 
 /** Mountain ridges at sunrise. */
-export const sunrise = (): Buffer => png(900, 400, (x, y) => {
-  const fromSun = Math.hypot(x - 620, y - 165);
-  const sky = mix(mix([112, 140, 200], [255, 196, 150], y / 220), [255, 226, 176], 0.8 - fromSun / 260);
+export const sunrise = (): Buffer => png(900, 340, (x, y) => {
+  const fromSun = Math.hypot(x - 620, y - 125);
+  const sky = mix(mix([112, 140, 200], [255, 196, 150], y / 180), [255, 226, 176], 0.8 - fromSun / 260);
   return RIDGES.reduce((behind, colour, at) => {
-    const height = 190 + at * 50 + 26 * Math.sin(x / 120 + at * 2.1) + 20 * Math.abs(Math.sin(x / 83 + at * 4)) + 4 * Math.sin(x / 19 + at);
+    const height = 150 + at * 44 + 26 * Math.sin(x / 120 + at * 2.1) + 20 * Math.abs(Math.sin(x / 83 + at * 4)) + 4 * Math.sin(x / 19 + at);
     return mix(behind, mix(colour, [255, 205, 175], (y - height) / 420), y - height);
   }, mix(sky, [255, 246, 220], 44 - fromSun));
 });

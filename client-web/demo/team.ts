@@ -26,6 +26,13 @@ async function say(author: Rookery, room: Id, text: string, more: Body = {}): Pr
   return { room, seq: (await author.rest.post(room, { kind: "message", body: { text, ...more } })).seq };
 }
 
+async function show(author: Rookery, room: Id, text: string, picture: Blob): Promise<Said> {
+  author.files.send(room, picture, text);
+  const [failed] = await author.settled();
+  if (failed) throw new Error(`the picture was not sent: ${failed.code}`);
+  return { room, seq: (await author.rest.room(room)).last!.seq };
+}
+
 const answer = (author: Rookery, { room, seq }: Said, text: string) => author.rest.post(room, { kind: "reply", target: seq, body: inThread({ text }, false) });
 
 async function react({ room, seq }: Said, emoji: string, ...people: Rookery[]): Promise<void> {
@@ -67,13 +74,10 @@ async function greet({ mara, tomas, priya, kenji, amara }: Team): Promise<void> 
 async function design(team: Team): Promise<void> {
   const { mara, tomas, priya, amara } = team;
   const room = await createRoom(priya, "design", "Maps, icons and everything else that people see", team);
-  priya.files.send(room, pngFile(sunrise(), "sunrise.png"), "A first draft for the new start screen:");
-  const [failed] = await priya.settled();
-  if (failed) throw new Error(`the picture was not sent: ${failed.code}`);
-  const draft = { room, seq: (await priya.rest.room(room)).last!.seq };
+  const draft = await show(priya, room, "A first draft of the app's icon:", pngFile(logo(), "icon.png"));
   await react(draft, "😍", mara, amara, tomas);
-  await answer(tomas, draft, "Lovely. Is there a version for the dark theme?");
-  await answer(priya, draft, "The same ridges under a moon, tomorrow.");
+  await answer(tomas, draft, "Lovely. Does it still work at 16 pixels?");
+  await answer(priya, draft, "It does: look at the tab of your browser.");
   await say(amara, room, "That goes into the store listing, too.");
 }
 
@@ -81,7 +85,8 @@ async function release(team: Team): Promise<void> {
   const { mara, tomas, priya, kenji, amara } = team;
   const room = await createRoom(mara, "release", "Offline maps ship on Thursday", team);
   const hook = await mara.rest.incomingHooks.create(room, "Builds");
-  const bug = await say(amara, room, "Two testers say that the map stays blank when they lose the signal above the tree line.");
+  await show(priya, room, "The start screen for this release:", pngFile(sunrise(), "sunrise.png"));
+  const bug = await say(amara, room, "Two testers say that the map stays blank above the tree line.");
   await answer(kenji, bug, "I can reproduce it in flight mode. We wait for the network before we look into the cache.");
   await answer(tomas, bug, "So the tiles are there, and we just never show them? 🙈");
   await answer(kenji, bug, "Exactly. It is a small fix, give me ten minutes.");
