@@ -159,6 +159,8 @@ function withImports(bundle: Rollup.OutputBundle, names: string[]): Set<string> 
 
 /** Scripts that are loaded later than the page, but have to be there without a connection. */
 const OFFLINE = ["Shell", "Viewer"];
+/** Styles that few users need. They are loaded with their scripts, and not in advance. */
+const RARE_STYLES = /^assets\/(encryption|AdminPage|Setup|Welcome|TeamLink)-/;
 
 /** `extra`: files from the public folder. */
 export function worker(extra: string[]): Plugin {
@@ -169,7 +171,7 @@ export function worker(extra: string[]): Plugin {
       // The page is written last.
       order: "post",
       handler(_, bundle) {
-        const styles = Object.keys(bundle).filter((name) => name.endsWith(".css") && !name.startsWith("assets/encryption-"));
+        const styles = Object.keys(bundle).filter((name) => name.endsWith(".css") && !RARE_STYLES.test(name));
         const begin = Object.values(bundle).flatMap((one) => (one.type === "chunk" && (one.isEntry || OFFLINE.includes(one.name)) ? [one.fileName] : []));
         const files = ["", ...extra, ...styles, ...withImports(bundle, begin)].sort();
         const version = createHash("sha256").update(Object.keys(bundle).sort().join()).digest("hex").slice(0, 12);
