@@ -1,0 +1,68 @@
+/** The REST routes for administrators. They are not in the SDK, which every user loads. `password` is the caller's own. */
+import type { Id, List, Millis, Seq } from "@rookery/sdk";
+import { chat } from "../lib/chat.svelte.js";
+import type { Cursor } from "./paged.js";
+import type {
+  Account, AccountDetails, ActivityEntry, ActivityFilter, AdminRoom, DailyUsage, HandOver, Health, Integration, Invitation, InvitationRequest,
+  Report, ResetLink, Retention, RoomName, Settings, SettingsChange, StorageUse,
+} from "./resources.js";
+
+const PAGE_SIZE = 50;
+
+const ask = <T = void>(method: string, path: string, body?: unknown): Promise<T> => chat.rookery.auth.request<T>(method, `/v1/${path}`, body);
+
+function page<T>(path: string, cursor: Cursor, filter: object = {}): Promise<List<T>> {
+  const given = Object.entries({ limit: PAGE_SIZE, cursor, ...filter }).filter(([, value]) => (value ?? "") !== "");
+  return ask("GET", `${path}?${new URLSearchParams(given.map(([name, value]) => [name, String(value)]))}`);
+}
+
+export const api = {
+  users: (q: string, cursor: Cursor) => page<Account>("admin/users", cursor, { q }),
+  administrators: () => ask<List<Account>>("GET", "admin/administrators"),
+  user: (user: Id) => ask<AccountDetails>("GET", `admin/users/${user}`),
+  rename: (user: Id, names: { name?: string; display_name?: string }) => ask<Account>("PATCH", `admin/users/${user}`, names),
+  disable: (user: Id) => ask("POST", `admin/users/${user}/disable`),
+  enable: (user: Id) => ask("POST", `admin/users/${user}/enable`),
+  signOut: (user: Id) => ask("POST", `admin/users/${user}/sign-out`),
+  erase: (user: Id, password: string) => ask("POST", `admin/users/${user}/erase`, { password }),
+  handOver: (user: Id, to: Id, password: string) => ask<HandOver>("POST", `admin/users/${user}/hand-over`, { to, password }),
+  setRole: (user: Id, administrator: boolean, password: string) => ask("PUT", `admin/users/${user}/role`, { administrator, password }),
+
+  resetLinks: () => ask<List<ResetLink>>("GET", "admin/reset-links"),
+  createResetLink: (user: Id, password: string) => ask<{ url: string; expires_at: Millis }>("POST", `admin/users/${user}/reset-link`, { password }),
+  revokeResetLink: (user: Id) => ask("DELETE", `admin/users/${user}/reset-link`),
+  invitations: (cursor: Cursor) => page<Invitation>("admin/invites", cursor),
+  invite: (request: InvitationRequest) => ask<Invitation & { url: string }>("POST", "invites", request),
+  revokeInvitation: (id: Id) => ask("DELETE", `admin/invites/${id}`),
+  roomInvitations: (cursor: Cursor) => page<Invitation>("admin/room-invites", cursor),
+  revokeRoomInvitation: (room: RoomName, id: Id) => ask("DELETE", `admin/rooms/${room.id}/invites/${id}`),
+
+  reports: (cursor: Cursor) => page<Report>("reports", cursor),
+  dismissReports: (room: Id, seq: Seq) => ask("DELETE", `reports/${room}/${seq}`),
+  deleteReported: (room: Id, seq: Seq) => ask("POST", `admin/reports/${room}/${seq}/delete-message`),
+
+  rooms: (q: string, cursor: Cursor) => page<AdminRoom>("admin/rooms", cursor, { q }),
+  room: (room: Id) => ask<AdminRoom>("GET", `admin/rooms/${room}`),
+  addMember: (room: Id, user: Id) => ask("PUT", `admin/rooms/${room}/members/${user}`),
+  setOwner: (room: Id, user: Id, password: string) => ask("PUT", `admin/rooms/${room}/owner`, { user, password }),
+  setArchived: (room: Id, archived: boolean) => ask("PUT", `admin/rooms/${room}/archived`, { archived }),
+  /** Without `retention`, the server's default applies. */
+  setRetention: (room: Id, retention: Retention | undefined, password: string) => ask("PUT", `admin/rooms/${room}/retention`, { retention, password }),
+  deleteRoom: (room: Id, password: string) => ask("POST", `admin/rooms/${room}/delete`, { password }),
+
+  settings: () => ask<Settings>("GET", "admin/settings"),
+  changeSettings: (change: Partial<SettingsChange>) => ask<Settings>("PATCH", "admin/settings", change),
+  setLogo: (picture: Blob) => ask<{ avatar: string }>("PUT", "admin/logo", picture),
+  removeLogo: () => ask("DELETE", "admin/logo"),
+
+  health: () => ask<Health>("GET", "admin/health"),
+  storage: () => ask<StorageUse>("GET", "admin/storage"),
+  /** Reads every account. */
+  measureStorage: () => ask<StorageUse>("POST", "admin/storage/measure"),
+  usage: () => ask<List<DailyUsage>>("GET", "admin/usage"),
+  testMail: (to: string) => ask("POST", "admin/test-mail", { to }),
+  activity: (filter: ActivityFilter, cursor: Cursor) => page<ActivityEntry>("activity", cursor, filter),
+
+  integrations: (cursor: Cursor) => page<Integration>("admin/integrations", cursor),
+  switchIntegration: (id: Id, switched_off: boolean) => ask("PUT", `admin/integrations/${id}`, { switched_off }),
+};

@@ -1,0 +1,99 @@
+<script lang="ts">
+  import type { Profile } from "@rookery/sdk";
+  import { chat } from "../../lib/chat.svelte.js";
+  import { moment, t } from "../../lib/language.svelte.js";
+  import { admin, type Question } from "../admin.svelte.js";
+  import { api } from "../api.js";
+  import { fullNameOf, nameOf, roomNameOf } from "../format.js";
+  import ActionRow from "../parts/ActionRow.svelte";
+  import ChoosePerson from "../parts/ChoosePerson.svelte";
+  import Group from "../parts/Group.svelte";
+  import LinkDialog from "../parts/LinkDialog.svelte";
+  import type { Account, RoomName } from "../resources.js";
+  import { words as common } from "../texts/common.js";
+  import { words } from "../texts/people.js";
+  import RenameDialog from "./RenameDialog.svelte";
+
+  let { account, reload }: { account: Account; reload: () => Promise<void> } = $props();
+  const { user } = $derived(account);
+  const name = $derived(fullNameOf(user));
+  const isSelf = $derived(user.id === chat.me?.id);
+  const isAdministrator = $derived(account.administration === "full");
+  let dialog = $state<"rename" | "recipient" | null>(null);
+  let link = $state.raw<{ url: string; expires_at: number } | null>(null);
+  /** The rooms that the last hand-over has left out. */
+  let skipped = $state.raw<RoomName[]>([]);
+
+  /** Asks, and shows the account as the action has left it. */
+  const ask = (question: Question) => admin.ask({ ...question, run: (password) => question.run(password).then((notice) => reload().then(() => notice)) });
+
+  const askResetLink = () => admin.ask({
+    title: words.askResetLink(name), effects: words.resetLinkEffects, act: t.createLink, needsPassword: true,
+    run: async (password) => void (link = await api.createResetLink(user.id, password)),
+  });
+  const askSignOut = () => ask({
+    title: words.askSignOut(name), effects: words.signOutEffects, act: t.signOut, isDangerous: true,
+    run: () => api.signOut(user.id).then(() => words.signedOut),
+  });
+  const askAppoint = () => ask({
+    title: words.askAppoint(name), effects: words.appointEffects, act: words.appoint, needsPassword: true,
+    run: (password) => api.setRole(user.id, true, password).then(() => words.appointed),
+  });
+  // Without the role, the account can't be loaded again.
+  const askRemoveRole = () => (isSelf ? admin.ask : ask)({
+    title: words.askRemoveRole(name), effects: [isSelf ? words.removeOwnRoleEffect : words.removeRoleEffect], act: words.removeRole, isDangerous: true, needsPassword: true,
+    run: (password) => api.setRole(user.id, false, password).then(() => words.roleRemoved),
+  });
+  const askHandOver = (to: Profile) => ask({
+    title: words.askHandOver(name, fullNameOf(to)), effects: words.handOverEffects(nameOf(to)), act: words.handOver, needsPassword: true,
+    async run(password) {
+      const result = await api.handOver(user.id, to.id, password);
+      skipped = result.skipped;
+      return words.handedOver(result.rooms, result.bots, result.webhooks);
+    },
+  });
+  const askDisable = () => ask({
+    title: words.askDisable(name), effects: words.disableEffects, act: words.disable, isDangerous: true,
+    run: () => api.disable(user.id).then(() => words.wasDisabled),
+  });
+  const askEnable = () => ask({
+    title: words.askEnable(name), effects: [words.enableEffect], act: words.enable,
+    run: () => api.enable(user.id).then(() => words.wasEnabled),
+  });
+  const askErase = () => ask({
+    title: words.askErase(name), effects: words.eraseEffects, act: words.erase, isDangerous: true, needsPassword: true,
+    run: (password) => api.erase(user.id, password).then(() => words.wasErased),
+  });
+</script>
+
+<Group title={common.manage}>
+  <ul class="card rows">
+    <ActionRow {...words.rows.names} act={words.rename} onclick={() => (dialog = "rename")} />
+    {#if !user.disabled}
+      {#if !isSelf}
+        <ActionRow {...words.rows.password} act={words.createResetLink} onclick={askResetLink} />
+        <ActionRow {...words.rows.devices} act={t.signOutEverywhere} onclick={askSignOut} />
+      {/if}
+      <ActionRow {...words.rows.role} act={isAdministrator ? words.removeRole : words.appoint} onclick={isAdministrator ? askRemoveRole : askAppoint} />
+    {/if}
+  </ul>
+</Group>
+<Group title={words.leaving}>
+  <ul class="card rows">
+    <ActionRow {...words.rows.handOver} act={words.handOver} onclick={() => (dialog = "recipient")} />
+    {#if !isSelf}
+      <ActionRow {...words.rows.access} act={user.disabled ? words.enable : words.disable} isDangerous={!user.disabled} onclick={user.disabled ? askEnable : askDisable} />
+      <ActionRow {...words.rows.erase} act={words.erase} isDangerous onclick={askErase} />
+    {/if}
+  </ul>
+  {#if skipped.length}<p class="note warn" role="alert">{words.skipped(skipped.map(roomNameOf).join(", "))}</p>{/if}
+</Group>
+
+{#if dialog === "rename"}<RenameDialog {user} {reload} onclose={() => (dialog = null)} />{/if}
+{#if dialog === "recipient"}
+  <ChoosePerson title={words.chooseRecipient} accepts={({ id, disabled }) => id !== user.id && !disabled} onchoose={askHandOver} onclose={() => (dialog = null)} />
+{/if}
+<!-- After the question has closed, which takes the keyboard back to its button. -->
+{#if link && !admin.question}
+  <LinkDialog title={words.resetLinkFor(name)} label={words.resetLink} url={link.url} help={words.resetLinkHelp(moment(link.expires_at))} onclose={() => (link = null)} />
+{/if}

@@ -1,0 +1,171 @@
+/** The JSON objects of the REST routes for administrators. */
+import type { Device, Id, MessageReport, Millis, OutgoingHook, Profile, RestRoom, Role } from "@rookery/sdk";
+
+export interface RoomName {
+  id: Id;
+  name: string;
+}
+
+export interface Account {
+  user: Profile;
+  full_name?: string;
+  email?: string;
+  created_at: Millis;
+  last_visit?: Millis;
+  online: boolean;
+  erased: boolean;
+  /** `limited`: named in `admin.accounts`, and may only read the activity log and dismiss reports. */
+  administration?: "full" | "limited";
+}
+export interface AccountDetails extends Account {
+  rooms: (RoomName & { role: Role })[];
+  devices: Omit<Device, "current">[];
+  bots: Profile[];
+}
+export interface HandOver {
+  rooms: number;
+  bots: number;
+  webhooks: number;
+  /** Encrypted rooms that the recipient is not in, and rooms that have banned the recipient. */
+  skipped: RoomName[];
+}
+export interface ResetLink {
+  user: Profile;
+  /** Absent for the operator. */
+  created_by?: Profile;
+  expires_at: Millis;
+}
+
+export interface Invitation {
+  id: Id;
+  /** Absent for the operator. */
+  created_by?: Profile;
+  created_at: Millis;
+  expires_at: Millis;
+  max_uses?: number;
+  uses: number;
+  email?: string;
+  rooms: RoomName[];
+  /** The newest 20. */
+  used_by: Profile[];
+}
+export interface InvitationRequest {
+  expires_in_s: number;
+  max_uses?: number;
+  rooms: Id[];
+  email?: string;
+}
+
+export interface Report extends MessageReport {
+  /** Absent for limited administrators, as is the name. */
+  room_kind?: "room" | "direct" | "group";
+  room_name?: string;
+}
+
+/** Without limits, everything is kept. */
+export interface Retention {
+  max_age_days?: number;
+  max_entries?: number;
+}
+export interface AdminRoom extends RestRoom {
+  owners: Profile[];
+  last_activity?: Millis;
+  /** Absent if the server's default applies. */
+  retention?: Retention;
+}
+
+export type Who = "everybody" | "administrators";
+/** The settings that the form changes. An empty `name` or `colour` removes it. */
+export interface SettingsChange {
+  name: string;
+  colour: string;
+  registration: "open" | "invited" | "closed";
+  inviters: Who;
+  room_creators: Who;
+  bot_creators: Who;
+  default_rooms: Id[];
+  default_rooms_for_api: boolean;
+}
+export interface Settings extends Omit<SettingsChange, "name" | "colour" | "default_rooms"> {
+  name?: string;
+  colour?: string;
+  logo?: string;
+  default_rooms: RoomName[];
+  /** Set by the configuration. */
+  fixed: ("registration" | "bot_creators")[];
+  retention: Retention;
+  /** Retention removes whole blocks of this many entries. */
+  retention_step: number;
+  mail: boolean;
+  files: boolean;
+}
+
+export interface Integration {
+  kind: "bot" | "incoming_webhook" | "command" | "outgoing_webhook";
+  id: Id;
+  /** For outgoing webhooks, the receiver's host. */
+  name: string;
+  owner?: Profile;
+  room?: RoomName;
+  switched_off: boolean;
+  state?: OutgoingHook["state"];
+  failures?: number;
+}
+
+export interface ServerHealth {
+  /** Absent outside a cluster. */
+  name?: string;
+  /** It has answered this request. */
+  this: boolean;
+  state: string;
+  version: string;
+  rooms: number;
+  connections: number;
+  answered: boolean;
+  disks: { folder: "store" | "files"; free_bytes: number; size_bytes: number }[];
+  errors: { level: "error" | "warning"; message: string; source: string; times: number; at: Millis }[];
+}
+export interface Health {
+  version: string;
+  database: "sqlite" | "cql";
+  last_backup?: Millis;
+  job_backlog: number;
+  failing_webhooks: Integration[];
+  mail: boolean;
+  servers: ServerHealth[];
+  /** `text` and `advice` are in English. */
+  problems: { code: string; server?: string; text: string; advice: string }[];
+}
+export interface StorageUse {
+  measured_at?: Millis;
+  files: number;
+  bytes: number;
+  largest: { user: Profile; files: number; bytes: number }[];
+}
+export interface DailyUsage {
+  /** 00:00 UTC. */
+  day: Millis;
+  active_users: number;
+  messages: number;
+}
+
+export interface ActivityEntry {
+  at: Millis;
+  /** Absent for the operator, and for clients that were not signed in. Only the latter have an `address`. */
+  actor?: Id;
+  action: string;
+  subject: string;
+  address?: string;
+  detail: string;
+  actor_name?: string;
+  /** Of the user that `subject` or `detail` names. */
+  user_name?: string;
+  /** Empty for a direct room. */
+  room_name?: string;
+}
+export interface ActivityFilter {
+  about?: Id | undefined;
+  room?: Id | undefined;
+  since?: Millis;
+  until?: Millis;
+}

@@ -1,0 +1,128 @@
+/** The texts of the section "Health". */
+import { inLanguage } from "../../lib/language.svelte.js";
+import { inEnglish, inGerman } from "./plural.js";
+
+const en = {
+  help: "How the servers are doing, and what needs your attention.",
+  problems: "Problems",
+  noProblems: "No problems found.",
+  /** By a problem's code. */
+  advice: {
+    no_backup: { text: "There is no backup yet.", advice: "Run `rookery admin backup FILE` on the server every day, and keep the copies on another machine." },
+    old_backup: { text: "The last backup is old.", advice: "Run `rookery admin backup FILE` on the server, and check why the scheduled backup has stopped." },
+    disk_full: { text: "A disk is almost full.", advice: "Free some space or enlarge the disk. A full disk takes no new messages or files." },
+    job_backlog: { text: "Background jobs are piling up.", advice: "Look at the errors under Activity, and check that the database responds quickly." },
+    failing_webhooks: { text: "Webhooks are failing.", advice: "Ask their owners to check the receivers, or switch the webhooks off below." },
+    mail_failing: { text: "Mail can't be sent.", advice: "Send a test mail below to see the reason, and check `[mail]` in the configuration." },
+    server_unreachable: { text: "The server does not respond.", advice: "Check that it is running and that the other servers can reach it, and read its log." },
+    outdated_server: { text: "The server runs an older version.", advice: "Update it. Some actions on this page are refused until all servers are updated." },
+    clock_untrusted: {
+      text: "The server does not trust its clock yet.",
+      advice: "Nothing is deleted by age meanwhile. This ends after a week, or when you confirm today's date with `rookery admin confirm-time YYYY-MM-DD`.",
+    },
+  } as Record<string, { text: string; advice: string }>,
+  version: "Version",
+  database: "Database",
+  databases: { sqlite: "SQLite", cql: "ScyllaDB or Cassandra" },
+  lastBackup: "Last backup",
+  noBackup: { sqlite: "Never", cql: "Not known to Rookery" },
+  jobs: "Waiting jobs",
+
+  usage: "The last 30 days",
+  usageHelp: "Days begin at midnight UTC.",
+  activePeople: "Active people",
+  messages: "Messages",
+  chart: (title: string, days: number, most: string) => `${title} on each of the last ${days} days: at most ${most}`,
+  highest: (most: string) => `Highest: ${most}`,
+  asTable: "Show as a table",
+  day: "Day",
+
+  servers: "Servers",
+  server: "Server",
+  thisServer: "This server",
+  connections: "Connections",
+  disks: "Disks",
+  states: { joining: "Starting", ready: "Running", draining: "Handing over", leaving: "Stopping" } as Record<string, string>,
+  noResponse: "No response",
+  folders: { store: "Database", files: "Files" },
+  free: (folder: string, free: string, size: string) => `${folder}: ${free} of ${size} free`,
+  failingWebhooks: "Failing webhooks",
+
+  storage: "Storage",
+  measuredAt: (when: string) => `Uploaded files, and who has the most. Measured ${when}.`,
+  measure: "Measure now",
+  measuring: "Measuring…",
+  total: "Total",
+  files: (count: number) => inEnglish(count, "file", "files"),
+  noFiles: "No uploaded files were found.",
+
+  mail: "Mail",
+  mailHelp: "Check that the mail server accepts mail from Rookery.",
+  noMail: "No mail server is set. To send invitations and password resets by mail, fill in the section [mail] of the configuration.",
+  recipient: "Recipient's address",
+  sendTestMail: "Send a test mail",
+  mailAccepted: (to: string) => `The mail server has accepted the mail to ${to}. Check that it arrives.`,
+};
+
+const de: typeof en = {
+  help: "Wie es den Servern geht, und worum du dich kümmern solltest.",
+  problems: "Probleme",
+  noProblems: "Keine Probleme gefunden.",
+  advice: {
+    no_backup: { text: "Es gibt noch keine Sicherung.", advice: "Führe auf dem Server täglich `rookery admin backup DATEI` aus, und bewahre die Kopien auf einem anderen Rechner auf." },
+    old_backup: { text: "Die letzte Sicherung ist alt.", advice: "Führe auf dem Server `rookery admin backup DATEI` aus, und prüfe, warum die regelmäßige Sicherung ausbleibt." },
+    disk_full: { text: "Ein Datenträger ist fast voll.", advice: "Schaffe Platz oder vergrößere ihn. Ein voller Datenträger nimmt keine Nachrichten oder Dateien mehr an." },
+    job_backlog: { text: "Hintergrundaufgaben stauen sich.", advice: "Sieh dir die Fehler unter „Aktivität“ an, und prüfe, ob die Datenbank schnell antwortet." },
+    failing_webhooks: { text: "Webhooks schlagen fehl.", advice: "Bitte ihre Besitzer, die Empfänger zu prüfen, oder schalte die Webhooks unten aus." },
+    mail_failing: { text: "Mails lassen sich nicht senden.", advice: "Sende unten eine Testmail, um den Grund zu sehen, und prüfe `[mail]` in der Konfiguration." },
+    server_unreachable: { text: "Der Server antwortet nicht.", advice: "Prüfe, ob er läuft und die anderen Server ihn erreichen, und lies sein Log." },
+    outdated_server: { text: "Der Server hat eine ältere Version.", advice: "Aktualisiere ihn. Manche Aktionen dieser Seite werden abgelehnt, bis alle Server aktuell sind." },
+    clock_untrusted: {
+      text: "Der Server vertraut seiner Uhr noch nicht.",
+      advice: "Solange wird nichts wegen seines Alters gelöscht. Das endet nach einer Woche, oder wenn du das heutige Datum mit `rookery admin confirm-time JJJJ-MM-TT` bestätigst.",
+    },
+  },
+  version: "Version",
+  database: "Datenbank",
+  databases: { sqlite: "SQLite", cql: "ScyllaDB oder Cassandra" },
+  lastBackup: "Letzte Sicherung",
+  noBackup: { sqlite: "Noch nie", cql: "Rookery nicht bekannt" },
+  jobs: "Wartende Aufgaben",
+
+  usage: "Die letzten 30 Tage",
+  usageHelp: "Tage beginnen um Mitternacht UTC.",
+  activePeople: "Aktive Personen",
+  messages: "Nachrichten",
+  chart: (title, days, most) => `${title} an jedem der letzten ${days} Tage: höchstens ${most}`,
+  highest: (most) => `Höchstwert: ${most}`,
+  asTable: "Als Tabelle zeigen",
+  day: "Tag",
+
+  servers: "Server",
+  server: "Server",
+  thisServer: "Dieser Server",
+  connections: "Verbindungen",
+  disks: "Datenträger",
+  states: { joining: "Startet", ready: "Läuft", draining: "Übergibt", leaving: "Hält an" },
+  noResponse: "Keine Antwort",
+  folders: { store: "Datenbank", files: "Dateien" },
+  free: (folder, free, size) => `${folder}: ${free} von ${size} frei`,
+  failingWebhooks: "Fehlschlagende Webhooks",
+
+  storage: "Speicher",
+  measuredAt: (when) => `Hochgeladene Dateien, und wer am meisten hat. Gemessen am ${when}.`,
+  measure: "Jetzt messen",
+  measuring: "Wird gemessen …",
+  total: "Insgesamt",
+  files: (count) => inGerman(count, "Datei", "Dateien"),
+  noFiles: "Es wurden keine hochgeladenen Dateien gefunden.",
+
+  mail: "Mail",
+  mailHelp: "Prüfe, ob der Mailserver Mails von Rookery annimmt.",
+  noMail: "Es ist kein Mailserver eingerichtet. Um Einladungen und Passwort-Links per Mail zu senden, fülle den Abschnitt [mail] der Konfiguration aus.",
+  recipient: "Adresse des Empfängers",
+  sendTestMail: "Testmail senden",
+  mailAccepted: (to) => `Der Mailserver hat die Mail an ${to} angenommen. Prüfe, ob sie ankommt.`,
+};
+
+export const words = inLanguage({ en, de });

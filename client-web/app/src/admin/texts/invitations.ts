@@ -1,0 +1,68 @@
+/** The texts of the section "Invitations". */
+import { inLanguage } from "../../lib/language.svelte.js";
+
+const en = {
+  help: "Everything that lets people in, and who has used it.",
+  registration: {
+    open: "Registration is open: anybody who reaches this server can create an account, also without an invitation.",
+    invited: "New accounts need an invitation.",
+    closed: "Registration is closed: nobody can create an account, not even with an invitation.",
+  },
+  toServer: "Invitations to the server",
+  noneToServer: "No invitation is open.",
+  toRooms: "Links to rooms",
+  toRoomsHelp: "Created by the administrators of a room. Newcomers can also create an account with them.",
+  noneToRooms: "No room has an invitation link.",
+  resets: "Reset links",
+  resetsHelp: "Each lets its holder take over an account.",
+  noResets: "No reset link is open.",
+  createdBy: (name: string | undefined) => `Created by ${name ?? "the operator"}`,
+  uses: (uses: number, most: number | undefined) => (most ? `${uses} of ${most} used` : `${uses} used, no limit`),
+  usedUp: "Used up",
+  usedBy: "Used by",
+  revokeResetEffect: (name: string) => `The link can't be used any more. The password of ${name} stays as it is.`,
+  revoked: "The link was revoked.",
+  byLink: "By link",
+  byMail: "By e-mail",
+  mailHelp: "The link in the mail works for one person.",
+  maxUses: "Number of people",
+  unlimited: "No limit",
+  validFor: "Valid for",
+  roomsHelp: (always: string) => `Whoever uses this invitation joins these rooms.${always ? ` All newcomers also join: ${always}.` : ""}`,
+  send: "Send the invitation",
+  mailed: (email: string) => `The invitation is on its way to ${email}.`,
+};
+
+const de: typeof en = {
+  help: "Alles, was Personen hereinlässt, und wer es benutzt hat.",
+  registration: {
+    open: "Die Registrierung ist offen: Wer diesen Server erreicht, kann ein Konto anlegen, auch ohne Einladung.",
+    invited: "Neue Konten brauchen eine Einladung.",
+    closed: "Die Registrierung ist geschlossen: Niemand kann ein Konto anlegen, auch nicht mit einer Einladung.",
+  },
+  toServer: "Einladungen zum Server",
+  noneToServer: "Keine Einladung ist offen.",
+  toRooms: "Links zu Räumen",
+  toRoomsHelp: "Von den Admins eines Raums erzeugt. Neue können damit auch ein Konto anlegen.",
+  noneToRooms: "Kein Raum hat einen Einladungslink.",
+  resets: "Passwort-Links",
+  resetsHelp: "Wer einen hat, kann damit ein Konto übernehmen.",
+  noResets: "Kein Passwort-Link ist offen.",
+  createdBy: (name) => (name === undefined ? "Vom Betreiber erzeugt" : `Von ${name} erzeugt`),
+  uses: (uses, most) => (most ? `${uses} von ${most} benutzt` : `${uses}-mal benutzt, unbegrenzt`),
+  usedUp: "Aufgebraucht",
+  usedBy: "Benutzt von",
+  revokeResetEffect: (name) => `Der Link lässt sich nicht mehr benutzen. Das Passwort von ${name} bleibt, wie es ist.`,
+  revoked: "Der Link wurde widerrufen.",
+  byLink: "Per Link",
+  byMail: "Per E-Mail",
+  mailHelp: "Der Link in der Mail gilt für eine Person.",
+  maxUses: "Anzahl der Personen",
+  unlimited: "Unbegrenzt",
+  validFor: "Laufzeit",
+  roomsHelp: (always) => `Wer diese Einladung benutzt, tritt diesen Räumen bei.${always ? ` Alle Neuen kommen außerdem in: ${always}.` : ""}`,
+  send: "Einladung senden",
+  mailed: (email) => `Die Einladung an ${email} ist unterwegs.`,
+};
+
+export const words = inLanguage({ en, de });

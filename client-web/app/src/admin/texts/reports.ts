@@ -1,0 +1,38 @@
+/** The texts of the section "Reports". */
+import { inLanguage } from "../../lib/language.svelte.js";
+
+const en = {
+  help: "Messages as they were when somebody reported them. This page shows no other messages.",
+  none: "No open reports.",
+  inRoom: (room: string) => `in ${room}`,
+  places: { room: "in a room", direct: "in a direct conversation", group: "in a group conversation" },
+  noText: "The message is encrypted or has no text.",
+  deleteMessage: "Delete message",
+  deleteEffect: (author: string) => `The message of ${author} disappears for everybody, and its reports are closed. This can't be undone.`,
+  deleted: "The message was deleted.",
+  disableAuthor: "Disable author",
+  staysOpen: "This report stays open.",
+  dismiss: "Dismiss",
+  askDismiss: "Dismiss the reports of this message?",
+  dismissEffect: "The message stays, and its reports disappear for all administrators of the server.",
+  dismissed: "The report was dismissed.",
+};
+
+const de: typeof en = {
+  help: "Nachrichten, wie sie waren, als jemand sie gemeldet hat. Andere Nachrichten zeigt diese Seite nicht.",
+  none: "Keine offenen Meldungen.",
+  inRoom: (room) => `in ${room}`,
+  places: { room: "in einem Raum", direct: "in einer Direktnachricht", group: "in einer Gruppenunterhaltung" },
+  noText: "Die Nachricht ist verschlüsselt oder hat keinen Text.",
+  deleteMessage: "Nachricht löschen",
+  deleteEffect: (author) => `Die Nachricht von ${author} verschwindet für alle, und ihre Meldungen werden geschlossen. Das lässt sich nicht rückgängig machen.`,
+  deleted: "Die Nachricht wurde gelöscht.",
+  disableAuthor: "Konto sperren",
+  staysOpen: "Diese Meldung bleibt offen.",
+  dismiss: "Verwerfen",
+  askDismiss: "Die Meldungen zu dieser Nachricht verwerfen?",
+  dismissEffect: "Die Nachricht bleibt, und ihre Meldungen verschwinden für alle Administratoren des Servers.",
+  dismissed: "Die Meldung wurde verworfen.",
+};
+
+export const words = inLanguage({ en, de });
