@@ -1,10 +1,10 @@
-/** `make screenshots`: takes the README's picture of the demo, with Chromium. Install Noto Sans and Noto Color Emoji first. */
+/** `make screenshots`: takes the manual's pictures of the demo, with Chromium. Install Noto Sans and Noto Color Emoji first. */
 import { fileURLToPath } from "node:url";
 import { Person } from "../test/browser/person.js";
 import { Server, until, WITHOUT_LIMITS } from "../test/server.js";
 import { createTeam, DEMO_PASSWORD } from "./team.js";
 
-const PICTURE = fileURLToPath(new URL("../../docs/images/web-client.png", import.meta.url));
+const picture = (name: string): string => fileURLToPath(new URL(`../../docs/images/${name}.png`, import.meta.url));
 
 /** A time zone in which it is ten in the morning now. The signs in these names are reversed. */
 function morningZone(): string {
@@ -27,7 +27,12 @@ async function photograph(mara: Person): Promise<void> {
   await until(() => mara.stored("start screen").locator("img").evaluate((one) => (one as HTMLImageElement).naturalWidth > 0), "the picture");
   await page.mouse.move(0, 0);
   await page.evaluate(() => (document.activeElement as HTMLElement).blur());
-  await page.screenshot({ path: PICTURE, animations: "disabled" });
+  await page.screenshot({ path: picture("web-client"), animations: "disabled" });
+
+  await page.setViewportSize({ width: 1360, height: 620 });
+  await page.goto(`${mara.url}#/admin/people`);
+  await page.getByText("@tomas").waitFor();
+  await page.screenshot({ path: picture("administration"), animations: "disabled" });
 }
 
 const server = new Server(WITHOUT_LIMITS);
