@@ -23,7 +23,7 @@ use store::{
 use telemetry::TraceContext;
 
 use crate::{
-    messages::{NewEntry, NewRoom, RetentionOutcome, RoomCommand},
+    messages::{AdminCommand, NewEntry, NewRoom, RetentionOutcome, RoomCommand},
     peers::PeerId,
     remote::{
         rpc::{CallOutcome, RoomRequest, RoomResponse},
@@ -368,9 +368,10 @@ fn messages_between_nodes_have_the_bytes_of_the_release() {
 
 #[test]
 fn every_message_between_nodes_has_a_fixture() {
-    // The first byte selects the variant. For a known one the rest is missing; an unknown one is another error.
-    let is_known =
-        |which: &u8| PeerMessage::decode(&[*which]) == Err(postcard::Error::DeserializeUnexpectedEnd);
+    // The first byte selects the variant. A known one is complete or lacks the rest; an unknown one is another error.
+    let is_known = |which: &u8| {
+        matches!(PeerMessage::decode(&[*which]), Ok(_) | Err(postcard::Error::DeserializeUnexpectedEnd))
+    };
     let known: Vec<u8> = (0..=u8::MAX).take_while(is_known).collect();
     let mut shown: Vec<u8> = messages().values().map(|bytes| unhex(bytes)[0]).collect();
     shown.sort_unstable();
@@ -434,6 +435,7 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
         history,
     };
     let command = |command| RoomRequest::Command { by: ANN, command };
+    let administer = |what| command(RoomCommand::Administer(what));
     let (added, removed) = (vec![ANN], vec![BOB]);
     let commit = CommitEntry {
         number: 81,
@@ -497,6 +499,12 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
                 slow_mode_s: None,
             }),
         ),
+        ("admit", administer(AdminCommand::Admit)),
+        ("add", administer(AdminCommand::Add(BOB))),
+        ("administer a role", administer(AdminCommand::SetRole { user: BOB, role: Role::Owner })),
+        ("archive", administer(AdminCommand::SetArchived(true))),
+        ("administer a deletion", administer(AdminCommand::Delete)),
+        ("delete reported", RoomRequest::DeleteReported { deletion: draft(Some(32)), reported_at: 33 }),
         ("block", command(RoomCommand::Block)),
         ("unblock", command(RoomCommand::Unblock)),
         ("delete", command(RoomCommand::Delete)),
@@ -575,10 +583,11 @@ fn every_request_and_answer_between_nodes_has_a_fixture() {
     let names = [
         names_of::<RoomRequest>(),
         names_of::<RoomCommand>(),
+        names_of::<AdminCommand>(),
         names_of::<CallOutcome>(),
         names_of::<RoomResponse>(),
     ];
-    assert_eq!(names.each_ref().map(|names| names.len() >= 2), [true; 4], "{names:?}");
+    assert_eq!(names.each_ref().map(|names| names.len() >= 2), [true; 5], "{names:?}");
     for name in names.into_iter().flatten() {
         assert!(all.contains(&format!("\"{name}\"")), "{name}");
     }
