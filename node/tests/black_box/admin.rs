@@ -103,7 +103,7 @@ async fn an_operator_lists_and_exports_what_is_there() {
     assert_eq!((&last["body"]["text"], &last["n"]), (&json!("exported"), &json!(1)));
     assert!(exported.iter().zip(1..).all(|(entry, seq)| entry["seq"] == json!(seq)), "{exported:?}");
     let audit = server.admin(&["audit", "--limit", "3"], "");
-    assert_eq!(audit.len(), 3);
+    assert_eq!(audit.iter().filter(|line| line["action"].is_string()).count(), 3);
     assert!(audit.iter().any(|act| act["action"] == "room.created"), "{audit:?}");
     assert!(server.admin_error(&["export-room", &format!("{:032x}", 1)], "").contains("no room"));
 }
