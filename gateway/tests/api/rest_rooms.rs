@@ -344,11 +344,25 @@ async fn two_users_share_one_direct_room() {
     assert!(one.get("name").is_none());
     let again = server.put(&to_bob).by(&ann).send().await.expect(200).json();
     assert_eq!(again["head"], one["head"].as_u64().unwrap().max(other["head"].as_u64().unwrap()));
-    server.put(&to_ann).by(&ann).send().await.expect(400).refused("invalid");
     let nobody = "/v1/direct/00000000000000000000000000000001";
     server.put(nobody).by(&ann).send().await.expect(404).refused("not_found");
     let path = format!("/v1/rooms/{}/invites", one["id"].as_str().unwrap());
     server.post(&path).by(&ann).send().await.expect(403).refused("forbidden");
+}
+
+#[tokio::test]
+async fn the_direct_room_with_oneself_is_for_notes() {
+    let server = server().await;
+    let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
+    let to_ann = format!("/v1/direct/{}", ann.id);
+    let notes = server.put(&to_ann).by(&ann).send().await.expect(200).json();
+    assert_eq!((&notes["peer"]["name"], &notes["visibility"]), (&json!("ann"), &json!("direct")));
+    let room = serde_json::from_value(notes["id"].clone()).unwrap();
+    let note = server.send_message(&ann, room, "Buy seeds").await;
+    server.post(&format!("/v1/rooms/{room}/leave")).by(&ann).send().await.expect(204);
+    assert_eq!(server.put(&to_ann).by(&ann).send().await.expect(200).json()["last"]["seq"], note);
+    assert_ne!(server.put(&to_ann).by(&bob).send().await.expect(200).json()["id"], notes["id"]);
+    server.get(&format!("/v1/rooms/{room}")).by(&bob).send().await.expect(404);
 }
 
 #[tokio::test]

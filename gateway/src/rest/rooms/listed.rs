@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use actors::rooms::{ListError, ListedRoom, is_group};
+use actors::rooms::{ListError, ListedRoom, direct_room, is_group};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use protocol::{UserId, entry::Visibility};
 use store::members::UserRoom;
@@ -69,6 +69,9 @@ impl RestContext {
     }
 }
 
+/// The people after whom a room is named. A room for notes to oneself is named after its only member.
 fn others(listed: &ListedRoom) -> impl Iterator<Item = UserId> {
-    listed.people.iter().copied().filter(|other| *other != listed.mine.member.user)
+    let UserRoom { room, member } = &listed.mine;
+    let is_own = room.visibility == Visibility::Direct && room.room == direct_room(member.user, member.user);
+    listed.people.iter().copied().filter(move |other| is_own || *other != member.user)
 }

@@ -130,7 +130,8 @@ fn not_direct(rules: &mut Validator, visibility: Option<Visibility>) {
 
 /// Get the direct room with another user. It is created if there is none. You accept it with this request, or come back to
 /// it if you have left: once both have accepted the room or written in it, each sees when the other is online. The answer is
-/// `too_many` if the other one doesn't know you and has too many unanswered conversations and invitations.
+/// `too_many` if the other one doesn't know you and has too many unanswered conversations and invitations. With your own id, it
+/// is a room for notes to yourself.
 #[utoipa::path(put, path = "/v1/direct/{user}", tag = "rooms", operation_id = "open_direct_room",
     params(("user" = String, Path)), responses((status = 200, body = MyRoom)))]
 async fn direct(
@@ -138,9 +139,6 @@ async fn direct(
     caller: SignedIn,
     Path(peer): Path<UserId>,
 ) -> Result<Answer<MyRoom>, Problem> {
-    if peer == caller.user {
-        return Err(Problem::new(ErrorCode::Invalid, "you can't have a direct room with yourself"));
-    }
     let id = direct_room(caller.user, peer);
     if rest.store.room(id).await?.is_none() {
         create_direct(&rest, caller.user, peer).await?;
@@ -152,16 +150,17 @@ async fn direct(
 }
 
 async fn create_direct(rest: &Rest, by: UserId, peer: UserId) -> Result<(), Problem> {
-    let other = rest.existing_user(peer).await?;
-    if other.disabled {
-        return Err(Problem::new(ErrorCode::NotFound, "no such user"));
+    if peer != by {
+        if rest.existing_user(peer).await?.disabled {
+            return Err(Problem::new(ErrorCode::NotFound, "no such user"));
+        }
+        rest.require_not_blocked(peer, by).await?;
+        rest.approach(by, direct_room(by, peer), peer).await?;
     }
-    rest.require_not_blocked(peer, by).await?;
-    rest.approach(by, direct_room(by, peer), peer).await?;
     let new = NewRoom {
         room: direct_room(by, peer),
         by,
-        peer: Some(peer),
+        peer: (peer != by).then_some(peer),
         name: String::new(),
         topic: String::new(),
         visibility: Visibility::Direct,
