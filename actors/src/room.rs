@@ -386,7 +386,7 @@ impl RoomActor {
         match output {
             RoomOutput::RequestAppendPermit => self.request_append_permit(myself, actor),
             RoomOutput::Append { rows, derived, traces } => {
-                self.append(myself, actor, (rows, derived), &traces)
+                self.append(myself, actor, (rows, *derived), &traces)
             }
             RoomOutput::LoadWriter(writer) => self.load_writer(myself, writer),
             RoomOutput::LoadTarget { writer, target } => self.load_target(myself, writer, target),

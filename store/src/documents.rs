@@ -141,8 +141,13 @@ impl<'a, R: Record> Records<'a, R> {
     }
 
     async fn replace(&self, old: Option<&str>, new: &R) -> Result<bool, StoreError> {
-        let json = serde_json::to_string(new).expect("a record has a JSON form");
-        self.store.replace_document(Self::named(new.key()), old, &json, new.lifetime()).await
+        let (key, json) = Self::encode(new);
+        self.store.replace_document(key, old, &json, new.lifetime()).await
+    }
+
+    /// The key and the text of a record's document.
+    pub(crate) fn encode(record: &R) -> (DocumentKey, String) {
+        (Self::named(record.key()), serde_json::to_string(record).expect("a record has a JSON form"))
     }
 
     fn named((parent, id): (u128, u128)) -> DocumentKey {

@@ -70,6 +70,7 @@ kinds! {
     DeletedBot = "deleted_bot", User, Permanent;
     BotToken = "bot_token", User, Permanent;
     Position = "position", UserAndRoom, Permanent;
+    InboxEntry = "inbox_entry", User, Expiring;
 
     IncomingHook = "incoming_hook", Room, Permanent;
     OutgoingHook = "outgoing_hook", Room, Permanent;

@@ -19,7 +19,7 @@
 //! * [`people`]: status texts, and reports of messages;
 //! * [`unread`]: unread messages, without deleted ones; [`preferences`]: what clients keep for a user;
 //! * [`log_summary`]: what a server keeps of a log to count unread messages without the database;
-//! * [`threads`]: replies beside a room;
+//! * [`threads`]: replies beside a room; [`inbox`]: mentions, replies and reactions for a user;
 //! * [`files`]: files and pictures;
 //! * [`notifications`]: what users want to be notified of, and where;
 //! * [`bots`], [`integrations`]: bots, webhooks, commands and previews, which are stored as [`documents`];
@@ -54,6 +54,7 @@ pub mod folder;
 pub mod group_names;
 pub mod groups;
 pub mod history;
+pub mod inbox;
 pub mod integrations;
 pub mod kinds;
 mod listing;

@@ -21,12 +21,17 @@ mod handover;
 
 use std::{collections::HashSet, hash::Hash};
 
+pub use claim::claim;
+pub(crate) use claim::derive_again;
+pub use confirm::confirm;
+pub use handover::{HandOver, take_over};
 use protocol::{RoomId, Seq, moderation::PINS};
 
 use crate::{
     RoomLog, StoreError,
     backoff::Backoff,
     files::FileUse,
+    inbox::InboxUpdate,
     log::{
         Append, Appended, BUCKET_ROWS, BucketHeader, CasOutcome, MAX_APPEND_ROWS, MAX_MARK_LAG,
         MessageCounts, Row, WriterMark,
@@ -34,11 +39,6 @@ use crate::{
     members::{DerivedUpdates, Mention},
     threads::{Participants, ThreadEntry},
 };
-
-pub use claim::claim;
-pub(crate) use claim::derive_again;
-pub use confirm::confirm;
-pub use handover::{HandOver, take_over};
 
 /// What an owner needs to append to a room, until another one claims it. It exists only in memory: after a restart the room has
 /// to be claimed again.
@@ -373,6 +373,7 @@ fn derived_from_rows(rows: &[Row]) -> DerivedUpdates {
         author_marks: newest_of_each(rows, Row::author_mark, |mark| mark.user),
         deletions: rows.iter().filter_map(Row::deletion).collect(),
         mentions: rows.iter().flat_map(Mention::of).collect(),
+        inbox: rows.iter().filter_map(InboxUpdate::of).collect(),
         thread_entries: rows.iter().filter_map(ThreadEntry::of).collect(),
         participants: rows.iter().filter_map(Participants::of).collect(),
         pins: rows.iter().rfind(|row| row.kind.as_str() == PINS).map(|row| row.seq),

@@ -3,5 +3,6 @@
 
 pub(crate) mod counts;
 pub(crate) mod derived;
+pub(crate) mod inbox;
 pub(crate) mod rooms;
 pub(crate) mod rows;

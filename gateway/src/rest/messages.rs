@@ -3,6 +3,7 @@
 mod current;
 pub(super) mod entries;
 mod followed_threads;
+mod inbox;
 mod pins;
 mod search;
 mod threads;
@@ -17,5 +18,6 @@ pub(super) fn routes() -> Routes {
         .merge(pins::routes())
         .merge(threads::routes())
         .merge(followed_threads::routes())
+        .merge(inbox::routes())
         .merge(search::routes())
 }

@@ -29,6 +29,7 @@ mod rest_file_limits;
 mod rest_files;
 mod rest_groups;
 mod rest_hooks;
+mod rest_inbox;
 mod rest_input;
 mod rest_limits;
 mod rest_mail;

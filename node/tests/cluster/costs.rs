@@ -28,6 +28,8 @@ const DELAYED_WORK: Duration = Duration::from_millis(1_500);
 /// The tables that servers read and write by their own timers.
 const TIMERS: &[&str] =
     &[" schema_lock ", " server_key ", " signing_key", " document ", " file_check ", " digest"];
+/// The only write to documents that a message causes.
+const INBOX_WRITE: &str = " document USING TTL ? AND TIMESTAMP ";
 const LIMITS: &[(&str, &str)] = &[("ROOMS__IDLE_S", "600")];
 
 /// Counts the requests of actions.
@@ -40,7 +42,7 @@ impl Meter {
     /// Whether a server sends this by its own timers. To probe the database, it reads rooms that don't exist.
     fn is_from_timer(&self, SeenRequest { statement, first_value, .. }: &SeenRequest) -> bool {
         let is_known = || self.rooms.iter().any(|room| room.to_bytes() == first_value[..]);
-        TIMERS.iter().any(|table| statement.contains(table))
+        (TIMERS.iter().any(|table| statement.contains(table)) && !statement.contains(INBOX_WRITE))
             || (statement.contains(" FROM room ") && !is_known())
     }
 
@@ -149,6 +151,19 @@ async fn the_actions_of_a_web_client_take_few_requests() {
         tokio::join!(reader.await_mark(seq), author.await_mark(seq));
     };
     meter.assert("a message between two people, with both read marks", (4, 1), between_two).await;
+
+    let target = Some(author.say(direct).await);
+    let to_ada = json!({ "text": "@ada", "mentions": { "users": [ada.session().user.id] } });
+    for (action, most, kind, target, body) in [
+        ("a reaction", 3, "reaction", target, json!({ "emoji": "👍" })),
+        ("a reply", 4, "reply", target, json!({ "text": "Yes" })),
+        ("a mention", 5, "message", None, to_ada),
+    ] {
+        let send = async || {
+            reader.send_entry(direct, kind, target, &body).await;
+        };
+        meter.assert(action, (most, 1), send).await;
+    }
 
     for (action, from) in
         [("the newest page of history", Value::Null), ("an older page of history", json!({ "before": 4 }))]

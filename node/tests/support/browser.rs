@@ -66,10 +66,21 @@ impl Browser {
 
     /// Types and sends a message. All of them must go to one room.
     pub(crate) async fn say(&mut self, room: RoomId) -> Seq {
-        self.sent += 1;
         self.send(json!({ "type": "typing", "room": room })).await;
-        let (writer, n, body) = (self.writer, self.sent, json!({ "text": "Hello" }));
-        self.send(json!({ "type": "send", "room": room, "writer": writer, "n": n, "kind": "message", "body": body })).await;
+        self.send_entry(room, "message", None, &json!({ "text": "Hello" })).await
+    }
+
+    pub(crate) async fn send_entry(
+        &mut self,
+        room: RoomId,
+        kind: &str,
+        target: Option<Seq>,
+        body: &Value,
+    ) -> Seq {
+        self.sent += 1;
+        let (writer, n) = (self.writer, self.sent);
+        let frame = json!({ "type": "send", "room": room, "writer": writer, "n": n, "kind": kind, "target": target, "body": body });
+        self.send(frame).await;
         self.expect(|frame| if let ServerFrame::Ack(ack) = frame { Some(ack.seq) } else { None }).await
     }
 

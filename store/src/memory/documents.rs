@@ -1,12 +1,24 @@
 //! Documents in memory.
 
 use async_trait::async_trait;
+use protocol::RoomId;
 
-use super::MemoryStore;
+use super::{MemoryStore, State};
 use crate::{
     Documents, StoreError,
-    documents::{DocumentKey, Lifetime, MAX_DOCUMENTS},
+    documents::{DocumentKey, Lifetime, MAX_DOCUMENTS, Record, Records},
+    inbox::InboxUpdate,
 };
+
+impl State {
+    pub(super) fn put_inbox_update(&mut self, room: RoomId, update: &InboxUpdate) {
+        let target_author = update.unresolved_target.and_then(|target| self.logs.get(&room)?.author(target));
+        for record in update.records(room, target_author) {
+            let (key, json) = Records::encode(&record);
+            self.documents.insert(key, (json, record.lifetime()));
+        }
+    }
+}
 
 #[async_trait]
 impl Documents for MemoryStore {

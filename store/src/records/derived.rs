@@ -8,6 +8,7 @@ use protocol::{
 };
 
 use super::{
+    inbox::InboxUpdate,
     rooms::{MemberRecord, RoomRecord},
     rows::{AuthorMark, DeletionRecord, Row, WriterMark},
 };
@@ -23,6 +24,8 @@ pub struct DerivedUpdates {
     pub deletions: Vec<DeletionRecord>,
     /// Users whom messages mention.
     pub mentions: Vec<Mention>,
+    /// Entries for the inboxes of users.
+    pub inbox: Vec<InboxUpdate>,
     /// Replies in threads.
     pub thread_entries: Vec<ThreadEntry>,
     /// Who takes part in threads by these replies.
@@ -50,6 +53,9 @@ impl DerivedUpdates {
         replace_by_key(&mut self.members, &later.members, |member| member.user);
         replace_by_key(&mut self.deletions, &later.deletions, |deletion| deletion.target);
         self.mentions.extend_from_slice(&later.mentions);
+        // The room's own update of an entry comes first, and needs no lookup.
+        let known = self.inbox.last().map(|update| update.seq);
+        self.inbox.extend(later.inbox.iter().filter(|update| Some(update.seq) > known).cloned());
         self.thread_entries.extend_from_slice(&later.thread_entries);
         self.participants.extend_from_slice(&later.participants);
         self.pins = self.pins.max(later.pins);
@@ -67,6 +73,7 @@ impl DerivedUpdates {
             members,
             deletions,
             mentions,
+            inbox,
             thread_entries,
             participants,
             pins,
@@ -80,6 +87,7 @@ impl DerivedUpdates {
             && members.is_empty()
             && deletions.is_empty()
             && mentions.is_empty()
+            && inbox.is_empty()
             && thread_entries.is_empty()
             && participants.is_empty()
             && pins.is_none()
@@ -94,6 +102,7 @@ impl DerivedUpdates {
         self.members.retain(|member| member.changed_seq > upto);
         self.deletions.retain(|deletion| deletion.by > upto);
         self.mentions.retain(|mention| mention.seq > upto);
+        self.inbox.retain(|update| update.seq > upto);
         self.thread_entries.retain(|entry| entry.seq > upto);
         self.participants.retain(|reply| reply.seq > upto);
         self.pins.take_if(|seq| *seq <= upto);

@@ -76,9 +76,10 @@ impl RoomProgress {
         })
     }
 
-    /// Removes the read marks that are written. An owner learns of that one append later, and each costs a request.
+    /// Removes the read marks and inbox updates that are written. An owner learns of that one append later, and each costs a request.
     fn discard_written(&self, derived: &mut DerivedUpdates) {
         derived.author_marks.retain(|mark| mark.seq > self.upto);
+        derived.inbox.retain(|update| update.seq > self.upto);
     }
 }
 
@@ -223,6 +224,7 @@ impl Core {
             tokio::try_join!(
                 self.put_deletions(room, &derived.deletions),
                 self.put_mentions(room, &derived.mentions),
+                self.put_inbox_updates(room, &derived.inbox),
                 self.put_thread_entries(room, &derived.thread_entries),
                 self.put_followers(room, &derived.participants),
                 self.put_file_uses(room, &derived.file_uses),

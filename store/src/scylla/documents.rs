@@ -1,11 +1,15 @@
-//! Documents over CQL. All their writes are conditional, so their order does not depend on clocks.
+//! Documents over CQL. Their writes are conditional, so their order does not depend on clocks. Only the entries of inboxes, which
+//! never change, are written without a condition.
 
 use async_trait::async_trait;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::RoomId;
 
-use super::ScyllaStore;
+use super::{Core, FAN_OUT, ScyllaStore, codec::int, write_each};
 use crate::{
     Documents, StoreError,
-    documents::{DocumentKey, Lifetime},
+    documents::{DocumentKey, Lifetime, Record, Records},
+    inbox::{InboxRecord, InboxUpdate},
 };
 
 const fn columns(key: DocumentKey) -> (&'static str, [u8; 16], [u8; 16]) {
@@ -16,6 +20,36 @@ const fn columns(key: DocumentKey) -> (&'static str, [u8; 16], [u8; 16]) {
 fn ttl(lifetime: Option<Lifetime>) -> i32 {
     let seconds = lifetime.map_or(0, |lifetime| lifetime.until.saturating_sub(lifetime.from) / 1_000 + 1);
     i32::try_from(seconds).unwrap_or(0)
+}
+
+impl Core {
+    pub(super) async fn put_inbox_updates(
+        &self,
+        room: RoomId,
+        updates: &[InboxUpdate],
+    ) -> Result<(), StoreError> {
+        let lookups: Vec<_> = updates.iter().map(|update| self.inbox_records(room, update)).collect();
+        let records: Vec<InboxRecord> = stream::iter(lookups).buffer_unordered(FAN_OUT).try_concat().await?;
+        let put = |record: InboxRecord| {
+            let (key, json) = Records::encode(&record);
+            let (kind, parent, id) = columns(key);
+            let values = (ttl(record.lifetime()), int(record.seq), json, kind, parent, id);
+            self.upsert(&self.statements.put_document, values)
+        };
+        write_each(records, put).await
+    }
+
+    async fn inbox_records(
+        &self,
+        room: RoomId,
+        update: &InboxUpdate,
+    ) -> Result<Vec<InboxRecord>, StoreError> {
+        let target_author = match update.unresolved_target {
+            Some(target) => self.author(room, target).await?.map(|(_, author)| author),
+            None => None,
+        };
+        Ok(update.records(room, target_author))
+    }
 }
 
 #[async_trait]

@@ -375,6 +375,8 @@ statements! {
     // Documents.
     document: Read = "SELECT content FROM {ks}.document WHERE kind = ? AND parent = ? AND id = ?";
     documents: Read = "SELECT id, content FROM {ks}.document WHERE kind = ? AND parent = ? AND id >= ? LIMIT 5000";
+    put_document: Upsert =
+        "UPDATE {ks}.document USING TTL ? AND TIMESTAMP ? SET content = ? WHERE kind = ? AND parent = ? AND id = ?";
     replace_document: Conditional =
         "UPDATE {ks}.document USING TTL ? SET content = ? WHERE kind = ? AND parent = ? AND id = ? IF content = ?";
     delete_document: Conditional = "DELETE FROM {ks}.document WHERE kind = ? AND parent = ? AND id = ? IF EXISTS";

@@ -46,17 +46,17 @@ impl Core {
             followers.extend(reply.users().map(|user| (reply.root, user)));
         }
         let roots: BTreeSet<Seq> = replies.iter().map(|reply| reply.root).collect();
-        let firsts = stream::iter(roots).map(|root| self.first_author(room, root)).buffer_unordered(FAN_OUT);
+        let firsts = stream::iter(roots).map(|root| self.author(room, root)).buffer_unordered(FAN_OUT);
         followers.extend(firsts.try_collect::<Vec<_>>().await?.into_iter().flatten());
         let follow = |(root, user)| self.set_following(user, (room, root), true, BY_TAKING_PART);
         write_each(Vec::from_iter(followers), follow).await
     }
 
-    /// A thread with the user who has begun it; `None` if the message is removed or damaged, which must not stop the room.
-    async fn first_author(&self, room: RoomId, root: Seq) -> Result<Option<(Seq, UserId)>, StoreError> {
-        let before = root.saturating_sub(1);
-        match self.rows_of_bucket(room, bucket_of(before + 1), before, root, 1).await {
-            Ok((rows, _)) => Ok(rows.first().map(|row| (root, row.from))),
+    /// An entry with its author; `None` if it is removed or damaged, which must not stop the room.
+    pub(super) async fn author(&self, room: RoomId, seq: Seq) -> Result<Option<(Seq, UserId)>, StoreError> {
+        let before = seq.saturating_sub(1);
+        match self.rows_of_bucket(room, bucket_of(before + 1), before, seq, 1).await {
+            Ok((rows, _)) => Ok(rows.first().map(|row| (seq, row.from))),
             Err(StoreError::Corrupt(_)) => Ok(None),
             Err(error) => Err(error),
         }

@@ -1,18 +1,41 @@
 //! Documents in SQLite.
 
 use async_trait::async_trait;
+use protocol::RoomId;
+use rusqlite::Connection;
 
 use super::{
     SqliteStore,
-    codec::{RowExt, int, rows},
+    codec::{RowExt, SqliteError, int, rows},
+    log_tables::author,
+    query::ConnectionExt,
 };
 use crate::{
     Documents, StoreError,
-    documents::{DocumentKey, Lifetime, MAX_DOCUMENTS},
+    documents::{DocumentKey, Lifetime, MAX_DOCUMENTS, Record, Records},
+    inbox::InboxUpdate,
 };
+
+const INSERT: &str =
+    "INSERT OR IGNORE INTO document (kind, parent, id, content, expires_at) VALUES (?1, ?2, ?3, ?4, ?5)";
 
 const fn columns(key: DocumentKey) -> (&'static str, [u8; 16], [u8; 16]) {
     (key.kind, key.parent.to_be_bytes(), key.id.to_be_bytes())
+}
+
+pub(super) fn put_inbox_update(
+    db: &Connection,
+    room: RoomId,
+    update: &InboxUpdate,
+) -> Result<(), SqliteError> {
+    let target_author =
+        update.unresolved_target.map(|target| author(db, room, target)).transpose()?.flatten();
+    for record in update.records(room, target_author) {
+        let (key, json) = Records::encode(&record);
+        let (kind, parent, id) = columns(key);
+        db.run(INSERT, (kind, parent, id, json, record.lifetime().map(|lifetime| int(lifetime.until))))?;
+    }
+    Ok(())
 }
 
 #[async_trait]
@@ -43,8 +66,7 @@ impl Documents for SqliteStore {
         let (kind, parent, id) = columns(key);
         let (new, expires_at) = (new.to_owned(), lifetime.map(|lifetime| int(lifetime.until)));
         let Some(old) = old else {
-            let sql = "INSERT OR IGNORE INTO document (kind, parent, id, content, expires_at) VALUES (?1, ?2, ?3, ?4, ?5)";
-            return self.modify(sql, (kind, parent, id, new, expires_at)).await;
+            return self.modify(INSERT, (kind, parent, id, new, expires_at)).await;
         };
         let sql = "UPDATE document SET content = ?4, expires_at = ?5 WHERE kind = ?1 AND parent = ?2 AND id = ?3 AND content = ?6";
         self.modify(sql, (kind, parent, id, new, expires_at, old.to_owned())).await

@@ -263,8 +263,8 @@ impl RoomLog for SqliteStore {
         let derived = derived.clone();
         self.write_log(move |buffered_log| {
             buffered_log.ensure_savepoint()?;
-            if !derived.participants.is_empty() {
-                // The first messages of their threads are looked up in the log.
+            if !derived.participants.is_empty() || !derived.inbox.is_empty() {
+                // The authors of their targets are looked up in the log.
                 buffered_log.flush_room(room)?;
             }
             put_derived(buffered_log.db(), room, &derived)

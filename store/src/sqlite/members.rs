@@ -7,6 +7,7 @@ use rusqlite::{Connection, Row, params};
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
+    documents::put_inbox_update,
     marks,
     query::ConnectionExt,
     retention, threads,
@@ -317,6 +318,9 @@ pub(super) fn put_derived(
     for mention in &derived.mentions {
         let sql = "INSERT INTO mention (user, room, seq) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
         db.run(sql, (mention.user.to_bytes(), room.to_bytes(), int(mention.seq)))?;
+    }
+    for update in &derived.inbox {
+        put_inbox_update(db, room, update)?;
     }
     for entry in &derived.thread_entries {
         let sql = "INSERT INTO thread_entry (room, root, seq) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";

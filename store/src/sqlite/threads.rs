@@ -7,6 +7,7 @@ use rusqlite::{Connection, Row};
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
+    log_tables::author,
     query::ConnectionExt,
 };
 use crate::{
@@ -29,8 +30,7 @@ pub(super) fn put_participants(
     room: RoomId,
     reply: &Participants,
 ) -> Result<(), SqliteError> {
-    let sql = "SELECT sender FROM room_log WHERE room = ?1 AND seq = ?2";
-    let first = db.first(sql, (room.to_bytes(), int(reply.root)), |row| codec::user_id(row, 0))?;
+    let first = author(db, room, reply.root)?;
     let sql = "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, 1)
          ON CONFLICT DO UPDATE SET following = 1 WHERE following IS NULL";
     for user in reply.users().chain(first) {

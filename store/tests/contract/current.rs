@@ -1,10 +1,14 @@
 //! Messages as they are now. These logs are written without their index, as released versions write them.
 
-use std::sync::Arc;
+use std::{
+    sync::Arc,
+    time::{Duration, Instant},
+};
 
 use protocol::{Body, Kind, Seq, current::CurrentMessage, entry::Mask};
 use rookery_store::{
     Store,
+    inbox::{self, KEPT_FOR, Reason},
     log::{BUCKET_ROWS, Row},
     log_index::{BucketIndex, EditRecord},
     members::{DerivedUpdates, MemberRecord, MemberState},
@@ -132,4 +136,24 @@ pub(crate) async fn the_index_of_a_bucket_only_moves_forward(store: Arc<dyn Stor
     store.empty_bucket(ROOM, 0, 9_000).await.unwrap();
     assert_eq!(store.bucket_indexes(ROOM, 0).await.unwrap(), [index(1, BUCKET_ROWS + 9)]);
     assert_eq!(store.edits(ROOM, &[3, 4]).await.unwrap(), []);
+}
+
+pub(crate) async fn the_inbox_has_answers_to_a_message_for_30_days(store: Arc<dyn Store>) {
+    let mut room = Room::new(store).await;
+    let question = room.append(1, saying(Kind::Message, None, "Who waters?")).await;
+    let by_bob = |at, row: Row| Row { from: BOB, at, ..row };
+    let reply = room.append(1, by_bob(1_000, saying(Kind::Reply, Some(question), "I do"))).await;
+    room.append(1, by_bob(1_500, saying(Kind::Reply, Some(reply), "not to her"))).await;
+    let reaction =
+        room.append(1, by_bob(2_000, row(Kind::Reaction, Some(question), &json!({ "emoji": "x" })))).await;
+    let read = async |now| {
+        let page = inbox::page(&*room.store, ALICE, None, 10, now).await.unwrap();
+        page.items.iter().map(|item| (item.reason, item.entry.entry.seq)).collect::<Vec<_>>()
+    };
+    // A store may write derived tables after the append.
+    let began = Instant::now();
+    while read(2_000).await != [(Reason::Reaction, reaction), (Reason::Reply, reply)] {
+        assert!(began.elapsed() < Duration::from_secs(30), "{:?}", read(2_000).await);
+    }
+    assert_eq!(read(1_000 + KEPT_FOR).await, [(Reason::Reaction, reaction)]);
 }

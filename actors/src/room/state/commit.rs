@@ -8,6 +8,8 @@ use protocol::{
 };
 use store::{
     StoreError,
+    inbox::InboxUpdate,
+    log::Row,
     members::{MemberState, RoomRecord},
 };
 use telemetry::TraceContext;
@@ -23,6 +25,18 @@ use crate::{
 
 /// Appending and committing.
 impl RoomState {
+    /// Whom a row concerns. Only members count, so that nobody fills the inbox of a stranger. The author of a recent target is
+    /// known here, which saves the store a read.
+    fn inbox_update(&self, row: &Row) -> Option<InboxUpdate> {
+        let mut update = InboxUpdate::of(row)?;
+        if let Some(target) = update.unresolved_target.and_then(|seq| self.recent_entries.get(seq)) {
+            update.users.push(target.from);
+            update.unresolved_target = None;
+        }
+        update.users.retain(|user| self.member(*user).is_joined());
+        Some(update)
+    }
+
     /// Starts the next append. A group that is logged needs a permit: while the room waits for it, the group grows.
     pub(super) fn append_next_group(&mut self, has_permit: bool, out: &mut Vec<RoomOutput>) {
         while self.is_owner && self.in_flight.is_empty() {
@@ -37,10 +51,11 @@ impl RoomState {
             }
             self.in_flight = pending::take_group(&mut self.queue, durability);
             if is_logged {
-                let (rows, derived) = pending::rows_and_derived(&self.in_flight, self.epoch);
+                let (rows, mut derived) = pending::rows_and_derived(&self.in_flight, self.epoch);
+                derived.inbox = rows.iter().filter_map(|row| self.inbox_update(row)).collect();
                 let traced = self.in_flight.iter().filter(|waiting| waiting.entry.trace.is_sampled());
                 let traces = traced.map(|waiting| waiting.entry.trace).collect();
-                out.push(RoomOutput::Append { rows, derived, traces });
+                out.push(RoomOutput::Append { rows, derived: Box::new(derived), traces });
                 return;
             }
             self.commit(out);

@@ -140,7 +140,7 @@ pub(crate) enum RoomOutput {
     /// Request a permit to append; answered by `AppendPermitted`. Until then the group grows.
     RequestAppendPermit,
     /// Append these rows; answered by `Appended` or `AppendRefused`. `traces` belong to the traced sends among them.
-    Append { rows: Vec<Row>, derived: DerivedUpdates, traces: Vec<TraceContext> },
+    Append { rows: Vec<Row>, derived: Box<DerivedUpdates>, traces: Vec<TraceContext> },
     /// Look up how far a writer has counted.
     LoadWriter(WriterId),
     /// Look up the entry that a send refers to.

@@ -462,7 +462,7 @@ impl Node {
             RoomOutput::RequestAppendPermit => self.to_room.push_back(RoomInput::AppendPermitted),
             RoomOutput::Append { rows, derived, .. } => {
                 let write_id = u128::from(self.random.next());
-                self.append = Some(AppendBatch { rows, write_id, derived });
+                self.append = Some(AppendBatch { rows, write_id, derived: *derived });
             }
             RoomOutput::LoadWriter(writer) => {
                 let mark = self.runtime.block_on(self.store.writer_mark(ROOM, writer));

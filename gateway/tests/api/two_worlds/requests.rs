@@ -103,6 +103,7 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
         | "GET /v1/users/{user}"
         | "GET /v1/users/{user}/rooms"
         | "GET /v1/threads"
+        | "GET /v1/inbox"
         | "GET /v1/reports"
         | "GET /v1/activity"
         | "GET ROOM"
