@@ -47,7 +47,10 @@ export function modal(dialog: HTMLDialogElement, onback: () => void, always = fa
   };
 }
 
-/** The `onclick` of a dialog. Its own box is only hit beside its content: on the backdrop. */
-export function closeOnBackdrop({ target, currentTarget }: MouseEvent & { currentTarget: HTMLDialogElement }): void {
-  if (target === currentTarget) currentTarget.close();
+/**
+ * The `onclick` of a dialog. Its own box is only hit beside its content: on the backdrop. The second click of a double click does not
+ * count, because the first one may have opened the dialog.
+ */
+export function closeOnBackdrop({ target, currentTarget, detail }: MouseEvent & { currentTarget: HTMLDialogElement }): void {
+  if (target === currentTarget && detail < 2) currentTarget.close();
 }
