@@ -346,6 +346,9 @@ impl Server {
     async fn first_setup_link(&self) -> Option<String> {
         let create = async {
             if self.cluster.is_some() || !self.operations.is_new_server().await? {
+                if !self.operations.has_administrator().await? {
+                    tracing::info!("this server has no administrator: run `rookery admin appoint NAME`");
+                }
                 return Ok(None);
             }
             self.operations.create_setup_link().await.map(|(link, _)| Some(link))

@@ -60,8 +60,6 @@ pub struct Settings {
 pub(crate) struct SetupLink {
     pub(crate) hash: [u8; 32],
     pub(crate) expires_at: Millis,
-    /// Whether there were no accounts when it was made.
-    pub(crate) is_new_server: bool,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

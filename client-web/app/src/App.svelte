@@ -1,5 +1,6 @@
 <script lang="ts">
   import { paintAccent } from "./lib/accent.js";
+  import { account, UNFINISHED_SETUP } from "./lib/account.js";
   import { chat } from "./lib/chat.svelte.js";
   import { language, t } from "./lib/language.svelte.js";
   import { reason } from "./lib/reasons.js";
@@ -30,6 +31,11 @@
   });
 
   const route = $derived(router.current);
+  // Until the setup is finished, anybody can register.
+  const isUnnamedServer = $derived(chat.permissions.administration === "full" && !chat.server.name);
+  $effect(() => {
+    if (isUnnamedServer && account.get(UNFINISHED_SETUP)) router.replace("#/setup");
+  });
   const loadSetup = async () => (await loadShell()).loadSetup();
 </script>
 

@@ -32,7 +32,8 @@ test("the setup link leads to a named server, a link for the team and the room g
   await page.goto(setupLink);
   await ada.createAccount("Ada Lovelace");
   await heading(ada, "Name your server").waitFor();
-  await page.reload();
+  await page.goto("about:blank");
+  await page.goto(server.page);
   await page.getByLabel("Name of the server").fill("Engine Works");
   await page.getByRole("radio", { name: "Blue" }).check();
   await page.locator('input[type="file"]').setInputFiles({ name: "logo.png", mimeType: "image/png", buffer: logo() });

@@ -65,8 +65,8 @@ async fn a_link_ends_after_an_hour_with_the_next_link_and_with_an_appointment() 
 #[tokio::test]
 async fn a_taken_name_leaves_the_link_valid_and_a_server_with_users_gets_no_room() {
     let server = server().await;
-    server.sign_up("ann").await;
     let token = setup_token(&server).await;
+    server.sign_up("ann").await;
     register(&server, "ann", &token).await.refused("taken");
     let boss = signed_in(&register(&server, "boss", &token).await.expect(201));
     assert_eq!(column(&server.admin_get(&boss, "administrators").await["items"], "/user/name"), ["boss"]);

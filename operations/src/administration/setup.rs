@@ -25,13 +25,18 @@ impl Operations {
         Ok(self.store.all_users(None, 1).await?.items.is_empty())
     }
 
+    /// Whether the server has an administrator.
+    pub async fn has_administrator(&self) -> Result<bool, Error> {
+        Ok(!self.administration().await?.administrators.is_empty())
+    }
+
     /// Creates a setup link for the operator, in place of an earlier one. Returns its URL and when it expires.
     ///
     /// # Errors
     /// `conflict` if the server has an administrator.
     pub async fn create_setup_link(&self) -> Result<(String, Millis), Error> {
         let (secret, expires_at) = (RandomSecret::<32>::random(&*self.random), self.clock.now() + LIFETIME);
-        let link = SetupLink { hash: secret.hash(), expires_at, is_new_server: self.is_new_server().await? };
+        let link = SetupLink { hash: secret.hash(), expires_at };
         let inactive = self.inactive_administrators().await?;
         self.change_administration(|document| {
             if document.administrators.iter().any(|user| !inactive.contains(user)) {
@@ -58,7 +63,7 @@ impl Operations {
         account: &UserRecord,
         token: &str,
     ) -> Result<(), Error> {
-        let (user, mut used) = (account.user, None);
+        let (user, mut used, is_first_account) = (account.user, None, self.is_new_server().await?);
         self.change_administration(|document| {
             // This may be the repeat of a write whose outcome was unknown.
             if !document.administrators.contains(&user) {
@@ -75,9 +80,7 @@ impl Operations {
             stored => stored?,
         }
         self.audit(who.action(Action::AdministratorAppointed, user)).await;
-        if used.is_some_and(|link| link.is_new_server)
-            && let Err(error) = self.create_general_room(who).await
-        {
+        if is_first_account && let Err(error) = self.create_general_room(who).await {
             tracing::warn!(%error, "can't create the first room: the administrator has to create one");
         }
         Ok(())

@@ -43,6 +43,7 @@
   </Entrance>
 {:else if link && isSignedIn}
   <Entrance title={words.title} lead={words.signedIn(isolated(chat.me?.display_name ?? ""))} wide>
+    <Command help={words.appointHelp} command="rookery admin appoint {chat.me?.name}" />
     <a class="button" href="#/">{t.backToYourRooms}</a>
   </Entrance>
 {:else if link}
