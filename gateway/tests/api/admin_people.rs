@@ -2,6 +2,10 @@
 
 use operations::NOTICES_BOT;
 use serde_json::{Value, json};
+use store::{
+    documents::{Record, Records},
+    integrations::{HookState, OutgoingHook},
+};
 
 use crate::support::{
     administrators::{column, token_in},
@@ -152,6 +156,9 @@ async fn rooms_bots_and_webhooks_go_on_after_a_hand_over() {
     let hook = server.create_hook(&ann, room).await;
     let outgoing = format!("/v1/rooms/{room}/outgoing-hooks");
     server.post(&outgoing).by(&ann).json(json!({ "url": "http://127.0.0.1:9/" })).send().await.expect(201);
+    let hooks = Records::<OutgoingHook>::new(&*server.store);
+    let key = hooks.list(room.as_u128()).await.unwrap()[0].key();
+    hooks.change(key, |hook| Some(OutgoingHook { state: HookState::Forbidden, ..hook? })).await.unwrap();
 
     let done = server
         .administer(&boss, &format!("POST users/{}/hand-over", ann.id), json!({ "to": bob.id }))
@@ -166,7 +173,8 @@ async fn rooms_bots_and_webhooks_go_on_after_a_hand_over() {
     server.administer(&boss, &format!("POST users/{}/erase", ann.id), json!({})).await.expect(204);
 
     assert_eq!(column(&server.admin_get(&boss, &format!("rooms/{room}")).await["owners"], "/name"), ["bob"]);
-    assert_eq!(server.get(&outgoing).by(&bob).send().await.json()["items"][0]["created_by"], json!(bob.id));
+    let handed_over = hooks.get(key).await.unwrap().unwrap();
+    assert_eq!((handed_over.created_by, handed_over.state), (bob.id, HookState::Active));
     assert_eq!(server.room_names(&bot).await, ["Ovens"], "it has left the room that its new owner is not in");
     server.send_message(&bot, room, "still here").await;
     server.post(&hook).json(json!({ "text": "me too" })).send().await.expect(200);

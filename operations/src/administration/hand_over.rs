@@ -8,7 +8,7 @@ use protocol::{
 use store::{
     bots::{Bot, BotToken, OwnedBot},
     documents::Record,
-    integrations::{Command, IncomingHook, OutgoingHook},
+    integrations::{Command, HookState, IncomingHook, OutgoingHook},
     members::{RoomRecord, UserRoom},
     paging::Pager,
     strangers::rooms_ever_of,
@@ -143,9 +143,13 @@ impl Operations {
             self.records().change(command.key(), |command| Some(Command { created_by, ..command? })).await?;
         }
         for hook in &outgoing {
-            let changed =
-                self.records().change(hook.key(), |hook| Some(OutgoingHook { created_by, ..hook? })).await?;
-            if let Some(hook) = changed {
+            let hand_over = |hook: Option<OutgoingHook>| {
+                let hook = hook?;
+                // It has stopped if its creator was disabled first.
+                let state = if hook.state == HookState::Forbidden { HookState::Active } else { hook.state };
+                Some(OutgoingHook { created_by, state, ..hook })
+            };
+            if let Some(hook) = self.records().change(hook.key(), hand_over).await? {
                 self.restart_deliveries(&hook).await?;
             }
         }

@@ -141,7 +141,10 @@ impl Operations {
 
     /// Makes the server that delivers an outgoing webhook read it again.
     pub(super) async fn restart_deliveries(&self, hook: &OutgoingHook) -> Result<(), Error> {
-        let next = |listed: Option<ListedHook>| Some(ListedHook::of(hook, listed?.resumed + 1));
+        let next = |listed: Option<ListedHook>| {
+            let resumed = listed.map_or(0, |listed| listed.resumed + 1);
+            (hook.state == HookState::Active).then(|| ListedHook::of(hook, resumed))
+        };
         self.records().change(ListedHook::of(hook, 0).key(), next).await?;
         Ok(())
     }

@@ -139,6 +139,7 @@ async fn hand_over(
 ) -> Result<Answer<HandedOver>, Problem> {
     let by = rest.confirm_password(caller, &request.password).await?;
     let HandOver { rooms, bots, webhooks, skipped } = rest.hand_over(by, user, request.to).await?;
+    rest.integrations.outgoing.list_changed();
     Ok(Answer(HandedOver {
         rooms,
         bots,
