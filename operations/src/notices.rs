@@ -20,6 +20,8 @@ use crate::{
 pub const NOTICES_BOT: UserId = bot_id(0);
 /// No user can choose a name with a colon.
 const BOT_NAME: &str = "rookery:notices";
+/// Its display name, and what the web client shows in German. No other account can have these.
+pub(crate) const DISPLAY_NAMES: [&str; 2] = ["Server notices", "Hinweise des Servers"];
 
 /// The field `notice` of the message, from which clients write the text in their own language. `by` is the name of an administrator,
 /// and absent for the operator.
@@ -99,7 +101,7 @@ impl Operations {
         if self.store.user(NOTICES_BOT).await?.is_some() {
             return Ok(());
         }
-        let account = self.new_bot_account(BOT_NAME.to_owned(), "Server notices".to_owned()).await?;
+        let account = self.new_bot_account(BOT_NAME.to_owned(), DISPLAY_NAMES[0].to_owned()).await?;
         self.store_account(&UserRecord { user: NOTICES_BOT, disabled: true, ..account }).await
     }
 }

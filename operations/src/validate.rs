@@ -3,13 +3,14 @@
 use std::borrow::Cow;
 
 use protocol::{limits, markup::is_blank};
-use store::accounts::ERASED_NAME;
+use store::{accounts::ERASED_NAME, fold};
 use unicode_normalization::UnicodeNormalization;
 
 use crate::{
     auth::common_passwords,
     error::{Error, FieldError},
     mail::{MailAddress, Mailer},
+    notices,
 };
 
 /// The minimum length of a user name, in characters.
@@ -84,6 +85,8 @@ impl Validator {
         let name = self.line("display_name", name, limits::DISPLAY_NAME_CHARS);
         self.require(!name.is_empty(), "display_name", "must not be empty");
         self.require(name != ERASED_NAME, "display_name", "is reserved for erased accounts");
+        let is_of_notices = notices::DISPLAY_NAMES.iter().any(|reserved| fold(reserved) == fold(&name));
+        self.require(!is_of_notices, "display_name", "is reserved for the server");
         name
     }
 
@@ -213,7 +216,7 @@ mod tests {
         let mut rules = Validator::default();
         assert_eq!(rules.display_name("Rene\u{301} 👩‍💻"), "René 👩‍💻");
         assert!(rules.finish().is_ok());
-        for name in ["", ERASED_NAME, "a\nb", "a\u{202e}b", "\u{0}", &"x".repeat(65)] {
+        for name in ["", ERASED_NAME, "server NOTICES", "a\nb", "a\u{202e}b", "\u{0}", &"x".repeat(65)] {
             assert_eq!(breaks(|rules| drop(rules.display_name(name))), 1, "{name:?}");
         }
     }
