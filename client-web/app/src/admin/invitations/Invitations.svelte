@@ -50,8 +50,12 @@
     <button class="button primary" type="button" disabled={!settings.value || settings.value.registration === "closed"} onclick={() => (isInviting = true)}><Icon name="plus" size={16} />{t.invitePeople}</button>
   {/snippet}
   <WhenLoaded loaded={settings}>
-    {#snippet children({ registration })}
-      <p class="note" class:warn={registration !== "invited"}>{words.registration[registration]} <a href={adminHref("settings")}>{common.sections.settings}</a></p>
+    {#snippet children({ registration, inviters })}
+      <p class="note" class:warn={registration !== "invited"}>
+        {words.registration[registration]}
+        {#if registration === "invited" && inviters === "administrators"}{words.onlyAdministrators}{/if}
+        <a href={adminHref("settings")}>{common.sections.settings}</a>
+      </p>
     {/snippet}
   </WhenLoaded>
   <Group title={words.toServer}>

@@ -8,6 +8,7 @@ const en = {
     invited: "New accounts need an invitation.",
     closed: "Registration is closed: nobody can create an account, not even with an invitation.",
   },
+  onlyAdministrators: "Only the links of administrators create accounts.",
   toServer: "Invitations to the server",
   noneToServer: "No invitation is open.",
   toRooms: "Links to rooms",
@@ -28,7 +29,7 @@ const en = {
   maxUses: "Number of people",
   unlimited: "No limit",
   validFor: "Valid for",
-  roomsHelp: (always: string) => `Whoever uses this invitation joins these rooms.${always ? ` All newcomers also join: ${always}.` : ""}`,
+  roomsHelp: (always: string) => `Whoever creates an account with this invitation joins these rooms.${always ? ` All newcomers also join: ${always}.` : ""}`,
   send: "Send the invitation",
   mailed: (email: string) => `The invitation is on its way to ${email}.`,
 };
@@ -40,6 +41,7 @@ const de: typeof en = {
     invited: "Neue Konten brauchen eine Einladung.",
     closed: "Die Registrierung ist geschlossen: Niemand kann ein Konto anlegen, auch nicht mit einer Einladung.",
   },
+  onlyAdministrators: "Nur die Links von Administratoren legen Konten an.",
   toServer: "Einladungen zum Server",
   noneToServer: "Keine Einladung ist offen.",
   toRooms: "Links zu Räumen",
@@ -60,7 +62,7 @@ const de: typeof en = {
   maxUses: "Anzahl der Personen",
   unlimited: "Unbegrenzt",
   validFor: "Laufzeit",
-  roomsHelp: (always) => `Wer diese Einladung benutzt, tritt diesen Räumen bei.${always ? ` Alle Neuen kommen außerdem in: ${always}.` : ""}`,
+  roomsHelp: (always) => `Wer mit dieser Einladung ein Konto anlegt, tritt diesen Räumen bei.${always ? ` Alle Neuen kommen außerdem in: ${always}.` : ""}`,
   send: "Einladung senden",
   mailed: (email) => `Die Einladung an ${email} ist unterwegs.`,
 };

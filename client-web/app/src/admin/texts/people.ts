@@ -2,6 +2,11 @@
 import { inLanguage } from "../../lib/language.svelte.js";
 import { inEnglish, inGerman } from "./plural.js";
 
+const INCOMING_WEBHOOKS = {
+  en: "Incoming webhooks belong to their rooms and keep working. Replace the URLs that this person knows.",
+  de: "Eingehende Webhooks gehören ihren Räumen und laufen weiter. Ersetze die URLs, die diese Person kennt.",
+};
+
 const en = {
   help: "Everybody who has an account on this server.",
   search: "Search by name or e-mail address",
@@ -70,6 +75,7 @@ const en = {
   handOverEffects: (to: string) => [
     `${to} becomes the owner of this account's rooms, bots and webhooks, and joins these rooms, also private ones.`,
     "The account's owner is told. Direct messages and group conversations are not handed over.",
+    "Webhook URLs and bot tokens stay valid. Replace those that the previous owner still knows.",
   ],
   handedOver: (rooms: number, bots: number, webhooks: number) =>
     `Handed over: ${inEnglish(rooms, "room", "rooms")}, ${inEnglish(bots, "bot", "bots")} and ${inEnglish(webhooks, "webhook", "webhooks")}.`,
@@ -80,6 +86,7 @@ const en = {
   disableEffects: [
     "They are signed out everywhere and can't sign in until you enable the account. Their messages stay.",
     "Their invitation links and the tokens of their bots are revoked, and an administrator loses that role. Hand over their bots first if these should keep working.",
+    INCOMING_WEBHOOKS.en,
   ],
   wasDisabled: "The account was disabled.",
   enable: "Enable",
@@ -92,6 +99,7 @@ const en = {
   eraseEffects: [
     "Their profile, messages, reactions and files are removed from all rooms, and their bots are erased, too. This can't be undone.",
     "The user name stays reserved. Backups and quotations by others are not changed.",
+    INCOMING_WEBHOOKS.en,
   ],
   wasErased: "The account is being erased.",
 };
@@ -164,6 +172,7 @@ const de: typeof en = {
   handOverEffects: (to) => [
     `${to} übernimmt die Räume, Bots und Webhooks dieses Kontos und tritt diesen Räumen bei, auch privaten.`,
     "Die Person, der das Konto gehört, wird benachrichtigt. Direktnachrichten und Gruppenunterhaltungen werden nicht übergeben.",
+    "Webhook-URLs und Bot-Tokens bleiben gültig. Ersetze die, die die bisherige Person noch kennt.",
   ],
   handedOver: (rooms, bots, webhooks) =>
     `Übergeben: ${inGerman(rooms, "Raum", "Räume")}, ${inGerman(bots, "Bot", "Bots")} und ${inGerman(webhooks, "Webhook", "Webhooks")}.`,
@@ -174,6 +183,7 @@ const de: typeof en = {
   disableEffects: [
     "Die Person wird überall abgemeldet und kann sich nicht anmelden, bis du das Konto entsperrst. Ihre Nachrichten bleiben.",
     "Ihre Einladungslinks und die Tokens ihrer Bots werden widerrufen, und ein Administrator verliert diese Rolle. Übergib ihre Bots vorher, wenn sie weiterlaufen sollen.",
+    INCOMING_WEBHOOKS.de,
   ],
   wasDisabled: "Das Konto wurde gesperrt.",
   enable: "Entsperren",
@@ -186,6 +196,7 @@ const de: typeof en = {
   eraseEffects: [
     "Profil, Nachrichten, Reaktionen und Dateien der Person werden aus allen Räumen entfernt, und auch ihre Bots werden gelöscht. Das lässt sich nicht rückgängig machen.",
     "Der Benutzername bleibt reserviert. Sicherungen und Zitate anderer ändern sich nicht.",
+    INCOMING_WEBHOOKS.de,
   ],
   wasErased: "Das Konto wird gelöscht.",
 };
