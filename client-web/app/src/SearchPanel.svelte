@@ -7,7 +7,7 @@
   import { shortMoment, t } from "./lib/language.svelte.js";
   import { layer } from "./lib/layers.js";
   import { fieldsOf, reason } from "./lib/reasons.js";
-  import { roomHref, router } from "./lib/route.svelte.js";
+  import { roomHref, router, threadHref } from "./lib/route.svelte.js";
   import { MessageSearch, searchIn, searchPanel, type FoundOrder } from "./lib/search.svelte.js";
   import Avatar from "./parts/Avatar.svelte";
   import Icon from "./parts/Icon.svelte";
@@ -54,8 +54,7 @@
 
   function open({ room, seq, thread }: FoundMessage) {
     if (isOnTop()) onclose();
-    if (thread) chat.threads.open = { room, root: thread };
-    router.go(roomHref(room, thread ?? seq));
+    router.go(thread ? threadHref(room, thread, seq) : roomHref(room, seq));
   }
 
   /** Adds a filter, which the user completes. */

@@ -131,7 +131,7 @@
 <div class="shell" class:inside={route.page !== "rooms"} class:searching={searchPanel.text !== null}>
   <RoomList bind:this={sidebar} current={route.page === "room" ? route.room : null} onopen={(what) => (dialog = what)} />
   {#if route.page === "room"}
-    {#key route.room}<RoomView room={route.room} target={route.seq} />{/key}
+    {#key route.room}<RoomView room={route.room} thread={route.thread ?? null} target={route.seq} />{/key}
   {:else if route.page === "invite"}
     {#key route}<InvitePage room={route.room} secret={route.secret} />{/key}
   {:else}

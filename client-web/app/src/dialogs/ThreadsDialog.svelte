@@ -5,7 +5,7 @@
   import { gistOf } from "../lib/gist.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { FixedOrder } from "../lib/order.js";
-  import { roomHref, router } from "../lib/route.svelte.js";
+  import { router, threadHref } from "../lib/route.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
 
   let { onclose }: { onclose: () => void } = $props();
@@ -21,8 +21,7 @@
 
   function open({ room, root }: FollowedThread) {
     onclose();
-    chat.threads.open = { room, root: root.seq };
-    router.go(roomHref(room, root.seq));
+    router.go(threadHref(room, root.seq));
   }
 </script>
 

@@ -17,13 +17,21 @@ export interface AdminRoute {
   id?: Id;
 }
 
+/** A room. `thread`: the first message of the thread that is open beside it. `seq`: a message to show, in that thread if there is one. */
+export interface RoomRoute {
+  page: "room";
+  room: Id;
+  thread?: Seq;
+  seq?: Seq;
+}
+
 export type Route =
   | AdminRoute
   | MailLinkRoute
   | { page: "rooms" }
   /** With the token of the setup link until the administrator's account exists. */
   | { page: "setup"; token?: string }
-  | { page: "room"; room: Id; seq?: Seq }
+  | RoomRoute
   | { page: "invite"; room: Id; secret: string };
 
 const ID = /^[0-9a-f]{32}$/;
@@ -33,13 +41,17 @@ const SERVER = "0".repeat(32);
 
 /** The route of a hash; anything unknown is the list of rooms. */
 export function parseRoute(hash: string): Route {
-  const [page, room, rest] = hash.replace(/^#\/?/, "").split("/");
-  if (page === "room" && room && ID.test(room)) return rest && SEQ.test(rest) ? { page, room, seq: Number(rest) } : { page, room };
+  const [page, room, rest, ...more] = hash.replace(/^#\/?/, "").split("/");
+  if (page === "room" && room && ID.test(room)) return rest === "thread" ? roomRoute(room, more[1], more[0]) : roomRoute(room, rest);
   if (page === "invite" && room && ID.test(room) && rest) return { page, room, secret: decoded(rest) };
   if ((page === "confirm-email" || page === "reset-password" || page === "end-digest") && room) return { page, secret: decoded(room) };
   if (page === "setup") return room ? { page, token: decoded(room) } : { page };
   if (page === "admin") return adminRoute(room, rest);
   return { page: "rooms" };
+}
+
+function roomRoute(room: Id, seq = "", thread = ""): RoomRoute {
+  return { page: "room", room, ...(SEQ.test(thread) && { thread: Number(thread) }), ...(SEQ.test(seq) && { seq: Number(seq) }) };
 }
 
 function adminRoute(name: string | undefined, id = ""): AdminRoute {
@@ -63,6 +75,9 @@ export const isForServer = (room: Id): boolean => room === SERVER;
 
 /** The address of a room, or of a message in it. */
 export const roomHref = (room: Id, seq?: Seq): string => (seq === undefined ? `#/room/${room}` : `#/room/${room}/${seq}`);
+
+/** The address of the thread that begins with the message `root`, or of a reply in it. */
+export const threadHref = (room: Id, root: Seq, reply?: Seq): string => [roomHref(room), "thread", root, reply].filter(Boolean).join("/");
 
 /** The address of the page for administrators, of one of its sections, or of a user or room there. */
 export const adminHref = (section?: AdminSection, id?: Id): string => ["#/admin", section, id].filter(Boolean).join("/");

@@ -1,4 +1,4 @@
-/** The threads that the user follows, and the one that is open. */
+/** The threads that the user follows. */
 import type { FollowedThread, Id, Rookery, Seq } from "@rookery/sdk";
 
 /** Replies in short succession load the list once. */
@@ -8,8 +8,6 @@ const LOAD_AFTER_MS = 500;
 export class Threads {
   /** The latest reply first. Null until they are loaded, and where the server has no threads. */
   followed = $state.raw<readonly FollowedThread[] | null>(null);
-  /** The thread beside its room. */
-  open = $state.raw<{ room: Id; root: Seq } | null>(null);
   unread = $derived(this.followed?.filter((thread) => thread.unread > 0).length ?? 0);
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -33,14 +31,6 @@ export class Threads {
   async load(): Promise<void> {
     const { items } = await this.rookery.rest.followedThreads();
     this.followed = items;
-  }
-
-  /** Closes the thread of a room that is not shown any more. */
-  leave(room: Id): void {
-    // Later: the user may be on the way to a thread of another room.
-    queueMicrotask(() => {
-      if (this.open?.room === room) this.open = null;
-    });
   }
 
   /** Marks a thread as read up to a reply. */

@@ -9,7 +9,7 @@
   import { intentOf, Lines, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/lines.js";
   import type { Quotation } from "../lib/log.svelte.js";
   import { focusTapped, seqAt } from "../lib/pointing.js";
-  import { roomHref, router } from "../lib/route.svelte.js";
+  import { roomHref, router, threadHref } from "../lib/route.svelte.js";
   import { Scroller, type Place } from "../lib/scroller.svelte.js";
   import { steadyNow } from "../lib/steady.js";
   import { viewer } from "../lib/viewer.svelte.js";
@@ -216,10 +216,7 @@
     await goTo(seq, { key: `e${seq}`, offset: box.clientHeight * ABOVE });
     const entry = shown.entries[seq - shown.base - 1];
     const root = entry && isOnlyInThread(entry) ? threadOf(entry) : null;
-    if (root !== null) {
-      onthread(root);
-      return find(root);
-    }
+    if (root !== null) return router.replace(threadHref(room.id, root, seq));
     found = seq;
     setTimeout(() => (found = found === seq ? null : found), FOUND_MS);
   }

@@ -11,7 +11,7 @@
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
   import { fieldsOf, reason } from "../lib/reasons.js";
-  import { router } from "../lib/route.svelte.js";
+  import { roomHref, router, threadHref } from "../lib/route.svelte.js";
   import { searchIn, searchPanel } from "../lib/search.svelte.js";
   import { settings } from "../lib/settings.svelte.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
@@ -25,8 +25,8 @@
   import ReadOnlyNote from "./ReadOnlyNote.svelte";
   import ThreadPanel from "./ThreadPanel.svelte";
 
-  /** Another room needs another component. */
-  let { room, target }: { room: Id; target: Seq | undefined } = $props();
+  /** Another room needs another component. `thread` and `target` are from the route. */
+  let { room, thread, target }: { room: Id; thread: Seq | null; target: Seq | undefined } = $props();
   const id = untrack(() => room);
   const listed = $derived(chat.room(id));
   let visited = $state.raw<MyRoom | null>(null);
@@ -96,12 +96,9 @@
   }
 
   const typingWords = (users: Id[]): string => (users.length ? t.typing(users.slice(0, 2).map((user) => isolated(chat.name(user))), users.length > 2) : "");
-  /** The first message of the thread that is open. */
-  const thread = $derived(chat.threads.open?.room === id ? chat.threads.open.root : null);
   const hasThreads = $derived(chat.threads.followed !== null && listed?.durability === "durable");
-  const openThread = (root: Seq) => (chat.threads.open = { room: id, root });
-  const closeThread = () => (chat.threads.open = null);
-  $effect(() => () => chat.threads.leave(id));
+  const openThread = (root: Seq) => router.go(threadHref(id, root));
+  const closeThread = () => router.go(roomHref(id));
 
   const aboutLabel = $derived(conversation ? t.aboutConversation : t.aboutRoom);
   const about = $derived.by(() => {
@@ -149,7 +146,7 @@
       {#if !chat.encryption?.hidesMessages(listed)}
         <!-- After a copy of the last visit, the list opens anew: there may be unread messages. -->
         {#key chat.started}
-          <MessageList bind:this={messages} room={listed} {timeline} {pending} {target} threads={hasThreads} onthread={openThread}
+          <MessageList bind:this={messages} room={listed} {timeline} {pending} target={thread ?? target} threads={hasThreads} onthread={openThread}
             onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
         {/key}
       {/if}

@@ -1,12 +1,11 @@
 <script lang="ts">
   import { threadOf, type Entry, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
-  import { onMount, untrack } from "svelte";
+  import { untrack } from "svelte";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { isReadOnly } from "../lib/conversations.js";
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
-  import { layer } from "../lib/layers.js";
   import { intentOf, Lines, type Line } from "../lib/lines.js";
   import { focusTapped, messageAt, seqAt } from "../lib/pointing.js";
   import { mergeThread } from "../lib/thread.js";
@@ -63,7 +62,6 @@
   const last = $derived(entries.findLast((entry) => entry.seq !== root && entry.kind === "reply")?.seq ?? 0);
   const active = $derived(opened?.line.seq ?? pointed);
 
-  onMount(() => layer(() => onclose()));
   watchUsers(() => [...new Set(entries.map(({ from }) => from))].slice(0, MOST_WATCHED));
 
   // After a lost connection, the room may not have all that was missed.
