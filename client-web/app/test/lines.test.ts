@@ -132,7 +132,7 @@ describe("the lines of a room", () => {
     expect(messages(lines).map((line) => line.text)).toEqual(["Who?", "r3"]);
     expect(messages(lines)[0]!.thread).toEqual({ replies: 2, at: NOON + 4000 });
     expect(messages(lines)[1]).toMatchObject({ root: 1, thread: null });
-    expect(messages(build(mergeThread(1, all.slice(0, 2), all), { thread: true })).map((line) => line.text)).toEqual(["Who?", "", "r3", "r4"]);
+    expect(messages(build(mergeThread(1, all.slice(0, 2), all, true), { thread: 1 })).map((line) => line.text)).toEqual(["Who?", "", "r3", "r4"]);
   });
 
   test("events that follow each other share a line", () => {

@@ -141,6 +141,14 @@ export class Person {
     await this.stored(text, page).first().waitFor();
   }
 
+  /** Whether a message is wholly inside the visible part of its list. */
+  isInSight(message: Locator): Promise<boolean> {
+    return message.evaluateAll((all) => all.some((one) => {
+      const [own, list] = [one.getBoundingClientRect(), one.closest("[role=log]")!.getBoundingClientRect()];
+      return own.top >= list.top - 1 && own.bottom <= Math.min(list.bottom, innerHeight) + 1;
+    }));
+  }
+
   /** Waits until the copy with which a page opens offline has this text. */
   async hasCopied(text: string, page = this.page, database = "rookery.cache"): Promise<void> {
     const has = async ([text, database]: readonly [string, string]): Promise<boolean> => {

@@ -68,13 +68,21 @@ export interface RoomEvent {
   what: Happening;
 }
 
+export interface DayLine {
+  type: "day";
+  key: string;
+  at: number;
+}
+
 export type Line =
   | MessageLine
   | PendingLine
   | EventsLine
   /** The top of the list: the beginning of the room, or older messages that are being loaded. */
   | { type: "top"; key: string; beginning: boolean }
-  | { type: "day"; key: string; at: number }
+  | DayLine
+  /** Between the first message of a thread and its replies. */
+  | { type: "replies"; key: string }
   | { type: "new"; key: string }
   | { type: "hole"; key: string; hole: Hole };
 
@@ -99,8 +107,8 @@ export interface LineOptions {
   direct: boolean;
   /** In a group conversation, who is in it before the first message is not shown: its beginning names everybody. */
   group?: boolean;
-  /** Shows a thread: its entries without those of the room. */
-  thread?: boolean;
+  /** Shows the thread that begins with this message: its entries without those of the room. They are not consecutive. */
+  thread?: Seq | undefined;
   /** What there is to say about an entry of an encrypted room. */
   remarkOn?: ((entry: Entry) => RoomEvent | undefined) | undefined;
 }
@@ -147,7 +155,7 @@ export class Lines {
     const known = this.#entries.length;
     const grows = shown.base === this.#base && shown.hasOlder === this.#hasOlder && !shown.hole && !this.#hole && sameOptions(options, this.#options) && known > 0
       && shown.entries.length >= known && shown.entries[known - 1]!.seq === this.#entries[known - 1]!.seq
-      && this.#sealed.every((entry) => shown.entries[entry.seq - shown.base - 1] === entry);
+      && (options.thread ? this.#entries.every((entry, at) => shown.entries[at] === entry) : this.#sealed.every((entry) => shown.entries[entry.seq - shown.base - 1] === entry));
     this.#options = options;
     if (!grows) this.#begin(!shown.hasOlder);
     this.#append(shown.entries.slice(grows ? known : 0));
@@ -161,7 +169,16 @@ export class Lines {
 
   /** The last entry before which nothing is missing. */
   get end(): Seq {
-    return this.#base + this.#entries.length;
+    return this.#entries.at(-1)?.seq ?? this.#base;
+  }
+
+  /** The line with which the day of the line at this position begins. */
+  dayOf(position: number): DayLine | undefined {
+    for (let at = position; at >= 0; at--) {
+      const line = this.list[at];
+      if (line?.type === "day") return line;
+    }
+    return undefined;
   }
 
   message(seq: Seq): MessageLine | undefined {
@@ -258,7 +275,7 @@ export class Lines {
   #say(entry: Entry): void {
     this.#date(entry.seq, entry.at);
     const { unread, me } = this.#options;
-    if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me) {
+    if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && entry.seq !== this.#options.thread) {
       this.#push({ type: "new", key: "new" });
       this.#marked = true;
     }
@@ -269,6 +286,7 @@ export class Lines {
       type: "message", key: `e${entry.seq}`, entry, seq: entry.seq, at: entry.at, from: entry.from, ...this.#content(entry), mentions: mentionsOf(entry),
       heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry), thread: null,
     });
+    if (entry.seq === this.#options.thread) this.#push({ type: "replies", key: "replies" });
   }
 
   #happen(event: RoomEvent): void {

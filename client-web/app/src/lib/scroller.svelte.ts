@@ -31,6 +31,8 @@ export type Place = { key: string; offset: number } | "start" | "end";
 export interface ScrollerOptions<T> {
   /** Where the list begins, and where it stays while the user is there. */
   home: "start" | "end";
+  /** A list that does not fill the screen stands at its top, though its home is the end. */
+  isTopAligned?: boolean;
   /** The height of a line that was never rendered. */
   estimate(line: T, width: number): number;
   /** Whether a line keeps its neighbours when others are added: only such a line can be a place. */
@@ -250,7 +252,7 @@ export class Scroller<T extends Keyed> {
       top = this.#goal(height);
     }
     // A short list stands where it begins.
-    const lift = this.options.home === "start" ? 0 : Math.max(0, height - this.#heights.total);
+    const lift = this.options.home === "start" || this.options.isTopAligned ? 0 : Math.max(0, height - this.#heights.total);
     const { first } = this.#range;
     const soft = box.scrollTop - top;
     const exact = this.#resting || typeof this.#place === "string" || first === 0 || this.#heights.top(first) + soft < 0;

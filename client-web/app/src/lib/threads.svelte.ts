@@ -1,13 +1,22 @@
 /** The threads that the user follows. */
 import type { FollowedThread, Id, Rookery, Seq } from "@rookery/sdk";
+import { preferences } from "./preferences.svelte.js";
 
 /** Replies in short succession load the list once. */
 const LOAD_AFTER_MS = 500;
 
+/** The preference that says after which entry the user has marked a thread as unread. The server's read marks never go back. */
+const markName = (room: Id, root: Seq): string => `thread_unread.${room}.${root}`;
+
 /** See the top of this file. */
 export class Threads {
+  /** As the server has them. */
+  #followed = $state.raw<readonly FollowedThread[] | null>(null);
   /** The latest reply first. Null until they are loaded, and where the server has no threads. */
-  followed = $state.raw<readonly FollowedThread[] | null>(null);
+  readonly followed: readonly FollowedThread[] | null = $derived(this.#followed?.map((thread) => {
+    const isMarked = markName(thread.room, thread.root.seq) in preferences.values;
+    return isMarked && !thread.unread ? { ...thread, unread: 1 } : thread;
+  }) ?? null);
   unread = $derived(this.followed?.filter((thread) => thread.unread > 0).length ?? 0);
   #timer: ReturnType<typeof setTimeout> | undefined;
 
@@ -30,13 +39,34 @@ export class Threads {
 
   async load(): Promise<void> {
     const { items } = await this.rookery.rest.followedThreads();
-    this.followed = items;
+    this.#followed = items;
   }
 
   /** Marks a thread as read up to a reply. */
   async markRead(room: Id, root: Seq, seq: Seq): Promise<void> {
+    this.takeMark(room, root);
     this.#readUpto(room, root, seq);
     await this.rookery.rest.changeThread(room, root, { read: seq });
+  }
+
+  /** The user has seen a thread up to a reply, and `unread` others are left. The caller tells the server. */
+  seen(room: Id, root: Seq, seq: Seq, unread: number): void {
+    const known = this.find(room, root);
+    if (known) this.#replace(known, { read_seq: seq, unread });
+  }
+
+  /** Shows the replies after an entry as unread until the thread is opened again. Only a thread that the user follows is listed. */
+  markUnread(room: Id, root: Seq, after: Seq): void {
+    preferences.change({ [markName(room, root)]: after });
+    if (!this.find(room, root)) this.follow(room, root, true).catch(() => {});
+  }
+
+  /** Removes the mark of `markUnread`, and returns it. */
+  takeMark(room: Id, root: Seq): Seq | undefined {
+    const after = preferences.values[markName(room, root)];
+    if (typeof after !== "number") return undefined;
+    preferences.change({ [markName(room, root)]: null });
+    return after;
   }
 
   async follow(room: Id, root: Seq, following: boolean): Promise<void> {
@@ -46,7 +76,7 @@ export class Threads {
 
   /** A thread, if the user follows it and it has replies. */
   find(room: Id, root: Seq): FollowedThread | undefined {
-    return this.followed?.find((thread) => thread.room === room && thread.root.seq === root);
+    return this.#followed?.find((thread) => thread.room === room && thread.root.seq === root);
   }
 
   #replied(room: Id, root: Seq, head: Seq): void {
@@ -57,7 +87,7 @@ export class Threads {
   }
 
   #replace(known: FollowedThread, change: Partial<FollowedThread>): void {
-    this.followed = this.followed!.map((thread) => (thread === known ? { ...thread, ...change } : thread));
+    this.#followed = this.#followed!.map((thread) => (thread === known ? { ...thread, ...change } : thread));
   }
 
   #readUpto(room: Id, root: Seq, seq: Seq): void {

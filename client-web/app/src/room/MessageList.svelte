@@ -5,38 +5,47 @@
   import { chat } from "../lib/chat.svelte.js";
   import { heightOf } from "../lib/files.js";
   import { gist } from "../lib/gist.js";
-  import { dayName, t } from "../lib/language.svelte.js";
-  import { intentOf, Lines, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/lines.js";
+  import { t } from "../lib/language.svelte.js";
+  import { intentOf, Lines, type DayLine, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/lines.js";
   import type { Quotation } from "../lib/log.svelte.js";
+  import { keepPlace, keptPlace, type KeptPlace } from "../lib/places.js";
   import { focusTapped, seqAt } from "../lib/pointing.js";
-  import { roomHref, router, threadHref } from "../lib/route.svelte.js";
+  import { reason } from "../lib/reasons.js";
+  import { router, threadHref, type Route } from "../lib/route.svelte.js";
   import { Scroller, type Place } from "../lib/scroller.svelte.js";
+  import { RoomSource, type Source } from "../lib/source.js";
   import { steadyNow } from "../lib/steady.js";
+  import type { ThreadSource } from "../lib/threadsource.svelte.js";
   import { viewer } from "../lib/viewer.svelte.js";
   import { watchUsers } from "../lib/watch.svelte.js";
   import Icon from "../parts/Icon.svelte";
+  import DayButton from "./DayButton.svelte";
   import Events from "./Events.svelte";
   import Message, { type MessageActions } from "./Message.svelte";
   import MessageOptions, { type Opened } from "./MessageOptions.svelte";
   import Pending from "./Pending.svelte";
   import StartCard from "./StartCard.svelte";
 
-  /** `target`: the message that the address names. */
-  let { room, timeline, pending: unsent, target, threads, onthread, onbegin, onwrite, oninvite, onsettings }: {
-    room: ListedRoom; timeline: Timeline; pending: PendingMessage[]; target: Seq | undefined;
+  /** The messages of a room, or of `thread`, which must not change. `target`: the message that the address names. */
+  let { room, thread, timeline, pending: unsent, target, threads = false, isCovered = false, onbegin, onwrite, oninvite, onsettings }: {
+    room: ListedRoom; thread?: ThreadSource; timeline: Timeline; pending: PendingMessage[]; target: Seq | undefined;
     /** Whether messages can have threads here. */
-    threads: boolean;
-    onthread: (root: Seq) => void;
+    threads?: boolean;
+    /** Something hides the list, so nothing in it is read. */
+    isCovered?: boolean;
     onbegin: (intent: Intent) => void;
     /** Gives the keyboard to the writing field. */
     onwrite: () => void;
-    oninvite: () => void; onsettings: () => void;
+    /** For the beginning of a room. */
+    oninvite?: () => void; onsettings?: () => void;
   } = $props();
 
   /** Pages are loaded when fewer lines than this are left. */
   const AHEAD = 40;
   /** Part of the screen above a message that was looked for. */
   const ABOVE = 0.25;
+  /** Pixels above the first message of a day that was jumped to: the day's name is there. */
+  const BELOW_DAY = 44;
   const FOUND_MS = 2_200;
   const POINT_MS = 150;
   /** At the end of the list, previews push the lines up. They wait until the pointer has rested this long, but only so many times. */
@@ -47,8 +56,10 @@
   /** Authors whose names and pictures stay current. */
   const MOST_WATCHED = 100;
 
-  /** Without replies that only their thread shows, unless one has failed: the thread may be closed. */
-  const pending = $derived(unsent.filter((item) => !isOnlyInThread(item) || item.state === "failed" || item.state === "unknown"));
+  const root = untrack(() => thread?.root);
+  const source: Source = untrack(() => thread ?? new RoomSource(() => room, () => timeline));
+  /** Replies are in their thread. The room has those that have failed, too: the thread may be closed. */
+  const pending = $derived(unsent.filter((item) => (thread ? threadOf(item) === root : !isOnlyInThread(item) || item.state === "failed" || item.state === "unknown")));
   const log = untrack(() => chat.log(room.id));
   const me = $derived(chat.me?.id ?? "");
   let box: HTMLElement;
@@ -63,15 +74,16 @@
   let opened = $state.raw<Opened | null>(null);
   const active = $derived(opened?.line.seq ?? pointed ?? (inside ? current : null));
   let found = $state<Seq | null>(null);
-  let focused = $state(document.hasFocus());
+  let hasFocus = $state(document.hasFocus());
+  const focused = $derived(hasFocus && !isCovered);
   let spoken = $state("");
 
   /** Entries behind the line "New messages". */
-  let unread = $state.raw(untrack(() => chat.unreadIn(room)));
-  const options = (): LineOptions => ({ me, unread, direct: room.visibility === "direct", group: !!room.people, remarkOn: chat.encryption?.remarkOn });
+  let unread = $state.raw(untrack(() => source.takeUnread()));
+  const options = (): LineOptions => ({ me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, remarkOn: chat.encryption?.remarkOn });
   const lines = new Lines(untrack(options));
-  const scroller = new Scroller<Line>({ home: "end", estimate, steady: (line) => line.type === "message" || line.type === "events", moved });
-  const shown = $derived(log.shown(timeline));
+  const scroller = new Scroller<Line>({ home: "end", isTopAligned: root !== undefined, estimate, steady: (line) => line.type === "message" || line.type === "events", moved });
+  const shown = $derived(source.shown);
   let placed = false;
   let waiting = false;
   let gone = false;
@@ -84,13 +96,15 @@
   });
 
   // Edits and deletions may be among the entries that are not loaded.
-  const asNow = (line: MessageLine): MessageLine => (shown.hasNewer ? log.asNow(line) : line);
+  const asNow = (line: MessageLine): MessageLine => (shown.hasNewer && !thread ? log.asNow(line) : line);
   // The room may have changed while it was not open.
-  onMount(() => log.present.refresh());
+  onMount(() => void (thread || log.present.refresh()));
 
   // Link previews make messages higher. The one that the user is at stays where it is.
   let aimedAt = -Infinity;
   onMount(() => {
+    // The room's list decides when they appear.
+    if (thread) return;
     log.unfurler.present = present;
     return () => void (log.unfurler.present === present && (log.unfurler.present = null));
   });
@@ -116,7 +130,7 @@
 
   // Drawn after all effects, and before the page is painted.
   $effect(() => {
-    void [shown, pending, unread, me, focused, chat.encryption];
+    void [shown, pending, unread, me, focused, live, chat.encryption];
     if (!waiting) queueMicrotask(() => waiting && draw());
     waiting = true;
   });
@@ -124,7 +138,9 @@
     const detach = scroller.attach(box, before, rows, after);
     return () => {
       gone = true;
+      turns++;
       waiting = false;
+      if (here) keepPlace(source.key, here);
       detach();
     };
   });
@@ -138,15 +154,14 @@
     if (known > 0 && from >= known) announce(known);
     // Such as a message that was deleted.
     else if (from < known) spoken = "";
-    // A room that is being opened ends where it did at the last visit, until the rest has come.
-    const hasNewer = shown.hasNewer || lines.end < Math.max(room.head, timeline.head);
-    scroller.update(lines.list, from, lines.pending(pending), hasNewer, place && existing(place, seq));
+    scroller.update(lines.list, from, lines.pending(pending), source.continues, place && existing(place, seq));
   }
 
   /** What has no line of its own, such as a reaction, is found at the next message. */
   function existing(place: Place, seq: Seq | undefined): Place {
     if (typeof place === "string" || seq === undefined || lines.list.some(({ key }) => key === place.key)) return place;
-    const next = lines.list.find((line) => line.type === "message" && line.seq >= seq);
+    const messages = lines.messages();
+    const next = messages.find((line) => line.seq >= seq) ?? messages.at(-1);
     return next ? { ...place, key: next.key } : place;
   }
 
@@ -156,55 +171,71 @@
     if (news.length) spoken = news.slice(-3).map((line) => `${chat.author(line.from)}: ${gist(line.text, line.files)}`).join("\n");
   }
 
-  // Opens the room where the address, the history or the unread messages say, and follows the address later.
+  // Opens the list where the history, the address, the last visit or the unread messages say, and follows the address later.
+  let route: Route | undefined;
   $effect(() => {
-    void router.current;
-    untrack(() => void arrive(target, router.recall<Place>("place")));
+    const before = route;
+    route = router.current;
+    untrack(() => {
+      const remembered = router.recall<Place>(placeName);
+      // A room stays where it is while threads open and close beside it.
+      const stays = !thread && before && (hasThread(router.current) || (hasThread(before) && (target === undefined || remembered)));
+      if (stays) scroller.look();
+      else void arrive(target, remembered);
+    });
   });
+  const hasThread = (route: Route): boolean => route.page === "room" && route.thread !== undefined;
+  const placeName = root === undefined ? "place" : "thread_place";
+  /** The list is on its way to a place of the user's choice, which unread messages don't change. */
+  let isChosen = false;
 
   async function arrive(target: Seq | undefined, remembered: Place | undefined) {
-    if (remembered && typeof remembered !== "string") return goTo(Number(remembered.key.slice(1)), remembered);
+    isChosen = true;
+    if (remembered && typeof remembered !== "string") return goTo(seqOf(remembered), remembered);
     if (target !== undefined) return find(target);
     if (placed) return goTo("end", "end");
-    if (!unread) {
-      await load("end");
-      miss(shown.base + shown.entries.length);
-    }
-    await (unread ? toUnread() : goTo("end", "end"));
+    // A thread has to be loaded before it knows its read mark.
+    const turn = ++turns;
+    const head = thread && (await source.begin());
+    if (turn !== turns) return;
+    const kept = keptPlace(source.key);
+    const isMarked = !!unread && unread.after < source.readSeq;
+    // Whoever has read on elsewhere, or marked messages as unread, continues there.
+    if (kept && typeof kept.place !== "string" && kept.read >= source.readSeq && !isMarked) return goTo(seqOf(kept.place), kept.place);
+    isChosen = false;
+    if (!unread) miss(head ?? (await source.begin()));
+    if (turn === turns) await (unread ? toUnread() : goTo("end", "end"));
   }
 
-  /** Loads what is around a message. Whoever waits for it does not go on if the list is gone by then. */
-  async function load(seq: Seq | "end") {
-    await log.open(seq);
-    if (gone) await new Promise<never>(() => {});
-  }
+  const seqOf = ({ key }: { key: string }): Seq => Number(key.slice(1));
 
   /** Loads what is around a message, and scrolls there, unless the user wants to be elsewhere meanwhile. */
   async function goTo(seq: Seq | "end", place: Place) {
     const turn = ++turns;
-    await load(seq);
+    await source.open(seq);
     if (turn !== turns) return;
     placed = true;
     draw(place, seq === "end" ? undefined : seq);
   }
+  /** Counts the movements that were asked for. One that has waited goes on only if it is still the last, and the list is not gone. */
   let turns = 0;
 
   const toUnread = () => goTo(unread!.after + 1, { key: "new", offset: box.clientHeight * ABOVE });
 
   /** Entries up to `head` exist. Returns whether that makes some unread that were not known to be. */
   function miss(head: Seq): boolean {
-    const known = unread && room.read_seq < unread.upto ? unread : { after: room.read_seq, upto: room.read_seq };
+    const known = unread && source.readSeq < unread.upto ? unread : { after: source.readSeq, upto: source.readSeq };
     if (head <= known.upto) return false;
     unread = { after: known.after, upto: head };
     return true;
   }
 
   // What was written while the room was not open is unread. The list of rooms may hear of it later than the room itself.
-  const live = $derived(timeline.live);
+  const live = $derived(source.live);
   $effect(() => {
     if (live) untrack(() => {
-      const isElsewhere = placed ? scroller.place !== "end" : target !== undefined;
-      if (!miss(timeline.head) || isElsewhere) return;
+      const isElsewhere = placed ? scroller.place !== "end" : isChosen;
+      if (!miss(thread ? source.head : timeline.head) || isElsewhere) return;
       // Nothing is drawn before, and so nothing is marked as read that passes by.
       placed = false;
       void toUnread();
@@ -213,17 +244,43 @@
 
   /** Shows a message in the middle of what was said around it. */
   async function find(seq: Seq): Promise<void> {
-    await goTo(seq, { key: `e${seq}`, offset: box.clientHeight * ABOVE });
-    const entry = shown.entries[seq - shown.base - 1];
+    const turn = ++turns;
+    await source.open(seq);
+    if (turn !== turns) return;
+    const entry = thread ? undefined : log.shown(chat.rookery.timeline(room.id)).entries.find((one) => one.seq === seq);
     const root = entry && isOnlyInThread(entry) ? threadOf(entry) : null;
-    if (root !== null) return router.replace(threadHref(room.id, root, seq));
+    if (root !== null) router.replace(threadHref(room.id, root, seq));
+    await goTo(root ?? seq, { key: `e${root ?? seq}`, offset: box.clientHeight * ABOVE });
     found = seq;
     setTimeout(() => (found = found === seq ? null : found), FOUND_MS);
   }
 
   async function toEnd() {
-    if (target !== undefined) router.go(roomHref(room.id));
+    if (target !== undefined) router.go(source.href());
     await goTo("end", "end");
+  }
+
+  /** Unread messages that are all further down are not skipped. */
+  function toNews() {
+    if (source.unreadCount === 0 || seen >= source.readSeq) return toEnd();
+    miss(source.head);
+    return goTo(source.readSeq + 1, { key: `e${source.readSeq + 1}`, offset: box.clientHeight * ABOVE });
+  }
+
+  let dates = $state.raw<{ anchor: HTMLElement; at: number } | null>(null);
+  const openDates = (anchor: HTMLElement, at: number) => (dates = dates ? null : { anchor, at });
+  const loadDateMenu = () => import("./DateMenu.svelte").catch(() => (dates = null));
+
+  /** Shows the first message since a time; the end, if there is none. */
+  async function toTime(time: number) {
+    dates = null;
+    const turn = ++turns;
+    try {
+      const seq = await source.firstSince(time);
+      if (turn === turns) await (seq === null ? toEnd() : goTo(seq, { key: `e${seq}`, offset: BELOW_DAY }));
+    } catch (error) {
+      chat.tellError(error);
+    }
   }
 
   // Sending goes to the end.
@@ -240,14 +297,14 @@
   });
 
   async function retry() {
-    if (!log.failed) return;
-    log.failed = false;
-    await load("end");
+    if (!source.failed) return;
+    source.failed = false;
+    await source.open("end");
     scroller.look();
   }
 
   // What arrives at the end of the list is read at once, and never counts as unread.
-  const reading = $derived(focused && scroller.atEnd && scroller.rendered.length > 0);
+  const reading = $derived(!thread && focused && scroller.atEnd && scroller.rendered.length > 0);
   $effect(() => {
     if (!reading) return;
     chat.reading = log.room;
@@ -257,27 +314,32 @@
   /** After every movement: loads what comes next, and marks as read what was seen. */
   function moved(first: number, last: number) {
     if (!placed) return;
-    if (first < AHEAD && shown.hasOlder && !log.failed) void log.older();
-    if (last > lines.list.length - AHEAD && shown.hasNewer && !log.failed) void log.newer();
-    if (scroller.resting) remember(scroller.place);
-    see(last);
+    if (first < AHEAD && shown.hasOlder && !source.failed) void source.older();
+    if (last > lines.list.length - AHEAD && shown.hasNewer && !source.failed) void source.newer();
+    seen = seenUpto(last);
+    day = lines.dayOf(first);
+    if (focused && source.live && !lines.awaitsKey && seen > source.readSeq) source.markRead(seen);
+    remember(scroller.place);
+    if (thread && scroller.resting) void thread.findReactions(lines.list.slice(first, last + 2).flatMap((line) => (line.type === "message" ? line.seq : [])));
     keepFocus();
   }
 
-  /** Browsers allow only so many changes of the history. */
-  let remembered = "";
+  /** The last entry above the lower edge. */
+  let seen: Seq = 0;
+  /** The day at the upper edge; undefined at the top of the list. */
+  let day = $state.raw<DayLine>();
+  /** What the next visit begins with. */
+  let here: KeptPlace | undefined;
+
   function remember(place: Place) {
-    const text = JSON.stringify(place);
     // Such as the line "New messages", which is not there next time.
     if (typeof place !== "string" && !place.key.startsWith("e")) return;
-    if (text !== remembered) router.remember("place", place);
-    remembered = text;
-  }
-
-  function see(last: number) {
-    if (!focused || !timeline.live || lines.awaitsKey) return;
-    const seq = seenUpto(last);
-    if (seq > room.read_seq) chat.rookery.markRead(room.id, seq);
+    // Without the server, the list may not be where it was asked to be.
+    if (source.live && room.durability === "durable") here = { place, read: Math.max(seen, source.readSeq) };
+    // Browsers allow only so many changes of the history.
+    if (!scroller.resting || JSON.stringify(place) === JSON.stringify(router.recall(placeName))) return;
+    router.remember(placeName, place);
+    if (here) keepPlace(source.key, here);
   }
 
   /** Entries without a line of their own, such as reactions, are read with the message before them. */
@@ -292,10 +354,10 @@
 
   // What arrives while the window is elsewhere is new, too.
   $effect(() => {
-    const [away, more] = [!focused, room.unread > 0];
+    const [away, more] = [!focused, source.unreadCount > 0];
     untrack(() => {
-      if (away && more && (!unread || room.read_seq >= unread.upto)) unread = { after: room.read_seq, upto: Infinity };
-      if (!away && unread?.upto === Infinity) unread = { after: unread.after, upto: room.head };
+      if (away && more && (!unread || source.readSeq >= unread.upto)) unread = { after: source.readSeq, upto: Infinity };
+      if (!away && unread?.upto === Infinity && placed) unread = { after: unread.after, upto: source.head };
     });
   });
 
@@ -320,21 +382,23 @@
   const actions: MessageActions = {
     react: (line, emoji) => menus.react(line, emoji),
     open: (what, line, anchor) => menus.open(what, line, anchor),
-    thread: (line) => onthread(line.root ?? line.seq),
-    reply: (line) => onbegin({ type: "reply", line }),
+    ...(root === undefined && {
+      thread: (line: MessageLine) => router.go(threadHref(room.id, line.root ?? line.seq)),
+      reply: (line: MessageLine) => onbegin({ type: "reply", line }),
+    }),
     edit: (line) => onbegin({ type: "edit", line }),
     view: (line, file) => viewer.open(room.id, lines.messages(), line.seq, file.id),
   };
 
   function markUnread(line: MessageLine) {
     opened = null;
-    chat.markUnread(room.id, line.seq - 1);
+    source.markUnread(line.seq - 1);
     unread = { after: line.seq - 1, upto: Infinity };
   }
 
   /** Begins to edit the last message of the user. Returns whether there is one. */
   export function editLast(): boolean {
-    const last = lines.messages().findLast((line) => line.from === me && !line.masked);
+    const last = lines.messages().findLast((line) => line.from === me && !line.masked && line.seq !== root);
     if (last) onbegin({ type: "edit", line: asNow(last) });
     return !!last;
   }
@@ -358,8 +422,6 @@
   /** The list is one stop of the Tab key. Inside, the arrows go from message to message. */
   function onkeydown(event: KeyboardEvent) {
     if (event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest("button, a")) return;
-    // Whoever types wants to write.
-    if (([...event.key].length === 1 && event.key !== " ") || event.key === "Dead") return onwrite();
     const line = current === null ? undefined : lines.message(current);
     if (event.key === "ArrowUp" || event.key === "ArrowDown") step(event.key === "ArrowUp" ? -1 : 1);
     else if (event.key === "End") void toEnd();
@@ -409,10 +471,11 @@
   }
 </script>
 
-<svelte:window onfocus={() => (focused = true)} onblur={() => (focused = false)} />
-<svelte:document onvisibilitychange={() => (focused = document.visibilityState === "visible" && document.hasFocus())} />
+<svelte:window onfocus={() => (hasFocus = true)} onblur={() => (hasFocus = false)} />
+<svelte:document onvisibilitychange={() => (hasFocus = document.visibilityState === "visible" && document.hasFocus())} />
 
 <div class="frame">
+  {#if day}<div class="today"><DayButton at={day.at} stop={0} onopen={openDates} /></div>{/if}
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions, a11y_click_events_have_key_events, a11y_mouse_events_have_key_events -->
   <div class="box" role="log" aria-label={t.messages} aria-live="off" tabindex="0" bind:this={box}
@@ -422,24 +485,29 @@
       {#each scroller.rendered as line (line.key)}
         {#if line.type === "message"}
           <Message line={asNow(line)} room={room.id} {threads} replies={longThreads.get(line.seq)} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} {actions} />
-        {:else if line.type === "pending"}<Pending {line} intent={threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null} onrewrite={onbegin} />
+        {:else if line.type === "pending"}<Pending {line} intent={thread || threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null} onrewrite={onbegin} />
         {:else if line.type === "events"}<Events {line} room={room.id} />
-        {:else if line.type === "day"}<div class="rule day"><h2>{dayName(line.at)}</h2></div>
+        {:else if line.type === "day"}<div class="rule day"><h2 class:floats={line.key === day?.key}><DayButton at={line.at} stop={-1} onopen={openDates} /></h2></div>
+        {:else if line.type === "replies"}<div class="rule replies">{#if thread?.size}<p>{t.replies(thread.size)}</p>{/if}</div>
         {:else if line.type === "new"}<div class="rule new"><p>{t.newMessages}</p></div>
         {:else if line.type === "hole"}<p class="mark soft" role="status">{t.loadingMissed(line.hole.upto - line.hole.after)}</p>
-        {:else if line.beginning}<StartCard {room} {oninvite} {onsettings} />
-        {:else if log.failed}<p class="mark soft">{t.loadFailed} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>
+        {:else if thread}<div class="start"></div>
+        {:else if line.beginning}<StartCard {room} oninvite={() => oninvite?.()} onsettings={() => onsettings?.()} />
+        {:else if source.failed}<p class="mark soft">{t.loadFailed} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>
         {:else}<p class="mark soft">{t.loadingOlder}</p>{/if}
       {/each}
     </div>
     <div bind:this={after}></div>
   </div>
   {#if !scroller.atEnd && scroller.rendered.length}
-    <button class="button end" type="button" onclick={toEnd}><Icon name="down" size={16} />{room.unread > 0 ? t.newCount(room.unread) : t.jumpToNewest}</button>
+    <button class="button end" type="button" onclick={toNews}><Icon name="down" size={16} />{source.unreadCount > 0 ? t.newCount(source.unreadCount) : t.jumpToNewest}</button>
   {/if}
   <div class="unseen" aria-live="polite">{spoken}</div>
 </div>
 
+{#if thread?.failed}<p class="mark soft" role="alert">{reason(thread.failure)} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>{/if}
+
+{#if dates}{#await loadDateMenu() then loaded}{#if loaded && dates}<loaded.default {...dates} onjump={toTime} onclose={() => (dates = null)} />{/if}{/await}{/if}
 <MessageOptions bind:this={menus} bind:opened {room} onunread={markUnread} />
 
 <style>
@@ -450,7 +518,14 @@
   .rows { max-width: var(--column); margin: 0 auto; }
   .rule { display: flex; align-items: center; gap: var(--s3); padding: var(--s3) var(--s4) var(--s1); font-size: var(--text-s); font-weight: 600; color: var(--soft); }
   .rule::before, .rule::after { content: ""; flex: 1; height: 1px; background: var(--line); }
-  .rule h2 { font-size: inherit; font-weight: inherit; }
+  .day { gap: 0; padding-top: var(--s2); }
+  /* The name of the day at the upper edge stays in sight, in the middle of the column. */
+  .today { position: absolute; z-index: 1; inset: var(--s2) 0 auto; display: flex; justify-content: center; overflow: hidden; scrollbar-gutter: stable; padding: 2px 0; pointer-events: none; }
+  .today > :global(*) { pointer-events: auto; }
+  .floats { opacity: 0; pointer-events: none; }
+  .replies { padding-top: var(--s2); font-weight: 400; }
+  .replies::before { content: none; }
+  .start { height: var(--s2); }
   .new { color: var(--accent); }
   .new::before, .new::after { background: var(--accent); }
   @media (forced-colors: active) { .rule::before, .rule::after { background: CanvasText; } }

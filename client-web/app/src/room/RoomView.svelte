@@ -1,6 +1,7 @@
 <script lang="ts">
   import { Refusal, type Id, type MyRoom, type Seq } from "@rookery/sdk";
   import { untrack } from "svelte";
+  import { MediaQuery } from "svelte/reactivity";
   import GroupDialog from "../dialogs/GroupDialog.svelte";
   import InviteDialog from "../dialogs/InviteDialog.svelte";
   import PinsDialog from "../dialogs/PinsDialog.svelte";
@@ -11,7 +12,7 @@
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
   import { fieldsOf, reason } from "../lib/reasons.js";
-  import { roomHref, router, threadHref } from "../lib/route.svelte.js";
+  import { roomHref, router } from "../lib/route.svelte.js";
   import { searchIn, searchPanel } from "../lib/search.svelte.js";
   import { settings } from "../lib/settings.svelte.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
@@ -97,8 +98,15 @@
 
   const typingWords = (users: Id[]): string => (users.length ? t.typing(users.slice(0, 2).map((user) => isolated(chat.name(user))), users.length > 2) : "");
   const hasThreads = $derived(chat.threads.followed !== null && listed?.durability === "durable");
-  const openThread = (root: Seq) => router.go(threadHref(id, root));
-  const closeThread = () => router.go(roomHref(id));
+  const isLocked = $derived(!!listed && !!chat.encryption?.hidesMessages(listed));
+  const narrow = new MediaQuery("max-width: 720px");
+  /** On a phone, a thread fills the screen. */
+  const isCovered = $derived(thread !== null && !isLocked && narrow.current);
+
+  function closeThread() {
+    router.go(roomHref(id));
+    if (!narrow.current) composer?.focus();
+  }
 
   const aboutLabel = $derived(conversation ? t.aboutConversation : t.aboutRoom);
   const about = $derived.by(() => {
@@ -116,9 +124,9 @@
   const absent = $derived(listed?.peer && (chat.profiles.get(listed.peer.id) ?? listed.peer).disabled ? chat.title(listed) : "");
 </script>
 
-<main class="room" class:wide={panel && !conversation} class:reading={thread !== null}>
+<main class="room" class:wide={panel && !conversation} class:reading={thread !== null && !isLocked}>
   {#if listed && isMember}
-    <section class="talk" aria-label={chat.title(listed)} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
+    <section class="talk" aria-label={chat.title(listed)} data-pane inert={isCovered} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
       {#if dropping && !readOnly}<DropNote />{/if}
       <header>
         <a class="icon-button back" href="#/" aria-label={t.backToRooms}><Icon name="back" /></a>
@@ -143,10 +151,10 @@
       {#if listed.durability === "ephemeral"}<p class="note ephemeral">{t.notStored}</p>{/if}
       {#if !conversation && thread === null}<WelcomeSlot />{/if}
       {@render chat.encryption?.roomNotices(listed)}
-      {#if !chat.encryption?.hidesMessages(listed)}
+      {#if !isLocked}
         <!-- After a copy of the last visit, the list opens anew: there may be unread messages. -->
         {#key chat.started}
-          <MessageList bind:this={messages} room={listed} {timeline} {pending} target={thread ?? target} threads={hasThreads} onthread={openThread}
+          <MessageList bind:this={messages} room={listed} {timeline} {pending} target={thread === null ? target : undefined} threads={hasThreads} {isCovered}
             onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} oninvite={() => (dialog = "invite")} onsettings={() => (dialog = "room")} />
         {/key}
       {/if}
@@ -158,7 +166,7 @@
       {/if}
       <p class="typing soft cut" aria-live="polite">{typingWords(typing)}</p>
     </section>
-    {#if thread !== null}{#key thread}<ThreadPanel room={listed} root={thread} {timeline} {pending} onclose={closeThread} />{/key}
+    {#if thread !== null && !isLocked}{#key thread}<ThreadPanel room={listed} root={thread} {target} {timeline} {pending} onclose={closeThread} />{/key}
     {:else if panel && !conversation}<Members room={listed} onclose={() => (panel = false)} oninvite={() => (dialog = "invite")} />{/if}
     {#if dialog === "invite"}<InviteDialog room={listed} onclose={() => (dialog = null)} />{/if}
     {#if dialog === "pins"}<PinsDialog room={listed} onclose={() => (dialog = null)} />{/if}

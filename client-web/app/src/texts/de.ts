@@ -157,6 +157,7 @@ export const de: Texts = {
   newMessages: "Neue Nachrichten",
   newCount: (count) => `${count.toLocaleString("de")} neu`,
   jumpToNewest: "Zum Neuesten",
+  jumpToDate: "Zu einem Datum springen",
   today: "Heute",
   yesterday: "Gestern",
   edited: "(bearbeitet)",
@@ -409,7 +410,6 @@ export const de: Texts = {
   followHelp: "Du erfährst von neuen Antworten.",
   closeThread: "Thread schließen",
   noThreads: "Du folgst keinem Thread. Wer in einem schreibt oder dort erwähnt wird, folgt ihm.",
-  moreReplies: "Weitere Antworten",
 
   reportMessage: "Nachricht melden …",
   reportThis: "Diese Nachricht melden",

@@ -164,6 +164,7 @@ export const en = {
   newMessages: "New messages",
   newCount: (count: number) => `${count.toLocaleString("en")} new`,
   jumpToNewest: "Jump to newest",
+  jumpToDate: "Jump to a date",
   today: "Today",
   yesterday: "Yesterday",
   edited: "(edited)",
@@ -425,7 +426,6 @@ export const en = {
   followHelp: "You are told about new replies.",
   closeThread: "Close the thread",
   noThreads: "You follow no threads. Who writes in one, or is mentioned there, follows it.",
-  moreReplies: "More replies",
 
   // Reports
   reportMessage: "Report message…",
