@@ -10,6 +10,7 @@
   import { wordToComplete } from "../lib/completion.js";
   import { drafts, type Edit } from "../lib/drafts.svelte.js";
   import { likes } from "../lib/emoji.svelte.js";
+  import { takesTyping } from "../lib/fields.js";
   import { gist } from "../lib/gist.js";
   import { isShortcut } from "../lib/keys.js";
   import { t } from "../lib/language.svelte.js";
@@ -263,7 +264,7 @@
     {/if}
     {#if files.length}<Attachments {files} onremove={detach} />{/if}
     <div class="line">
-      <textarea bind:this={area} bind:value={() => text, write} {disabled} rows="1" dir="auto" aria-label={label} placeholder={label}
+      <textarea bind:this={area} bind:value={() => text, write} {disabled} rows="1" dir="auto" aria-label={label} placeholder={label} {@attach takesTyping}
         {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
         aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
