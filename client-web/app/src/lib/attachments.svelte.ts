@@ -1,8 +1,9 @@
 /** The files that the user has chosen for the message in each writing field, and what the rooms allow. */
 import { Refusal, type Body, type Id, type Seq, type UploadLimits } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
+import { account } from "./account.js";
 import { chat } from "./chat.svelte.js";
-import { deleteDraftFile, keepDraftFile, readDraftFiles } from "./draftfiles.js";
+import { deleteDraftFile, keepDraftFile, readDraftFiles, type DraftFile } from "./draftfiles.js";
 import { limitName, problemOf } from "./files.js";
 import { language, t } from "./language.svelte.js";
 import { previews } from "./previews.svelte.js";
@@ -16,6 +17,9 @@ export interface Attachment {
 
 /** Remembers a server that takes no files, so that the button is not shown for a moment each time. */
 const WITHOUT = "without_files";
+/** Tells other tabs of the last change of the files. */
+const CHANGE = "attachments";
+type Change = { added: string } | { place: string; removed: string[] };
 /** What is left of the space changes with every file. */
 const LIMITS_MS = 60_000;
 /** Longest wait for the limits. Without an answer, the server decides about the file when it is there. */
@@ -32,11 +36,19 @@ class Attachments {
     return this.#chosen.get(place) ?? [];
   }
 
-  /** Brings back what was chosen before a reload. */
+  /** Brings back what was chosen before a reload, and follows what other tabs choose. */
   async begin(): Promise<void> {
-    for (const { id, place, file } of await readDraftFiles(chat.me!.id)) {
-      if (!this.of(place).some((one) => one.id === id)) this.#put(place, { id, file });
-    }
+    account.onchange((name, value) => {
+      const change = name === CHANGE ? (value as Change | null) : null;
+      if (change && "added" in change) void this.#restore();
+      else if (change) this.#chosen.set(change.place, this.of(change.place).filter(({ id }) => !change.removed.includes(id)));
+    });
+    await this.#restore();
+  }
+
+  async #restore(): Promise<void> {
+    const isNew = ({ id, place }: DraftFile) => !this.of(place).some((one) => one.id === id);
+    for (const one of await readDraftFiles(chat.me!.id, isNew)) if (isNew(one)) this.#put(one.place, { id: one.id, file: one.file });
   }
 
   /** Learns once whether the server takes files. */
@@ -71,7 +83,7 @@ class Attachments {
       // Pages without encryption have no `randomUUID`.
       const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
       this.#put(place, { id, file });
-      void keepDraftFile({ id, user: chat.me!.id, place, at: now + at, file });
+      void keepDraftFile({ id, user: chat.me!.id, place, at: now + at, file }).then(() => account.set(CHANGE, { added: id } satisfies Change));
     }
     return [...new Set(complaints)];
   }
@@ -79,7 +91,7 @@ class Attachments {
   remove(place: string, id: string): void {
     this.#chosen.set(place, this.of(place).filter((one) => one.id !== id));
     previews.forget(id);
-    void deleteDraftFile(id);
+    this.#delete(place, [id]);
   }
 
   /** Queues the message of a writing field, with its files if there are some. */
@@ -90,7 +102,11 @@ class Attachments {
     const local = chat.rookery.files.send(room, chosen.map(({ file }) => file), body, options);
     const { uploads = [] } = chat.rookery.pending(room).find((one) => one.local === local) ?? {};
     uploads.forEach(({ id }, at) => previews.share(chosen[at]!.id, id));
-    for (const { id } of chosen) void deleteDraftFile(id);
+    this.#delete(place, chosen.map(({ id }) => id));
+  }
+
+  #delete(place: string, removed: string[]): void {
+    void Promise.all(removed.map(deleteDraftFile)).then(() => account.set(CHANGE, { place, removed } satisfies Change));
   }
 
   #put(place: string, one: Attachment): void {

@@ -34,11 +34,11 @@ export const keepDraftFile = (file: DraftFile): Promise<unknown> => next(async (
   for (const { id, file } of (await all()).reverse()) if ((bytes += file.size) > MOST) await remove(id);
 });
 
-/** The files of a user, in the order in which they were chosen. Those of others are deleted. */
-export const readDraftFiles = async (user: Id): Promise<DraftFile[]> => (await next(async () => {
+/** The wanted files of a user, in the order in which they were chosen. Those of others are deleted. */
+export const readDraftFiles = async (user: Id, isWanted: (file: DraftFile) => boolean): Promise<DraftFile[]> => (await next(async () => {
   const files = await all();
   for (const file of files) if (file.user !== user) await remove(file.id);
-  return Promise.all(files.filter((one) => one.user === user).map(async (one) => ({ ...one, file: await ownCopy(one.file, one.file) })));
+  return Promise.all(files.filter((one) => one.user === user && isWanted(one)).map(async (one) => ({ ...one, file: await ownCopy(one.file, one.file) })));
 })) ?? [];
 
 export const deleteDraftFile = (id: string): Promise<unknown> => next(() => remove(id));

@@ -49,6 +49,12 @@ class Drafts {
     return this.#drafts.get(place) ?? NONE;
   }
 
+  /** Takes the stored draft. This tab has missed another tab's change if it was suspended, or if the user had just typed here. */
+  reload(place: string): void {
+    this.#changedAt.delete(place);
+    this.#put(place, account.get(DRAFTS + place) as Stored | null);
+  }
+
   /** Whether the user has begun something there. */
   has(place: string): boolean {
     const { text, edit } = this.get(place);

@@ -73,6 +73,7 @@
   const touch = matchMedia("(pointer: coarse)").matches;
 
   onMount(() => {
+    drafts.reload(place);
     if (!touch) area.focus({ preventScroll: true });
     return () => commandLine.close();
   });
@@ -248,6 +249,8 @@
     event.preventDefault();
   }
 </script>
+
+<svelte:window onfocus={() => drafts.reload(place)} />
 
 <form class="composer" onsubmit={(event) => { event.preventDefault(); submit(); }}>
   <!-- It would ask the server for the names in the text. -->
