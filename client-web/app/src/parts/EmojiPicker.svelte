@@ -1,6 +1,7 @@
 <script lang="ts">
   import { emojiGroups, findEmoji, likes, type Emoji } from "../lib/emoji.svelte.js";
   import { t } from "../lib/language.svelte.js";
+  import { update } from "../lib/update.svelte.js";
   import Popover from "./Popover.svelte";
 
   let { anchor, label, onclose, onpick }: { anchor: HTMLElement; label: string; onclose: () => void; onpick: (emoji: string) => void } = $props();
@@ -18,6 +19,12 @@
   const shown = $derived(text.trim() ? findEmoji(groups, text, FOUND) : (groups[group] ?? []));
 
   emojiGroups().then((all) => (groups = all), () => (failed = true));
+
+  /** Browsers repeat a failed import only after a reload. */
+  function reload(event: Event) {
+    event.preventDefault();
+    location.reload();
+  }
 
   function pick(emoji: string) {
     likes.used(emoji);
@@ -59,7 +66,7 @@
     {/if}
     <div class="grid" bind:this={grid} role="group" aria-label={text.trim() ? t.searchEmoji : t.emojiGroupNames[group]}>
       {#each shown as emoji, at (emoji.emoji)}{@render choice(likes.toned(emoji), emoji.name, at === 0)}{/each}
-      {#if failed}<p class="soft tiny">{t.somethingWrong}</p>{:else if text.trim() && groups.length && !shown.length}<p class="soft tiny">{t.nothingFound}</p>{/if}
+      {#if failed}<p class="soft tiny">{update.ready ? t.newVersion : t.somethingWrong} <a href={location.href} onclick={reload}>{t.reload}</a></p>{:else if text.trim() && groups.length && !shown.length}<p class="soft tiny">{t.nothingFound}</p>{/if}
     </div>
     <div class="tones" role="group" aria-label={t.skinTone}>
       {#each ["✋", "✋🏻", "✋🏼", "✋🏽", "✋🏾", "✋🏿"] as hand, tone (hand)}<button type="button" aria-label="{t.skinTone} {tone + 1}" aria-pressed={likes.tone === tone} onclick={() => likes.choose(tone)}>{hand}</button>{/each}
