@@ -11,10 +11,16 @@
   import Logo from "./parts/Logo.svelte";
   import SignIn from "./SignIn.svelte";
 
+  const roomName = $derived.by(() => {
+    const room = router.current.page === "room" && chat.phase === "ready" && chat.room(router.current.room);
+    return room ? chat.title(room) : "";
+  });
+
   $effect(() => void language.choose(settings.language));
   $effect(() => {
     const { badge, serverName } = chat;
-    document.title = badge ? `(${badge}) ${serverName}` : serverName;
+    const title = roomName ? `${roomName} · ${serverName}` : serverName;
+    document.title = badge ? `(${badge}) ${title}` : title;
     // The icon of the installed application.
     void (badge ? navigator.setAppBadge?.(badge) : navigator.clearAppBadge?.())?.catch(() => {});
   });

@@ -22,6 +22,7 @@
   import { chat } from "./lib/chat.svelte.js";
   import { isShortcut } from "./lib/keys.js";
   import { t } from "./lib/language.svelte.js";
+  import { resumeLastRoom } from "./lib/lastroom.svelte.js";
   import { notifier } from "./lib/notifier.svelte.js";
   import { isMac } from "./lib/platform.js";
   import { presence } from "./lib/presence.js";
@@ -41,6 +42,7 @@
   import RoomList from "./RoomList.svelte";
   import SearchPanel from "./SearchPanel.svelte";
 
+  resumeLastRoom();
   onMount(() => {
     void update.begin();
     notifier.begin();
