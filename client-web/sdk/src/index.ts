@@ -34,7 +34,7 @@ export { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type H
 export { Refusal } from "./refusal.js";
 export { Rest } from "./rest.js";
 export type {
-  Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
+  Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, InboxItem, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
   NewServerInvite, NotificationSettings, OwnProfile, Permissions, Preferences, Profile, PushTarget, QuietHours, Room as RestRoom,
   RoomNotifications, ServerInfo, StatusText, TextPart, ThreadPage, ThreadSummary,
 } from "./resources.js";

@@ -183,6 +183,14 @@ export interface FollowedThread {
   last: Entry;
   read_seq: Seq;
 }
+/** A message that mentions the user, or a reply or reaction to a message of the user. */
+export interface InboxItem {
+  kind: "mention" | "reply" | "reaction";
+  room: Id;
+  entry: Entry;
+  /** The user's message that a `reply` or `reaction` is about. */
+  target?: Entry;
+}
 /** Hours without notifications, every day. */
 export interface QuietHours {
   /** Such as `22:00`, in the user's time. */

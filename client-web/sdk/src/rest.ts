@@ -4,7 +4,7 @@ import { checkPage } from "./decode.js";
 import type { FileInfo, FileLinkList, FilePlace, UploadLimits } from "./fileinfo.js";
 import { botRequests, botTokenRequests, commandRequests, incomingHookRequests, outgoingHookRequests } from "./integrations.js";
 import type {
-  Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
+  Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, InboxItem, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
   NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage,
   ThreadSummary,
 } from "./resources.js";
@@ -153,6 +153,11 @@ export class Rest {
   followedThreads = () => this.ask<List<FollowedThread>>("GET", "/v1/threads");
   /** The next page. `cursor` is the previous page's `next`. */
   moreFollowedThreads = (cursor: string) => this.ask<List<FollowedThread>>("GET", `/v1/threads${query({ cursor })}`);
+  /**
+   * The mentions of the user, and the replies and reactions to their messages, of the last 30 days: newest first. A page may be short, and
+   * still have a `next`. Older servers respond with 404.
+   */
+  inbox = (cursor?: string | null, limit?: number) => this.ask<List<InboxItem>>("GET", `/v1/inbox${query({ cursor, limit })}`);
 
   /**
    * Finds messages by words, `"phrases"`, and filters such as `from:ada`, `in:general`, `after:2026-12-01`, `has:file` and

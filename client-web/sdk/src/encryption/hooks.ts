@@ -25,7 +25,7 @@ interface QueuedFrame {
 }
 
 /** The places where REST answers, and the items of their lists, have rooms and entries. */
-type Answer = Partial<MyRoom & { room: Id; root: Entry; entries: Entry[]; items: unknown[] }>;
+type Answer = Partial<MyRoom & { room: Id; root: Entry; entry: Entry; target: Entry; entries: Entry[]; items: unknown[] }>;
 
 const isEntry = (value: unknown): value is Entry => typeof (value as Entry | null)?.kind === "string";
 const entriesIn = (frame: ServerFrame): Entry[] => (frame.type === "entries" || frame.type === "page" || frame.type === "latest" ? frame.entries : []);
@@ -162,7 +162,7 @@ export class EncryptionHooks {
 
   async #read(part: Answer, room: Id | undefined): Promise<void> {
     if (part.id && part.visibility) return this.#readRoom(part as MyRoom);
-    const entries = [part.root, part.last, ...(part.entries ?? []), ...(part.items ?? [])].filter(isEntry);
+    const entries = [part.root, part.last, part.entry, part.target, ...(part.entries ?? []), ...(part.items ?? [])].filter(isEntry);
     const place = room ?? part.room;
     if (place && entries.length) await this.#decrypt(place, entries);
   }
