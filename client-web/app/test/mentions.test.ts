@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isSmallRoom, namesIn, personIn } from "../src/lib/mentions.js";
+import { addedTo, isSmallRoom, namedIn, namesIn, personIn } from "../src/lib/mentions.js";
 
 const people = new Map([["ada", 1], ["ada.", 2], ["dr-no", 3]]);
 const find = (text: string) => personIn(text, (name) => people.get(name));
@@ -14,6 +14,25 @@ test("the longest name that somebody has counts, whatever its case", () => {
 test("names are found everywhere but in code, quotes and addresses", () => {
   expect(namesIn("**@ada** and\n- @bob\n\n| @cy1 |\n|---|\n| @dora |")).toEqual(["@ada", "@bob", "@cy1", "@dora"]);
   expect(namesIn("`@ada`\n> @bob\n```\n@cy1\n```\nme@example.org [x](https://example.org/@dora)")).toEqual([]);
+});
+
+test("@here, @channel and @everyone mention the room, unless a member has that name", () => {
+  for (const name of ["room", "here", "Channel", "everyone"]) expect(namedIn(`@${name}, look`, new Map())).toEqual({ users: [], room: true });
+  expect(namedIn("@here", new Map([["here", "id"]]))).toEqual({ users: ["id"], room: false });
+  expect(namedIn("`@here` @hereafter", new Map()).room).toBe(false);
+});
+
+test("a reply mentions the author of its target once, also if the text names too many", () => {
+  const many = new Map(Array.from({ length: 60 }, (_, at) => [`user${at}`, `id${at}`]));
+  expect(namedIn("@user1", many, "id1").users).toEqual(["id1"]);
+  const { users } = namedIn([...many.keys()].map((name) => `@${name}`).join(" "), many, "author");
+  expect([users.length, users.includes("author")]).toEqual([50, true]);
+});
+
+test("an edit adds those who were neither mentioned nor named before", () => {
+  const only = (...users: string[]) => ({ users, room: false });
+  expect(addedTo({ users: ["a", "b", "c"], room: true }, only("a"), only("b"))).toEqual({ users: ["c"], room: true });
+  expect(addedTo({ users: ["a"], room: true }, { users: ["a", "b"], room: true })).toBeNull();
 });
 
 test("only people count towards the 20 up to which everybody may mention the room", () => {

@@ -1,11 +1,13 @@
 /** Finds `@name` in texts, and decides whom it can stand for. Functions without side effects. */
-import type { Profile } from "@rookery/sdk";
+import type { Id, Mentions, Profile } from "@rookery/sdk";
 import { parseMarkup, type Block, type Inline } from "./markup.js";
 
 /** Stands for everybody, as in `@room`. */
 export const EVERYBODY = "room";
-/** Webhooks write Slack's words for it. */
+/** Users and webhooks also write Slack's words for it. */
 export const NAMES_OF_EVERYBODY = [EVERYBODY, "here", "channel", "everyone"];
+/** The server takes no more in one message. */
+const MOST_MENTIONED = 50;
 /** In rooms with more people, only administrators mention everybody. */
 const SMALL_ROOM = 20;
 
@@ -28,6 +30,24 @@ export function personIn<T>(text: string, find: (name: string) => T | undefined)
     if (person !== undefined) return { person, length: name.length + 1 };
   }
   return null;
+}
+
+/**
+ * Whom a text names. `people`: their ids by name. A user called `here` keeps that name. `repliedTo`: the author of the message that the
+ * text replies to, who is mentioned without a name.
+ */
+export function namedIn(text: string, people: ReadonlyMap<string, Id>, repliedTo?: Id): Mentions {
+  const find = (name: string) => (name === EVERYBODY ? EVERYBODY : (people.get(name) ?? (NAMES_OF_EVERYBODY.includes(name) ? EVERYBODY : undefined)));
+  const found = new Set([...(repliedTo ? [repliedTo] : []), ...namesIn(text).flatMap((name) => personIn(name, find)?.person ?? [])]);
+  const room = found.delete(EVERYBODY);
+  return { users: [...found].slice(0, MOST_MENTIONED), room };
+}
+
+/** Those in `now` who are in none of `before`; null if there is nobody. */
+export function addedTo(now: Mentions, ...before: Mentions[]): Mentions | null {
+  const users = now.users.filter((user) => !before.some((one) => one.users.includes(user)));
+  const room = now.room && !before.some((one) => one.room);
+  return users.length || room ? { users, room } : null;
 }
 
 /** Everything in a message that may be a name. Code is no place for them. */

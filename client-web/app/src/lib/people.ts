@@ -2,10 +2,8 @@
 import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@rookery/sdk";
 import { chat } from "./chat.svelte.js";
 import { fold } from "./fold.js";
-import { EVERYBODY, isSmallRoom, namesIn, personIn } from "./mentions.js";
+import { isSmallRoom, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "./mentions.js";
 
-/** The server takes no more in one message. */
-const MOST_MENTIONED = 50;
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
 const RECENT_ENTRIES = 200;
 /** Names in one message that are looked up among all people. */
@@ -40,17 +38,12 @@ export class RoomPeople {
     return this.#all().filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
   }
 
-  /** Whom a text mentions. */
-  mentionsIn(text: string): Partial<Mentions> {
-    const names = namesIn(text);
-    if (!names.length) return {};
+  /** Whom a text names, also if the user may not mention everybody. A reply mentions the author of its target, unless that is a bot. */
+  namedIn(text: string, repliedTo?: Id): Mentions {
     // Before the members are loaded, such as without a connection, all people whom this page knows count.
-    const known = this.#members.length ? this.#all() : [...chat.profiles.values()].filter(({ id }) => id !== chat.me?.id);
-    const people = new Map<string, Id>(known.map(({ name, id }) => [name, id]));
-    if (this.mayCallAll) people.set(EVERYBODY, EVERYBODY);
-    const found = new Set(names.flatMap((name) => personIn(name, (one) => people.get(one))?.person ?? []));
-    const room = found.delete(EVERYBODY);
-    return { users: [...found].slice(0, MOST_MENTIONED), room };
+    const known = !text.includes("@") ? [] : this.#members.length ? this.#all() : [...chat.profiles.values()].filter(({ id }) => id !== chat.me?.id);
+    const isPerson = repliedTo !== chat.me?.id && !chat.profiles.get(repliedTo ?? "")?.bot;
+    return namedIn(text, new Map(known.map(({ name, id }) => [name, id])), isPerson ? repliedTo : undefined);
   }
 
   /** The people whom a text names, and who are not in the room. */
@@ -60,7 +53,7 @@ export class RoomPeople {
     if (!names.length || (await chat.rookery.isEncrypted(this.room().id))) return [];
     await this.load();
     while (this.#next) await this.#next;
-    const inside = new Set([EVERYBODY, chat.me?.name, ...this.#all().map(({ name }) => name)]);
+    const inside = new Set([...NAMES_OF_EVERYBODY, chat.me?.name, ...this.#all().map(({ name }) => name)]);
     const unknown = [...new Set(names)].filter((name) => !personIn(name, (one) => inside.has(one) || undefined));
     const found = await Promise.all(unknown.slice(0, MOST_LOOKED_UP).map(async (name) => {
       const { items } = await chat.rookery.rest.findUsers(name.slice(1).replace(/[._-]+$/, "").toLowerCase());

@@ -4,11 +4,11 @@ import { chat } from "./chat.svelte.js";
 import { catalogue, type Command } from "./commands/catalogue.svelte.js";
 import { isMeant } from "./completion.js";
 import { emojiGroups, findEmoji, type Emoji } from "./emoji.svelte.js";
-import { EVERYBODY } from "./mentions.js";
+import { NAMES_OF_EVERYBODY } from "./mentions.js";
 import type { RoomPeople } from "./people.js";
 
 /** `room`: everybody in it. */
-export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room" } | { type: "command"; command: Command };
+export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room"; name: string } | { type: "command"; command: Command };
 
 const MOST = 8;
 
@@ -81,8 +81,8 @@ export class Suggester {
   async #findPeople(name: string, only: Mentions | undefined): Promise<Suggestion[]> {
     await this.people.load();
     const found = this.people.find(name, only ? Infinity : MOST).filter(({ id }) => !only || only.users.includes(id)).map((person): Suggestion => ({ type: "person", person }));
-    const all = EVERYBODY.startsWith(name.toLowerCase()) && (only ? only.room : this.people.mayCallAll);
-    return all ? [...found.slice(0, MOST - 1), { type: "room" }] : found;
+    const all = NAMES_OF_EVERYBODY.find((one) => one.startsWith(name.toLowerCase()));
+    return all && (only ? only.room : this.people.mayCallAll) ? [...found.slice(0, MOST - 1), { type: "room", name: all }] : found;
   }
 }
 

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { inThread, withMentions, type ListedRoom, type Seq } from "@rookery/sdk";
+  import { inThread, withMentions, type ListedRoom, type Mentions, type Seq } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
   import { attachments } from "../lib/attachments.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
@@ -16,7 +16,7 @@
   import { t } from "../lib/language.svelte.js";
   import type { Intent, MessageLine } from "../lib/lines.js";
   import { isBlank, isInOpenCode } from "../lib/markup.js";
-  import { EVERYBODY } from "../lib/mentions.js";
+  import { addedTo } from "../lib/mentions.js";
   import { pasted } from "../lib/paste.js";
   import { RoomPeople } from "../lib/people.js";
   import { Suggester, type Suggestion } from "../lib/suggestions.svelte.js";
@@ -28,6 +28,7 @@
   import CommandNotes from "./CommandNotes.svelte";
   import Outsiders from "./Outsiders.svelte";
   import Suggestions from "./Suggestions.svelte";
+  import Unnotified, { type Missed } from "./Unnotified.svelte";
 
   /**
    * `thread`: the first message of the thread that is answered. `oneditlast`: begins to edit the last message, and returns whether there
@@ -61,6 +62,7 @@
   const quotation = $derived(reply && (chat.log(room.id).quotation(reply.seq) ?? (answered?.seq === reply.seq ? answered : null)));
   /** The text of the last message from here. */
   let lastSent = $state("");
+  let missed = $state.raw<Missed | null>(null);
   /** Why files were not taken. */
   let complaints = $state.raw<string[]>([]);
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
@@ -149,10 +151,16 @@
 
   function correct({ seq, files, hidesPreviews = false, before }: Edit, text: string) {
     if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, editOf(text, files, hidesPreviews), { kind: "edit", target: seq });
+    const mentions = addedTo(allowed(people.namedIn(text)), before.mentions, people.namedIn(before.text));
+    missed = mentions && { why: "edit", seq, mentions };
   }
 
+  const allowed = ({ users, room }: Mentions): Mentions => ({ users, room: room && people.mayCallAll });
+
   function say(text: string) {
-    const body = withMentions(text, people.mentionsIn(text));
+    const named = people.namedIn(text, reply?.from);
+    const body = withMentions(text, allowed(named));
+    missed = named.room && !people.mayCallAll && room.visibility !== "direct" ? { why: "forbidden" } : null;
     const target = thread ?? reply?.seq;
     attachments.send(place, room.id, thread === undefined ? body : inThread(body, alsoInRoom), target === undefined ? {} : { target });
     alsoInRoom = false;
@@ -196,7 +204,7 @@
       likes.used(likes.toned(suggestion.emoji));
     } else {
       const next = /^\s/.test(text.slice(area.selectionEnd));
-      const name = suggestion.type === "command" ? `/${suggestion.command.name}` : `@${suggestion.type === "room" ? EVERYBODY : suggestion.person.name}`;
+      const name = suggestion.type === "command" ? `/${suggestion.command.name}` : `@${suggestion.type === "room" ? suggestion.name : suggestion.person.name}`;
       insert(next ? name : `${name} `);
       if (next) area.setSelectionRange(area.selectionEnd + 1, area.selectionEnd + 1);
     }
@@ -255,6 +263,7 @@
 <form class="composer" onsubmit={(event) => { event.preventDefault(); submit(); }}>
   <!-- It would ask the server for the names in the text. -->
   {#if lastSent.includes("@")}<Outsiders {room} {people} text={lastSent} />{/if}
+  <Unnotified room={room.id} {thread} {missed} onclose={() => { missed = null; focus(); }} />
   <CommandNotes id="{id}-hint" {room} {place} line={commandLine} {hint} onsend={() => send(said)} ondone={focus} />
   <div class="box">
     {#if suggester.list.length}<Suggestions id="{id}-list" suggestions={suggester.list} bind:chosen={suggester.chosen} onchoose={complete} />{/if}

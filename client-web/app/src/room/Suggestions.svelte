@@ -2,7 +2,6 @@
   import { likes } from "../lib/emoji.svelte.js";
   import { inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
-  import { EVERYBODY } from "../lib/mentions.js";
   import type { Suggestion } from "../lib/suggestions.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import BotBadge from "../parts/BotBadge.svelte";
@@ -29,7 +28,7 @@
       {:else if suggestion.type === "command"}
         {@const { name, usage, description } = suggestion.command}
         <span class="cut"><strong>/{name}</strong> <span class="soft">{usage}</span></span> <span class="soft tiny cut" dir="auto">{description}</span>
-      {:else}<span class="sign"><Icon name="people" size={16} /></span><span class="grow cut">{t.everybodyHere}</span><span class="soft tiny">@{EVERYBODY}</span>{/if}
+      {:else}<span class="sign"><Icon name="people" size={16} /></span><span class="grow cut">{t.everybodyHere}</span><span class="soft tiny">@{suggestion.name}</span>{/if}
     </li>
   {/each}
 </ul>

@@ -1,0 +1,41 @@
+<script lang="ts" module>
+  import type { Mentions, Seq } from "@rookery/sdk";
+
+  /** Whom the last message named without notifying them: an edit has added them, or the user may not mention everybody. */
+  export type Missed = { why: "edit"; seq: Seq; mentions: Mentions } | { why: "forbidden" };
+</script>
+
+<script lang="ts">
+  import { inThread, withMentions, type Id } from "@rookery/sdk";
+  import { chat } from "../lib/chat.svelte.js";
+  import { t } from "../lib/language.svelte.js";
+  import { EVERYBODY } from "../lib/mentions.js";
+  import Icon from "../parts/Icon.svelte";
+  import { words } from "../texts/attention.js";
+
+  let { room, thread, missed, onclose }: { room: Id; thread: Seq | undefined; missed: Missed | null; onclose: () => void } = $props();
+
+  const namesOf = ({ users, room }: Mentions): string =>
+    [...users.flatMap((user) => chat.profile(user)?.name ?? []), ...(room ? [EVERYBODY] : [])].map((name) => `@${name}`).join(", ");
+
+  function notify({ seq, mentions }: Missed & { why: "edit" }) {
+    const body = withMentions(namesOf(mentions), mentions);
+    chat.rookery.send(room, thread === undefined ? body : inThread(body), { target: thread ?? seq });
+    onclose();
+  }
+</script>
+
+<div role="status">
+  {#if missed}
+    <div class="note line">
+      <p class="grow">{missed.why === "edit" ? words.editNotifiesNobody(namesOf(missed.mentions)) : words.onlyAdministratorsCallAll}</p>
+      {#if missed.why === "edit"}<button class="button small" type="button" onclick={() => notify(missed)}>{words.notifyByReply}</button>{/if}
+      <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={onclose}><Icon name="close" size={16} /></button>
+    </div>
+  {/if}
+</div>
+
+<style>
+  .note { flex-wrap: wrap; margin-bottom: var(--s2); padding-block: var(--s1); padding-inline-end: var(--s1); background: var(--warn-wash); color: var(--warn); overflow-wrap: anywhere; }
+  p { min-width: min(12rem, 100%); }
+</style>

@@ -1,0 +1,82 @@
+/** The texts of the inbox, of notifications and of mentions that notify nobody, in English and German. */
+import { inLanguage } from "../lib/language.svelte.js";
+
+const en = {
+  inbox: "Inbox",
+  filtersLabel: "Filters",
+  filters: { all: "All", mention: "Mentions", reply: "Replies", thread: "Threads", reaction: "Reactions", invitation: "Invitations", saved: "Saved" },
+  nothing: "Nothing here.",
+  isNew: "New: ",
+  mentioned: "mentioned you",
+  replied: "replied to you",
+  repliedInThread: "replied in a thread",
+  reacted: (emoji: string) => `reacted with ${emoji}`,
+  invites: "invites you",
+  newMessages: (count: number) => (count === 1 ? "1 new message for you" : `${count} new messages for you`),
+  inRoom: (room: string) => `in ${room}`,
+  markRead: "Mark as read",
+  partial: "This server does not list earlier mentions, replies and reactions.",
+  invitationTo: (room: string) => `Invitation to ${room}`,
+  newReplyIn: (room: string) => `New reply in a thread in ${room}`,
+
+  playSound: "Play a sound",
+  test: "Test notifications",
+  testBody: "This is how notifications look.",
+  findings: {
+    shown: "The browser has accepted the notification. If you did not see it, allow this browser in your system's notification settings, and turn off the system's focus mode.",
+    insecure: "Browsers allow notifications only on pages with HTTPS. Ask the server's operator.",
+    unsupported: "This browser has no notifications. On an iPhone or iPad, add this page to the home screen, and open it from there.",
+    denied: "The browser blocks notifications of this page. Allow them under the icon beside the address, and test again.",
+    unanswered: "The browser did not get your permission. Test again and choose “Allow”, or look for a bell beside the address.",
+    failed: "The browser refused to show the notification. Private windows often do.",
+    off: "Notifications are switched off on this device, so only this test is shown.",
+    dnd: "Your status is “do not disturb”, so messages cause no notifications.",
+    quiet: "Your quiet hours are now, so messages cause no notifications.",
+    mute: "The browser blocks sound. Allow sound or autoplay in its settings for this page.",
+  },
+
+  editNotifiesNobody: (names: string) => `An edit notifies nobody: ${names} won't hear of it.`,
+  notifyByReply: "Notify with a reply",
+  onlyAdministratorsCallAll: "In a room of this size, only administrators can notify everybody. Your message was sent without that.",
+};
+
+const de: typeof en = {
+  inbox: "Eingang",
+  filtersLabel: "Filter",
+  filters: { all: "Alles", mention: "Erwähnungen", reply: "Antworten", thread: "Threads", reaction: "Reaktionen", invitation: "Einladungen", saved: "Gemerkt" },
+  nothing: "Hier ist nichts.",
+  isNew: "Neu: ",
+  mentioned: "hat dich erwähnt",
+  replied: "hat dir geantwortet",
+  repliedInThread: "hat in einem Thread geantwortet",
+  reacted: (emoji) => `hat mit ${emoji} reagiert`,
+  invites: "lädt dich ein",
+  newMessages: (count) => (count === 1 ? "1 neue Nachricht für dich" : `${count} neue Nachrichten für dich`),
+  inRoom: (room) => `in ${room}`,
+  markRead: "Als gelesen markieren",
+  partial: "Dieser Server listet frühere Erwähnungen, Antworten und Reaktionen nicht auf.",
+  invitationTo: (room) => `Einladung zu ${room}`,
+  newReplyIn: (room) => `Neue Antwort in einem Thread in ${room}`,
+
+  playSound: "Einen Ton abspielen",
+  test: "Benachrichtigungen testen",
+  testBody: "So sehen Benachrichtigungen aus.",
+  findings: {
+    shown: "Der Browser hat die Benachrichtigung angenommen. Falls du sie nicht gesehen hast, erlaube diesem Browser in den Systemeinstellungen Mitteilungen, und schalte dort den Fokusmodus aus.",
+    insecure: "Browser erlauben Benachrichtigungen nur auf Seiten mit HTTPS. Frag den Betreiber des Servers.",
+    unsupported: "Dieser Browser kennt keine Benachrichtigungen. Leg diese Seite auf einem iPhone oder iPad auf den Home-Bildschirm, und öffne sie von dort.",
+    denied: "Der Browser blockiert Benachrichtigungen dieser Seite. Erlaube sie über das Symbol neben der Adresse, und teste noch einmal.",
+    unanswered: "Der Browser hat deine Erlaubnis nicht bekommen. Teste noch einmal und wähle „Erlauben“, oder such die Glocke neben der Adresse.",
+    failed: "Der Browser hat die Benachrichtigung abgelehnt. Private Fenster tun das oft.",
+    off: "Benachrichtigungen sind auf diesem Gerät ausgeschaltet. Nur dieser Test wird gezeigt.",
+    dnd: "Dein Status ist „Nicht stören“. Deshalb wirst du nicht benachrichtigt.",
+    quiet: "Jetzt ist deine Ruhezeit. Deshalb wirst du nicht benachrichtigt.",
+    mute: "Der Browser blockiert Töne. Erlaube Ton oder automatische Wiedergabe in seinen Einstellungen für diese Seite.",
+  },
+
+  editNotifiesNobody: (names) => `Eine Bearbeitung benachrichtigt niemanden, auch nicht ${names}.`,
+  notifyByReply: "Mit einer Antwort benachrichtigen",
+  onlyAdministratorsCallAll: "In einem Raum dieser Größe können nur Administratoren alle benachrichtigen. Deine Nachricht wurde ohne das gesendet.",
+};
+
+export const words = inLanguage({ en, de });
