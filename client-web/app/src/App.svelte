@@ -2,6 +2,7 @@
   import { paintAccent } from "./lib/accent.js";
   import { account, UNFINISHED_SETUP } from "./lib/account.js";
   import { chat } from "./lib/chat.svelte.js";
+  import { withDot } from "./lib/favicon.js";
   import { language, t } from "./lib/language.svelte.js";
   import { reason } from "./lib/reasons.js";
   import { isMailLink, router } from "./lib/route.svelte.js";
@@ -30,10 +31,14 @@
 
   const icon = document.querySelector<HTMLLinkElement>('link[rel="icon"]')!;
   const ownIcon = icon.href;
+  const plainIcon = $derived(chat.server.logo ? chat.rookery.avatarUrl(chat.server.logo) : ownIcon);
+  const hasBadge = $derived(chat.badge > 0);
   $effect(() => {
-    const { logo } = chat.server;
-    const href = logo ? chat.rookery.avatarUrl(logo) : ownIcon;
-    if (icon.href !== href) Object.assign(icon, { href, type: "" });
+    let isCurrent = true;
+    const show = (href: string) => isCurrent && icon.href !== href && Object.assign(icon, { href, type: "" });
+    if (hasBadge) void withDot(plainIcon).then(show);
+    else show(plainIcon);
+    return () => (isCurrent = false);
   });
 
   const route = $derived(router.current);

@@ -1,6 +1,6 @@
 import type { Entry } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { isQuiet, isWanted, type RoomChoice } from "../src/lib/attention.js";
+import { countWanted, isQuiet, isWanted, type RoomChoice } from "../src/lib/attention.js";
 
 const NOW = 1_000_000;
 const entry = (mentions?: object): Entry => ({ seq: 1, at: 1, from: "bob", kind: "message", body: { text: "x", ...(mentions && { mentions }) } });
@@ -20,6 +20,25 @@ test("all direct messages are wanted, and mentions elsewhere, unless the user ha
 test("a muted room tells nothing until its time has come", () => {
   expect(wanted(entry(), "direct", { muted_until: NOW + 1 })).toBe(false);
   expect(wanted(entry(), "direct", { muted_until: NOW })).toBe(true);
+});
+
+test("a reply in a thread concerns its followers, those whom it mentions, and everybody in a conversation", () => {
+  const reply = (mentions?: object): Entry => ({ ...entry(), kind: "reply", target: 1, body: { text: "x", thread: true, ...(mentions && { mentions }) } });
+  const followed = (level: RoomChoice["level"]) => isWanted(reply(), { visibility: "public" }, { level, muted_until: 0 }, "ada", NOW, true);
+  expect(wanted(reply(), "public", { level: "all" })).toBe(false);
+  expect(wanted(reply({ users: ["ada"] }), "public")).toBe(true);
+  expect(wanted(reply(), "direct")).toBe(true);
+  expect([followed(null), followed("nothing")]).toEqual([true, false]);
+});
+
+test("a room counts the messages that would notify, and an invitation counts as one", () => {
+  for (const visibility of ["direct", "public"] as const) {
+    for (const choice of [{}, { level: "all" }, { level: "mentions" }, { level: "nothing" }, { muted_until: NOW + 1 }] as const) {
+      const notifying = [entry(), entry(), entry({ users: ["ada"] })].filter((one) => wanted(one, visibility, choice));
+      expect(countWanted({ visibility, role: "member", unread: 3, mentions: 1 }, { level: null, muted_until: 0, ...choice }, NOW)).toBe(notifying.length);
+    }
+  }
+  expect(countWanted({ visibility: "private", role: null, unread: 0, mentions: 0 }, { level: null, muted_until: 0 }, NOW)).toBe(1);
 });
 
 test("hours of quiet may span midnight", () => {

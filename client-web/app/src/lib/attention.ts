@@ -1,5 +1,9 @@
-/** Which messages a user is notified of. Functions without side effects. */
-import { isMentioned, type Entry, type Id, type Millis, type MyRoom } from "@rookery/sdk";
+/**
+ * What concerns the user: an invitation, and in a room that is not muted a mention, a reply in a followed thread, and every message if the
+ * room's level is `all`. A reply to the user is a mention. The list, the inbox, the title, the icons, notifications and the announcements
+ * for screen readers all follow this rule. Functions without side effects.
+ */
+import { isMentioned, isOnlyInThread, type Entry, type Id, type ListedRoom, type Millis, type MyRoom } from "@rookery/sdk";
 import { isConversation } from "./conversations.js";
 
 export const LEVELS = ["all", "mentions", "nothing"] as const;
@@ -31,7 +35,15 @@ export function isQuiet({ from, until }: QuietHours, now: Date): boolean {
   return from <= until ? minute >= from && minute < until : minute >= from || minute < until;
 }
 
-/** Whether the user wants to be notified of a message in this room. */
-export function isWanted(entry: Entry, room: Place, choice: RoomChoice, me: Id, now: Millis): boolean {
-  return !isMuted(choice, now) && (levelOf(room, choice) === "all" || isMentioned(me, entry));
+/** Whether a message concerns the user. `isFollowed`: it is in a thread that the user follows. */
+export function isWanted(entry: Entry, room: Place, choice: RoomChoice, me: Id, now: Millis, isFollowed = false): boolean {
+  if (isMuted(choice, now)) return false;
+  return isMentioned(me, entry) || isFollowed || (levelOf(room, choice) === "all" && (!isOnlyInThread(entry) || isConversation(room)));
+}
+
+/** How many of a room's unread messages concern the user, without those in threads. An invitation counts as one. */
+export function countWanted(room: Place & Pick<ListedRoom, "role" | "unread" | "mentions">, choice: RoomChoice, now: Millis): number {
+  if (!room.role) return 1;
+  if (isMuted(choice, now)) return 0;
+  return levelOf(room, choice) === "all" ? room.unread : room.mentions;
 }

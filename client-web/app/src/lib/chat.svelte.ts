@@ -7,6 +7,7 @@ import {
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
 import { account, DRAFTS } from "./account.js";
+import { countWanted } from "./attention.js";
 import { authorName } from "./author.js";
 import { Batch } from "./batch.js";
 import { deleteDraftFiles } from "./draftfiles.js";
@@ -87,8 +88,10 @@ class Chat {
   readonly typing = new SvelteMap<Id, Id[]>();
   readonly pins = new Pins(this.rookery.rest);
   readonly threads = new Threads(this.rookery);
-  /** Unread direct messages and mentions, except those in muted rooms: the number in the title and on the application's icon. */
-  badge = $derived(this.rooms.reduce((sum, room) => sum + (notifications.isMuted(room.id) ? 0 : this.highlightsOf(room)), 0));
+  /** The followed threads with unread replies, except those in muted rooms. */
+  readonly unreadThreads = $derived(this.threads.followed?.filter(({ room, unread }) => unread > 0 && this.room(room) && !notifications.isMuted(room)) ?? []);
+  /** All that concerns the user, with each thread once: the number of the inbox, in the title and on the application's icon. */
+  readonly badge = $derived(this.rooms.reduce((sum, room) => sum + this.highlightsOf(room), this.unreadThreads.length));
   readonly #byId = $derived(new Map(this.rooms.map((room) => [room.id, room])));
   readonly #batch = new Batch();
   readonly #logs = new Map<Id, RoomLog>();
@@ -258,7 +261,7 @@ class Chat {
 
   #gone(room: Id): void {
     this.rookery.forgetRoom(room);
-    router.go("#/");
+    if (router.current.page !== "room" || router.current.room === room) router.go("#/");
   }
 
   /** Adds a room from a response, and shows the change at once instead of with the next batch. */
@@ -341,11 +344,11 @@ class Chat {
     return mark === undefined ? unread : Math.max(unread, this.#marked.of(room, mark));
   }
 
-  /** How many unread messages are for the user: all in a conversation, and mentions in a room. */
+  /** How many of a room's unread messages concern the user. */
   highlightsOf(room: ListedRoom): number {
-    if (isConversation(room)) return this.unreadOf(room);
     // Copies of earlier versions have no such count.
-    return room.id === this.reading ? 0 : (room.mentions ?? 0);
+    const mentions = room.id === this.reading ? 0 : (room.mentions ?? 0);
+    return countWanted({ ...room, unread: this.unreadOf(room), mentions }, notifications.of(room.id), clock.now);
   }
 
   /** The unread entries of a room that is being opened; null if there are none. */
