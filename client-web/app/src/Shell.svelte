@@ -12,12 +12,12 @@
   import { onMount } from "svelte";
   import { on } from "svelte/events";
   import BrowseDialog from "./dialogs/BrowseDialog.svelte";
+  import KeysDialog from "./dialogs/KeysDialog.svelte";
   import NewMessageDialog from "./dialogs/NewMessageDialog.svelte";
   import NewRoomDialog from "./dialogs/NewRoomDialog.svelte";
   import Palette, { type Command } from "./dialogs/Palette.svelte";
   import ProfileDialog from "./dialogs/ProfileDialog.svelte";
-  import SavedDialog from "./dialogs/SavedDialog.svelte";
-  import ThreadsDialog from "./dialogs/ThreadsDialog.svelte";
+  import Inbox from "./inbox/Inbox.svelte";
   import { attachments } from "./lib/attachments.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
   import { isShortcut } from "./lib/keys.js";
@@ -30,9 +30,11 @@
   import { adminHref, roomHref, router } from "./lib/route.svelte.js";
   import { searchPanel } from "./lib/search.svelte.js";
   import { settings } from "./lib/settings.svelte.js";
+  import { markAllRead } from "./lib/unread.js";
   import { update } from "./lib/update.svelte.js";
   import { viewer } from "./lib/viewer.svelte.js";
   import { watchUsers } from "./lib/watch.svelte.js";
+  import Announcer from "./parts/Announcer.svelte";
   import Icon from "./parts/Icon.svelte";
   import Logo from "./parts/Logo.svelte";
   import ProfileCard from "./parts/ProfileCard.svelte";
@@ -41,6 +43,8 @@
   import RoomView from "./room/RoomView.svelte";
   import RoomList from "./RoomList.svelte";
   import SearchPanel from "./SearchPanel.svelte";
+  import { words as attention } from "./texts/attention.js";
+  import { words } from "./texts/list.js";
 
   resumeLastRoom();
   onMount(() => {
@@ -52,7 +56,7 @@
     void attachments.begin();
   });
 
-  type DialogName = "find" | "browse" | "new" | "direct" | "profile" | "saved" | "threads" | "invite";
+  type DialogName = "find" | "browse" | "new" | "direct" | "profile" | "inbox" | "saved" | "threads" | "keys" | "invite";
   let dialog = $state<DialogName | null>(null);
   const route = $derived(router.current);
   const close = () => (dialog = null);
@@ -88,23 +92,31 @@
     ...(chat.permissions.invite ? [{ name: t.inviteColleagues, icon: "invite", run: () => (dialog = "invite") } satisfies Command] : []),
     { name: t.newMessage, icon: "message", run: () => (dialog = "direct") },
     { name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") },
+    { name: attention.inbox, icon: "inbox", run: () => (dialog = "inbox") },
     ...(chat.threads.followed ? [{ name: t.threads, icon: "thread", run: () => (dialog = "threads") } satisfies Command] : []),
     { name: t.searchMessages, icon: "search", run: () => (searchPanel.text = "") },
     { name: t.savedMessages, icon: "bookmark", run: () => (dialog = "saved") },
+    { name: words.markAllRead, icon: "check", run: markAllRead },
+    { name: words.keys, icon: "keys", run: () => (dialog = "keys") },
     { name: t.settings, icon: "settings", run: () => (dialog = "profile") },
     ...(chat.permissions.administration ? [{ name: t.administration, icon: "admin", run: () => router.go(adminHref()) } satisfies Command] : []),
     ...Object.entries(t.themes).map(([theme, name]): Command => ({ name: `${t.theme}: ${name}`, icon: "theme", run: () => settings.change({ theme }) })),
     { name: t.signOut, icon: "leave", run: () => chat.signOut().catch(chat.tellError) },
   ]);
 
+  const toggle = (name: DialogName) => (dialog = dialog === name ? null : name);
+
   function onkeydown(event: KeyboardEvent) {
-    if (isShortcut(event, "k")) {
-      event.preventDefault();
-      dialog = dialog === "find" ? null : "find";
-    } else if (!dialog && event.altKey && !event.shiftKey && (event.key === "ArrowDown" || event.key === "ArrowUp")) {
-      event.preventDefault();
-      sidebar?.step(event.key === "ArrowDown" ? 1 : -1);
-    }
+    const { key, altKey, shiftKey, ctrlKey, metaKey } = event;
+    const isFree = !document.querySelector("dialog[open]");
+    if (isShortcut(event, "k")) toggle("find");
+    else if (isShortcut(event, "j")) toggle("inbox");
+    // Many layouts have the slash only with Shift.
+    else if (isShortcut(event, "/") || (key === "/" && (ctrlKey || metaKey) && !altKey)) toggle("keys");
+    else if (isFree && !event.defaultPrevented && altKey && (key === "ArrowDown" || key === "ArrowUp")) sidebar?.step(key === "ArrowDown" ? 1 : -1, shiftKey);
+    else if (isFree && shiftKey && key === "Escape") markAllRead();
+    else return;
+    event.preventDefault();
   }
 
   // Only while it is needed: Firefox keeps no page with this listener in its back/forward cache.
@@ -147,13 +159,14 @@
         {#if chat.permissions.create_rooms}<button class="button" type="button" onclick={() => (dialog = "new")}><Icon name="plus" size={16} />{t.createRoom}</button>{/if}
         <button class="button" type="button" onclick={() => (dialog = "direct")}><Icon name="message" size={16} />{t.newMessage}</button>
       </div>
-      <p class="soft tiny keys"><kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>K</kbd> {t.keyFind} · <kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {t.keyStep}</p>
+      <p class="soft tiny keys"><kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>K</kbd> {t.keyFind} · <kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {t.keyStep} · <kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>/</kbd> {words.keys}</p>
     </main>
   {/if}
   {#if searchPanel.text !== null}<SearchPanel />{/if}
 </div>
 {/if}
 
+<Announcer />
 <div class="notice" role="status" aria-live="polite">
   {#if chat.notice}<p>{chat.notice}</p>{/if}
   {#if update.ready}<p class="offer">{t.newVersion} <button class="link" type="button" onclick={() => location.reload()}>{t.reload}</button> <button class="link" type="button" onclick={() => (update.ready = false)}>{t.notNow}</button></p>{/if}
@@ -166,8 +179,10 @@
 {#if dialog === "new"}<NewRoomDialog onclose={close} />{/if}
 {#if dialog === "direct"}<NewMessageDialog onclose={close} />{/if}
 {#if dialog === "profile"}<ProfileDialog onclose={close} />{/if}
-{#if dialog === "threads"}<ThreadsDialog onclose={close} />{/if}
-{#if dialog === "saved"}<SavedDialog onclose={close} />{/if}
+{#if dialog === "inbox"}<Inbox filter="all" onclose={close} />{/if}
+{#if dialog === "threads"}<Inbox filter="thread" onclose={close} />{/if}
+{#if dialog === "saved"}<Inbox filter="saved" onclose={close} />{/if}
+{#if dialog === "keys"}<KeysDialog onclose={close} />{/if}
 {#if dialog === "invite"}{#await loadInvitation() then loaded}{#if loaded}<loaded.default onclose={close} />{/if}{/await}{/if}
 
 <style>

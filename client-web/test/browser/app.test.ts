@@ -42,7 +42,7 @@ test("two users exchange messages in a room and directly", async () => {
 
   await ada.writeTo("grace");
   await ada.say("Just between us");
-  await grace.page.getByRole("navigation").getByText("Just between us").waitFor();
+  await grace.page.getByRole("navigation").getByRole("link", { name: /ada.*1 unread/ }).waitFor();
   await grace.shot("unread");
   await grace.page.getByRole("navigation").getByRole("link", { name: /ada/ }).first().click();
   await grace.hears("Just between us");

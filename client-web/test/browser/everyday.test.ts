@@ -171,7 +171,7 @@ describe("lists", () => {
     const rooms = ada.page.getByRole("dialog").getByRole("listitem");
     const before = await rooms.allTextContents();
     await post(last, "moves the room up");
-    await sidebar().getByText("moves the room up").waitFor();
+    await sidebar().getByText("moves the room up").waitFor({ state: "attached" });
     expect(await rooms.allTextContents()).toEqual(before);
     await ada.page.getByRole("searchbox").fill("e");
     await ada.page.keyboard.press("ArrowDown");
@@ -182,6 +182,8 @@ describe("lists", () => {
 
   test("the rooms stand still under the pointer, and in the list of Ctrl K", async () => {
     const names = sidebar().locator(".name");
+    await ada.page.getByRole("button", { name: "List options" }).click();
+    await ada.page.getByRole("menuitem", { name: "Sort by activity" }).click();
     await listed("Young").hover();
     await ada.page.keyboard.press("Control+k");
     const options = ada.page.getByRole("option").locator(".name");
@@ -189,13 +191,13 @@ describe("lists", () => {
     const offered = await options.allTextContents();
     const bottom = (await grace.rest.publicRooms("Elsewhere")).items[0]!.id;
     await post(bottom, "from the bottom");
-    await sidebar().getByText("from the bottom").waitFor();
+    await sidebar().getByText("from the bottom").waitFor({ state: "attached" });
     expect(await options.allTextContents()).toEqual(offered);
     await ada.page.keyboard.press("Escape");
     await listed("Young").hover();
     const held = await names.allTextContents();
     await post(last, "up again");
-    await sidebar().getByText("up again").waitFor();
+    await sidebar().getByText("up again").waitFor({ state: "attached" });
     expect(await names.allTextContents()).toEqual(held);
     await field().hover();
     await shows(names.first(), "Old");
@@ -257,10 +259,10 @@ describe("the present", () => {
     await shows(count, "2 unread");
     await post(room, "the very last word");
     for (const emoji of [..."😀😁😂😃😄😅😆😉😊😋😎😍"]) await change(room, "reaction", second, { emoji });
-    await listed("Board").getByText("the very last word").waitFor();
+    await listed("Board").getByText("the very last word").waitFor({ state: "attached" });
     await ada.page.reload();
     await ada.ready();
-    await listed("Board").getByText("the very last word").waitFor();
+    await listed("Board").getByText("the very last word").waitFor({ state: "attached" });
     await shows(count, "3 unread");
   });
 

@@ -112,7 +112,7 @@ test.skipIf(isFirefox)("the web client sends what the load generator's profile l
   });
   await step("message in a closed room", async () => {
     await post(direct, "Are you there?");
-    await page.getByRole("navigation").getByText("Are you there?").waitFor();
+    await page.getByRole("navigation").getByText("Are you there?").waitFor({ state: "attached" });
   });
   await step("type and send", async () => {
     await ada.say("Good night");

@@ -189,7 +189,7 @@ test("a thread is read beside the room, and its followers hear of replies", asyn
   await threads.click();
   await accessible(grace, "the list of threads");
   await grace.shot("threads");
-  await page.getByRole("dialog", { name: "Threads" }).getByRole("button", { name: /Who brings the sails/ }).click();
+  await page.getByRole("dialog", { name: "Inbox" }).getByRole("button", { name: /Who brings the sails/ }).click();
   await panel(grace).getByText("I do").waitFor();
   await page.getByRole("button", { name: /^Threads$/ }).waitFor();
   await panel(grace).getByLabel("Show it in the room, too").check();

@@ -17,7 +17,6 @@ export class Threads {
     const isMarked = markName(thread.room, thread.root.seq) in preferences.values;
     return isMarked && !thread.unread ? { ...thread, unread: 1 } : thread;
   }) ?? null);
-  unread = $derived(this.followed?.filter((thread) => thread.unread > 0).length ?? 0);
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(private readonly rookery: Rookery) {

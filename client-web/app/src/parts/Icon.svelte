@@ -3,6 +3,7 @@
   import Archive from "lucide/dist/esm/icons/archive.mjs";
   import ArrowDown from "lucide/dist/esm/icons/arrow-down.mjs";
   import ArrowLeft from "lucide/dist/esm/icons/arrow-left.mjs";
+  import ArrowUp from "lucide/dist/esm/icons/arrow-up.mjs";
   import AtSign from "lucide/dist/esm/icons/at-sign.mjs";
   import AudioLines from "lucide/dist/esm/icons/audio-lines.mjs";
   import Bell from "lucide/dist/esm/icons/bell.mjs";
@@ -24,11 +25,15 @@
   import Eye from "lucide/dist/esm/icons/eye.mjs";
   import File from "lucide/dist/esm/icons/file.mjs";
   import Flag from "lucide/dist/esm/icons/flag.mjs";
+  import Folder from "lucide/dist/esm/icons/folder.mjs";
   import Forward from "lucide/dist/esm/icons/forward.mjs";
   import Hash from "lucide/dist/esm/icons/hash.mjs";
   import History from "lucide/dist/esm/icons/rotate-ccw-clock.mjs";
   import Image from "lucide/dist/esm/icons/image.mjs";
+  import Inbox from "lucide/dist/esm/icons/inbox.mjs";
+  import Keyboard from "lucide/dist/esm/icons/keyboard.mjs";
   import Link from "lucide/dist/esm/icons/link.mjs";
+  import ListFilter from "lucide/dist/esm/icons/list-filter.mjs";
   import Lock from "lucide/dist/esm/icons/lock.mjs";
   import LogOut from "lucide/dist/esm/icons/log-out.mjs";
   import MessageCircle from "lucide/dist/esm/icons/message-circle.mjs";
@@ -57,6 +62,7 @@
   import ZoomOut from "lucide/dist/esm/icons/zoom-out.mjs";
 
   const ICONS = {
+    filter: ListFilter, inbox: Inbox, keys: Keyboard, section: Folder, up: ArrowUp,
     admin: Shield, archive: Archive, attach: Paperclip, back: ArrowLeft, bell: Bell, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
     door: DoorClosed, down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
     link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,

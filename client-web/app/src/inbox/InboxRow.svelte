@@ -1,0 +1,60 @@
+<script lang="ts">
+  import { bodyOf, type Entry } from "@rookery/sdk";
+  import { chat } from "../lib/chat.svelte.js";
+  import { isolated } from "../lib/direction.js";
+  import { gist, gistOf } from "../lib/gist.js";
+  import { shortMoment, t } from "../lib/language.svelte.js";
+  import Count from "../list/Count.svelte";
+  import Avatar from "../parts/Avatar.svelte";
+  import RoomSign from "../parts/RoomSign.svelte";
+  import { words } from "../texts/attention.js";
+  import type { Item } from "./items.js";
+
+  /** The content of an item's button. */
+  let { item }: { item: Item } = $props();
+  const { kind, room, entry, target, count = 0, isNew } = $derived(item);
+  const saved = $derived(kind === "saved" ? chat.log(room.id).quotation(item.seq!) : undefined);
+  const from = $derived(kind === "invitation" ? room.invited_by?.id : (entry ?? saved)?.from);
+  const profile = $derived(kind === "invitation" ? room.invited_by : from ? chat.profile(from) : undefined);
+  const textOf = (message: Entry): string => (message.masked ? t.messageDeleted : gistOf(message));
+
+  const [did, text] = $derived.by((): [string, string] => {
+    switch (kind) {
+      case "mention": return [words.mentioned, textOf(entry!)];
+      case "reply": return [words.replied, textOf(entry!)];
+      case "thread": return [words.repliedInThread, textOf(entry!)];
+      case "reaction": return [words.reacted(bodyOf(entry!, "reaction")?.emoji ?? "…"), ""];
+      case "invitation": return [from ? words.invites : "", words.invitationTo(isolated(chat.title(room)))];
+      case "room": return ["", count === room.unread && room.last && !room.last.sealed ? textOf(room.last) : words.newMessages(count)];
+      case "saved": return ["", saved === undefined ? t.moment : !saved ? t.messageGone : saved.masked ? t.messageDeleted : gist(saved.text, saved.files)];
+    }
+  });
+  const at = $derived(kind === "room" ? room.last?.at : entry?.at);
+</script>
+
+{#if isNew}<span class="unseen">{words.isNew}</span>{/if}
+<span class="face">
+  {#if from}<Avatar name={profile?.display_name ?? ""} colour={profile?.colour ?? chat.colour(from)} avatar={profile?.avatar} />{:else}<RoomSign {room} size={room.peer || room.people ? "normal" : "small"} />{/if}
+</span>
+<span class="grow">
+  <span class="soft cut">
+    <bdi class="who">{kind === "invitation" && profile ? profile.display_name : from ? chat.author(from) : chat.title(room)}</bdi>
+    {did}
+    {#if from && kind !== "invitation" && !room.peer}{words.inRoom(isolated(chat.title(room)))}{/if}
+  </span>
+  {#if target}<span class="target soft cut" dir="auto">{textOf(target)}</span>{/if}
+  {#if text}<span class="text" dir="auto">{text}</span>{/if}
+</span>
+<span class="end">
+  {#if at}<span class="soft tiny">{shortMoment(at)}</span>{/if}
+  {#if count}<Count {count} label={t.unread} isForMe />{:else if isNew}<span class="dot"></span>{/if}
+</span>
+
+<style>
+  .face { display: grid; place-items: center; flex: none; width: 36px; height: 36px; }
+  .who { color: var(--ink); font-weight: 650; }
+  .target { margin-block: 2px; padding-inline-start: var(--s2); border-inline-start: 2px solid var(--line); }
+  .text { display: -webkit-box; overflow: hidden; font-size: var(--text-l); overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 2; line-clamp: 2; }
+  .end { display: grid; gap: var(--s1); justify-items: end; flex: none; }
+  .dot { width: 0.625rem; height: 0.625rem; margin: 0.3125rem; border-radius: 50%; background: var(--accent); forced-color-adjust: none; }
+</style>

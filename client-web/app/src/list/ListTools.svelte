@@ -1,0 +1,57 @@
+<script lang="ts">
+  import { chat } from "../lib/chat.svelte.js";
+  import { t } from "../lib/language.svelte.js";
+  import { layout } from "../lib/layout.svelte.js";
+  import { markAllRead } from "../lib/unread.js";
+  import Icon from "../parts/Icon.svelte";
+  import Popover from "../parts/Popover.svelte";
+  import { words as attention } from "../texts/attention.js";
+  import { words } from "../texts/list.js";
+  import Count from "./Count.svelte";
+  import MenuItem from "./MenuItem.svelte";
+  import SectionDialog from "./SectionDialog.svelte";
+
+  /** What stays in sight above the rooms: the inbox, the filter and the list's menu. */
+  let { onopen }: { onopen: (what: "inbox" | "threads" | "keys") => void } = $props();
+  let anchor = $state<HTMLElement | null>(null);
+  let isCreating = $state(false);
+  const onclose = () => (anchor = null);
+</script>
+
+{#snippet entry(what: "inbox" | "threads", name: string, count: number)}
+  <button class="entry" class:unread={count > 0} type="button" onclick={() => onopen(what)}>
+    <span class="sign"><Icon name={what === "inbox" ? "inbox" : "thread"} size={16} /></span><span class="grow cut">{name}</span>
+    {#if count}<Count {count} label={t.unread} isForMe={what === "inbox"} />{/if}
+  </button>
+{/snippet}
+
+<div class="tools">
+  {@render entry("inbox", attention.inbox, chat.badge)}
+  <button class="icon-button small" type="button" aria-label={words.onlyUnread} title={words.onlyUnread} aria-pressed={layout.isUnreadOnly} onclick={() => layout.toggleFilter()}><Icon name="filter" size={16} /></button>
+  <button class="icon-button small" type="button" aria-label={words.listOptions} title={words.listOptions} aria-haspopup="menu" aria-expanded={!!anchor}
+    onclick={(event) => (anchor = anchor ? null : event.currentTarget)}><Icon name="more" size={16} /></button>
+</div>
+{#if chat.threads.followed?.length}<div class="tools">{@render entry("threads", t.threads, chat.unreadThreads.length)}</div>{/if}
+
+{#if anchor}
+  <Popover {anchor} label={words.listOptions} {onclose}>
+    <MenuItem icon="check" text={words.markAllRead} {onclose} run={markAllRead} />
+    <MenuItem icon={layout.isByActivity ? "hash" : "clock"} text={layout.isByActivity ? words.sortByName : words.sortByActivity} {onclose} run={() => layout.toggleOrder()} />
+    <MenuItem icon="section" text={words.newSection} {onclose} run={() => (isCreating = true)} />
+    <MenuItem icon="keys" text={words.keys} {onclose} run={() => onopen("keys")} />
+  </Popover>
+{/if}
+{#if isCreating}<SectionDialog onclose={() => (isCreating = false)} onsave={(name) => layout.create(name)} />{/if}
+
+<style>
+  .tools { display: flex; align-items: center; flex: none; margin: 0 var(--s2); padding-inline-end: 2px; }
+  .entry { display: flex; align-items: center; gap: var(--s2); flex: 1; min-width: 0; min-height: var(--row); padding: 0 var(--s2); border: 0; border-radius: var(--radius); background: none; color: var(--soft); font-size: 0.875rem; text-align: start; }
+  .entry:hover { background: var(--press); }
+  .unread .cut { color: var(--ink); font-weight: 650; }
+  .sign { display: grid; place-items: center; width: 22px; flex: none; }
+  [aria-pressed="true"] { background: var(--accent-wash); }
+  @media (max-width: 720px) {
+    .entry { gap: var(--s3); font-size: var(--text-l); }
+    .icon-button { width: var(--tap); height: var(--tap); }
+  }
+</style>

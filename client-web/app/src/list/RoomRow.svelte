@@ -1,0 +1,86 @@
+<script lang="ts">
+  import type { ListedRoom } from "@rookery/sdk";
+  import { attachments } from "../lib/attachments.svelte.js";
+  import { levelOf } from "../lib/attention.js";
+  import { chat } from "../lib/chat.svelte.js";
+  import { isolated } from "../lib/direction.js";
+  import { drafts } from "../lib/drafts.svelte.js";
+  import { gistOf } from "../lib/gist.js";
+  import { t } from "../lib/language.svelte.js";
+  import { notifications } from "../lib/notifications.svelte.js";
+  import { longPress } from "../lib/press.js";
+  import { roomHref } from "../lib/route.svelte.js";
+  import { isUnread } from "../lib/unread.js";
+  import Icon from "../parts/Icon.svelte";
+  import RoomSign from "../parts/RoomSign.svelte";
+  import { words } from "../texts/list.js";
+  import Count from "./Count.svelte";
+
+  let { room, isCurrent, hasMenu, onmenu, onkeydown }: {
+    room: ListedRoom; isCurrent: boolean; hasMenu: boolean; onmenu: (anchor: HTMLElement) => void; onkeydown: (event: KeyboardEvent) => void;
+  } = $props();
+
+  const title = $derived(chat.title(room));
+  const unread = $derived(chat.unreadOf(room));
+  const forMe = $derived(chat.highlightsOf(room));
+  const countsAll = $derived(levelOf(room, notifications.of(room.id)) === "all");
+  const isMuted = $derived(notifications.isMuted(room.id));
+  const doing = $derived(room.peer && chat.statusText(room.peer.id));
+  /** Shown on desktops, too. */
+  const remark = $derived(room.archived ? t.archived : !room.role && room.invited_by ? t.invitedBy(isolated(room.invited_by.display_name)) : "");
+  const preview = $derived.by(() => {
+    if (chat.typing.get(room.id)?.some((user) => user !== chat.me?.id)) return t.isTyping;
+    const { last } = room;
+    if (!last || last.sealed) return "";
+    const text = last.masked ? t.messageDeleted : gistOf(last);
+    return last.from === chat.me?.id ? `${t.you}: ${isolated(text)}` : text;
+  });
+
+  function oncontextmenu(event: MouseEvent & { currentTarget: HTMLElement }) {
+    event.preventDefault();
+    onmenu(event.currentTarget);
+  }
+</script>
+
+<div class="row" class:open={hasMenu}>
+  <a href={roomHref(room.id)} class="room" class:unread={isUnread(room)} aria-current={isCurrent ? "page" : undefined} data-for-me={forMe || undefined} draggable="false"
+    {onkeydown} {oncontextmenu} {@attach longPress((link) => onmenu(link))}>
+    <RoomSign {room} />
+    <span class="grow">
+      <span class="name cut" dir="auto">{title}{#if doing}<span class="doing">{` · ${doing.text}`}</span>{/if}</span>
+      <span class="last cut" class:remark dir="auto">{remark || preview}</span>
+    </span>
+    {#if !isCurrent && (drafts.has(room.id) || attachments.of(room.id).length)}<span title={t.hasDraft}><Icon name="edit" size={13} /><span class="unseen">{t.hasDraft}</span></span>{/if}
+    {@render chat.encryption?.listMark(room)}
+    {#if isMuted}<span title={t.isMuted}><Icon name="muted" size={13} /><span class="unseen">{t.isMuted}</span></span>{/if}
+    {#if room.role && forMe > 0 && !countsAll}<Count count={forMe} sign="@" label={t.mentions} isForMe />{/if}
+    {#if unread > 0}<Count count={unread} label={t.unread} isForMe={countsAll && forMe > 0} />{/if}
+  </a>
+  <button class="icon-button small" type="button" aria-label={words.optionsFor(title)} aria-haspopup="menu" aria-expanded={hasMenu} onclick={(event) => onmenu(event.currentTarget)}><Icon name="more" size={16} /></button>
+</div>
+
+<style>
+  /* The containment keeps the fixed texts for screen readers inside, so that scrolling does not paint the list again. */
+  .row { position: relative; contain: layout; }
+  .room { display: flex; align-items: center; gap: var(--s2); min-height: var(--row); padding: 0 var(--s2); border-radius: var(--radius); color: var(--soft); font-size: 0.875rem; text-decoration: none; -webkit-touch-callout: none; user-select: none; }
+  .row:hover .room, .open .room { background: var(--press); }
+  .row .room[aria-current="page"] { background: var(--accent-wash); color: var(--ink); }
+  .unread .name { color: var(--ink); font-weight: 650; }
+  .doing { color: var(--soft); font-size: var(--text-s); font-weight: 450; }
+  .last { font-size: var(--text-s); }
+  .icon-button { position: absolute; inset-block: 0; inset-inline-end: 2px; display: none; margin-block: auto; }
+  .row:has(:focus-visible) .icon-button, .icon-button:focus, .open .icon-button { display: inline-grid; }
+  .row:has(:focus-visible) .room, .open .room { padding-inline-end: 2rem; }
+  @media (hover: hover) {
+    .row:hover .icon-button { display: inline-grid; }
+    .row:hover .room { padding-inline-end: 2rem; }
+  }
+  @media (min-width: 721px) {
+    .last:not(.remark) { display: none; }
+    .remark { margin-block: -2px 2px; }
+  }
+  @media (max-width: 720px) {
+    .room { gap: var(--s3); min-height: 3.25rem; font-size: var(--text-l); }
+    .last { font-size: var(--text-m); }
+  }
+</style>

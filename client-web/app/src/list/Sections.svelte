@@ -1,0 +1,169 @@
+<script lang="ts">
+  import type { Id, ListedRoom } from "@rookery/sdk";
+  import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
+  import { chat } from "../lib/chat.svelte.js";
+  import { isolated } from "../lib/direction.js";
+  import { language, t } from "../lib/language.svelte.js";
+  import { layout } from "../lib/layout.svelte.js";
+  import { FixedOrder } from "../lib/order.js";
+  import { roomHref, router } from "../lib/route.svelte.js";
+  import { arrange, byName, nextRoom, type Section } from "../lib/sections.js";
+  import { settings } from "../lib/settings.svelte.js";
+  import { isUnread } from "../lib/unread.js";
+  import { words } from "../texts/list.js";
+  import OffScreen from "./OffScreen.svelte";
+  import RoomMenu from "./RoomMenu.svelte";
+  import RoomRow from "./RoomRow.svelte";
+  import SectionDialog from "./SectionDialog.svelte";
+  import SectionHeading from "./SectionHeading.svelte";
+
+  let { current, onopen }: { current: Id | null; onopen: (what: "browse" | "new" | "direct" | "threads") => void } = $props();
+
+  /** After a key or a touch, the list stands still this long. */
+  const HOLD_MS = 3_000;
+  /** A long touch opens the menu, and must not begin to drag. */
+  const canDrag = matchMedia("(pointer: fine)").matches;
+  let nav = $state<HTMLElement>();
+  let menu = $state.raw<{ room: Id; anchor: HTMLElement } | null>(null);
+  let asking = $state.raw<{ what: "leave" | "section"; room: ListedRoom } | null>(null);
+  let dragged = $state<Id | null>(null);
+  /** The favourite or the section under the dragged room. */
+  let over = $state<string | null>(null);
+
+  let isPointed = $state(false);
+  let held = $state<ReturnType<typeof setTimeout>>();
+  /** While the user chooses a room, new messages move no room, and rooms that were read don't leave the filtered list. */
+  const isChoosing = $derived(isPointed || !!held || !!menu);
+  const order = new FixedOrder<ListedRoom>(({ id }) => id);
+  const keptByFilter = new Set<Id>();
+
+  const sections = $derived.by(() => {
+    if (!isChoosing) order.reset();
+    return arrange(layout.isByActivity ? order.of(chat.rooms) : byName(chat.rooms, (room) => chat.title(room), language.locale), layout);
+  });
+  /** The open room is always shown, and folding hides nothing that is for the user. */
+  const shown = $derived.by(() => {
+    if (!isChoosing || !layout.isUnreadOnly) keptByFilter.clear();
+    if (layout.isUnreadOnly) for (const room of chat.rooms) if (room.id === current || isUnread(room)) keptByFilter.add(room.id);
+    const fits = (room: ListedRoom, section: string): boolean =>
+      room.id === current || (layout.isFolded(section) ? chat.highlightsOf(room) > 0 : !layout.isUnreadOnly || keptByFilter.has(room.id));
+    return sections.map((section) => ({ section, rooms: section.rooms.filter((room) => fits(room, section.id)) }));
+  });
+
+  $effect(() => {
+    if (current) nav?.querySelector('[aria-current="page"]')?.scrollIntoView({ block: "nearest" });
+  });
+
+  function hold() {
+    clearTimeout(held);
+    held = setTimeout(() => (held = undefined), HOLD_MS);
+  }
+
+  /** Opens the next or previous room among those that are shown. */
+  export function step(by: 1 | -1) {
+    hold();
+    const rooms = shown.flatMap(({ rooms }) => rooms);
+    const at = rooms.findIndex((room) => room.id === current);
+    const next = rooms[at < 0 ? 0 : at + by];
+    if (next) router.go(roomHref(next.id));
+  }
+
+  /** Opens the next or previous unread room, also in a folded section. */
+  export function stepToUnread(by: 1 | -1) {
+    hold();
+    const next = nextRoom(sections.flatMap(({ rooms }) => rooms), current, by, isUnread);
+    if (next) router.go(roomHref(next.id));
+    else if (chat.unreadThreads.length) onopen("threads");
+    else chat.tell(words.allRead);
+  }
+
+  /** Arrows move the focus. With Alt and Shift, they move a favourite. */
+  function onkeydown(event: KeyboardEvent, section: string, rooms: ListedRoom[], at: number) {
+    const by = { ArrowUp: -1, ArrowDown: 1 }[event.key];
+    if (by && !event.altKey) {
+      const links = [...nav!.querySelectorAll("a")];
+      links[links.indexOf(event.currentTarget as HTMLAnchorElement) + by]?.focus();
+    } else if (by && event.shiftKey && section === "favourites") {
+      // Moving down, the neighbour goes up.
+      const [room, to] = by < 0 ? [rooms[at], rooms[at - 1]] : [rooms[at + 1], rooms[at]];
+      if (room && to) settings.moveFavourite(room.id, to.id);
+    } else return;
+    event.preventDefault();
+  }
+
+  function ondragover(event: DragEvent, { id }: Section<ListedRoom>, room?: Id) {
+    if (!dragged || id === "invitations") return;
+    event.preventDefault();
+    event.stopPropagation();
+    over = (id === "favourites" && room) || id;
+  }
+
+  function ondrop(event: DragEvent, { id, name }: Section<ListedRoom>) {
+    if (!dragged) return;
+    event.preventDefault();
+    if (id !== "favourites") layout.assign(dragged, name === undefined ? null : id);
+    else if (!settings.isFavourite(dragged)) settings.toggleFavourite(dragged);
+    if (id === "favourites" && over) settings.moveFavourite(dragged, over);
+    dragged = over = null;
+  }
+
+  function leave({ id }: ListedRoom) {
+    asking = null;
+    chat.leave(id).then(() => layout.assign(id, null), chat.tellError);
+  }
+</script>
+
+<div class="frame">
+  <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
+  <nav bind:this={nav} aria-label={t.rooms} onpointermove={() => (isPointed = true)} onpointerleave={() => (isPointed = false)} ontouchstart={hold} onkeyup={hold}>
+    {#each shown as { section, rooms } (section.id)}
+      <!-- A room's menu moves it without dragging. -->
+      <!-- svelte-ignore a11y_no_static_element_interactions -->
+      <div class="section" class:over={over === section.id} ondragover={(event) => ondragover(event, section)} ondrop={(event) => ondrop(event, section)}>
+        <SectionHeading {section} {onopen} />
+        <ul>
+          {#each rooms as room, at (room.id)}
+            <li class:over={over === room.id && dragged !== room.id} draggable={canDrag && !!room.role}
+              ondragstart={() => (dragged = room.id)} ondragend={() => (dragged = over = null)} ondragover={(event) => ondragover(event, section, room.id)}>
+              <RoomRow {room} isCurrent={room.id === current} hasMenu={menu?.room === room.id} onkeydown={(event) => onkeydown(event, section.id, rooms, at)}
+                onmenu={(anchor) => (menu = menu?.anchor === anchor && anchor.matches("button") ? null : { room: room.id, anchor })} />
+            </li>
+          {/each}
+        </ul>
+        {#if section.name !== undefined && !section.rooms.length && !layout.isFolded(section.id)}<p class="hint soft tiny">{words.emptySection}</p>{/if}
+      </div>
+    {/each}
+    {#if chat.rooms.length === 0}<p class="empty soft">{t.noRooms} <button type="button" class="link" onclick={() => onopen("browse")}>{t.findOne}</button></p>
+    {:else if layout.isUnreadOnly && !chat.rooms.some(isUnread)}
+      <p class="empty soft">{words.allRead} <button type="button" class="link" onclick={() => layout.toggleFilter()}>{words.showAll}</button></p>
+    {/if}
+  </nav>
+  {#if nav}<OffScreen list={nav} />{/if}
+</div>
+
+{#if menu}
+  {@const room = chat.room(menu.room)}
+  {#if room}
+    {#key menu}
+      <RoomMenu {room} anchor={menu.anchor} onclose={() => (menu = null)} onleave={() => (asking = { what: "leave", room })} onnewsection={() => (asking = { what: "section", room })} />
+    {/key}
+  {/if}
+{/if}
+{#if asking}
+  {@const { what, room } = asking}
+  {#if what === "section"}<SectionDialog onclose={() => (asking = null)} onsave={(name) => layout.assign(room.id, layout.create(name))} />
+  {:else}
+    <ConfirmDialog title={words.leaveNamed(isolated(chat.title(room)))} text={room.people ? t.askLeaveGroup : room.peer ? t.askLeaveDirect : t.askLeave} act={t.leave}
+      onclose={() => (asking = null)} onconfirm={() => leave(room)} />
+  {/if}
+{/if}
+
+<style>
+  .frame { position: relative; display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); flex: 1; min-height: 0; }
+  /* With an opaque background, the browser scrolls the list without painting it again. */
+  nav { position: relative; overflow-y: auto; padding: 0 var(--s2) var(--s4); background: var(--side); overscroll-behavior: contain; scroll-padding-block: var(--s6); }
+  .section.over { border-radius: var(--radius); box-shadow: inset 0 0 0 2px var(--accent); }
+  li.over { box-shadow: 0 -2px 0 var(--accent); }
+  .hint { padding: 0 var(--s2) var(--s1) calc(22px + var(--s4)); }
+  .empty { padding: var(--s4) var(--s2); font-size: var(--text-m); }
+</style>
