@@ -315,11 +315,11 @@ impl<'a> Line<'a> {
     fn labelled(&mut self, at: usize) -> Option<usize> {
         let middle = self.pair(at, '[', ']')?;
         let end = self.pair(middle + 1, '(', ')')?;
-        let href = address::href_of(&self.chars[middle + 2..end])?;
+        let target = without_title(&self.chars[middle + 2..end]);
+        let href = address::href_of(target)?;
         let children = Line::read(&self.chars[at + 1..middle], true);
         let shown = flat(&children);
-        let real =
-            Inline::Link { href: href.clone(), children: vec![Inline::Text(self.slice(middle + 2, end))] };
+        let real = Inline::Link { href: href.clone(), children: vec![Inline::Text(target.iter().collect())] };
         if is_blank(&shown) {
             self.nodes.push(real);
         } else if address::is_misleading(&shown, &href) {
@@ -346,5 +346,14 @@ impl<'a> Line<'a> {
             }
         }
         None
+    }
+}
+
+/// The URL in `url "title"`. The title is dropped, so that it can't hide where the link leads.
+fn without_title(target: &[char]) -> &[char] {
+    let Some(space) = target.iter().position(|char| *char == ' ') else { return target };
+    match &target[space + 1..] {
+        ['"', .., '"'] | ['\'', .., '\''] => &target[..space],
+        _ => target,
     }
 }

@@ -42,6 +42,13 @@ function merged(nodes: Inline[]): Inline[] {
   return all;
 }
 
+/** The title of a link is dropped: its tooltip says where it leads. */
+function withoutTitle(target: string[]): string[] {
+  const space = target.indexOf(" ");
+  const title = space < 0 ? [] : target.slice(space + 1);
+  return title.length > 1 && isOneOf(title[0], "\"'") && title[0] === title.at(-1) ? target.slice(0, space) : target;
+}
+
 /** Reads a line once, from left to right. Each method that reads at a position returns where it ended, or null. */
 class Line {
   #nodes: Inline[] = [];
@@ -220,12 +227,12 @@ class Line {
     return (this.#ended = end);
   }
 
-  /** `[text](address)`. */
+  /** `[text](address)`, or `[text](address "title")`. */
   #labelled(at: number): number | null {
     const middle = this.#pair(at, "[", "]");
     const end = middle === null ? null : this.#pair(middle + 1, "(", ")");
     if (middle === null || end === null) return null;
-    const address = this.chars.slice(middle + 2, end);
+    const address = withoutTitle(this.chars.slice(middle + 2, end));
     const href = hrefOf(address);
     if (href === null) return null;
     const children = new Line(this.chars.slice(at + 1, middle), true).read();
