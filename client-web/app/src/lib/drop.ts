@@ -1,5 +1,8 @@
 /** Takes files that are dragged into the window. */
 import type { Attachment } from "svelte/attachments";
+import { messageTexts as words } from "../texts/messages.js";
+import { chat } from "./chat.svelte.js";
+import { readFolder } from "./folder.js";
 
 const hasFiles = (event: DragEvent): boolean => !!event.dataTransfer?.types.includes("Files");
 
@@ -11,9 +14,22 @@ addEventListener("dragover", (event) => {
 });
 addEventListener("drop", (event) => hasFiles(event) && event.preventDefault());
 
-/** Without folders, which browsers give as files that can't be read. */
-const filesIn = ({ items }: DataTransfer): File[] =>
-  [...items].flatMap((item) => (item.kind === "file" && !item.webkitGetAsEntry()?.isDirectory ? (item.getAsFile() ?? []) : []));
+/** A drop's items can be read only during its event, so all are taken before the first `await`. */
+async function filesIn({ items }: DataTransfer): Promise<File[]> {
+  const found = await Promise.all([...items].map((item) => {
+    const entry = item.webkitGetAsEntry();
+    return entry?.isDirectory ? filesOfFolder(entry as FileSystemDirectoryEntry) : (item.getAsFile() ?? []);
+  }));
+  return found.flat();
+}
+
+/** None if they can't all be attached. The user is told why. */
+async function filesOfFolder(folder: FileSystemDirectoryEntry): Promise<File[]> {
+  const files = await readFolder(folder).catch(() => "unreadable" as const);
+  if (typeof files !== "string") return files;
+  chat.tell(words.folderProblems[files](folder.name));
+  return [];
+}
 
 /** Makes an element a place for files. `onover` hears whether some are above it. */
 export function dropZone(ondrop: (files: File[]) => void, onover: (isOver: boolean) => void): Attachment<HTMLElement> {
@@ -30,7 +46,7 @@ export function dropZone(ondrop: (files: File[]) => void, onover: (isOver: boole
       if (!hasFiles(event)) return;
       event.preventDefault();
       onover(false);
-      ondrop(filesIn(event.dataTransfer!));
+      void filesIn(event.dataTransfer!).then((files) => files.length && ondrop(files));
     };
     element.addEventListener("dragover", over);
     element.addEventListener("dragleave", leave);

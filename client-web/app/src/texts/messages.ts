@@ -1,0 +1,24 @@
+/** The texts for long code and dropped folders. */
+import { inLanguage } from "../lib/language.svelte.js";
+
+const en = {
+  showAllLines: (count: number) => `Show all ${count} lines`,
+  showFewerLines: "Show less",
+  folderProblems: {
+    empty: (name: string) => `The folder ${name} has no files.`,
+    too_many: (name: string) => `The folder ${name} has too many files. Send it as a ZIP archive.`,
+    unreadable: (name: string) => `The browser could not read the folder ${name}. Drop its files instead.`,
+  },
+};
+
+const de: typeof en = {
+  showAllLines: (count) => `Alle ${count} Zeilen anzeigen`,
+  showFewerLines: "Weniger anzeigen",
+  folderProblems: {
+    empty: (name) => `Der Ordner ${name} enthält keine Dateien.`,
+    too_many: (name) => `Der Ordner ${name} enthält zu viele Dateien. Sende ihn als ZIP-Archiv.`,
+    unreadable: (name) => `Der Browser konnte den Ordner ${name} nicht lesen. Ziehe stattdessen seine Dateien hierher.`,
+  },
+};
+
+export const messageTexts = inLanguage({ en, de });
