@@ -2,6 +2,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { highlight, type Piece } from "../lib/highlight.js";
   import { t } from "../lib/language.svelte.js";
+  import { messageTexts as words } from "../texts/messages.js";
   import Icon from "./Icon.svelte";
 
   let { text, language, stop }: { text: string; language: string; stop: 0 | -1 } = $props();
@@ -10,6 +11,10 @@
   let width = $state(0);
   /** Only code that scrolls needs the focus, for the arrow keys. */
   let scrolls = $state(false);
+  /** Longer code is folded to 20 lines. Folding fewer would save no space. */
+  const MOST_UNFOLDED = 24;
+  const lines = $derived(text.split("\n").length);
+  let isOpen = $state(false);
 
   $effect(() => {
     void [width, text];
@@ -26,21 +31,25 @@
 
 <div class="code" dir="ltr">
   <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-  <pre bind:this={pre} bind:clientWidth={width} tabindex={scrolls ? stop : undefined}><code>{#if pieces}{#each pieces as { kind, text }}{#if kind}<span class={kind}>{text}</span>{:else}{text}{/if}{/each}{:else}{text}{/if}</code></pre>
-  <button class="icon-button small" type="button" tabindex={stop} aria-label={t.copyCode} title={t.copyCode} onclick={() => chat.copy(text)}><Icon name="copy" size={15} /></button>
+  <pre class:folded={lines > MOST_UNFOLDED && !isOpen} bind:this={pre} bind:clientWidth={width} tabindex={scrolls ? stop : undefined}><code>{#if pieces}{#each pieces as { kind, text }}{#if kind}<span class={kind}>{text}</span>{:else}{text}{/if}{/each}{:else}{text}{/if}</code></pre>
+  <button class="icon-button small copy" type="button" tabindex={stop} aria-label={t.copyCode} title={t.copyCode} onclick={() => chat.copy(text)}><Icon name="copy" size={15} /></button>
+  {#if lines > MOST_UNFOLDED}<button class="fold" type="button" tabindex={stop} aria-expanded={isOpen} onclick={() => (isOpen = !isOpen)}>{isOpen ? words.showFewerLines : words.showAllLines(lines)}</button>{/if}
 </div>
 
 <style>
   .code { position: relative; margin: var(--s1) 0; border: 1px solid var(--line); border-radius: var(--radius); background: var(--code); }
   pre { margin: 0; padding: var(--s2) 40px var(--s2) var(--s3); font-family: var(--mono); font-size: var(--text-m); line-height: 1.5; tab-size: 4; white-space: pre; overflow-x: auto; }
   code { font: inherit; }
-  button { position: absolute; top: 4px; right: 4px; background: var(--code); opacity: 0; user-select: none; -webkit-user-select: none; }
-  .code:hover button, button:focus-visible { opacity: 1; }
+  .folded { max-height: calc(20 * 1.5em + var(--s2)); overflow-y: hidden; }
+  .fold { display: block; width: 100%; min-height: var(--row); padding: 0 var(--s3); border: 0; border-top: 1px solid var(--line); background: none; color: var(--accent); font-size: var(--text-m); font-weight: 550; text-align: start; user-select: none; -webkit-user-select: none; }
+  .fold:hover { text-decoration: underline; }
+  .copy { position: absolute; top: 4px; right: 4px; background: var(--code); opacity: 0; user-select: none; -webkit-user-select: none; }
+  .code:hover .copy, .copy:focus-visible { opacity: 1; }
   .keyword, .built_in, .meta, .selector-tag, .name { color: var(--code-word); }
   .string, .regexp, .addition, .symbol, .char { color: var(--code-text); }
   .number, .literal, .attr, .attribute, .variable, .type { color: var(--code-value); }
   .title, .section, .class, .function_ { color: var(--code-title); }
   .comment, .quote, .doctag { color: var(--soft); font-style: italic; }
   .deletion { color: var(--danger); }
-  @media (pointer: coarse) { button { opacity: 1; } }
+  @media (pointer: coarse) { .copy { opacity: 1; } }
 </style>
