@@ -26,7 +26,7 @@
 </div>
 
 <style>
-  .file { display: flex; align-items: center; gap: var(--s2); width: 320px; max-width: 100%; height: 56px; padding: 0 var(--s2); border: 1px solid var(--line); border-radius: var(--radius-l); background: var(--raised); }
+  .file { display: flex; align-items: center; gap: var(--s2); width: 20rem; max-width: 100%; height: 3.5rem; padding: 0 var(--s2); border: 1px solid var(--line); border-radius: var(--radius-l); background: var(--raised); }
   .sign { display: grid; place-items: center; flex: none; width: 40px; height: 40px; padding: 0; border: 0; border-radius: var(--radius); background: var(--accent-wash); color: var(--accent); }
   button.sign:hover { background: var(--accent); color: var(--accent-ink); }
   .grow { display: grid; line-height: 1.35; }

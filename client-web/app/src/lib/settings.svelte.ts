@@ -1,9 +1,10 @@
-/** What the user has chosen, on all devices: colours, density, language, favourite rooms, saved messages, where to continue reading. */
+/** What the user has chosen, on all devices: colours, density, text size, language, favourite rooms, saved messages, where to continue reading. */
 import type { Id, Seq } from "@rookery/sdk";
 import { preferences } from "./preferences.svelte.js";
 
 export const THEMES = ["system", "light", "dark"] as const;
 export const DENSITIES = ["comfortable", "compact"] as const;
+export const TEXT_SIZES = ["small", "normal", "large", "largest"] as const;
 
 /** The numbers whose names begin with `kind`, the smallest first, each with the rest of its name. */
 function numbers(kind: string): [name: string, value: number][] {
@@ -22,6 +23,7 @@ function toggle(kind: string, name: string): void {
 class Settings {
   readonly theme = $derived(THEMES.find((one) => one === preferences.values["theme"]) ?? "system");
   readonly density = $derived(DENSITIES.find((one) => one === preferences.values["density"]) ?? "comfortable");
+  readonly textSize = $derived(TEXT_SIZES.find((one) => one === preferences.values["text_size"]) ?? "normal");
   /** Of the texts; empty for the browser's. */
   readonly language = $derived(String(preferences.values["language"] ?? ""));
   /** From the registration until the user dismisses the welcome. */
@@ -36,7 +38,7 @@ class Settings {
   /** Rooms that the user wants to continue reading behind this entry, though the server has them as read. */
   readonly marks: ReadonlyMap<Id, Seq> = $derived(new Map(numbers("unread")));
 
-  change(change: Partial<Record<"theme" | "density" | "language", string>>): void {
+  change(change: Partial<Record<"theme" | "density" | "text_size" | "language", string>>): void {
     preferences.change(change);
   }
 
@@ -78,5 +80,5 @@ class Settings {
 export const settings = new Settings();
 
 $effect.root(() => {
-  $effect(() => void Object.assign(document.documentElement.dataset, { theme: settings.theme, density: settings.density }));
+  $effect(() => void Object.assign(document.documentElement.dataset, { theme: settings.theme, density: settings.density, textSize: settings.textSize }));
 });

@@ -23,10 +23,10 @@
 
 <style>
   .avatar { position: relative; display: inline-block; flex: none; width: fit-content; line-height: 1; }
-  .face { position: relative; display: grid; place-items: center; width: 36px; height: 36px; border-radius: 50%; font-size: var(--text-m); font-weight: 600; user-select: none; }
+  .face { position: relative; display: grid; place-items: center; width: var(--avatar); height: var(--avatar); border-radius: 50%; font-size: var(--text-m); font-weight: 600; user-select: none; }
   .face::before { content: attr(data-letters); content: attr(data-letters) / ""; }
-  .small .face { width: 22px; height: 22px; font-size: 0.6875rem; }
-  .large .face { width: 64px; height: 64px; font-size: var(--text-xxl); }
+  .small .face { width: 1.375rem; height: 1.375rem; font-size: 0.6875rem; }
+  .large .face { width: 4rem; height: 4rem; font-size: var(--text-xxl); }
   .dot { position: absolute; right: -2px; bottom: -2px; width: 12px; height: 12px; border: 2px solid var(--under, var(--page)); border-radius: 50%; background: var(--online); }
   .small .dot { width: 10px; height: 10px; }
   .large .dot { right: 3px; bottom: 3px; }

@@ -29,10 +29,10 @@
 
 <style>
   dialog {
-    width: min(440px, calc(100vw - 24px)); max-height: min(720px, calc(100dvh - 24px)); padding: 0; border: 1px solid var(--line); border-radius: 14px;
+    width: min(27.5rem, calc(100vw - 24px)); max-height: min(45rem, calc(100dvh - 24px)); padding: 0; border: 1px solid var(--line); border-radius: 14px;
     background: var(--page); color: var(--ink); box-shadow: var(--shadow); animation: open 140ms ease-out;
   }
-  dialog.wide { width: min(580px, calc(100vw - 24px)); }
+  dialog.wide { width: min(40rem, calc(100vw - 24px)); }
   dialog::backdrop { background: rgb(10 14 18 / 45%); }
   .inside { display: grid; grid-template-columns: minmax(0, 1fr); gap: var(--s4); padding: var(--s4) var(--s5) var(--s5); }
   .inside:focus { outline: none; }

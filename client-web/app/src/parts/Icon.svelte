@@ -75,11 +75,11 @@
   let { name, size = 18, filled = false }: { name: IconName; size?: number; filled?: boolean } = $props();
 </script>
 
-<svg viewBox="0 0 24 24" width={size} height={size} fill={filled ? "currentColor" : "none"} stroke="currentColor" stroke-width={size < 18 ? 2.1 : 1.8}
+<svg viewBox="0 0 24 24" width="{size / 16}em" height="{size / 16}em" fill={filled ? "currentColor" : "none"} stroke="currentColor" stroke-width={size < 18 ? 2.1 : 1.8}
   stroke-linecap="round" stroke-linejoin="round" aria-hidden="true">
   {#each ICONS[name] as [tag, attributes]}<svelte:element this={tag} {...attributes} />{/each}
 </svg>
 
 <style>
-  svg { display: block; flex: none; }
+  svg { display: block; flex: none; font-size: 1rem; }
 </style>

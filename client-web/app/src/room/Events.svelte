@@ -34,7 +34,7 @@
   const standsOut = $derived(isByAdministrator(line.events[0]!.what));
 </script>
 
-<p class="soft" class:stands-out={standsOut}>
+<p class="soft clipped" class:stands-out={standsOut}>
   {#if standsOut}<span class="sign"><Icon name="admin" size={16} /></span>{/if}
   {#each told as { seq, parts: [text, written, after], href }, index (seq)}{index ? " · " : ""}{#if href}<a {href} tabindex="-1">{text}</a>{:else}<span>{text}{#if written}<bdi>{written}</bdi>{after}{/if}</span>{/if}{/each} <time datetime={new Date(at).toISOString()}>{clockTime(at)}</time>
 </p>

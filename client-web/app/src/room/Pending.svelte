@@ -66,7 +66,7 @@
 
 <article class="{stage}" class:heading={line.heading} data-pending={stage} aria-label="{t.yourMessage}, {told}">
   <div class="gutter">{#if line.heading}<Avatar {name} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} />{/if}</div>
-  <div>
+  <div class="clipped">
     {#if line.heading}<p class="head"><strong dir="auto">{name}</strong></p>{/if}
     <div class="text" dir="auto">{#if line.pending.kind === "deletion"}<em>{t.deletingMessage}</em>{:else}<Markup text={line.text} mentions={mentionsOf(line.pending)} />{/if}</div>
     {#if files.length}
@@ -94,10 +94,10 @@
 </article>
 
 <style>
-  article { display: grid; grid-template-columns: var(--gutter) minmax(0, 1fr); column-gap: var(--s3); padding: 2px var(--s4) 2px 0; }
-  article.heading { padding-top: var(--s2); }
-  .gutter { display: flex; justify-content: flex-end; }
-  .head { line-height: 1.25; margin-bottom: 1px; }
+  article { display: grid; grid-template-columns: var(--gutter) minmax(0, 1fr); column-gap: var(--s3); padding: var(--message-gap) var(--s4) var(--message-gap) 0; line-height: var(--leading); }
+  article.heading { padding-top: var(--group-gap); }
+  .gutter { --avatar: var(--author); display: flex; justify-content: flex-end; }
+  .head { line-height: var(--name-leading); margin-bottom: 1px; }
   .head strong { font-weight: 650; }
   .text { max-width: var(--measure); }
   .waiting .text, .queued .text, .saving .text, .sent .text, .locating .text { color: var(--soft); }

@@ -14,5 +14,5 @@
 {:else}<Avatar {name} colour={chat.colour(user)} avatar={chat.profile(user)?.avatar} />{/if}
 
 <style>
-  .face { display: grid; place-items: center; width: 36px; height: 36px; border-radius: 50%; background: var(--press); font: 1.25rem / 1 var(--emoji), var(--font); object-fit: cover; }
+  .face { display: grid; place-items: center; width: var(--avatar); height: var(--avatar); border-radius: 50%; background: var(--press); font: 1.25rem / 1 var(--emoji), var(--font); object-fit: cover; }
 </style>
