@@ -1,12 +1,12 @@
-/** Which word before the cursor may become a name or an emoji. Functions without side effects. */
+/** Which word before the cursor may become a name, a room or an emoji. Functions without side effects. */
 import { isInOpenCode } from "./markup.js";
 
 /** Behind these, `@` and `:` belong to a word, an address or a time. Scripts without spaces may stand right before them. */
 const JOINED = "\\p{Script=Latin}\\p{Script=Cyrillic}\\p{Script=Greek}\\p{N}_.:/@\\\\-";
 /** No emoticon such as `:-D` or `:P` is the beginning of an emoji. Input methods write the wide `＠`. */
-const WORD = new RegExp(`(?<![${JOINED}])(?::(?:[+-]1|[\\p{L}\\p{N}][\\p{L}\\p{N}_+-]{1,40}):?|[@＠][\\p{L}\\p{M}\\p{N}_.-]{0,32})$`, "u");
+const WORD = new RegExp(`(?<![${JOINED}])(?::(?:[+-]1|[\\p{L}\\p{N}][\\p{L}\\p{N}_+-]{1,40}):?|[@＠][\\p{L}\\p{M}\\p{N}_.-]{0,32}|(?<![#&])#[\\p{L}\\p{M}\\p{N}_-]{0,64})$`, "u");
 
-/** The `@name` or `:emoji` with which a text ends; empty without one, and in code. */
+/** The `@name`, `#room` or `:emoji` with which a text ends; empty without one, and in code. */
 export function wordToComplete(before: string): string {
   const line = before.slice(before.lastIndexOf("\n") + 1);
   const word = WORD.exec(line)?.[0] ?? "";

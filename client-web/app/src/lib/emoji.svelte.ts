@@ -48,6 +48,33 @@ export function findEmoji(groups: readonly Emoji[][], text: string, most: number
     .sort((a, b) => a.rank - b.rank).slice(0, most).map((one) => one.emoji);
 }
 
+/** Not within a time, a path or an identifier: `10:100:1`, `a::b::c`. */
+const SHORTCODES = /(?<![\p{L}\p{N}:/])(?::[\p{L}\p{N}_+-]{1,40}:)+(?![\p{L}\p{N}:])/gu;
+
+/** Shows `:tada:` as an emoji, however it got into a message. The names are loaded with the first such text. */
+class Shortcodes {
+  #emoji = $state.raw<ReadonlyMap<string, string> | null>(null);
+  #isLoading = false;
+
+  replace(text: string): string {
+    return text.replace(SHORTCODES, (run) => {
+      if (!this.#emoji) void this.#load();
+      return run.replace(/:([^:]+):/g, (whole, code: string) => this.#emoji?.get(code) ?? whole);
+    });
+  }
+
+  async #load(): Promise<void> {
+    if (this.#isLoading) return;
+    this.#isLoading = true;
+    // Without a connection, the words stay.
+    const groups = await emojiGroups().catch(() => null);
+    this.#isLoading = false;
+    if (groups) this.#emoji = new Map(groups.flat().flatMap(({ emoji, codes }) => codes.map((code) => [code, emoji] as const)));
+  }
+}
+
+export const shortcodes = new Shortcodes();
+
 class Likes {
   readonly recent = $derived([preferences.values[RECENT]].flat().filter((one): one is string => typeof one === "string"));
   /** From 0, yellow, to 5, the darkest. */

@@ -3,8 +3,8 @@ import type { Attachment } from "svelte/attachments";
 
 const LONG_MS = 450;
 
-/** Calls `onpress` after a long touch, and keeps the click that would follow from happening. */
-export function longPress(onpress: (element: HTMLElement) => void): Attachment<HTMLElement> {
+/** Calls `onpress` after a long touch, and keeps the click that would follow from happening. `except`: a selector of what is inside and has its own use for it. */
+export function longPress(onpress: (element: HTMLElement) => void, except?: string): Attachment<HTMLElement> {
   return (element) => {
     let timer: ReturnType<typeof setTimeout> | undefined;
     let isLong = false;
@@ -17,7 +17,8 @@ export function longPress(onpress: (element: HTMLElement) => void): Attachment<H
     };
     on("pointerdown", (event) => {
       isLong = false;
-      if ((event as PointerEvent).pointerType === "mouse") return;
+      if ((event as PointerEvent).pointerType === "mouse" || (except && (event.target as Element).closest(except))) return;
+      clearTimeout(timer);
       timer = setTimeout(() => {
         isLong = true;
         onpress(element);

@@ -1,14 +1,16 @@
-/** The people, emoji and commands that the word before the cursor may stand for, and which of them Enter takes. */
-import type { ListedRoom, Mentions, Profile } from "@rookery/sdk";
+/** The people, rooms, emoji and commands that the word before the cursor may stand for, and which of them Enter takes. */
+import type { ListedRoom, Mentions, Profile, RestRoom } from "@rookery/sdk";
 import { chat } from "./chat.svelte.js";
 import { catalogue, type Command } from "./commands/catalogue.svelte.js";
 import { isMeant } from "./completion.js";
 import { emojiGroups, findEmoji, type Emoji } from "./emoji.svelte.js";
 import { NAMES_OF_EVERYBODY } from "./mentions.js";
 import type { RoomPeople } from "./people.js";
+import { roomLinks } from "./roomlinks.svelte.js";
 
-/** `room`: everybody in it. */
-export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room"; name: string } | { type: "command"; command: Command };
+/** `room`: everybody in it. `link`: a room that the message names. */
+export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room"; name: string }
+  | { type: "link"; room: RestRoom } | { type: "command"; command: Command };
 
 const MOST = 8;
 
@@ -30,6 +32,7 @@ export class Suggester {
     this.word = word;
     if (!word) return this.close();
     if (word.startsWith("/")) return this.#suggestCommands(word);
+    if (word.startsWith("#")) return this.#suggestRooms(word);
     // Enter must not take somebody who was found for an earlier word while the server is asked.
     if (only === "anybody") this.list = [];
     const found = await (word.startsWith(":") ? findEmojis(word) : only === "anybody" ? findAnybody(word.slice(1)) : this.#findPeople(word.slice(1), only));
@@ -76,6 +79,22 @@ export class Suggester {
     show();
     await catalogue.load(this.room()).catch(() => {});
     if (this.word === word) show(this.chosen > 0 ? this.list[this.chosen] : undefined);
+  }
+
+  /** The user's own at once. Public ones follow below them, unless the server must not learn what is written here. */
+  async #suggestRooms(word: string): Promise<void> {
+    const name = word.slice(1);
+    const show = (rooms: RestRoom[]) => (this.list = rooms.slice(0, MOST).map((room) => ({ type: "link", room })));
+    const own = roomLinks.ownMatching(name);
+    show(own);
+    // Enter sends "#12" as it is.
+    const isName = /\p{L}/u.test(name);
+    this.chosen = isName && own.length ? 0 : -1;
+    if (!isName || own.length >= MOST || this.room().encrypted) return;
+    const others = await roomLinks.publicMatching(name);
+    if (this.word !== word) return;
+    show([...own, ...others]);
+    this.chosen = Math.max(0, this.chosen);
   }
 
   async #findPeople(name: string, only: Mentions | undefined): Promise<Suggestion[]> {

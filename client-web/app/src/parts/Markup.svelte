@@ -1,16 +1,26 @@
 <script lang="ts">
-  import type { Mentions } from "@rookery/sdk";
-  import { opening } from "../lib/anchors.js";
+  import type { Id, Mentions } from "@rookery/sdk";
+  import { follow, opening } from "../lib/anchors.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { directionOf } from "../lib/direction.js";
+  import { shortcodes } from "../lib/emoji.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup.js";
   import { NAMES_OF_EVERYBODY, personIn } from "../lib/mentions.js";
+  import { roomLinks } from "../lib/roomlinks.svelte.js";
+  import { splitAtTags } from "../lib/roomtags.js";
+  import { roomHref } from "../lib/route.svelte.js";
   import Code from "./Code.svelte";
 
-  /** `mentions`: whose names are highlighted. `stop`: the `tabindex` of links and buttons. */
-  let { text, mentions, stop = 0 }: { text: string; mentions?: Mentions; stop?: 0 | -1 } = $props();
+  /**
+   * `mentions`: whose names are highlighted. `rooms`: the public rooms that the author has named. `stop`: the `tabindex` of links and
+   * buttons. `remark` follows the last word.
+   */
+  let { text, mentions, rooms, stop = 0, remark = "" }: {
+    text: string; mentions?: Mentions; rooms?: ReadonlyMap<string, Id>; stop?: 0 | -1; remark?: string;
+  } = $props();
   const blocks = $derived(parseMarkup(text));
-  const large = $derived(isEmojiOnly(text));
+  const large = $derived(isEmojiOnly(shortcodes.replace(text)));
   /** What to say about each name, and whether it is the user's. */
   const people = $derived.by(() => {
     const all = new Map<string, { title: string; me: boolean }>();
@@ -21,31 +31,51 @@
     }
     return all;
   });
+  const lastParagraph = $derived(lastOf(blocks));
+
+  function lastOf(blocks: Block[]): Block | undefined {
+    const last = blocks.at(-1);
+    if (last?.type === "list") return lastOf(last.items.at(-1)!.blocks);
+    if (last?.type === "quote") return lastOf(last.blocks);
+    return last?.type === "text" || last?.type === "heading" ? last : undefined;
+  }
+
+  /** The cells of a table are not squeezed. Only one that scrolls needs the focus, for the arrow keys. */
+  function scrollable(table: HTMLElement) {
+    const wanted = stop;
+    const observer = new ResizeObserver(() => (table.scrollWidth > table.clientWidth ? (table.tabIndex = wanted) : table.removeAttribute("tabindex")));
+    observer.observe(table);
+    return () => observer.disconnect();
+  }
 </script>
 
-{#snippet run(nodes: Inline[])}{#each nodes as node}{#if node.type === "text"}{node.text}{:else if node.type === "name"}{@render name(node.text)}{:else if node.type === "code"}<code dir="ltr">{node.text}</code>{:else if node.type === "bold"}<strong>{@render run(node.children)}</strong>{:else if node.type === "italic"}<em>{@render run(node.children)}</em>{:else if node.type === "struck"}<s>{@render run(node.children)}</s>{:else if node.type === "link"}{@render link(node.href, node.children)}{/if}{/each}{/snippet}
+{#snippet run(nodes: Inline[], isLabel: boolean = false)}{#each nodes as node}{#if node.type === "text"}{#if isLabel}{node.text}{:else}{@render words(node.text)}{/if}{:else if node.type === "name"}{@render name(node.text)}{:else if node.type === "code"}<code dir="ltr">{node.text}</code>{:else if node.type === "bold"}<strong>{@render run(node.children, isLabel)}</strong>{:else if node.type === "italic"}<em>{@render run(node.children, isLabel)}</em>{:else if node.type === "struck"}<s>{@render run(node.children, isLabel)}</s>{:else if node.type === "link"}{@render link(node.href, node.children)}{/if}{/each}{/snippet}
 
-{#snippet link(href: string, children: Inline[])}<a {href} {...opening(href)} tabindex={stop}>{@render run(children)}</a>{/snippet}
+{#snippet link(href: string, children: Inline[])}<a {href} {...opening(href)} tabindex={stop}>{@render run(children, true)}</a>{/snippet}
+
+{#snippet words(written: string)}{#each splitAtTags(shortcodes.replace(written), (tag) => roomLinks.find(tag, rooms)) as { text, room }}{#if room}<a class="mention" href={roomHref(room)} dir="auto" tabindex={stop} onclick={(event) => follow(event, roomHref(room))}>{text}</a>{:else}{text}{/if}{/each}{/snippet}
+
+{#snippet end(block: Block | null | undefined)}{#if remark && block === lastParagraph}{" "}<span class="remark soft tiny" dir="auto">{remark}</span>{/if}{/snippet}
 
 <!-- The marker is text, so that it is copied with its item. -->
 {#snippet item({ marker, blocks }: Item)}
   {@const first = marker && blocks[0]?.type === "text" ? blocks[0] : null}
-  <li dir="auto" class:marked={marker}>{#if marker}<p><span class="marker">{`${marker} `}</span>{@render run(first?.children ?? [])}</p>{/if}{@render all(first ? blocks.slice(1) : blocks)}</li>
+  <li dir={directionOf(blocks)} class:marked={marker}>{#if marker}<p><span class="marker">{`${marker} `}</span>{@render run(first?.children ?? [])}{@render end(first)}</p>{/if}{@render all(first ? blocks.slice(1) : blocks)}</li>
 {/snippet}
 
-{#snippet name(text: string)}{@const found = personIn(text, (name) => people.get(name))}{#if found}<span class="mention" class:me={found.person.me} title={found.person.title}>{text.slice(0, found.length)}</span>{text.slice(found.length)}{:else}{text}{/if}{/snippet}
+{#snippet name(text: string)}{@const found = personIn(text, (name) => people.get(name))}{#if found}<span class="mention" dir="ltr" class:me={found.person.me} title={found.person.title}>{text.slice(0, found.length)}</span>{text.slice(found.length)}{:else}<span dir="ltr">{text}</span>{/if}{/snippet}
 
 {#snippet all(blocks: Block[])}
   {#each blocks as block}
-    {#if block.type === "text"}<p dir="auto" class:large>{@render run(block.children)}</p>
+    {#if block.type === "text"}<p dir={directionOf([block])} class:large>{@render run(block.children)}{@render end(block)}</p>
     {:else if block.type === "code"}<Code text={block.text} language={block.language} {stop} />
-    {:else if block.type === "quote"}<blockquote dir="auto">{@render all(block.blocks)}</blockquote>
-    {:else if block.type === "heading"}<p class="heading level{block.level}" role="heading" aria-level={Math.min(6, block.level + 2)} dir="auto">{@render run(block.children)}</p>
+    {:else if block.type === "quote"}<blockquote dir={directionOf([block])}>{@render all(block.blocks)}</blockquote>
+    {:else if block.type === "heading"}<p class="heading level{block.level}" role="heading" aria-level={Math.min(6, block.level + 2)} dir={directionOf([block])}>{@render run(block.children)}{@render end(block)}</p>
     {:else if block.type === "rule"}<hr />
     {:else if block.type === "list" && block.numbered}<ol start={parseInt(block.items[0]!.marker, 10)}>{#each block.items as one}{@render item(one)}{/each}</ol>
     {:else if block.type === "list"}<ul>{#each block.items as one}{@render item(one)}{/each}</ul>
     {:else if block.type === "table"}
-      <table>
+      <table dir={directionOf([block])} {@attach scrollable}>
         <thead><tr>{#each block.head as cell, at}<th class={block.align[at]} dir="auto">{@render run(cell)}</th>{/each}</tr></thead>
         <tbody>{#each block.rows as row}<tr>{#each row as cell, at}<td class={block.align[at]} dir="auto">{@render run(cell)}</td>{/each}</tr>{/each}</tbody>
       </table>
@@ -54,6 +84,7 @@
 {/snippet}
 
 {#if text && isBlank(text)}<p class="soft"><em>{t.blankMessage}</em></p>{:else}{@render all(blocks)}{/if}
+{#if remark && (!lastParagraph || isBlank(text))}<p class="soft tiny">{remark}</p>{/if}
 
 <style>
   p { white-space: pre-wrap; overflow-wrap: anywhere; tab-size: 4; }
@@ -65,6 +96,9 @@
   .level2 { font-size: 1.15rem; line-height: 1.35; }
   blockquote { margin: 6px 0; padding-inline-start: var(--s3); border-inline-start: 3px solid var(--line); color: var(--soft); }
   .mention { padding: 0 0.2em; border-radius: 4px; background: var(--accent-wash); color: var(--accent); font-weight: 550; }
+  a.mention { text-decoration: none; }
+  a.mention:hover { text-decoration: underline; }
+  .remark { font-weight: 400; line-height: 1; white-space: nowrap; }
   .mention.me { background: var(--found); color: var(--ink); font-weight: 650; }
   code { padding: 0.1em 0.35em; border-radius: 5px; background: var(--code); font-family: var(--mono); font-size: 0.88em; }
   ul, ol { margin: 2px 0; padding: 0; }
@@ -73,8 +107,8 @@
   .marked { list-style: none; }
   .marker { display: inline-block; min-width: 1.6em; margin-inline-start: -1.6em; white-space: pre; }
   hr { margin: var(--s2) 0; border: 0; border-top: 1px solid var(--line); }
-  table { display: block; max-width: 100%; margin: var(--s1) 0; border-collapse: collapse; font-size: var(--text-m); }
-  th, td { padding: var(--s1) var(--s3); border: 1px solid var(--line); text-align: start; overflow-wrap: anywhere; }
+  table { display: block; max-width: 100%; overflow-x: auto; margin: var(--s1) 0; border-collapse: collapse; font-size: var(--text-m); }
+  th, td { padding: var(--s1) var(--s3); border: 1px solid var(--line); text-align: start; overflow-wrap: normal; }
   th { background: var(--side); font-weight: 600; }
   .right { text-align: end; }
   .center { text-align: center; }

@@ -15,7 +15,7 @@
     // Older browsers have no top layer, and show it by its `z-index`.
     element.showPopover?.();
     place();
-    (element.querySelector<HTMLElement>("input, [role=menuitem], button") ?? element).focus({ preventScroll: true });
+    (element.querySelector<HTMLElement>("input, button") ?? element).focus({ preventScroll: true });
     const observer = new ResizeObserver(place);
     observer.observe(element);
     const closed = layer(onclose);
@@ -38,7 +38,8 @@
 
   function onpointerdown(event: PointerEvent) {
     const target = event.target as Node;
-    if (!popover.contains(target) && !anchor.contains(target)) onclose();
+    // A button closes what it has opened by itself.
+    if (!popover.contains(target) && !(anchor.matches("button") && anchor.contains(target))) onclose();
   }
 
   function onkeydown(event: KeyboardEvent) {
@@ -48,7 +49,7 @@
       onclose();
     } else if (role === "menu" && (event.key === "ArrowDown" || event.key === "ArrowUp")) {
       event.preventDefault();
-      const items = [...popover.querySelectorAll<HTMLElement>("[role=menuitem]")];
+      const items = [...popover.querySelectorAll<HTMLElement>("[role^=menuitem]")];
       const at = items.indexOf(document.activeElement as HTMLElement) + (event.key === "ArrowDown" ? 1 : -1);
       items.at(at % items.length)?.focus();
     } else if (role === "menu" && event.key === "Tab") onclose();
@@ -66,6 +67,6 @@
     border: 1px solid var(--line); border-radius: var(--radius-l); background: var(--raised); color: var(--ink); box-shadow: var(--shadow); animation: open 110ms ease-out;
   }
   .popover:focus { outline: none; }
-  .popover[role="menu"] { min-width: 200px; }
+  .popover[role="menu"] { min-width: min(12.5rem, 90vw); }
   @keyframes open { from { opacity: 0; transform: translateY(-4px); } }
 </style>

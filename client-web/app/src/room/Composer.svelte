@@ -8,6 +8,7 @@
   import { CommandLine } from "../lib/commands/line.svelte.js";
   import { commandToComplete, escaped, readTyped } from "../lib/commands/syntax.js";
   import { wordToComplete } from "../lib/completion.js";
+  import { isRightToLeft } from "../lib/direction.js";
   import { drafts, type Edit } from "../lib/drafts.svelte.js";
   import { likes } from "../lib/emoji.svelte.js";
   import { takesTyping } from "../lib/fields.js";
@@ -19,6 +20,8 @@
   import { addedTo } from "../lib/mentions.js";
   import { pasted } from "../lib/paste.js";
   import { RoomPeople } from "../lib/people.js";
+  import { roomLinks } from "../lib/roomlinks.svelte.js";
+  import { tagOf } from "../lib/roomtags.js";
   import { Suggester, type Suggestion } from "../lib/suggestions.svelte.js";
   import { editOf, hidesPreviews } from "../lib/unfurls.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
@@ -159,7 +162,7 @@
 
   function say(text: string) {
     const named = people.namedIn(text, reply?.from);
-    const body = withMentions(text, allowed(named));
+    const body = { ...withMentions(text, allowed(named)), ...roomLinks.fieldFor(text) };
     missed = named.room && !people.mayCallAll && room.visibility !== "direct" ? { why: "forbidden" } : null;
     const target = thread ?? reply?.seq;
     attachments.send(place, room.id, thread === undefined ? body : inThread(body, alsoInRoom), target === undefined ? {} : { target });
@@ -204,7 +207,8 @@
       likes.used(likes.toned(suggestion.emoji));
     } else {
       const next = /^\s/.test(text.slice(area.selectionEnd));
-      const name = suggestion.type === "command" ? `/${suggestion.command.name}` : `@${suggestion.type === "room" ? suggestion.name : suggestion.person.name}`;
+      const name = suggestion.type === "command" ? `/${suggestion.command.name}` : suggestion.type === "link" ? tagOf(suggestion.room.name ?? "")
+        : `@${suggestion.type === "room" ? suggestion.name : suggestion.person.name}`;
       insert(next ? name : `${name} `);
       if (next) area.setSelectionRange(area.selectionEnd + 1, area.selectionEnd + 1);
     }
@@ -276,7 +280,7 @@
     {/if}
     {#if files.length}<Attachments {files} onremove={detach} />{/if}
     <div class="line">
-      <textarea bind:this={area} bind:value={() => text, write} {disabled} rows="1" dir="auto" aria-label={label} placeholder={label} {@attach takesTyping}
+      <textarea bind:this={area} bind:value={() => text, write} {disabled} rows="1" dir={isRightToLeft(text) ? "rtl" : "auto"} aria-label={label} placeholder={label} {@attach takesTyping}
         {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
         aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
@@ -296,7 +300,7 @@
   .box { position: relative; border: 1px solid var(--line-strong); border-radius: var(--radius-l); background: var(--raised); transition: border-color var(--quick), box-shadow var(--quick); }
   .box:focus-within { border-color: var(--accent); box-shadow: 0 0 0 1px var(--accent); }
   .line { align-items: flex-end; gap: 2px; padding: 3px; }
-  textarea { flex: 1; min-width: 0; padding: calc((var(--tap) - 1.45em) / 2) 0 calc((var(--tap) - 1.45em) / 2) var(--s3); border: 0; background: none; resize: none; line-height: 1.45; outline: none; }
+  textarea { flex: 1; min-width: 0; min-height: var(--tap); padding: calc((var(--tap) - 1.45em) / 2) 0 calc((var(--tap) - 1.45em) / 2) var(--s3); border: 0; background: none; resize: none; line-height: 1.45; outline: none; }
   .send:not(:disabled) { background: var(--accent); color: var(--accent-ink); }
   .about { display: flex; align-items: center; gap: var(--s2); padding: var(--s1) var(--s1) var(--s1) var(--s3); border-bottom: 1px solid var(--line); color: var(--soft); font-size: var(--text-m); }
   .also { padding: var(--s1) var(--s1) 0; }

@@ -30,6 +30,7 @@
   import type { Quotation } from "../lib/log.svelte.js";
   import { whileOnScreen } from "../lib/onscreen.js";
   import { longPress } from "../lib/press.js";
+  import { linkedRooms } from "../lib/roomtags.js";
   import { adminHref, roomHref } from "../lib/route.svelte.js";
   import { hasLinks, hidesPreviews, NOTHING } from "../lib/unfurls.js";
   import Avatar from "../parts/Avatar.svelte";
@@ -42,10 +43,12 @@
   import SenderAvatar from "./SenderAvatar.svelte";
 
   /** `active`: the pointer or the keyboard is at this message, so that its buttons are there. */
-  let { line, room, active, found = false, quotation = null, threads = false, replies = 0, actions }: {
+  let { line, room, active, found = false, quotation = null, threads = false, replies = 0, isPreview = false, actions }: {
     line: MessageLine; room: string; active: boolean; found?: boolean; quotation?: Quotation | null; actions: MessageActions;
     /** Whether a thread can begin here, and how many replies the server has counted in it. */
     threads?: boolean; replies?: number | undefined;
+    /** In a room that the user has not joined, no message is active, and the Tab key stops at all links. */
+    isPreview?: boolean;
   } = $props();
 
   let article: HTMLElement;
@@ -66,10 +69,11 @@
   const watched = $derived(subject && chat.started ? watch(seq, subject) : undefined);
   const isForMe = $derived(line.from !== me && !line.masked && (line.mentions.room || line.mentions.users.includes(me)));
   /** Only the active message has places where the Tab key stops. */
-  const stop = $derived(active ? 0 : -1);
+  const stop = $derived(active || isPreview ? 0 : -1);
   const notice = $derived(noticeOf(line.entry));
   const readOnly = $derived(isReadOnly(chat.room(room)));
   const showsWho = longPress((anchor) => actions.open("reactions", line, anchor));
+  const showsActions = longPress((anchor) => line.masked || actions.open("menu", line, anchor), "a, video, audio, .reactions, .tools");
 
   function watch(seq: number, subject: string) {
     return whileOnScreen(() => chat.log(room).unfurler.watch(seq, subject));
@@ -83,12 +87,12 @@
 </script>
 
 <article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label={[name, author?.bot && t.bot, via, clockTime(line.at)].filter(Boolean).join(", ")}
-  bind:this={article} {@attach watched}>
+  bind:this={article} {@attach watched} {@attach showsActions}>
   <div class="gutter">
     {#if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if line.from === NOTICES_BOT}<Logo size={36} />{:else if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} />{/if}</button>
     {:else}<time class="soft" datetime={new Date(line.at).toISOString()}>{bareTime(line.at)}</time>{/if}
   </div>
-  <div class="content">
+  <div class="content clipped">
     {#if line.heading}
       <p class="head"><button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><strong class="name" dir="auto">{name}</strong></button> {#if author?.bot}<BotBadge />{/if}{#if via}{" "}<span class="via soft tiny">{via}</span>{/if} <time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time></p>
     {/if}
@@ -105,7 +109,7 @@
       <p class="text">{t.notice(notice)} {#if notice.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
     {:else}
       {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
-      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} {stop} />{#if line.isEdited}<span class="soft tiny">{t.edited}</span>{/if}</div>{/if}
+      {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.entry.body)} {stop} remark={line.isEdited ? t.edited : ""} /></div>{/if}
       {#if line.files.length}<Files files={line.files} place={{ room, seq: line.seq }} {stop} onopen={(file) => actions.view(line, file)} />{/if}
       {#if mayHavePreviews && unfurled.previews.length}<LinkPreviews previews={unfurled.previews} {stop} onhide={line.from === me && !readOnly ? hidePreviews : undefined} />{/if}
     {/if}
@@ -138,20 +142,21 @@
 </article>
 
 <style>
-  article { display: grid; grid-template-columns: var(--gutter) minmax(0, 1fr); column-gap: var(--s3); padding: 2px var(--s4) 2px 0; border-radius: var(--radius); }
-  article.heading { padding-top: var(--s2); }
+  article { display: grid; grid-template-columns: var(--gutter) minmax(0, 1fr); column-gap: var(--s3); padding: var(--message-gap) var(--s4) var(--message-gap) 0; line-height: var(--leading); }
+  article.heading { padding-top: var(--group-gap); }
   article:focus-visible { outline-offset: -2px; }
   .active { position: relative; background: var(--hover); }
   .for-me { position: relative; }
   .for-me::before { content: ""; position: absolute; inset: 3px auto 3px 0; width: 3px; border-radius: 2px; background: var(--away); }
   .found { animation: found 2.2s ease-in; }
   @keyframes found { 0%, 60% { background: var(--found); } }
-  .gutter { display: flex; justify-content: flex-end; }
-  .gutter time { visibility: hidden; font-size: 0.6875rem; line-height: 1.375rem; font-variant-numeric: tabular-nums; }
+  .gutter { --avatar: var(--author); display: flex; justify-content: flex-end; }
+  .gutter time { visibility: hidden; font-size: 0.6875rem; line-height: calc(var(--text-l) * var(--leading)); font-variant-numeric: tabular-nums; }
   .active .gutter time { visibility: visible; }
-  .head { line-height: 1.25; margin-bottom: 1px; }
+  .head { line-height: var(--name-leading); margin-bottom: 1px; }
   .head time { margin-inline-start: var(--s1); font-size: var(--text-s); }
   .who { height: fit-content; padding: 0; border: 0; background: none; text-align: start; }
+  .gutter .who { display: flex; }
   .who:hover .name { text-decoration: underline; }
   .name { font-weight: 650; overflow-wrap: anywhere; }
   .via { overflow-wrap: anywhere; }
@@ -179,5 +184,7 @@
   .quick { font: var(--text-l) / 1 var(--emoji), var(--font); }
   @media (forced-colors: active) { .for-me::before { background: Highlight; } .found { outline: 2px solid Highlight; outline-offset: -2px; } }
   @media (max-width: 720px) { article { padding-right: var(--s2); } }
+  /* A long press opens the actions, among them "Copy text". */
+  @media (pointer: coarse) { article, .head .who { -webkit-user-select: none; user-select: none; -webkit-touch-callout: none; } }
   @media (pointer: coarse) { .tools .icon-button { width: 40px; height: 40px; } .tools, .heading .tools.left { top: -36px; } }
 </style>

@@ -508,7 +508,7 @@
 {#if thread?.failed}<p class="mark soft" role="alert">{reason(thread.failure)} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>{/if}
 
 {#if dates}{#await loadDateMenu() then loaded}{#if loaded && dates}<loaded.default {...dates} onjump={toTime} onclose={() => (dates = null)} />{/if}{/await}{/if}
-<MessageOptions bind:this={menus} bind:opened {room} onunread={markUnread} />
+<MessageOptions bind:this={menus} bind:opened {room} {actions} {threads} onunread={markUnread} />
 
 <style>
   .frame { position: relative; flex: 1; min-height: 0; }

@@ -1,7 +1,9 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
+  import { tick } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isConversation, isNotices, isReadOnly } from "../lib/conversations.js";
+  import { likes } from "../lib/emoji.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import type { MessageLine } from "../lib/lines.js";
   import { roomHref } from "../lib/route.svelte.js";
@@ -9,12 +11,16 @@
   import { hasLinks, hidesPreviews } from "../lib/unfurls.js";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
+  import type { MessageActions } from "./Message.svelte";
 
-  let { line, room, anchor, onclose, onunread, onopen }: {
-    line: MessageLine; room: ListedRoom; anchor: HTMLElement; onclose: () => void; onunread?: (() => void) | undefined; onopen: (what: "delete" | "forward" | "versions" | "report" | "reactions") => void;
+  let { line, room, anchor, actions, threads, onclose, onunread, onopen }: {
+    line: MessageLine; room: ListedRoom; anchor: HTMLElement; actions: MessageActions; threads: boolean; onclose: () => void; onunread?: (() => void) | undefined;
+    onopen: (what: "picker" | "delete" | "forward" | "versions" | "report" | "reactions") => void;
   } = $props();
   const moderates = $derived(!isConversation(room) && (room.role === "admin" || room.role === "owner"));
   const readOnly = $derived(isReadOnly(room));
+  /** After a long press, the menu also has what a pointer finds above the message. */
+  const isWhole = $derived(!readOnly && !anchor.matches("button"));
 
   const mayPin = $derived(!readOnly && room.role !== "member" && room.durability === "durable" && !!chat.pins.of(room.id));
   const pinned = $derived(chat.pins.has(room.id, line.seq));
@@ -25,6 +31,14 @@
     if (!saved) chat.tell(t.savedForLater);
     settings.toggleSaved(room.id, line.seq);
     onclose();
+  }
+
+  /** The menu closes first: it gives the focus back, which the action may want. */
+  async function begin(action: ((line: MessageLine) => void) | undefined) {
+    const chosen = line;
+    onclose();
+    await tick();
+    action?.(chosen);
   }
 
   function pin() {
@@ -39,6 +53,16 @@
 </script>
 
 <Popover {anchor} label={t.more} {onclose}>
+  {#if isWhole}
+    <div class="quick">
+      {#each likes.quick.slice(0, 5) as emoji (emoji)}<button class="icon-button" role="menuitem" type="button" aria-label={t.reactWith(emoji)} onclick={() => actions.react(line, emoji)}>{emoji}</button>{/each}
+      <button class="icon-button" role="menuitem" type="button" aria-label={t.react} onclick={() => onopen("picker")}><Icon name="react" /></button>
+    </div>
+    <hr />
+    {#if actions.reply}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.reply)}><Icon name="reply" />{t.reply}</button>{/if}
+    {#if threads}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.thread)}><Icon name="thread" />{t.replyInThread}</button>{/if}
+    {#if line.from === chat.me?.id}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.edit)}><Icon name="edit" />{t.edit}</button>{/if}
+  {/if}
   <button class="item" role="menuitem" type="button" onclick={copy}><Icon name="link" />{t.copyLink}</button>
   {#if line.text}<button class="item" role="menuitem" type="button" onclick={() => { void chat.copy(line.text); onclose(); }}><Icon name="copy" />{t.copyText}</button>{/if}
   <button class="item" role="menuitem" type="button" onclick={() => onopen("forward")}><Icon name="forward" />{t.forward}</button>
@@ -54,3 +78,7 @@
   {#if line.from !== chat.me?.id && !isNotices(room)}<button class="item" role="menuitem" type="button" onclick={() => onopen("report")}><Icon name="flag" />{t.reportMessage}</button>{/if}
   {#if !readOnly && (line.from === chat.me?.id || moderates)}<button class="item danger" role="menuitem" type="button" onclick={() => onopen("delete")}><Icon name="trash" />{t.delete}</button>{/if}
 </Popover>
+
+<style>
+  .quick { display: flex; flex-wrap: wrap; justify-content: space-between; font: var(--text-xxl) / 1 var(--emoji), var(--font); }
+</style>

@@ -18,11 +18,14 @@
   import { t } from "../lib/language.svelte.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import DeleteDialog from "./DeleteDialog.svelte";
+  import type { MessageActions } from "./Message.svelte";
   import MessageMenu from "./MessageMenu.svelte";
   import Reactions from "./Reactions.svelte";
 
   /** The menus and dialogs of one message. `onunread` is missing where messages can't be marked as unread. */
-  let { opened = $bindable(), room, onunread }: { opened: Opened | null; room: ListedRoom; onunread?: (line: MessageLine) => void } = $props();
+  let { opened = $bindable(), room, actions, threads = false, onunread }: {
+    opened: Opened | null; room: ListedRoom; actions: MessageActions; threads?: boolean; onunread?: (line: MessageLine) => void;
+  } = $props();
   const onclose = () => (opened = null);
 
   /** The button of the menu or the picker closes it, too. */
@@ -39,7 +42,7 @@
 {#if opened}
   {@const { what, line, anchor } = opened}
   {#if what === "picker"}<EmojiPicker {anchor} label={t.react} {onclose} onpick={(emoji) => react(line, emoji)} />
-  {:else if what === "menu"}<MessageMenu {line} {room} {anchor} {onclose} onunread={onunread && (() => onunread(line))} onopen={(what) => (opened = { what, line, anchor })} />
+  {:else if what === "menu"}<MessageMenu {line} {room} {anchor} {actions} {threads} {onclose} onunread={onunread && (() => onunread(line))} onopen={(what) => (opened = { what, line, anchor })} />
   {:else if what === "delete"}<DeleteDialog {line} room={room.id} {onclose} />
   {:else if what === "forward"}<ForwardDialog {line} from={room.id} {onclose} />
   {:else if what === "report"}<ReportDialog {line} {room} {onclose} />

@@ -1,4 +1,5 @@
 <script lang="ts">
+  import { iconOf } from "../lib/conversations.js";
   import { likes } from "../lib/emoji.svelte.js";
   import { inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
@@ -13,7 +14,7 @@
 </script>
 
 <!-- The list of commands may scroll. -->
-<ul {id} role="listbox" class:commands={type === "command"} aria-label={type === "emoji" ? t.emoji : type === "command" ? t.commands : t.people} tabindex={type === "command" ? 0 : undefined}
+<ul {id} role="listbox" class:commands={type === "command"} aria-label={type === "emoji" ? t.emoji : type === "command" ? t.commands : type === "link" ? t.rooms : t.people} tabindex={type === "command" ? 0 : undefined}
   onpointerdown={(event) => event.preventDefault()}>
   {#each suggestions as suggestion, at}
     <!-- The keys are those of the field. -->
@@ -25,6 +26,8 @@
       {:else if suggestion.type === "person"}
         {@const { person } = suggestion}
         <Avatar size="small" name={person.display_name} colour={person.colour} avatar={person.avatar} /><span class="grow cut" dir="auto">{person.display_name}</span>{#if person.bot}<BotBadge />{/if}<span class="soft tiny">@{person.name}</span>
+      {:else if suggestion.type === "link"}
+        <span class="sign"><Icon name={iconOf(suggestion.room)} size={16} /></span><span class="grow cut" dir="auto">{suggestion.room.name}</span>
       {:else if suggestion.type === "command"}
         {@const { name, usage, description } = suggestion.command}
         <span class="cut"><strong>/{name}</strong> <span class="soft">{usage}</span></span> <span class="soft tiny cut" dir="auto">{description}</span>
