@@ -85,6 +85,8 @@ export class Rest {
   block = (user: Id) => this.ask<void>("PUT", `/v1/me/blocks/${user}`);
   unblock = (user: Id) => this.ask<void>("DELETE", `/v1/me/blocks/${user}`);
   findUsers = (prefix: string, limit = 10) => this.ask<List<Profile>>("GET", `/v1/users${query({ prefix, limit })}`);
+  /** All users, page by page. `cursor` is the previous page's `next`. */
+  listUsers = (cursor?: string | null, limit = 50) => this.ask<List<Profile>>("GET", `/v1/users${query({ limit, cursor })}`);
   /** The rooms that the signed-in user shares with `user`, except direct rooms. */
   sharedRooms = (user: Id) => this.ask<List<Room>>("GET", `/v1/users/${user}/rooms`);
 

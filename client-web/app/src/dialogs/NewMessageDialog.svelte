@@ -2,7 +2,7 @@
   import type { Profile } from "@rookery/sdk";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { MOST_OTHERS } from "../lib/conversations.js";
+  import { isNotices, MOST_OTHERS } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -14,9 +14,14 @@
   let encrypts = $state(false);
   const attempt = new Attempt(() => onclose());
   let search: PeopleSearch;
+  /** The user, for notes, and those with whom they have talked last. */
+  const MOST_RECENT = 5;
+  const recent = chat.rooms.filter((room) => room.peer && !isNotices(room)).sort((a, b) => (b.last?.at ?? 0) - (a.last?.at ?? 0)).slice(0, MOST_RECENT);
+  const first = [...recent.map(({ peer }) => peer!), ...(chat.me ? [chat.me] : [])];
 
   function add(profile: Profile) {
-    chosen = [...chosen, profile];
+    // The user is in each of their conversations, and is chosen only alone.
+    chosen = [...chosen.filter(({ id }) => id !== chat.me?.id), profile];
     search.clear();
   }
 
@@ -38,7 +43,7 @@
       {/each}
     </ul>
   {/if}
-  <PeopleSearch bind:this={search} act={t.choose} without={chosen.map(({ id }) => id)} onchoose={add} ondone={open} full={chosen.length >= MOST_OTHERS} />
+  <PeopleSearch bind:this={search} act={t.choose} everybody {first} without={chosen.length ? [chat.rookery.me, ...chosen.map(({ id }) => id)] : []} onchoose={add} ondone={open} full={chosen.length >= MOST_OTHERS} />
   <label class="line"><input type="checkbox" bind:checked={encrypts} />{t.encrypt}</label>
   <Failure error={attempt.failure} />
   <div class="line end">

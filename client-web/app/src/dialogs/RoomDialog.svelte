@@ -3,7 +3,7 @@
   import { untrack } from "svelte";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isNotices } from "../lib/conversations.js";
+  import { isNotices, isOwnNotes } from "../lib/conversations.js";
   import { t } from "../lib/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -79,7 +79,7 @@
     </div>
   {:else}
     <div class="line">
-      {#if direct && !isNotices(room)}<button class="button danger" type="button" onclick={block}>{t.block(room.peer?.display_name ?? "")}</button>{/if}
+      {#if direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id)}<button class="button danger" type="button" onclick={block}>{t.block(room.peer?.display_name ?? "")}</button>{/if}
       <button class="button danger" type="button" onclick={() => (asking = "leave")}><Icon name="leave" size={18} />{t.leave}</button>
       {#if room.role === "owner" && !direct}<button class="button danger" type="button" onclick={() => (asking = "delete")}><Icon name="trash" size={18} />{t.delete}</button>{/if}
     </div>

@@ -13,7 +13,7 @@ import { Batch } from "./batch.js";
 import { deleteDraftFiles } from "./draftfiles.js";
 import { clock } from "./clock.svelte.js";
 import { deleteCopy, readCopy, writeCopy, type Copy } from "./cache.js";
-import { chosenName, isConversation, isNotices } from "./conversations.js";
+import { chosenName, isConversation, isNotices, isOwnNotes } from "./conversations.js";
 import { t } from "./language.svelte.js";
 import type { MessageLine } from "./lines.js";
 import { RoomLog } from "./log.svelte.js";
@@ -319,6 +319,7 @@ class Chat {
 
   title(room: MyRoom): string {
     if (isNotices(room)) return t.serverNotices;
+    if (isOwnNotes(room, this.me?.id)) return `${this.me!.display_name}${t.isYou}`;
     if (room.people) return chosenName(room, this.me?.display_name ?? "") || room.people.map((one) => one.display_name).join(", ") || t.unnamedRoom;
     if (room.visibility !== "direct") return room.name || t.unnamedRoom;
     return room.peer ? (this.profiles.get(room.peer.id) ?? room.peer).display_name : t.directMessages;

@@ -9,8 +9,15 @@ export const isConversation = ({ visibility, people }: Pick<MyRoom, "visibility"
 /** Whether this is the direct room in which the server sends its notices. */
 export const isNotices = (room: Pick<MyRoom, "peer"> | undefined): boolean => room?.peer?.id === NOTICES_BOT;
 
+/** Whether this is the direct room of the user `me` with themselves. */
+export const isOwnNotes = (room: Pick<MyRoom, "peer">, me: Id | undefined): boolean => !!me && room.peer?.id === me;
+
 /** Whether the user can't write, react or change messages there. */
 export const isReadOnly = (room: Pick<MyRoom, "peer" | "archived"> | undefined): boolean => !!room?.archived || isNotices(room);
+
+/** Whether users can read a room before they join it. */
+export const isReadable = (room: Pick<MyRoom, "visibility" | "durability" | "history">): boolean =>
+  room.visibility === "public" && room.durability === "durable" && room.history === "all";
 
 /** The sign of a room in lists without faces. The lock is for encrypted rooms alone. */
 export const iconOf = (room: Pick<MyRoom, "visibility" | "people" | "archived">): "archive" | "people" | "message" | "door" | "hash" =>

@@ -1,31 +1,47 @@
 <script lang="ts">
   import type { Id, Profile } from "@rookery/sdk";
+  import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { Directory } from "../lib/directory.svelte.js";
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
+  import { watchUsers } from "../lib/watch.svelte.js";
+  import { directoryTexts as words } from "../texts/directory.js";
   import Avatar from "./Avatar.svelte";
   import BotBadge from "./BotBadge.svelte";
   import Failure from "./Failure.svelte";
 
-  /** `without`: people who are not listed. `full`: nobody else can be chosen. `ondone`: Enter in the empty field. */
-  let { act, onchoose, ondone, without = [], full = false }: {
-    act: string; onchoose: (profile: Profile) => void; ondone?: () => void; without?: Id[]; full?: boolean;
+  /**
+   * `without`: people who are not listed. `full`: nobody else can be chosen. `ondone`: Enter in the empty field. `everybody`: lists
+   * all people, the user too, while the field is empty. `first` are at the top of that list.
+   */
+  let { act, onchoose, ondone, without = [], full = false, everybody = false, first = [] }: {
+    act: string; onchoose: (profile: Profile) => void; ondone?: () => void; without?: Id[]; full?: boolean; everybody?: boolean; first?: Profile[];
   } = $props();
   let prefix = $state("");
   let found = $state.raw<Profile[]>([]);
   let searched = $state("");
   let failure = $state.raw<unknown>(null);
   let field: HTMLInputElement;
-  const shown = $derived(found.filter((profile) => !without.includes(profile.id)));
+  const directory = untrack(() => (everybody ? new Directory(first) : null));
+  const listed = $derived(searched ? found : (directory?.people ?? []));
+  const shown = $derived(full ? [] : listed.filter((profile) => !without.includes(profile.id)));
+  /** In the empty field, Enter takes somebody only after the user has gone into the list. */
+  let isBrowsing = $state(false);
   const id = $props.id();
   const wanted = $derived(prefix.trim().replace(/^@/, "").toLowerCase());
   /** The answer to an earlier text has nobody whom Enter would take. */
-  const highlighted = new Highlighted(() => (searched === wanted ? shown : []), ({ id }) => id);
+  const highlighted = new Highlighted(() => (searched === wanted && (wanted || isBrowsing) ? shown : []), ({ id }) => id);
   /** Enter came before the answer. */
   let isEntered = false;
 
+  /** People whose presence is shown. */
+  const MOST_WATCHED = 100;
+  watchUsers(() => (everybody ? shown.slice(0, MOST_WATCHED).map(({ id }) => id) : []));
+  void directory?.more();
+
   $effect(() => {
-    isEntered = false;
+    isEntered = isBrowsing = false;
     highlighted.goTo(null);
     if (!wanted) {
       found = [];
@@ -39,10 +55,16 @@
   /** For the next name. */
   export function clear() {
     prefix = "";
+    isBrowsing = false;
+    highlighted.goTo(null);
     field.focus();
   }
 
   function onkeydown(event: KeyboardEvent) {
+    if (event.key === "ArrowDown" && !wanted && !isBrowsing) {
+      isBrowsing = true;
+      return event.preventDefault();
+    }
     if (highlighted.onkeydown(event, onchoose) || event.key !== "Enter") return;
     event.preventDefault();
     if (wanted) isEntered = true;
@@ -51,9 +73,9 @@
 
   async function search(text: string) {
     try {
-      const page = await chat.rookery.rest.findUsers(text);
+      const page = await chat.rookery.rest.findUsers(text, everybody ? 50 : 10);
       if (text !== wanted) return;
-      found = page.items.filter((profile) => profile.id !== chat.me?.id);
+      found = page.items.filter((profile) => everybody || profile.id !== chat.me?.id);
       chat.rookery.people.learn(found);
       searched = text;
       failure = null;
@@ -71,23 +93,35 @@
   <!-- svelte-ignore a11y_autofocus -->
   <input class="input" {id} type="search" bind:this={field} disabled={full} bind:value={prefix} {onkeydown} placeholder={t.searchByName} autocomplete="off" autocapitalize="none" spellcheck="false" autofocus />
 </div>
-<Failure error={failure} />
-<ul aria-live="polite">
+<Failure error={failure ?? directory?.failure} />
+<ul class:everybody aria-live={searched ? "polite" : "off"}>
   {#each shown as profile (profile.id)}
+    {@const isMe = profile.id === chat.me?.id}
+    {@const name = profile.display_name + (isMe ? t.isYou : "")}
+    {@const status = everybody ? chat.presence.get(profile.id) : undefined}
+    {@const about = isMe ? words.notes : chat.statusText(profile.id)?.text}
     <li>
       <button class="item" type="button" data-highlighted={highlighted.is(profile)} {@attach highlighted.is(profile) && inSight}
-        onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)} aria-label="{act} {profile.display_name} (@{profile.name}){profile.bot ? `, ${t.bot}` : ""}">
-        <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} />
-        <span class="grow"><span class="line"><span class="cut name" dir="auto">{profile.display_name}</span>{#if profile.bot}<BotBadge />{/if}</span><span class="soft tiny">@{profile.name}</span></span>
-        <span class="soft tiny">{act}</span>
+        onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)}
+        aria-label={[`${act} ${name}`, `@${profile.name}`, about, profile.bot && t.bot, status && t.status[status]].filter(Boolean).join(", ")}>
+        <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} {status} />
+        <span class="grow"><span class="cut name" dir="auto">{name}</span> <span class="soft tiny cut">@{profile.name}{#if about}{" · "}<bdi>{about}</bdi>{/if}</span></span>
+        {#if profile.bot}<BotBadge />{/if}
+        <span class="act soft tiny" data-text={act}></span>
       </button>
     </li>
   {:else}
     {#if searched}<li class="soft">{t.nobodyFound}</li>{/if}
   {/each}
+  {#if !searched && !full && directory?.hasMore}<li><button class="item more" type="button" onclick={() => directory.more()}>{t.showMore}</button></li>{/if}
 </ul>
 
 <style>
-  .item { min-height: 48px; }
+  /* The dialog keeps its height, so that nothing moves while the user types. */
+  .everybody { height: min(21rem, 42dvh); margin: 0 calc(-1 * var(--s2)); overflow-y: auto; overscroll-behavior: contain; }
+  .item { min-height: 3rem; outline-offset: -2px; }
+  /* The label of the button begins with this word. */
+  .act::after { content: attr(data-text); }
+  .more { justify-content: center; color: var(--accent); }
   .name { font-size: var(--text-l); font-weight: 550; }
 </style>

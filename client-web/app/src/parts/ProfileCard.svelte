@@ -5,6 +5,7 @@
   import { isolated } from "../lib/direction.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { roomHref } from "../lib/route.svelte.js";
+  import { directoryTexts as words } from "../texts/directory.js";
   import Avatar from "./Avatar.svelte";
   import BotBadge from "./BotBadge.svelte";
   import Icon from "./Icon.svelte";
@@ -51,7 +52,7 @@
       </div>
       <div class="line">
         <!-- The bots of webhooks and commands have no owner, and read nothing. -->
-        {#if !me && (!profile.bot || owner)}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{t.message}</button>{/if}
+        {#if !profile.bot || owner}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{me ? words.notes : t.message}</button>{/if}
         <button class="button small" type="button" onclick={() => { void chat.copy(`@${profile.name}`); onclose(); }}><Icon name="copy" size={16} />{t.copyName}</button>
       </div>
       {#if shared.length}

@@ -17,7 +17,7 @@
 
 {#if isNotices(room)}<Logo size={WIDTHS[size]} />
 {:else if room.visibility === "direct"}
-  <Avatar {size} name={chat.title(room)} colour={room.peer ? chat.colour(room.peer.id) : ""} avatar={room.peer && (chat.profiles.get(room.peer.id) ?? room.peer).avatar || undefined} status={room.peer ? (chat.presence.get(room.peer.id) ?? "offline") : undefined} />
+  <Avatar {size} name={room.peer ? (chat.profiles.get(room.peer.id) ?? room.peer).display_name : chat.title(room)} colour={room.peer ? chat.colour(room.peer.id) : ""} avatar={room.peer && (chat.profiles.get(room.peer.id) ?? room.peer).avatar || undefined} status={room.peer ? (chat.presence.get(room.peer.id) ?? "offline") : undefined} />
 {:else if room.avatar && !room.archived}
   <span class="own {size}" aria-hidden="true"><AvatarImage avatar={room.avatar} width={WIDTHS[size]} /></span>
 {:else if room.people?.length}

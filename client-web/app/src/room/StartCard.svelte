@@ -1,11 +1,12 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { isConversation, isNotices } from "../lib/conversations.js";
+  import { isConversation, isNotices, isOwnNotes } from "../lib/conversations.js";
   import { isolated } from "../lib/direction.js";
   import { t } from "../lib/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
+  import { directoryTexts as words } from "../texts/directory.js";
 
   /** The beginning of a room: what it is, and what to do first. */
   let { room, oninvite, onsettings }: { room: ListedRoom; oninvite: () => void; onsettings: () => void } = $props();
@@ -17,7 +18,7 @@
   <RoomSign {room} size="large" />
   {#if isConversation(room)}
     <h2 dir="auto">{title}</h2>
-    <p class="soft">{isNotices(room) ? t.aboutNotices : t.startDirect(isolated(title))}</p>
+    <p class="soft">{isNotices(room) ? t.aboutNotices : isOwnNotes(room, chat.me?.id) ? words.aboutNotes : t.startDirect(isolated(title))}</p>
   {:else}
     <h2>{t.startRoom(isolated(title))}</h2>
     <p class="soft" dir="auto">{room.topic || (admin ? t.startHelp : t.beginningOf(isolated(title)))}</p>
@@ -31,7 +32,7 @@
 </div>
 
 <style>
-  .start { display: grid; justify-items: start; gap: var(--s2); padding: var(--s6) var(--s4) var(--s4) calc(var(--gutter) + var(--s3) - 36px); }
+  .start { display: grid; justify-items: start; gap: var(--s2); padding: var(--s6) var(--s4) var(--s4); }
   h2 { font-size: var(--text-xxl); overflow-wrap: anywhere; }
   p { max-width: var(--measure); overflow-wrap: anywhere; }
   .line { flex-wrap: wrap; margin-top: var(--s2); }
