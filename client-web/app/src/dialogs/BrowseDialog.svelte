@@ -1,9 +1,11 @@
 <script lang="ts">
   import type { RestRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
+  import { isReadable } from "../lib/conversations.js";
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import { roomHref, router } from "../lib/route.svelte.js";
+  import { directoryTexts as words } from "../texts/directory.js";
   import AvatarImage from "../parts/AvatarImage.svelte";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
@@ -39,6 +41,11 @@
     }
   }
 
+  function preview({ id }: RestRoom) {
+    router.go(roomHref(id));
+    onclose();
+  }
+
   async function open(room: RestRoom) {
     try {
       if (chat.room(room.id)?.role) router.go(roomHref(room.id));
@@ -65,6 +72,7 @@
           <span class="topic soft" dir="auto">{room.topic || t.noTopic}</span>
           <span class="soft tiny">{t.members(room.member_count ?? 0)}</span>
         </span>
+        {#if !member && isReadable(room)}<button class="button small" type="button" onclick={() => preview(room)} aria-label={words.previewOf(room.name ?? "")}>{words.preview}</button>{/if}
         <button class="button small" class:primary={!member} type="button" onclick={() => open(room)} aria-label={member ? t.openNamed(room.name ?? "") : t.joinNamed(room.name ?? "")}>{member ? t.open : t.join}</button>
       </li>
     {:else}

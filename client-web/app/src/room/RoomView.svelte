@@ -2,28 +2,28 @@
   import { Refusal, type Id, type MyRoom, type Seq } from "@rookery/sdk";
   import { untrack } from "svelte";
   import { MediaQuery } from "svelte/reactivity";
+  import FilesDialog from "../dialogs/FilesDialog.svelte";
   import GroupDialog from "../dialogs/GroupDialog.svelte";
   import InviteDialog from "../dialogs/InviteDialog.svelte";
   import PinsDialog from "../dialogs/PinsDialog.svelte";
   import RoomDialog from "../dialogs/RoomDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { chosenName, invitedIn, isConversation, isNotices, isReadOnly } from "../lib/conversations.js";
+  import { invitedIn, isConversation, isReadable, isReadOnly } from "../lib/conversations.js";
   import { isolated } from "../lib/direction.js";
   import { dropZone } from "../lib/drop.js";
   import { t } from "../lib/language.svelte.js";
   import { fieldsOf, reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
-  import { searchIn, searchPanel } from "../lib/search.svelte.js";
-  import { settings } from "../lib/settings.svelte.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import DropNote from "../parts/DropNote.svelte";
-  import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import WelcomeSlot from "../parts/WelcomeSlot.svelte";
   import Composer from "./Composer.svelte";
   import Members from "./Members.svelte";
   import MessageList from "./MessageList.svelte";
   import ReadOnlyNote from "./ReadOnlyNote.svelte";
+  import RoomHeader from "./RoomHeader.svelte";
+  import RoomPreview from "./RoomPreview.svelte";
   import ThreadPanel from "./ThreadPanel.svelte";
 
   /** Another room needs another component. `thread` and `target` are from the route. */
@@ -33,7 +33,7 @@
   let visited = $state.raw<MyRoom | null>(null);
   let failure = $state.raw<unknown>(null);
   let panel = $state(false);
-  let dialog = $state<"invite" | "room" | "pins" | null>(null);
+  let dialog = $state<"invite" | "room" | "pins" | "files" | null>(null);
   let busy = $state(false);
   let dropping = $state(false);
   let messages = $state<MessageList>();
@@ -42,13 +42,10 @@
   const timeline = $derived(chat.timelines.get(id) ?? chat.rookery.timeline(id));
   const pending = $derived(chat.pending.get(id) ?? chat.rookery.pending(id));
   const conversation = $derived(!!listed && isConversation(listed));
-  const peer = $derived(listed?.peer ? chat.presence.get(listed.peer.id) : undefined);
   const typing = $derived((chat.typing.get(id) ?? []).filter((user) => user !== chat.me?.id));
   const isMember = $derived(!!listed?.role);
   const readOnly = $derived(isReadOnly(listed));
-  const favourite = $derived(settings.isFavourite(id));
 
-  const pins = $derived(chat.pins.of(id)?.length ?? 0);
   const banned = $derived(failure instanceof Refusal && failure.code === "banned");
   /** The administrator's words. */
   const banReason = $derived(fieldsOf(failure).find(({ field }) => field === "reason")?.message);
@@ -108,16 +105,6 @@
     if (!narrow.current) composer?.focus();
   }
 
-  const aboutLabel = $derived(conversation ? t.aboutConversation : t.aboutRoom);
-  const about = $derived.by(() => {
-    if (!listed) return "";
-    const { people, topic, visibility } = listed;
-    if (people) return chosenName(listed, chat.me?.display_name ?? "") ? people.map((one) => one.display_name).join(", ") : t.peopleCount(people.length + 1);
-    if (isNotices(listed)) return t.aboutNotices;
-    const doing = listed.peer && chat.statusText(listed.peer.id)?.text;
-    if (visibility === "direct") return [t.status[peer ?? "offline"], doing].filter(Boolean).join(" · ");
-    return topic || (visibility === "private" ? t.privateRoom : t.publicRoom);
-  });
   /** The title of a group names them, but they read only what is written after they have joined. */
   const invited = $derived(listed?.people ? invitedIn(timeline.entries).map((user) => isolated(chat.name(user))) : []);
   /** Nobody reads what is written to a disabled account. */
@@ -128,25 +115,7 @@
   {#if listed && isMember}
     <section class="talk" aria-label={chat.title(listed)} data-pane inert={isCovered} {@attach dropZone((files) => composer?.attach(files), (isOver) => (dropping = isOver))}>
       {#if dropping && !readOnly}<DropNote />{/if}
-      <header>
-        <a class="icon-button back" href="#/" aria-label={t.backToRooms}><Icon name="back" /></a>
-        {#if conversation || (listed.avatar && !listed.archived)}<RoomSign room={listed} size="normal" />{/if}
-        <div class="grow">
-          <h1 class="cut" dir="auto">{chat.title(listed)}</h1>
-          <p class="soft cut" dir="auto">{#if listed.archived}<strong class="archived">{t.archived}</strong>{/if}{@render chat.encryption?.headerLock(listed)}{about}</p>
-        </div>
-        {#if listed.durability === "durable"}<button class="icon-button" type="button" aria-label={t.searchRoom} title={t.searchRoom} onclick={() => (listed!.encrypted ? chat.encryption?.explain("search") : (searchPanel.text = searchIn(listed!)))}><Icon name="search" /></button>{/if}
-        <button class="icon-button" type="button" aria-label={favourite ? t.removeFavourite : t.addFavourite} title={favourite ? t.removeFavourite : t.addFavourite} aria-pressed={favourite}
-          onclick={() => settings.toggleFavourite(id)}><Icon name="star" filled={favourite} /></button>
-        {#if pins}<button class="icon-button" type="button" aria-label={t.pinnedMessages} title={t.pinnedMessages} onclick={() => (dialog = "pins")}><Icon name="pin" /></button>{/if}
-        {#if !conversation && listed.role !== "member"}
-          <button class="icon-button" type="button" aria-label={t.invitePeople} title={t.invitePeople} onclick={() => (dialog = "invite")}><Icon name="invite" /></button>
-        {/if}
-        {#if !conversation}
-          <button class="icon-button" type="button" aria-label={t.memberList} title={t.memberList} aria-expanded={panel} onclick={() => (panel = !panel)}><Icon name="people" /></button>
-        {/if}
-        <button class="icon-button" type="button" aria-label={aboutLabel} title={aboutLabel} onclick={() => (dialog = "room")}><Icon name="settings" /></button>
-      </header>
+      <RoomHeader room={listed} showsMembers={panel} onopen={(what) => (what === "members" ? (panel = !panel) : (dialog = what))} />
       <div class="phone-note"><ConnectionNote /></div>
       {#if listed.durability === "ephemeral"}<p class="note ephemeral">{t.notStored}</p>{/if}
       {#if !conversation && thread === null}<WelcomeSlot />{/if}
@@ -169,8 +138,11 @@
     {#if thread !== null && !isLocked}{#key thread}<ThreadPanel room={listed} root={thread} {target} {timeline} {pending} onclose={closeThread} />{/key}
     {:else if panel && !conversation}<Members room={listed} onclose={() => (panel = false)} oninvite={() => (dialog = "invite")} />{/if}
     {#if dialog === "invite"}<InviteDialog room={listed} onclose={() => (dialog = null)} />{/if}
+    {#if dialog === "files"}<FilesDialog room={listed} onclose={() => (dialog = null)} />{/if}
     {#if dialog === "pins"}<PinsDialog room={listed} onclose={() => (dialog = null)} />{/if}
     {#if dialog === "room"}{@const Details = listed.people ? GroupDialog : RoomDialog}<Details room={listed} onclose={() => (dialog = null)} />{/if}
+  {:else if visited && !banned && visited.state !== "invited" && visited.state !== "banned" && isReadable(visited)}
+    <RoomPreview room={visited} {target} {busy} onjoin={join} />
   {:else if visited}
     <div class="visit">
       <RoomSign room={visited} size="large" />
@@ -196,27 +168,19 @@
 </main>
 
 <style>
-  .room { --gutter: 56px; --column: 56rem; display: grid; grid-template-columns: minmax(0, 1fr); min-width: 0; min-height: 0; height: 100dvh; }
-  .room.wide { grid-template-columns: minmax(0, 1fr) 288px; }
+  .room { --gutter: calc(var(--author) + var(--s4)); --column: 100%; display: grid; grid-template-columns: minmax(0, 1fr); min-width: 0; min-height: 0; height: 100dvh; }
+  .room.wide { grid-template-columns: minmax(0, 1fr) min(18rem, 30vw); }
   .room.reading { grid-template-columns: minmax(0, 1fr) minmax(320px, 32%); }
   .talk { position: relative; display: flex; flex-direction: column; min-height: 0; min-width: 0; }
-  header { display: flex; align-items: center; gap: var(--s1); height: var(--head); flex: none; padding: 0 var(--s3) 0 var(--s4); border-bottom: 1px solid var(--line); }
-  header .grow { margin-inline-start: var(--s1); }
-  h1 { font-size: var(--text-xl); letter-spacing: 0; }
-  header p { font-size: var(--text-m); line-height: 1.3; }
-  .back, .phone-note { display: none; }
-  .typing { width: 100%; max-width: var(--column); height: 1.5rem; margin: 0 auto; padding: 0 var(--s5); font-size: var(--text-s); line-height: 1.5rem; }
-  .archived { margin-inline-end: var(--s2); padding: 0 6px; border-radius: 4px; background: var(--warn-wash); color: var(--warn); font-size: var(--text-s); font-weight: 600; }
+  .phone-note { display: none; }
+  .typing { width: 100%; max-width: var(--column); height: 1.5rem; margin: 0 auto; padding: 0 var(--s4); font-size: var(--text-s); line-height: 1.5rem; }
   .absent { width: fit-content; margin: var(--s2) auto 0; }
   .ephemeral { margin: var(--s2) var(--s4) 0; }
   .visit { display: grid; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); text-align: center; }
-  .visit h1 { font-size: var(--text-xxl); }
+  .visit h1 { overflow-wrap: anywhere; }
   @media (max-width: 1000px) { .room.wide, .room.reading { grid-template-columns: minmax(0, 1fr); } }
   @media (max-width: 720px) {
-    .room { --gutter: 48px; }
-    .back { display: inline-grid; }
     .phone-note { display: block; }
-    header { padding: 0 var(--s1); }
     .typing { height: max(1.25rem, env(safe-area-inset-bottom)); padding: 0 var(--s4); line-height: 1.25rem; }
   }
 </style>

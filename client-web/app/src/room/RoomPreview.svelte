@@ -1,0 +1,102 @@
+<script lang="ts">
+  import { isChange, threadOf, type MyRoom, type Seq } from "@rookery/sdk";
+  import { tick, untrack } from "svelte";
+  import { chat } from "../lib/chat.svelte.js";
+  import { isolated } from "../lib/direction.js";
+  import { dayName, t } from "../lib/language.svelte.js";
+  import { Lines, type MessageLine } from "../lib/lines.js";
+  import { RoomLog, type Quotation } from "../lib/log.svelte.js";
+  import type { Shown } from "../lib/past.js";
+  import { viewer } from "../lib/viewer.svelte.js";
+  import Icon from "../parts/Icon.svelte";
+  import { directoryTexts as words } from "../texts/directory.js";
+  import Events from "./Events.svelte";
+  import Message, { type MessageActions } from "./Message.svelte";
+
+  /** A public room that the user has not joined, as it was when they opened it. `target`: the message that the URL names. */
+  let { room, target, busy, onjoin }: { room: MyRoom; target: Seq | undefined; busy: boolean; onjoin: () => void } = $props();
+  // Not the log of `chat`, which is copied for the next visit.
+  const log = untrack(() => new RoomLog(chat.rookery, room.id));
+  const shown = $derived(log.shown(chat.rookery.timeline(room.id)));
+  const lines = $derived(linesOf(shown));
+  /** The thread whose replies are shown below its first message. */
+  let thread = $state<Seq | null>(null);
+  const replies = $derived(linesOf({ ...shown, entries: shown.entries.filter((entry) => isChange(entry) || (thread !== null && threadOf(entry) === thread)) }, thread ?? undefined).messages());
+  let box: HTMLElement;
+
+  function linesOf(entries: Shown, thread?: Seq): Lines {
+    const lines = new Lines({ me: chat.me?.id ?? "", unread: null, direct: false, thread });
+    lines.update(entries);
+    return lines;
+  }
+
+  async function open(seq: Seq | undefined) {
+    await log.open(seq ?? "end");
+    await tick();
+    box?.querySelector(`[data-seq="${seq}"]`)?.scrollIntoView({ block: "center" });
+  }
+
+  $effect(() => {
+    const seq = target;
+    untrack(() => void open(seq));
+  });
+
+  function quote(seq: Seq | null): Quotation | null {
+    const line = seq === null ? undefined : lines.message(seq);
+    return line ? { ...line, masked: !!line.masked } : null;
+  }
+
+  const askToJoin = () => chat.tell(words.joinFirst);
+  const actions: MessageActions = {
+    react: askToJoin, open: askToJoin, edit: askToJoin,
+    thread: ({ root, seq }: MessageLine) => (thread = thread === (root ?? seq) ? null : (root ?? seq)),
+    view: (line, file) => viewer.open(room.id, [line], line.seq, file.id),
+  };
+</script>
+
+<section aria-label={chat.title(room)}>
+  <header>
+    <a class="icon-button back" href="#/" aria-label={t.backToRooms}><Icon name="back" /></a>
+    <div class="grow">
+      <h1 class="cut" dir="auto">{chat.title(room)}</h1>
+      <p class="soft cut" dir="auto">{[room.member_count && t.members(room.member_count), room.topic].filter(Boolean).join(" · ")}</p>
+    </div>
+  </header>
+  <!-- The list scrolls, so the keyboard must reach it. -->
+  <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
+  <div class="box" role="log" aria-label={t.messages} aria-live="off" tabindex="0" bind:this={box}>
+    <div>
+      {#if shown.hasOlder}<button class="button small more" type="button" onclick={() => log.older()}>{words.olderMessages}</button>{/if}
+      {#each lines.list as line (line.key)}
+        {#if line.type === "message"}
+          <Message line={shown.hasNewer ? log.asNow(line) : line} room={room.id} active={false} found={line.seq === target} quotation={quote(line.replyTo)} threads isPreview {actions} />
+          {#if line.seq === thread}
+            <div class="replies" role="group" aria-label={t.thread}>{#each replies as reply (reply.key)}<Message line={reply} room={room.id} active={false} isPreview {actions} />{/each}</div>
+          {/if}
+        {:else if line.type === "events"}<Events {line} room={room.id} />
+        {:else if line.type === "day"}<h2 class="soft">{dayName(line.at)}</h2>{/if}
+      {/each}
+      {#if shown.hasNewer}<button class="button small more" type="button" onclick={() => log.newer()}>{words.newerMessages}</button>{/if}
+      {#if log.failed}<p class="more soft" role="alert">{t.loadFailed} <button class="link" type="button" onclick={() => (shown.blank ? open(target) : log.older())}>{t.tryAgain}</button></p>{/if}
+    </div>
+  </div>
+  <div class="offer">
+    <p>{room.archived ? t.archivedNote : words.previewing(isolated(chat.title(room)))}</p>
+    <button class="button primary" type="button" disabled={busy} onclick={onjoin}>{t.join}</button>
+  </div>
+</section>
+
+<style>
+  section { display: flex; flex-direction: column; min-width: 0; min-height: 0; }
+  header { display: flex; align-items: center; flex: none; min-height: var(--head); padding: 0 var(--s4); border-bottom: 1px solid var(--line); }
+  h1 { font-size: var(--text-xl); letter-spacing: 0; }
+  header p { font-size: var(--text-m); line-height: 1.3; }
+  /* Reversed, so that it opens at its end and keeps its place when older messages are added. */
+  .box { display: flex; flex: 1; flex-direction: column-reverse; min-height: 0; overflow-y: auto; outline-offset: -2px; }
+  h2 { padding: var(--s3) var(--s4) var(--s1); font-size: var(--text-s); text-align: center; }
+  .more { display: block; width: fit-content; margin: var(--s3) auto; }
+  .replies { margin-inline-start: calc(var(--gutter) + var(--s3)); border-inline-start: 2px solid var(--line); }
+  .offer { display: flex; flex-wrap: wrap; align-items: center; justify-content: center; gap: var(--s2) var(--s4); margin: var(--s3) var(--s4) var(--s4); padding: var(--s3) var(--s4); border-radius: var(--radius-l); background: var(--side); text-align: center; overflow-wrap: anywhere; }
+  .back { display: none; }
+  @media (max-width: 720px) { header { padding-inline-start: var(--s1); } .back { display: inline-grid; } }
+</style>
