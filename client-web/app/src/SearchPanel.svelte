@@ -2,9 +2,10 @@
   import { Refusal, type FoundMessage, type TextPart } from "@rookery/sdk";
   import { onMount, tick, untrack } from "svelte";
   import { chat } from "./lib/chat.svelte.js";
+  import { isolated, isRightToLeft } from "./lib/direction.js";
   import { FilterChoices, type FilterChoice } from "./lib/filterchoices.svelte.js";
   import { askable, openFilter } from "./lib/filters.js";
-  import { shortMoment, t } from "./lib/language.svelte.js";
+  import { shortMoment, t, wholeMoment } from "./lib/language.svelte.js";
   import { layer } from "./lib/layers.js";
   import { fieldsOf, reason } from "./lib/reasons.js";
   import { roomHref, router, threadHref } from "./lib/route.svelte.js";
@@ -12,6 +13,7 @@
   import Avatar from "./parts/Avatar.svelte";
   import Icon from "./parts/Icon.svelte";
   import RoomSign from "./parts/RoomSign.svelte";
+  import { searchTexts as words } from "./texts/search.js";
 
   /** On narrow screens the panel covers the room. */
   const isOnTop = () => matchMedia("(max-width: 1000px)").matches;
@@ -61,6 +63,11 @@
   function add(filter: string) {
     searchPanel.text = `${text.trimEnd()} ${filter}${filter.endsWith(":") ? "" : " "}`.trimStart();
     dismissed = null;
+    field.focus();
+  }
+
+  function remove(filter: string) {
+    searchPanel.text = text.split(" ").filter((word) => word !== filter).join(" ");
     field.focus();
   }
 
@@ -115,8 +122,9 @@
     <button class="icon-button" type="button" aria-label={t.closeSearch} title={t.close} onclick={onclose}><Icon name="close" /></button>
   </header>
   <div class="filters">
-    {#each ["from:", "in:", "before:", "after:", "has:file", "has:link", "mentions:me"] as filter (filter)}
-      <button class="button small" type="button" onclick={() => add(filter)}>{filter}</button>
+    {#each Object.entries(words.filters) as [filter, label] (filter)}
+      {@const isOn = filter.endsWith(":") ? undefined : text.split(" ").includes(filter)}
+      <button class="button small" type="button" aria-pressed={isOn} onclick={() => (isOn ? remove(filter) : add(filter))}>{label}</button>
     {/each}
     <label class="unseen" for="search-order">{t.order}</label>
     <select id="search-order" bind:value={order}>
@@ -141,12 +149,15 @@
     {#if !search.complete}<p class="note">{t.stillIndexing}</p>{/if}
     <ul aria-label={t.foundMessages}>
       {#each search.found as found (`${found.room} ${found.seq}`)}
+        {@const author = chat.profile(found.from)}
         <li>
           <button class="item" type="button" onclick={() => open(found)}>
+            <Avatar name={chat.name(found.from)} colour={chat.colour(found.from)} avatar={author?.avatar} />
             <span class="grow">
-              <span class="soft tiny cut" dir="auto">{titleOf(found.room)} · {chat.author(found.from)} · {shortMoment(found.at)}</span>
-              {#if found.text.length}<span class="text" dir="auto">{@render parts(found.text)}</span>{/if}
-              {#each found.files as name, at (at)}<span class="text soft" dir="auto">{@render parts(name)}</span>{/each}
+              <span class="head"><strong class="cut" dir="auto">{chat.author(found.from)}</strong> <time class="soft tiny" datetime={new Date(found.at).toISOString()} title={wholeMoment(found.at)}>{shortMoment(found.at)}</time></span>
+              <span class="soft tiny cut">{(found.thread ? words.inThreadOf : words.inRoom)(isolated(titleOf(found.room)))}</span>
+              {#if found.text.length}<span class="text" dir={isRightToLeft(found.text.map(({ text }) => text).join("")) ? "rtl" : "auto"}>{@render parts(found.text)}</span>{/if}
+              {#each found.files as name, at (at)}<span class="file"><Icon name="attach" size={14} /><span class="cut" dir="auto">{@render parts(name)}</span></span>{/each}
             </span>
           </button>
         </li>
@@ -164,11 +175,20 @@
   input { flex: 1; min-width: 0; padding: 0; border: 0; background: none; font-size: var(--text-l); appearance: none; }
   input::-webkit-search-cancel-button { display: none; }
   .filters { display: flex; flex-wrap: wrap; gap: var(--s1); padding: var(--s2) var(--s3); }
+  .filters .button, select { min-height: 1.75rem; border: 1px solid var(--line); border-radius: 1rem; font-size: var(--text-m); font-weight: 450; }
+  .filters [aria-pressed="true"] { border-color: var(--accent); background: var(--accent-wash); }
+  select { padding: 0 var(--s2); background: var(--raised); }
   .choices { flex: none; padding: 0 var(--s2) var(--s2); border-bottom: 1px solid var(--line); }
   .choices .item[aria-selected="false"] { background: none; }
   .found { flex: 1; min-height: 0; padding: 0 var(--s2) var(--s4); overflow-y: auto; overscroll-behavior: contain; }
+  li .item { align-items: flex-start; padding: var(--s2); font-size: var(--text-l); }
+  .head { display: flex; align-items: baseline; gap: var(--s2); line-height: 1.25; }
+  .head strong { font-weight: 650; }
+  time { flex: none; }
+  .file { display: flex; align-items: center; gap: var(--s1); width: fit-content; max-width: 100%; margin-top: var(--s1); padding: 2px var(--s2); border: 1px solid var(--line); border-radius: var(--radius); font-size: var(--text-m); }
+  .item .text { text-align: start; }
   .text { display: -webkit-box; overflow: hidden; overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 4; line-clamp: 4; }
-  mark { border-radius: 3px; background: var(--accent-wash); color: inherit; font-weight: 650; }
+  mark { border-radius: 3px; background: var(--found); color: inherit; font-weight: 650; }
   .none { padding: var(--s5); text-align: center; }
   @media (max-width: 1000px) { .search { position: fixed; inset: 0 0 0 auto; z-index: 6; width: min(420px, 100vw); box-shadow: var(--shadow); } }
 </style>
