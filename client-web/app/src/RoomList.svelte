@@ -13,13 +13,16 @@
   import ConnectionNote from "./parts/ConnectionNote.svelte";
   import Icon from "./parts/Icon.svelte";
   import Logo from "./parts/Logo.svelte";
+  import StatusMenu from "./parts/StatusMenu.svelte";
   import StorageNote from "./parts/StorageNote.svelte";
+  import { directoryTexts } from "./texts/directory.js";
 
   let { current, onopen }: {
-    current: Id | null; onopen: (what: "find" | "browse" | "new" | "direct" | "profile" | "inbox" | "threads" | "keys" | "invite") => void;
+    current: Id | null; onopen: (what: "find" | "browse" | "new" | "direct" | "people" | "profile" | "inbox" | "threads" | "keys" | "invite") => void;
   } = $props();
 
   let sections: Sections;
+  let statusMenu = $state<HTMLElement | null>(null);
   const doing = $derived(chat.statusText(chat.me?.id ?? ""));
 
   /** Opens the next or previous room, or the next or previous unread one. */
@@ -46,11 +49,13 @@
   <ListTools {onopen} />
   <Sections bind:this={sections} {current} {onopen} />
   <footer>
-    <button class="me" type="button" onclick={() => onopen("profile")}>
+    <button class="me" type="button" aria-haspopup="menu" aria-expanded={!!statusMenu} onclick={(event) => (statusMenu = statusMenu ? null : event.currentTarget)}>
       <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.link.state === "ready" ? chat.status : "offline"} />
       <span class="grow cut"><bdi>{chat.me?.display_name}</bdi>{#if doing}<span class="doing">{` · ${isolated(doing.text)}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>
     </button>
+    <button class="icon-button" type="button" aria-label={directoryTexts.directory} title={directoryTexts.directory} onclick={() => onopen("people")}><Icon name="people" /></button>
     {#if chat.permissions.administration}<a class="icon-button" href={adminHref()} aria-label={t.administration} title={t.administration}><Icon name="admin" /></a>{/if}
+    <StatusMenu bind:anchor={statusMenu} onsettings={() => onopen("profile")} />
   </footer>
 </div>
 

@@ -12,11 +12,12 @@
   import { onMount } from "svelte";
   import { on } from "svelte/events";
   import BrowseDialog from "./dialogs/BrowseDialog.svelte";
+  import DirectoryDialog from "./dialogs/DirectoryDialog.svelte";
   import KeysDialog from "./dialogs/KeysDialog.svelte";
   import NewMessageDialog from "./dialogs/NewMessageDialog.svelte";
   import NewRoomDialog from "./dialogs/NewRoomDialog.svelte";
   import Palette, { type Command } from "./dialogs/Palette.svelte";
-  import ProfileDialog from "./dialogs/ProfileDialog.svelte";
+  import SettingsDialog from "./dialogs/SettingsDialog.svelte";
   import Inbox from "./inbox/Inbox.svelte";
   import { attachments } from "./lib/attachments.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
@@ -44,6 +45,7 @@
   import RoomList from "./RoomList.svelte";
   import SearchPanel from "./SearchPanel.svelte";
   import { words as attention } from "./texts/attention.js";
+  import { directoryTexts } from "./texts/directory.js";
   import { words } from "./texts/list.js";
 
   resumeLastRoom();
@@ -56,7 +58,7 @@
     void attachments.begin();
   });
 
-  type DialogName = "find" | "browse" | "new" | "direct" | "profile" | "inbox" | "saved" | "threads" | "keys" | "invite";
+  type DialogName = "find" | "browse" | "new" | "direct" | "people" | "profile" | "inbox" | "saved" | "threads" | "keys" | "invite";
   let dialog = $state<DialogName | null>(null);
   const route = $derived(router.current);
   const close = () => (dialog = null);
@@ -91,6 +93,8 @@
     ...(chat.permissions.create_rooms ? [{ name: t.createRoom, icon: "plus", run: () => (dialog = "new") } satisfies Command] : []),
     ...(chat.permissions.invite ? [{ name: t.inviteColleagues, icon: "invite", run: () => (dialog = "invite") } satisfies Command] : []),
     { name: t.newMessage, icon: "message", run: () => (dialog = "direct") },
+    { name: directoryTexts.directory, icon: "people", run: () => (dialog = "people") },
+    { name: directoryTexts.notes, icon: "edit", run: () => chat.writeTo(chat.me!).catch(chat.tellError) },
     { name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") },
     { name: attention.inbox, icon: "inbox", run: () => (dialog = "inbox") },
     ...(chat.threads.followed ? [{ name: t.threads, icon: "thread", run: () => (dialog = "threads") } satisfies Command] : []),
@@ -178,7 +182,8 @@
 {#if dialog === "browse"}<BrowseDialog onclose={close} oncreate={() => (dialog = "new")} />{/if}
 {#if dialog === "new"}<NewRoomDialog onclose={close} />{/if}
 {#if dialog === "direct"}<NewMessageDialog onclose={close} />{/if}
-{#if dialog === "profile"}<ProfileDialog onclose={close} />{/if}
+{#if dialog === "people"}<DirectoryDialog onclose={close} />{/if}
+{#if dialog === "profile"}<SettingsDialog onclose={close} />{/if}
 {#if dialog === "inbox"}<Inbox filter="all" onclose={close} />{/if}
 {#if dialog === "threads"}<Inbox filter="thread" onclose={close} />{/if}
 {#if dialog === "saved"}<Inbox filter="saved" onclose={close} />{/if}
@@ -186,8 +191,8 @@
 {#if dialog === "invite"}{#await loadInvitation() then loaded}{#if loaded}<loaded.default onclose={close} />{/if}{/await}{/if}
 
 <style>
-  .shell { display: grid; grid-template-columns: 272px minmax(0, 1fr); height: 100dvh; }
-  .shell.searching { grid-template-columns: 272px minmax(0, 1fr) minmax(300px, 26%); }
+  .shell { display: grid; grid-template-columns: min(17rem, 34vw) minmax(0, 1fr); height: 100dvh; }
+  .shell.searching { grid-template-columns: min(17rem, 34vw) minmax(0, 1fr) minmax(300px, 26%); }
   .nothing { display: flex; flex-direction: column; align-items: center; justify-content: center; gap: var(--s3); padding: var(--s4); text-align: center; }
   .whole { height: 100dvh; }
   .nothing .line { margin-top: var(--s2); flex-wrap: wrap; justify-content: center; }
@@ -197,7 +202,7 @@
   .offer { pointer-events: auto; }
   .offer .link { margin-inline-start: var(--s2); color: inherit; font-weight: 600; }
   @keyframes appear { from { opacity: 0; transform: translateY(-8px); } }
-  @media (max-width: 1000px) { .shell.searching { grid-template-columns: 272px minmax(0, 1fr); } }
+  @media (max-width: 1000px) { .shell.searching { grid-template-columns: min(17rem, 34vw) minmax(0, 1fr); } }
   @media (max-width: 720px) {
     .shell, .shell.searching { grid-template-columns: minmax(0, 1fr); }
     .shell:not(.inside) :global(main) { display: none; }

@@ -68,7 +68,7 @@ test("only what the user may do is offered, and owners see which bots are switch
   await bob.page.reload();
   await bob.ready();
   expect(await button("Create a room").or(button("Invite colleagues")).count()).toBe(0);
-  await bob.page.getByRole("button", { name: /profile and settings/ }).click();
+  await bob.openSettings("Bots");
   await button("Manage bots").click();
   await bob.page.getByText("only its administrators create bots").waitFor();
   await bob.page.getByText("has switched this off").waitFor();
@@ -84,7 +84,7 @@ test("the owner of an account is told of a reset link, which works without mail"
   await page.getByText("Nobody reads replies.").waitFor();
   expect(await composers().count()).toBe(0);
 
-  await page.getByRole("button", { name: /profile and settings/ }).click();
+  await bob.openSettings();
   await button("Sign out").click();
   await button("Forgot your password?").waitFor();
   await page.goto(`${server.page}/${new URL(url).hash}`);

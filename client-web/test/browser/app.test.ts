@@ -201,11 +201,12 @@ test("an invitation by link brings somebody new into a private room", async () =
 
 test("profile, sign-ins and signing out", async () => {
   const ada = await arrive("profile");
-  await ada.page.getByRole("button", { name: /profile and settings$/ }).click();
+  await ada.openSettings();
   await ada.page.getByLabel("Display name").fill("Ada Lovelace");
   await ada.page.getByLabel("Colour").fill("#ffd166");
   await ada.page.getByRole("button", { name: "Save" }).click();
   await ada.page.getByText("Saved.").waitFor();
+  await ada.page.getByRole("tab", { name: "Account" }).click();
   await ada.page.getByText("(this one)").waitFor();
   await ada.isAccessible("the profile");
   await ada.shot("profile");

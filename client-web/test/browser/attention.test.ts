@@ -105,7 +105,7 @@ test("a mention that nobody saw is counted apart from unread messages, and in th
 test("a notification comes once, however many tabs are open, and a click leads to its message", async () => {
   const { context, page } = ada;
   await context.grantPermissions(["notifications"]);
-  await page.getByRole("button", { name: /profile and settings/ }).click();
+  await ada.openSettings("Notifications");
   await page.getByLabel("Show notifications on this device").check();
   await page.getByLabel("Show the text of messages").check();
   await page.getByLabel("Quiet hours").check();
@@ -199,7 +199,7 @@ test("a muted room shows no notifications, and the list says so", async () => {
 test("signing out closes the notifications", async () => {
   const { page } = ada;
   expect(await notifications()).toBe(1);
-  await page.getByRole("button", { name: /profile and settings/ }).click();
+  await ada.openSettings();
   await page.getByRole("button", { name: "Sign out", exact: true }).click();
   await page.getByRole("heading", { name: "Welcome back" }).waitFor();
   expect(await notifications()).toBe(0);

@@ -119,7 +119,7 @@ export async function compareNumbers(person: Person, name: string, sharesHistory
 }
 
 export async function signOutLostDevice(person: Person, code: string, rooms: number): Promise<void> {
-  await press(person.page, /profile and settings/);
+  await person.openSettings("Account");
   const [profile, form] = [person.page.getByRole("dialog").first(), dialog(person, "Sign out a device with keys")];
   await press(profile.getByRole("listitem"), /^Sign out/);
   await form.getByLabel("Recovery code").fill(code);

@@ -82,7 +82,7 @@ const storedBy = (page: Page): Promise<string> => page.evaluate(async () => {
 
 async function signOutLast(person: Person): Promise<void> {
   await person.page.evaluate(() => (location.hash = "#/"));
-  await press(person.page, /profile and settings/);
+  await person.openSettings();
   await press(person.page, "Sign out");
   await look(person, "no device has your keys", "last-device");
   await press(dialog(person, "Do you have your recovery code?"), "Sign out");
@@ -252,7 +252,7 @@ longTest("a thread has its replies and their edits", async () => {
 longTest("a mention in a room that is not open is counted, and its notification has the text", async () => {
   await ada.context.grantPermissions(["notifications"]);
   await openRoom(ada, plainRoom);
-  await press(ada.page, /profile and settings/);
+  await ada.openSettings("Notifications");
   for (const label of ["Show notifications on this device", "Show the text of messages"]) await ada.page.getByLabel(label).check();
   await press(ada.page, "Close");
   await grace.say("@ada secret call");
@@ -367,7 +367,8 @@ longTest("a direct room is encrypted later, and a group on a phone when it begin
 longTest("somebody whom nobody lets in restarts encryption, and the others are asked", async () => {
   await openRoom(ada, plainRoom);
   await openRoom(grace, room);
-  for (const button of [/profile and settings/, "I have lost my recovery code", "Make new keys"]) await press(grace.page, button);
+  await grace.openSettings("Account");
+  for (const button of ["I have lost my recovery code", "Make new keys"]) await press(grace.page, button);
   await saveCode(grace);
   for (const button of ["Close", "Nobody can let me in", "Restart encryption"]) await press(grace.page, button);
   await grace.say("secret after the restart");
@@ -390,7 +391,7 @@ longTest("a browser remembers whom it saw removed when the server ends its sign-
 });
 
 longTest("it speaks German", async () => {
-  await press(grace.page, /profile and settings/);
+  await grace.openSettings("Appearance");
   await grace.page.getByLabel("Language").selectOption("de");
   await press(phone.page, "Gerät entsperren");
   await look(phone, "Wiederherstellungscode verwenden", "german");

@@ -342,6 +342,7 @@ test("with forced colours one sees what is chosen and where the focus is, and Ge
     await differs(page.getByRole("dialog").getByRole("option").first(), page.getByRole("dialog").getByRole("option").last());
     expect(await style(page.getByRole("searchbox"), "outline-style")).toBe("solid");
     await page.getByRole("option", { name: "Settings" }).click();
+    await page.getByRole("tab", { name: "Appearance" }).click();
     await page.getByLabel("Language").selectOption("de");
     await page.getByText("Strg K").waitFor();
   } finally {

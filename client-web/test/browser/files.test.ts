@@ -292,7 +292,7 @@ test("a refused message is edited after a reload, and keeps its file", async () 
 });
 
 test("a picture of oneself is cut to a square, shown to others, and removed", async () => {
-  const open = () => ada.page.getByRole("button", { name: /profile and settings$/ }).click();
+  const open = () => ada.openSettings();
   await open();
   const chooser = ada.page.waitForEvent("filechooser");
   await ada.page.getByRole("button", { name: "Choose a picture" }).click();
@@ -359,7 +359,7 @@ test("files of a message that is not written yet survive a reload, and are gone 
 
   await choose(ada, { name: "secret.txt", mimeType: "text/plain", buffer: Buffer.from("secret") });
   await until(async () => (await stored()) === 1, "the file in storage");
-  await page.getByRole("button", { name: /profile and settings$/ }).click();
+  await ada.openSettings();
   await page.getByRole("button", { name: "Sign out", exact: true }).click();
   await page.getByLabel("Password", { exact: true }).waitFor();
   expect(await stored()).toBe(0);

@@ -152,9 +152,9 @@ test("in German, and offline with the last rooms and messages", async () => {
   const id = await person.createRoom("Unterwegs");
   await person.say("vor dem Tunnel");
   await person.hears("vor dem Tunnel");
-  await page.getByRole("button", { name: /profile and settings$/ }).click();
+  await person.openSettings("Appearance");
   await page.getByLabel("Language").selectOption("de");
-  await page.getByRole("heading", { name: "Profil", exact: true }).waitFor();
+  await page.getByRole("heading", { name: "Darstellung", exact: true }).waitFor();
   expect(await page.evaluate(() => document.documentElement.lang)).toBe("de");
   await page.keyboard.press("Escape");
   // The open dialog has the word, too.
@@ -240,7 +240,7 @@ test("filters offer people and rooms, and Enter takes the one that is highlighte
   const field = panel.getByRole("searchbox");
   const hits = panel.getByRole("list", { name: "Found messages" }).getByRole("button");
   await field.fill("");
-  await panel.getByRole("button", { name: "from:" }).click();
+  await panel.getByRole("button", { name: "From…" }).click();
   const people = panel.getByRole("listbox", { name: "People" });
   await people.getByRole("option", { name: /Chloé Dupont/ }).waitFor();
   await person.isAccessible("the people of a filter");

@@ -172,7 +172,7 @@ test("an alert that is posted to a new webhook appears as a card, and the addres
 });
 
 test("a bot connects with its token, until that is revoked", async () => {
-  await ada.page.getByRole("button", { name: /profile and settings/ }).click();
+  await ada.openSettings("Bots");
   await ada.page.getByRole("button", { name: "Manage bots" }).click();
   const dialog = ada.page.getByRole("dialog", { name: "Bots" });
   await create(dialog, "New bot", { Name: "baker" });

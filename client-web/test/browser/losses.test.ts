@@ -104,7 +104,8 @@ test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a device reads on after the 
   await ada.hears("secret plan");
   await field().fill("secret draft");
   const restore = server.backUp();
-  for (const button of [/profile and settings/, "I have lost my recovery code", "Make new keys"]) await press(ada.page, button);
+  await ada.openSettings("Account");
+  for (const button of ["I have lost my recovery code", "Make new keys"]) await press(ada.page, button);
   const code = await dialog(ada, "Your recovery code").locator("code").innerText();
   await restore();
   await ada.page.getByText("your keys are still on this device").waitFor();
@@ -122,7 +123,7 @@ test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a new password asks first on
   await signIn(phone);
   await openRoom(phone, room);
   await phone.page.getByText("does not have your keys yet").waitFor();
-  await press(phone.page, /profile and settings/);
+  await phone.openSettings("Account");
   await phone.page.locator("summary", { hasText: "Change password" }).click();
   await phone.page.getByLabel("Current password").last().fill(PASSWORD);
   await phone.page.getByLabel("New password").fill(`${PASSWORD}!`);

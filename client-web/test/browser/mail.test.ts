@@ -37,7 +37,7 @@ test("people confirm their address, and choose a new password when they have for
   await page.getByText("Your e-mail address is confirmed.").waitFor();
   expect(new URL(page.url()).hash).toBe("#/");
   await button("Continue").click();
-  await page.getByRole("button", { name: /profile and settings/ }).click();
+  await person.openSettings("Account");
   await page.getByText("(confirmed)").waitFor();
   await page.getByLabel("Mails about unread").selectOption("With the messages");
   await page.getByText("Saved.").waitFor();

@@ -58,7 +58,7 @@ test("pages under different paths share nothing, and each opens offline", async 
   }
   // Signing out of one leaves the others alone.
   const [top, ...others] = pages as [Page, Page, Page];
-  await top.getByRole("button", { name: /profile and settings$/ }).click();
+  await ada.openSettings("Account", top);
   await top.getByText("(this one)").waitFor();
   await top.getByRole("button", { name: "Sign out", exact: true }).click();
   await top.getByRole("heading", { name: "Welcome back" }).waitFor();

@@ -101,13 +101,13 @@ test("a status text, and that somebody is away, are seen by others", async () =>
   await grace.page.getByRole("heading", { name: "ada", level: 1 }).waitFor();
   await until(async () => (await about.textContent()) === "online", "that ada is online");
   await ada.page.getByRole("button", { name: /profile and settings/ }).click();
+  await accessible(ada, "the status menu");
+  await ada.page.getByRole("menuitem", { name: "Set a status" }).click();
   await ada.page.getByLabel("What are you doing?").fill("At the sea");
   await ada.page.getByLabel("How long").selectOption("For 1 hour");
   await accessible(ada, "the choice of a status");
   await ada.shot("status");
   await ada.page.getByRole("button", { name: "Set status" }).click();
-  await ada.page.getByRole("button", { name: "Remove status" }).waitFor();
-  await ada.page.keyboard.press("Escape");
   await ada.page.getByRole("button", { name: /ada · At the sea/ }).waitFor();
 
   // The next look at the profile shows it, and so does the list.

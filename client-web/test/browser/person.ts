@@ -126,6 +126,13 @@ export class Person {
     await dialog.getByRole("button", { name: "Write a message" }).click();
   }
 
+  /** Opens a section of the settings through the menu behind the person's name. */
+  async openSettings(section: "Profile" | "Appearance" | "Notifications" | "Account" | "Bots" = "Profile", page = this.page): Promise<void> {
+    await page.getByRole("button", { name: /profile and settings/ }).click();
+    await page.getByRole("menuitem", { name: "Settings" }).click();
+    await page.getByRole("tab", { name: section }).click();
+  }
+
   async say(text: string, page = this.page): Promise<void> {
     const box = page.getByRole("textbox", { name: /^Message to/ });
     await box.fill(text);

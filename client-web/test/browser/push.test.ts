@@ -62,7 +62,7 @@ const shown = () => ada.inWorker(async () => {
   return (await scope.registration.getNotifications()).map(({ title, body, tag }) => ({ title, body, tag }));
 });
 const answer = (method: string) => ada.page.waitForResponse((one) => one.url().includes("/v1/me/push") && one.request().method() === method);
-const openSettings = () => ada.page.getByRole("button", { name: /profile and settings/ }).click();
+const openSettings = () => ada.openSettings("Notifications");
 
 test("the browser is subscribed at each start, until the user turns notifications off", async () => {
   const { page } = ada;
@@ -167,7 +167,7 @@ test("the worker speaks the language that the user has chosen", async () => {
     await page.getByLabel(label).selectOption(code);
     await until(() => page.evaluate(async (code) => (await (await caches.match("/language"))?.text()) === code, code), "the language");
   };
-  await openSettings();
+  await ada.openSettings("Appearance");
   await choose("Language", "de");
   await push({ room: harbour, seq: 1_000 });
   await until(async () => (await shown()).some(({ body }) => body === "Neue Nachricht"), "the German notification");
