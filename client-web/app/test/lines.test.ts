@@ -47,7 +47,7 @@ describe("the lines of a room", () => {
     const files = ["a", "b"].map((id) => ({ id, name: `${id}.png`, type: "image/png", size: 1 }));
     const edits = [entry(1, ada, "x", { body: { text: "x", files } }), entry(2, ada, "", { kind: "edit", target: 1, body: { text: "y", files: files.slice(1) } })];
     expect(messages(build(edits))[0]).toMatchObject({ text: "y", files: [{ id: "b" }], versions: [{ text: "x", files: [{ id: "a" }, { id: "b" }] }] });
-    expect(messages(build([...edits, entry(3, ada, "", { kind: "deletion", target: 1, body: {} })]))[0]!.files).toEqual([]);
+    expect(messages(build([...edits, entry(3, ada, "", { kind: "deletion", target: 1, body: {} })]))).toEqual([]);
     expect(build([]).pending([pending("p", "message", { body: { text: "", files } })])[0]!.files).toHaveLength(2);
   });
 
@@ -132,7 +132,16 @@ describe("the lines of a room", () => {
     expect(messages(lines).map((line) => line.text)).toEqual(["Who?", "r3"]);
     expect(messages(lines)[0]!.thread).toEqual({ replies: 2, at: NOON + 4000 });
     expect(messages(lines)[1]).toMatchObject({ root: 1, thread: null });
-    expect(messages(build(mergeThread(1, all.slice(0, 2), all, true), { thread: 1 })).map((line) => line.text)).toEqual(["Who?", "", "r3", "r4"]);
+    expect(messages(build(mergeThread(1, all.slice(0, 2), all, true), { thread: 1 })).map((line) => line.text)).toEqual(["Who?", "r3", "r4"]);
+  });
+
+  test("a deleted message leaves no line and passes its heading on, unless a thread hangs on it", () => {
+    const entries = [entry(1, ada, "regretted"), entry(2, ada, "kept"), entry(3, ada, "", { kind: "deletion", target: 1 })];
+    const lines = build(entries.slice(0, 2));
+    lines.update(show(null, timeline(entries)));
+    expect(messages(lines)).toMatchObject([{ text: "kept", heading: true }]);
+    lines.update(show(null, timeline([...entries, entry(4, bob, "", { kind: "reply", target: 1, body: { text: "late", thread: true } })])));
+    expect(messages(lines)).toMatchObject([{ masked: "deleted", thread: { replies: 1 } }, { text: "kept", heading: false }]);
   });
 
   test("events that follow each other share a line", () => {

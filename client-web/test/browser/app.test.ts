@@ -144,7 +144,7 @@ test("a message is deleted for everybody, and edited, and answered", async () =>
   await ada.stored("to be regretted").getByRole("button", { name: "More" }).click();
   await ada.page.getByRole("menuitem", { name: "Delete" }).click();
   await ada.page.getByRole("dialog", { name: "Delete this message?" }).getByRole("button", { name: "Delete" }).click();
-  await grace.hears("message deleted");
+  await grace.stored("to be regretted").waitFor({ state: "detached" });
   expect(await grace.page.getByText("to be regretted").count()).toBe(0);
   await ada.say("tpyo");
   await ada.hears("tpyo");

@@ -124,7 +124,7 @@ test("a pasted screenshot is there at once on the other side, can be opened, and
   await ada.page.getByRole("menuitem", { name: "Delete" }).click();
   await ada.page.getByRole("dialog", { name: "Delete this message?" }).getByRole("button", { name: "Delete" }).click();
   await viewer.waitFor({ state: "detached" });
-  await grace.hears("message deleted");
+  await grace.stored("Look at this").waitFor({ state: "detached" });
   for (const person of [ada, grace]) await person.page.locator("article .content img").first().waitFor({ state: "detached" });
 });
 

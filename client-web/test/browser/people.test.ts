@@ -164,7 +164,7 @@ test("a reported message reaches the administrators of its room", async () => {
   await ada.page.getByRole("dialog", { name: "Delete this message?" }).getByRole("button", { name: "Delete" }).click();
   await reports.waitFor({ state: "detached" });
   await ada.page.keyboard.press("Escape");
-  await grace.stored("message deleted").waitFor();
+  await grace.stored("Buy my boat").waitFor({ state: "detached" });
 });
 
 test("a thread is read beside the room, and its followers hear of replies", async () => {

@@ -139,6 +139,10 @@ export class Lines {
   #places = new Map<Seq, number>();
   /** Replies that are in threads, by their first messages. */
   #threads = new Map<Seq, Seq>();
+  /** Deleted messages have no line, unless a thread hangs on them. That is known only while all newer entries are loaded. */
+  #hidesDeleted = false;
+  #hidden = new Set<Seq | null>();
+  #roots = new Set<Seq | null>();
   #group: Group | null = null;
   #day = { from: 0, upto: 0 };
   #marked = false;
@@ -153,10 +157,12 @@ export class Lines {
   update(shown: Shown, options: LineOptions = this.#options): number {
     this.#changed = this.list.length;
     const known = this.#entries.length;
+    const hidesDeleted = !!options.thread || !shown.hasNewer;
     const grows = shown.base === this.#base && shown.hasOlder === this.#hasOlder && !shown.hole && !this.#hole && sameOptions(options, this.#options) && known > 0
       && shown.entries.length >= known && shown.entries[known - 1]!.seq === this.#entries[known - 1]!.seq
+      && hidesDeleted === this.#hidesDeleted && !shown.entries.slice(known).some((entry) => this.#addsOrRemovesEarlierLine(entry))
       && (options.thread ? this.#entries.every((entry, at) => shown.entries[at] === entry) : this.#sealed.every((entry) => shown.entries[entry.seq - shown.base - 1] === entry));
-    this.#options = options;
+    [this.#options, this.#hidesDeleted] = [options, hidesDeleted];
     if (!grows) this.#begin(!shown.hasOlder);
     this.#append(shown.entries.slice(grows ? known : 0));
     if (shown.hole) {
@@ -202,12 +208,18 @@ export class Lines {
     });
   }
 
+  #addsOrRemovesEarlierLine(entry: Entry): boolean {
+    return entry.kind === "deletion" || this.#hidden.has(threadOf(entry));
+  }
+
   #begin(beginning: boolean): void {
     this.list.length = 0;
     this.list.push({ type: "top", key: "top", beginning });
     this.#sealed = [];
     this.#places.clear();
     this.#threads.clear();
+    this.#hidden.clear();
+    this.#roots.clear();
     this.#fold = new MessageFold();
     this.#group = null;
     this.#day = { from: 0, upto: 0 };
@@ -224,7 +236,10 @@ export class Lines {
 
   /** Changes come first, so that each message is folded once, however many it has. */
   #append(entries: readonly Entry[]): void {
-    for (const entry of entries) this.#fold.add(entry);
+    for (const entry of entries) {
+      this.#fold.add(entry);
+      this.#roots.add(threadOf(entry));
+    }
     const changed = new Set(entries.filter(isChange).map(({ target }) => target));
     for (const seq of changed) this.#amend(seq, (line) => ({ ...line, ...this.#content(line.entry) }));
     for (const entry of entries) this.#add(entry);
@@ -273,6 +288,9 @@ export class Lines {
   }
 
   #say(entry: Entry): void {
+    const content = this.#content(entry);
+    const isRoot = this.#roots.has(entry.seq) || entry.seq === this.#options.thread;
+    if (content.masked === "deleted" && this.#hidesDeleted && !isRoot) return void this.#hidden.add(entry.seq);
     this.#date(entry.seq, entry.at);
     const { unread, me } = this.#options;
     if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && entry.seq !== this.#options.thread) {
@@ -283,7 +301,7 @@ export class Lines {
     const heading = group !== this.#group;
     this.#group = group;
     this.#push({
-      type: "message", key: `e${entry.seq}`, entry, seq: entry.seq, at: entry.at, from: entry.from, ...this.#content(entry), mentions: mentionsOf(entry),
+      type: "message", key: `e${entry.seq}`, entry, seq: entry.seq, at: entry.at, from: entry.from, ...content, mentions: mentionsOf(entry),
       heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry), thread: null,
     });
     if (entry.seq === this.#options.thread) this.#push({ type: "replies", key: "replies" });

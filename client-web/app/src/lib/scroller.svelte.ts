@@ -105,7 +105,20 @@ export class Scroller<T extends Keyed> {
     this.#heights.splice(kept, fresh);
     [this.#lines, this.#tail, this.#open] = [lines, tail, open];
     if (place) this.#choose(place);
+    else this.#replaceLostPlace();
     this.#arrange(true);
+  }
+
+  /** If the line of the place is gone, such as a deleted message, the next one that is left stays where it is. */
+  #replaceLostPlace(): void {
+    const place = this.#place;
+    if (typeof place === "string" || this.#find(place.key, this.#index) >= 0) return;
+    let { offset } = place;
+    const lost = this.rendered.findIndex(({ key }) => key === place.key);
+    for (const line of lost < 0 ? [] : this.rendered.slice(lost)) {
+      if (this.options.steady(line) && this.#find(line.key, this.#index) >= 0) return void (this.#place = { key: line.key, offset });
+      offset += this.#guess(line);
+    }
   }
 
   get place(): Place {
