@@ -296,7 +296,7 @@
 {#if picker}<EmojiPicker anchor={picker} label={t.emoji} onclose={() => (picker = null)} onpick={(emoji) => { picker = null; insert(emoji); }} />{/if}
 
 <style>
-  .composer { position: relative; width: 100%; max-width: var(--column); margin: 0 auto; padding: var(--s2) var(--s4) 0; }
+  .composer { position: relative; width: 100%; padding: var(--s2) var(--s4) 0; }
   .box { position: relative; border: 1px solid var(--line-strong); border-radius: var(--radius-l); background: var(--raised); transition: border-color var(--quick), box-shadow var(--quick); }
   .box:focus-within { border-color: var(--accent); box-shadow: 0 0 0 1px var(--accent); }
   .line { align-items: flex-end; gap: 2px; padding: 3px; }

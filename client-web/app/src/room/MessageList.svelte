@@ -515,7 +515,6 @@
   /* Nothing inside changes the layout outside. With a background of its own, scrolling paints nothing again. */
   .box { position: absolute; inset: 0; contain: strict; overflow-y: auto; overflow-anchor: none; overscroll-behavior: contain; scrollbar-gutter: stable; background: var(--page); }
   .box:focus-visible { outline-offset: -2px; }
-  .rows { max-width: var(--column); margin: 0 auto; }
   .rule { display: flex; align-items: center; gap: var(--s3); padding: var(--s3) var(--s4) var(--s1); font-size: var(--text-s); font-weight: 600; color: var(--soft); }
   .rule::before, .rule::after { content: ""; flex: 1; height: 1px; background: var(--line); }
   .day { gap: 0; padding-top: var(--s2); }

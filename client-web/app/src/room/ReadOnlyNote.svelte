@@ -11,7 +11,7 @@
 
 <style>
   p {
-    display: flex; align-items: center; justify-content: center; gap: var(--s2); flex: none; width: calc(100% - var(--s6)); max-width: calc(var(--column) - var(--s6));
+    display: flex; align-items: center; justify-content: center; gap: var(--s2); flex: none; width: calc(100% - var(--s6));
     margin: var(--s2) auto 0; padding: var(--s3) var(--s4); border-radius: var(--radius-l); background: var(--side); font-size: var(--text-m);
   }
 </style>

@@ -168,12 +168,12 @@
 </main>
 
 <style>
-  .room { --gutter: calc(var(--author) + var(--s4)); --column: 100%; display: grid; grid-template-columns: minmax(0, 1fr); min-width: 0; min-height: 0; height: 100dvh; }
+  .room { --gutter: calc(var(--author) + var(--s4)); display: grid; grid-template-columns: minmax(0, 1fr); min-width: 0; min-height: 0; height: 100dvh; }
   .room.wide { grid-template-columns: minmax(0, 1fr) min(18rem, 30vw); }
   .room.reading { grid-template-columns: minmax(0, 1fr) minmax(320px, 32%); }
   .talk { position: relative; display: flex; flex-direction: column; min-height: 0; min-width: 0; }
   .phone-note { display: none; }
-  .typing { width: 100%; max-width: var(--column); height: 1.5rem; margin: 0 auto; padding: 0 var(--s4); font-size: var(--text-s); line-height: 1.5rem; }
+  .typing { height: 1.5rem; padding: 0 var(--s4); font-size: var(--text-s); line-height: 1.5rem; }
   .absent { width: fit-content; margin: var(--s2) auto 0; }
   .ephemeral { margin: var(--s2) var(--s4) 0; }
   .visit { display: grid; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); text-align: center; }

@@ -60,11 +60,11 @@
 </aside>
 
 <style>
-  aside { --gutter: 44px; position: relative; display: flex; flex-direction: column; min-width: 0; min-height: 0; padding-bottom: max(var(--s3), env(safe-area-inset-bottom)); border-inline-start: 1px solid var(--line); background: var(--page); }
+  aside { position: relative; display: flex; flex-direction: column; min-width: 0; min-height: 0; padding-bottom: max(var(--s3), env(safe-area-inset-bottom)); border-inline-start: 1px solid var(--line); background: var(--page); }
   header { display: flex; align-items: center; gap: var(--s1); min-height: var(--head); flex: none; padding: 0 var(--s2) 0 var(--s4); border-bottom: 1px solid var(--line); }
   header p { font-size: var(--text-m); line-height: 1.3; }
   .phone-note { display: none; }
-  @media (max-width: 1000px) { aside { position: fixed; inset: 0 0 0 auto; z-index: 5; width: min(420px, 100vw); box-shadow: var(--shadow); } }
+  @media (max-width: 1000px) { aside { position: fixed; inset: 0 0 0 auto; z-index: 5; width: min(26.25rem, 100vw); box-shadow: var(--shadow); } }
   @media (max-width: 720px) {
     aside { width: 100vw; border: 0; }
     .phone-note { display: block; }
