@@ -176,7 +176,8 @@ test("a new device shows one notice, and everything after six digits", async () 
     await confirmDevice(grace, () => look(phone, "Type these digits", "digits").then(digits));
   });
   await phone.hears("secret plan");
-  await press(phone.page, "Pinned messages");
+  await press(phone.page, "Room menu");
+  await phone.page.getByRole("menuitem", { name: "Pinned messages" }).click();
   await dialog(phone, "Pinned messages").getByText("secret plan").waitFor();
   await press(phone.page, "Close");
   await look(phone, "switched on encryption", "phone");

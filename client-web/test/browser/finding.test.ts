@@ -123,7 +123,8 @@ test("on a phone, Back closes what is open on top", async () => {
   await person.back();
   await page.getByRole("dialog").waitFor({ state: "detached" });
   await person.createRoom("Pocket");
-  await page.getByRole("button", { name: "About this room" }).click();
+  await page.getByRole("button", { name: "Room menu" }).click();
+  await page.getByRole("menuitem", { name: "About this room" }).click();
   await page.getByRole("dialog").waitFor();
   await person.back();
   await page.getByRole("dialog").waitFor({ state: "detached" });

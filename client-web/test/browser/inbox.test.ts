@@ -109,7 +109,7 @@ test("@here mentions everybody, and the editor can notify a name that an edit ha
 // Playwright sets permissions only in Chromium.
 test.skipIf(isFirefox)("the test button says what blocks notifications, and a message sounds", async () => {
   const { page, context } = ada;
-  await page.getByRole("button", { name: /profile and settings/ }).click();
+  await ada.openSettings("Notifications");
   await page.getByLabel("Play a sound").check();
   await context.grantPermissions([]);
   await page.getByRole("button", { name: "Test notifications" }).click();
