@@ -73,7 +73,13 @@
   const notice = $derived(noticeOf(line.entry));
   const readOnly = $derived(isReadOnly(chat.room(room)));
   const showsWho = longPress((anchor) => actions.open("reactions", line, anchor));
-  const showsActions = longPress((anchor) => line.masked || actions.open("menu", line, anchor), "a, video, audio, .reactions, .tools");
+  /** The menu of a long press has all actions, so the buttons would only cover text. */
+  let wasPressed = $state(false);
+  const showsActions = longPress((anchor) => {
+    wasPressed = true;
+    if (!line.masked) actions.open("menu", line, anchor);
+  }, "a, video, audio, .reactions, .tools");
+  $effect(() => void (active || (wasPressed = false)));
 
   function watch(seq: number, subject: string) {
     return whileOnScreen(() => chat.log(room).unfurler.watch(seq, subject));
@@ -125,7 +131,7 @@
       <button class="thread" type="button" tabindex={stop} onclick={() => actions.thread?.(line)}><Icon name="thread" size={15} /><strong>{t.replies(answers)}</strong>{#if line.thread && line.thread.replies >= answers}<span class="soft">{` · ${t.lastAt(shortMoment(line.thread.at), shortMoment(line.thread.at) === clockTime(line.thread.at))}`}</span>{/if}</button>
     {/if}
   </div>
-  {#if active && !line.masked}
+  {#if active && !line.masked && !wasPressed}
     <div class="tools" class:left={isRightToLeft(line.text)}>
       {#if !readOnly}
         {#each likes.quick.slice(0, 3) as emoji (emoji)}
