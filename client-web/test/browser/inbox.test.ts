@@ -106,6 +106,18 @@ test("@here mentions everybody, and the editor can notify a name that an edit ha
   await counts(2);
 });
 
+test("a thread in a direct room counts also under a message of its sender", async () => {
+  await grace.writeTo("ada");
+  await grace.say("About Friday");
+  await counts(3);
+  await grace.stored("About Friday").hover();
+  await grace.stored("About Friday").getByRole("button", { name: "Reply in the thread" }).click();
+  const field = grace.page.getByRole("complementary", { name: "Thread" }).getByRole("textbox");
+  await field.fill("It is at noon");
+  await field.press("Enter");
+  await counts(4);
+});
+
 // Playwright sets permissions only in Chromium.
 test.skipIf(isFirefox)("the test button says what blocks notifications, and a message sounds", async () => {
   const { page, context } = ada;
@@ -125,6 +137,6 @@ test.skipIf(isFirefox)("the test button says what blocks notifications, and a me
       start.call(this, when);
     };
   });
-  await grace.say("@ada, listen");
+  await grace.say("Listen");
   await page.locator("body[data-sounded]").waitFor();
 });

@@ -161,7 +161,9 @@
   const allowed = ({ users, room }: Mentions): Mentions => ({ users, room: room && people.mayCallAll });
 
   function say(text: string) {
-    const named = people.namedIn(text, reply?.from);
+    // In a direct room, the other user has to follow a new thread, also one under a message of this user.
+    const isNewThread = thread !== undefined && !chat.threads.find(room.id, thread);
+    const named = people.namedIn(text, reply?.from ?? (isNewThread ? room.peer?.id : undefined));
     const body = { ...withMentions(text, allowed(named)), ...roomLinks.fieldFor(text) };
     missed = named.room && !people.mayCallAll && room.visibility !== "direct" ? { why: "forbidden" } : null;
     const target = thread ?? reply?.seq;
