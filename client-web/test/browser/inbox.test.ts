@@ -75,7 +75,8 @@ test("the inbox is worked through by keyboard, and all devices agree on what is 
   await ada.hears("under the mat");
   await counts(1);
   await page.getByRole("link", { name: /^Cellar/ }).click({ button: "right" });
-  await page.getByRole("menuitem", { name: "Decline" }).click();
+  await page.getByRole("menuitem", { name: "Join" }).click();
+  await page.getByRole("heading", { name: "Cellar", level: 1 }).waitFor();
   await counts(0);
   await until(async () => !(await hasDot()), "the plain icon");
 
@@ -111,7 +112,7 @@ test("a thread in a direct room counts also under a message of its sender", asyn
   await grace.say("About Friday");
   await counts(3);
   await grace.stored("About Friday").hover();
-  await grace.stored("About Friday").getByRole("button", { name: "Reply in the thread" }).click();
+  await grace.stored("About Friday").getByRole("button", { name: "Thread", exact: true }).click();
   const field = grace.page.getByRole("complementary", { name: "Thread" }).getByRole("textbox");
   await field.fill("It is at noon");
   await field.press("Enter");

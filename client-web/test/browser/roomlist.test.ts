@@ -104,6 +104,17 @@ test("the filter leaves the unread rooms, and the menu marks as read, mutes and 
   expect(await desktop.stored("Are you there?").count(), "the open room stays open").toBe(1);
 });
 
+test("a long touch opens a room's menu", async () => {
+  await link("Room 3", "", phone).waitFor({ state: "detached" });
+  await link("Room 1", "", phone).scrollIntoViewIfNeeded();
+  const { x, y } = (await link("Room 1", "", phone).boundingBox())!;
+  await phone.touch({ x: x + 100, y: y + 10 });
+  await phone.page.getByRole("menu").waitFor();
+  await phone.touch();
+  await phone.page.getByRole("menuitem", { name: "Add to favourites" }).click();
+  await desktop.page.getByRole("heading", { name: "Favourites" }).waitFor();
+});
+
 test("keys open the next unread room, mark all as read, and list all keys", async () => {
   const { page } = desktop;
   for (const name of ["Room 5", "Room 35", "Room 38"]) await post(name, "News");

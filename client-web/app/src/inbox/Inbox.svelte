@@ -28,8 +28,9 @@
   let isLoaded = $state(false);
   /** The reactions that were new stay marked until the inbox closes. */
   let reactionsSeen = $state(Number(preferences.values[REACTIONS_SEEN]) || 0);
+  const isWaiting = $derived(!isLoaded && filter !== "saved");
   const isFromServer = $derived(["all", "mention", "reply", "reaction"].includes(filter));
-  const items = $derived(!isLoaded ? [] : order.of(itemsOf(filter, {
+  const items = $derived(isWaiting ? [] : order.of(itemsOf(filter, {
     me: chat.me?.id ?? "", listed: pages.items, rooms: chat.rooms, threads: chat.threads.followed ?? [], saved: settings.saved, reactionsSeen,
     countFor: (room) => chat.highlightsOf(room),
   })));
@@ -41,7 +42,7 @@
     await Promise.all([pages.loadMore(), chat.threads.followed && chat.threads.load().catch(chat.tellError)]);
     isLoaded = true;
     await tick();
-    focusItem(0);
+    if (document.activeElement?.matches(".filter")) focusItem(0);
   });
 
   $effect(() => {
@@ -123,7 +124,7 @@
         {/each}
       </ul>
       <div class="state soft" role="status">
-        {#if !isLoaded}{t.moment}
+        {#if isWaiting}{t.moment}
         {:else if isFromServer && pages.failure}{reason(pages.failure)}
         {:else if isFromServer && pages.isUnsupported}{words.partial}
         {:else if !items.length}{filter === "saved" ? t.nothingSaved : filter === "thread" ? t.noThreads : words.nothing}{/if}
@@ -138,8 +139,8 @@
 <style>
   /* A fixed height: the filters stay under the pointer. */
   .inbox { display: flex; flex-direction: column; gap: var(--s3); height: min(37rem, 100dvh - 8rem, 600px); }
-  .filters { display: flex; flex-wrap: wrap; gap: var(--s1) 2px; }
-  .filter { min-height: calc(var(--tap) - 8px); padding: 0 0.625rem; border: 0; border-radius: 1rem; background: none; color: var(--soft); font-size: var(--text-m); font-weight: 550; }
+  .filters { display: flex; flex: none; gap: 2px; overflow-x: auto; }
+  .filter { flex: none; outline-offset: -2px; min-height: calc(var(--tap) - 8px); padding: 0 0.625rem; border: 0; border-radius: 1rem; background: none; color: var(--soft); font-size: var(--text-m); font-weight: 550; }
   .filter:hover { background: var(--hover); }
   .filter[aria-pressed="true"] { background: var(--accent-wash); color: var(--accent); }
   .items { flex: 1; margin-inline: calc(-1 * var(--s2)); overflow-y: auto; overscroll-behavior: contain; }

@@ -37,7 +37,7 @@
   {#if from}<Avatar name={profile?.display_name ?? ""} colour={profile?.colour ?? chat.colour(from)} avatar={profile?.avatar} />{:else}<RoomSign {room} size={room.peer || room.people ? "normal" : "small"} />{/if}
 </span>
 <span class="grow">
-  <span class="soft cut">
+  <span class="soft about">
     <bdi class="who">{kind === "invitation" && profile ? profile.display_name : from ? chat.author(from) : chat.title(room)}</bdi>
     {did}
     {#if from && kind !== "invitation" && !room.peer}{words.inRoom(isolated(chat.title(room)))}{/if}
@@ -52,6 +52,7 @@
 
 <style>
   .face { display: grid; place-items: center; flex: none; width: 36px; height: 36px; }
+  .about { display: block; overflow-wrap: anywhere; }
   .who { color: var(--ink); font-weight: 650; }
   .target { margin-block: 2px; padding-inline-start: var(--s2); border-inline-start: 2px solid var(--line); }
   .text { display: -webkit-box; overflow: hidden; font-size: var(--text-l); overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 2; line-clamp: 2; }

@@ -21,7 +21,7 @@
 {#snippet entry(what: "inbox" | "threads", name: string, count: number)}
   <button class="entry" class:unread={count > 0} type="button" onclick={() => onopen(what)}>
     <span class="sign"><Icon name={what === "inbox" ? "inbox" : "thread"} size={16} /></span><span class="grow cut">{name}</span>
-    {#if count}<Count {count} label={t.unread} isForMe={what === "inbox"} />{/if}
+    {#if count}<Count {count} label={t.unread} isForMe />{/if}
   </button>
 {/snippet}
 

@@ -54,7 +54,7 @@
     {@render chat.encryption?.listMark(room)}
     {#if isMuted}<span title={t.isMuted}><Icon name="muted" size={13} /><span class="unseen">{t.isMuted}</span></span>{/if}
     {#if room.role && forMe > 0 && !countsAll}<Count count={forMe} sign="@" label={t.mentions} isForMe />{/if}
-    {#if unread > 0}<Count count={unread} label={t.unread} isForMe={countsAll && forMe > 0} />{/if}
+    {#if unread > (countsAll ? 0 : forMe)}<Count count={unread} label={t.unread} isForMe={countsAll && forMe > 0} />{/if}
   </a>
   <button class="icon-button small" type="button" aria-label={words.optionsFor(title)} aria-haspopup="menu" aria-expanded={hasMenu} onclick={(event) => onmenu(event.currentTarget)}><Icon name="more" size={16} /></button>
 </div>
@@ -63,7 +63,7 @@
   /* The containment keeps the fixed texts for screen readers inside, so that scrolling does not paint the list again. */
   .row { position: relative; contain: layout; }
   .room { display: flex; align-items: center; gap: var(--s2); min-height: var(--row); padding: 0 var(--s2); border-radius: var(--radius); color: var(--soft); font-size: 0.875rem; text-decoration: none; -webkit-touch-callout: none; user-select: none; }
-  .row:hover .room, .open .room { background: var(--press); }
+  .open .room { background: var(--press); }
   .row .room[aria-current="page"] { background: var(--accent-wash); color: var(--ink); }
   .unread .name { color: var(--ink); font-weight: 650; }
   .doing { color: var(--soft); font-size: var(--text-s); font-weight: 450; }
@@ -72,6 +72,7 @@
   .row:has(:focus-visible) .icon-button, .icon-button:focus, .open .icon-button { display: inline-grid; }
   .row:has(:focus-visible) .room, .open .room { padding-inline-end: 2rem; }
   @media (hover: hover) {
+    .row:hover .room:not([aria-current]) { background: var(--press); }
     .row:hover .icon-button { display: inline-grid; }
     .row:hover .room { padding-inline-end: 2rem; }
   }

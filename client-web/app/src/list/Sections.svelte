@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { Id, ListedRoom } from "@rookery/sdk";
+  import { tick } from "svelte";
   import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isolated } from "../lib/direction.js";
@@ -25,6 +26,7 @@
   const canDrag = matchMedia("(pointer: fine)").matches;
   let nav = $state<HTMLElement>();
   let menu = $state.raw<{ room: Id; anchor: HTMLElement } | null>(null);
+  const menuRoom = $derived(menu && chat.room(menu.room));
   let asking = $state.raw<{ what: "leave" | "section"; room: ListedRoom } | null>(null);
   let dragged = $state<Id | null>(null);
   /** The favourite or the section under the dragged room. */
@@ -33,7 +35,7 @@
   let isPointed = $state(false);
   let held = $state<ReturnType<typeof setTimeout>>();
   /** While the user chooses a room, new messages move no room, and rooms that were read don't leave the filtered list. */
-  const isChoosing = $derived(isPointed || !!held || !!menu);
+  const isChoosing = $derived(isPointed || !!held || !!menuRoom);
   const order = new FixedOrder<ListedRoom>(({ id }) => id);
   const keptByFilter = new Set<Id>();
 
@@ -107,6 +109,14 @@
     dragged = over = null;
   }
 
+  /** A room that has moved to another section has a new link, which gets the focus. */
+  async function closeMenu() {
+    const href = roomHref(menu!.room);
+    menu = null;
+    await tick();
+    if (document.activeElement === document.body) nav?.querySelector<HTMLElement>(`a[href="${href}"]`)?.focus();
+  }
+
   function leave({ id }: ListedRoom) {
     asking = null;
     chat.leave(id).then(() => layout.assign(id, null), chat.tellError);
@@ -141,13 +151,11 @@
   {#if nav}<OffScreen list={nav} />{/if}
 </div>
 
-{#if menu}
-  {@const room = chat.room(menu.room)}
-  {#if room}
-    {#key menu}
-      <RoomMenu {room} anchor={menu.anchor} onclose={() => (menu = null)} onleave={() => (asking = { what: "leave", room })} onnewsection={() => (asking = { what: "section", room })} />
-    {/key}
-  {/if}
+{#if menu && menuRoom}
+  {@const room = menuRoom}
+  {#key menu}
+    <RoomMenu {room} anchor={menu.anchor} onclose={closeMenu} onleave={() => (asking = { what: "leave", room })} onnewsection={() => (asking = { what: "section", room })} />
+  {/key}
 {/if}
 {#if asking}
   {@const { what, room } = asking}
