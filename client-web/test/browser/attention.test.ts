@@ -93,12 +93,12 @@ test("a mention that nobody saw is counted apart from unread messages, and in th
   grace.send(id, "nothing special");
   grace.send(id, withMentions("@ada, look", { users: [user!.id] }));
   await until(async () => /@1 mentions.*2 unread/.test((await link.textContent())!), "the numbers");
-  expect(await ada.page.title()).toBe("(1) Rookery");
+  expect(await ada.page.title()).toBe("(1) Harbour · Rookery");
   await ada.page.getByText("Get notified of mentions and direct messages?").waitFor();
   await ada.shot("attention-numbers");
   await accessible("the list of rooms with numbers");
   await ada.page.evaluate(() => dispatchEvent(new Event("focus")));
-  await until(async () => (await ada.page.title()) === "Rookery", "the title");
+  await until(async () => (await ada.page.title()) === "Harbour · Rookery", "the title");
   expect(await link.textContent()).not.toMatch(/unread|mentions/);
 });
 

@@ -49,7 +49,7 @@ test("the setup link leads to a named server, a link for the team and the room g
   await heading(ada, "general").waitFor();
   await page.getByRole("link", { name: "Administration" }).waitFor();
   await until(() => page.locator('.room[aria-current="page"]').evaluate((one) => getComputedStyle(one).getPropertyValue("--accent").includes("#1d5fc4")), "the colour");
-  expect(await page.title()).toBe("Engine Works");
+  expect(await page.title()).toBe("general · Engine Works");
   expect(await page.locator('link[rel="icon"]').getAttribute("href")).toContain("/v1/avatars/");
 });
 

@@ -74,13 +74,8 @@ test("a reload keeps the thread and the place in it, and an own reply comes into
   await until(async () => (await readMark()) > replies[REPLIES]!, "the last read mark");
 });
 
-test("a link to a reply shows it with its reactions, which the room has not loaded", async () => {
+test("a link to a reply opens its thread there, also if it names only the room", async () => {
   await ada.page.goto("about:blank");
-  await ada.page.goto(`${server.page}/#/room/${room}/thread/${root}/${replies[9]}`);
-  await sees("reply 9.");
-  await message("reply 9.").getByRole("button", { name: "⛵ 1" }).waitFor();
-
-  // Links from notifications don't say that their message is in a thread.
   await ada.page.goto(`${server.page}/#/room/${room}/${replies[60]}`);
   await sees("reply 60.");
   expect(new URL(ada.page.url()).hash).toBe(`#/room/${room}/thread/${root}/${replies[60]}`);
@@ -112,4 +107,12 @@ test("on a phone, the keyboard leaves the newest reply in sight, and the room be
   await ada.back();
   await panel().waitFor({ state: "detached" });
   await ada.page.getByRole("textbox", { name: /^Message to/ }).waitFor();
+});
+
+test("an old reply has its reactions, though the room has not loaded them", async () => {
+  await ada.page.goto("about:blank");
+  await account.rest.markRead(room, await fill(bob, room, Array.from({ length: 150 }, (_, at) => `later ${at}`)));
+  await ada.page.goto(`${server.page}/#/room/${room}/thread/${root}/${replies[9]}`);
+  await sees("reply 9.");
+  await message("reply 9.").getByRole("button", { name: "⛵ 1" }).waitFor();
 });
