@@ -331,7 +331,7 @@ test("a command that is used in a thread is answered there, and its program repl
   for (const [text, response_type] of [["loudly", "in_channel"], ["softly", "ephemeral"]] as const) {
     await thread.getByRole("textbox").fill(`/deploy ${text}`);
     await ada.page.keyboard.press("Enter");
-    await thread.getByText(`Deploying ${text}`).waitFor();
+    await thread.getByText(`Deploying ${text}`, { exact: true }).waitFor();
     expect(await answersInRoom()).toBeLessThanOrEqual(before);
     const url = runs.at(-1)!.get("response_url")!;
     await post(url, { response_type, replace_original: true, attachments: [{ title: `Shipped ${text}` }] });

@@ -194,7 +194,7 @@ test("a thread is read beside the room, and its followers hear of replies", asyn
   await page.getByRole("button", { name: /^Threads$/ }).waitFor();
   await panel(grace).getByLabel("Show it in the room, too").check();
   await reply(grace, "Thank you");
-  await panel(ada).getByText("Thank you").waitFor();
+  await panel(ada).getByText("Thank you", { exact: true }).waitFor();
   await accessible(ada, "a thread");
   await ada.shot("thread");
   await grace.page.getByRole("main").locator("section article[data-seq]", { hasText: "Thank you" }).waitFor();

@@ -106,7 +106,15 @@ test("on a phone, the keyboard leaves the newest reply in sight, and the room be
   expect((await account.rest.room(room)).read_seq).toBeLessThan(hidden);
   await ada.back();
   await panel().waitFor({ state: "detached" });
-  await ada.page.getByRole("textbox", { name: /^Message to/ }).waitFor();
+
+  // After the thread was closed with its button, Back leaves the room.
+  await ada.page.getByRole("link", { name: /^Back/ }).click();
+  await ada.page.getByRole("navigation", { name: "Rooms" }).getByRole("link", { name: /^Yard/ }).click();
+  await ada.stored("Who brings").getByRole("button", { name: /replies/ }).click();
+  await panel().getByRole("button", { name: "Close the thread" }).click();
+  await panel().waitFor({ state: "detached" });
+  await ada.back();
+  await ada.page.getByRole("navigation", { name: "Rooms" }).waitFor();
 });
 
 test("an old reply has its reactions, though the room has not loaded them", async () => {

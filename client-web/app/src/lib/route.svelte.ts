@@ -107,11 +107,16 @@ class Router {
 
   go(hash: string): void {
     if (this.#isGoingBack) this.#postponed = hash;
-    // The same address again: no event follows.
-    else if (location.hash === hash) this.#read();
+    else if (location.hash === hash) this.#again();
     // What is open on top has an entry of its own, which the page takes.
     else if (this.recall("layer") !== undefined) this.replace(hash);
     else location.hash = hash;
+  }
+
+  /** No event follows a link to the same address. One to a message shows it again, wherever the user has scrolled since. */
+  #again(): void {
+    if (this.current.page === "room" && this.current.seq) history.replaceState({ layer: this.recall("layer") }, "");
+    this.#read();
   }
 
   /** Leaves the entry of the history of something that was open on top. */

@@ -193,7 +193,8 @@
     isChosen = true;
     if (remembered && typeof remembered !== "string") return goTo(seqOf(remembered), remembered);
     if (target !== undefined) return find(target);
-    if (placed) return goTo("end", "end");
+    // A link to the thread that is open must not skip its unread replies.
+    if (placed) return thread && !remembered ? scroller.look() : goTo("end", "end");
     // A thread has to be loaded before it knows its read mark.
     const turn = ++turns;
     const head = thread && (await source.begin());

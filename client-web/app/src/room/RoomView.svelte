@@ -100,9 +100,21 @@
   /** On a phone, a thread fills the screen. */
   const isCovered = $derived(thread !== null && !isLocked && narrow.current);
 
+  /** The entry of the history before this one is the room without a thread. */
+  let isAboveRoom = false;
+  let threadBefore = untrack(() => thread);
+  $effect.pre(() => {
+    void router.current;
+    // An entry that has a state was reached with Back or Forward.
+    isAboveRoom = threadBefore === null && thread !== null && target === undefined && history.state === null;
+    threadBefore = thread;
+  });
+
   function closeThread() {
-    router.go(roomHref(id));
-    if (!narrow.current) composer?.focus();
+    // On a phone, Back would otherwise open the thread again.
+    if (isCovered && isAboveRoom) router.back();
+    else router.go(roomHref(id));
+    if (!matchMedia("(pointer: coarse)").matches) composer?.focus();
   }
 
   /** The title of a group names them, but they read only what is written after they have joined. */
