@@ -60,7 +60,6 @@
 </div>
 
 <style>
-  /* The containment keeps the fixed texts for screen readers inside, so that scrolling does not paint the list again. */
   .row { position: relative; contain: layout; }
   .room { display: flex; align-items: center; gap: var(--s2); min-height: var(--row); padding: 0 var(--s2); border-radius: var(--radius); color: var(--soft); font-size: 0.875rem; text-decoration: none; -webkit-touch-callout: none; user-select: none; }
   .open .room { background: var(--press); }
@@ -72,9 +71,9 @@
   .row:has(:focus-visible) .icon-button, .icon-button:focus, .open .icon-button { display: inline-grid; }
   .row:has(:focus-visible) .room, .open .room { padding-inline-end: 2rem; }
   @media (hover: hover) {
-    .row:hover .room:not([aria-current]) { background: var(--press); }
-    .row:hover .icon-button { display: inline-grid; }
-    .row:hover .room { padding-inline-end: 2rem; }
+    :global(nav:not(.scrolling)) .row:hover .room:not([aria-current]) { background: var(--press); }
+    :global(nav:not(.scrolling)) .row:hover .icon-button { display: inline-grid; }
+    :global(nav:not(.scrolling)) .row:hover .room { padding-inline-end: 2rem; }
   }
   @media (min-width: 721px) {
     .last:not(.remark) { display: none; }

@@ -22,6 +22,8 @@
 
   /** After a key or a touch, the list stands still this long. */
   const HOLD_MS = 3_000;
+  /** Without a scroll event for this long, scrolling has stopped. */
+  const SCROLL_END_MS = 200;
   /** A long touch opens the menu, and must not begin to drag. */
   const canDrag = matchMedia("(pointer: fine)").matches;
   let nav = $state<HTMLElement>();
@@ -32,6 +34,8 @@
   /** The favourite or the section under the dragged room. */
   let over = $state<string | null>(null);
 
+  /** Meanwhile no row is highlighted: another one under the pointer in each frame would make the browser paint the list again. */
+  let scrolling = $state<ReturnType<typeof setTimeout>>();
   let isPointed = $state(false);
   let held = $state<ReturnType<typeof setTimeout>>();
   /** While the user chooses a room, new messages move no room, and rooms that were read don't leave the filtered list. */
@@ -59,6 +63,11 @@
   function hold() {
     clearTimeout(held);
     held = setTimeout(() => (held = undefined), HOLD_MS);
+  }
+
+  function onscroll() {
+    clearTimeout(scrolling);
+    scrolling = setTimeout(() => (scrolling = undefined), SCROLL_END_MS);
   }
 
   /** Opens the next or previous room among those that are shown. */
@@ -125,7 +134,8 @@
 
 <div class="frame">
   <!-- svelte-ignore a11y_no_noninteractive_element_interactions -->
-  <nav bind:this={nav} aria-label={t.rooms} onpointermove={() => (isPointed = true)} onpointerleave={() => (isPointed = false)} ontouchstart={hold} onkeyup={hold}>
+  <nav bind:this={nav} aria-label={t.rooms} class:scrolling {onscroll}
+    onpointermove={() => (isPointed = true)} onpointerleave={() => (isPointed = false)} ontouchstart={hold} onkeyup={hold}>
     {#each shown as { section, rooms } (section.id)}
       <!-- A room's menu moves it without dragging. -->
       <!-- svelte-ignore a11y_no_static_element_interactions -->
@@ -168,8 +178,7 @@
 
 <style>
   .frame { position: relative; display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); flex: 1; min-height: 0; }
-  /* With an opaque background, the browser scrolls the list without painting it again. */
-  nav { position: relative; overflow-y: auto; padding: 0 var(--s2) var(--s4); background: var(--side); overscroll-behavior: contain; scroll-padding-block: var(--s6); }
+  nav { position: relative; overflow-y: auto; padding: 0 var(--s2) var(--s4); background: var(--side); will-change: scroll-position; overscroll-behavior: contain; scroll-padding-block: var(--s6); }
   .section.over { border-radius: var(--radius); box-shadow: inset 0 0 0 2px var(--accent); }
   li.over { box-shadow: 0 -2px 0 var(--accent); }
   .hint { padding: 0 var(--s2) var(--s1) calc(22px + var(--s4)); }
