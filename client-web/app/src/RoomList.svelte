@@ -39,6 +39,9 @@
   <ConnectionNote />
   <div class="storage"><StorageNote /></div>
   {@render chat.encryption?.codeReminder()}
+  <ListTools {onopen} />
+  <Sections bind:this={sections} {current} {onopen} />
+  <!-- Below the rooms, so that it moves none of them when it appears. -->
   {#if notifier.missed && notifications.mayAsk}
     <section class="offer" aria-label={t.notifications}>
       <p>{t.offerNotifications}</p>
@@ -46,8 +49,6 @@
       <button class="button small" type="button" onclick={() => notifications.enable(false)}>{t.notNow}</button>
     </section>
   {/if}
-  <ListTools {onopen} />
-  <Sections bind:this={sections} {current} {onopen} />
   <footer>
     <button class="me" type="button" aria-haspopup="menu" aria-expanded={!!statusMenu} onclick={(event) => (statusMenu = statusMenu ? null : event.currentTarget)}>
       <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.link.state === "ready" ? chat.status : "offline"} />
@@ -71,6 +72,6 @@
   .find kbd { border: 0; background: none; font-size: 0.6875rem; }
   @media (max-width: 720px) { .find kbd { display: none; } }
   .doing { color: var(--soft); font-size: var(--text-s); font-weight: 450; }
-  .offer { display: flex; flex-wrap: wrap; gap: var(--s2); margin: 0 var(--s3) var(--s2); padding: var(--s2) var(--s3); border-radius: var(--radius); background: var(--accent-wash); font-size: var(--text-m); }
+  .offer { display: flex; flex-wrap: wrap; gap: var(--s2); margin: var(--s2) var(--s3); padding: var(--s2) var(--s3); border-radius: var(--radius); background: var(--accent-wash); font-size: var(--text-m); }
   .storage { margin: 0 var(--s2); }
 </style>
