@@ -110,6 +110,7 @@ test("edits, reactions, threads, pins, deletions, news and the list work as in o
   const request = { kind: "message", body: withMentions("secret call", { users: [grace.rookery.me] }), writer: "a".repeat(32), n: 1 };
   expect(await ada.rookery.rest.post(room, request)).toEqual(await ada.rookery.rest.post(room, request));
   expect((await news).entries.map(textOf)).toEqual(["secret call"]);
+  await until(async () => (await rest.inbox()).items.some(({ entry }) => textOf(entry) === "secret call"), "the decrypted mention in the inbox");
   const later = await restarted(grace);
   await later.rookery.start();
   await until(() => textOf(later.rookery.room(room)!.last!) === "secret call", "the last message");
