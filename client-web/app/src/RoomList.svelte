@@ -56,8 +56,8 @@
     </button>
     <button class="icon-button" type="button" aria-label={directoryTexts.directory} title={directoryTexts.directory} onclick={() => onopen("people")}><Icon name="people" /></button>
     {#if chat.permissions.administration}<a class="icon-button" href={adminHref()} aria-label={t.administration} title={t.administration}><Icon name="admin" /></a>{/if}
+    <StatusMenu bind:anchor={statusMenu} onsettings={() => onopen("profile")} />
   </footer>
-  <StatusMenu bind:anchor={statusMenu} onsettings={() => onopen("profile")} />
 </div>
 
 <style>

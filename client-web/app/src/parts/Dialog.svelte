@@ -19,7 +19,7 @@
 <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_noninteractive_element_interactions -->
 <dialog aria-labelledby={id} class:wide {@attach show} {onclose} onclick={closeOnBackdrop}>
   <div class="inside" tabindex="-1">
-    <header>
+    <header role="none">
       <h2 {id}>{title}</h2>
       <button type="button" class="icon-button small" aria-label={t.close} onclick={onclose}><Icon name="close" /></button>
     </header>
