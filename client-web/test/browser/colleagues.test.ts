@@ -50,6 +50,7 @@ test("#room is completed, and leads somebody who is no member to the room's mess
   await ada.page.getByRole("listbox", { name: "Rooms" }).getByRole("option", { name: "Old Mill" }).waitFor();
   await field.press("Enter");
   expect(await field.inputValue()).toBe("Not #1, but #Old-Mill ");
+  await field.press("Backspace");
   await field.press("Enter");
 
   const { page } = grace;

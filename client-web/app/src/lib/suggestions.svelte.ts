@@ -7,6 +7,7 @@ import { emojiGroups, findEmoji, type Emoji } from "./emoji.svelte.js";
 import { NAMES_OF_EVERYBODY } from "./mentions.js";
 import type { RoomPeople } from "./people.js";
 import { roomLinks } from "./roomlinks.svelte.js";
+import { keyOf } from "./roomtags.js";
 
 /** `room`: everybody in it. `link`: a room that the message names. */
 export type Suggestion = { type: "emoji"; emoji: Emoji } | { type: "person"; person: Profile } | { type: "room"; name: string }
@@ -63,8 +64,9 @@ export class Suggester {
     return true;
   }
 
-  /** Enter runs a command whose name is complete. */
+  /** Enter runs a command whose name is complete, and sends a message that ends with a room's whole name. */
   #isWhole(suggestion: Suggestion | undefined): boolean {
+    if (suggestion?.type === "link") return keyOf(suggestion.room.name ?? "") === keyOf(this.word);
     return suggestion?.type === "command" && `/${suggestion.command.name}` === this.word.toLowerCase();
   }
 
