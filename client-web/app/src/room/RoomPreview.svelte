@@ -32,6 +32,8 @@
 
   async function open(seq: Seq | undefined) {
     await log.open(seq ?? "end");
+    const found = shown.entries.find((entry) => entry.seq === seq);
+    thread = found ? threadOf(found) : null;
     await tick();
     box?.querySelector(`[data-seq="${seq}"]`)?.scrollIntoView({ block: "center" });
   }
