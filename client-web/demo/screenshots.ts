@@ -12,18 +12,29 @@ function morningZone(): string {
   return `Etc/GMT${behind < 0 ? "" : "+"}${behind}`;
 }
 
-async function photograph(mara: Person): Promise<void> {
+async function openRelease(mara: Person): Promise<void> {
   const { page } = mara;
-  await page.setViewportSize({ width: 1360, height: 790 });
   await page.goto(mara.url);
   await page.getByRole("group").getByRole("button", { name: "Sign in" }).click();
   await page.getByLabel("User name").fill(mara.name);
   await page.getByLabel("Password", { exact: true }).fill(DEMO_PASSWORD);
   await page.keyboard.press("Enter");
   await page.getByRole("navigation").getByRole("link", { name: "release" }).click();
+  await page.locator("pre span").first().waitFor();
+}
+
+async function photographPhone(mara: Person): Promise<void> {
+  await mara.page.setViewportSize({ width: 430, height: 932 });
+  await openRelease(mara);
+  await mara.page.screenshot({ path: picture("web-client-phone"), animations: "disabled" });
+}
+
+async function photographDesktop(mara: Person): Promise<void> {
+  const { page } = mara;
+  await page.setViewportSize({ width: 1440, height: 880 });
+  await openRelease(mara);
   await page.getByRole("button", { name: "4 replies" }).click();
   await mara.hears("Thursday still holds");
-  await page.locator("pre span").first().waitFor();
   await until(() => mara.stored("start screen").locator("img").evaluate((one) => (one as HTMLImageElement).naturalWidth > 0), "the picture");
   await page.mouse.move(0, 0);
   await page.evaluate(() => (document.activeElement as HTMLElement).blur());
@@ -43,7 +54,9 @@ try {
   const release = team.mara.rooms.find(({ name }) => name === "release")!.id;
   await team.mara.rest.markRead(release, (await team.mara.rest.room(release)).head!);
   const mara = await Person.arrive("mara", server.page, { timezone: morningZone() });
-  await photograph(mara).finally(() => mara.leave());
+  await photographDesktop(mara).finally(() => mara.leave());
+  const phone = await Person.arrive("mara", server.page, { timezone: morningZone(), phone: true, dark: true });
+  await photographPhone(phone).finally(() => phone.leave());
   for (const client of Object.values(team)) client.close();
 } finally {
   await server.stop();
