@@ -79,7 +79,7 @@ test("only what the user may do is offered, and owners see which bots are switch
 test("the owner of an account is told of a reset link, which works without mail", async () => {
   const { page } = bob;
   const { url } = await act<{ url: string }>("POST", `users/${bobId}/reset-link`, { password: PASSWORD });
-  await page.getByRole("navigation").getByRole("link", { name: "The administrator @ada created a link" }).click();
+  await page.getByRole("navigation").getByRole("link", { name: "Server notices" }).click();
   await bob.hears("Whoever has it can take over your account.");
   await page.getByText("Nobody reads replies.").waitFor();
   expect(await composers().count()).toBe(0);

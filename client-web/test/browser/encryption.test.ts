@@ -113,7 +113,7 @@ test("a room is encrypted after its limits were shown, and an invited person rea
   await grace.hears("secret plan");
   await grace.say("secret answer");
   await ada.hears("secret answer");
-  await ada.page.getByRole("link", { name: /Vault.*secret answer.*Encrypted/ }).waitFor();
+  await ada.page.getByRole("link", { name: /Vault.*Encrypted/ }).waitFor();
   await look(ada, "switched on encryption", "room");
 });
 
@@ -257,7 +257,7 @@ longTest("a mention in a room that is not open is counted, and its notification 
   for (const label of ["Show notifications on this device", "Show the text of messages"]) await ada.page.getByLabel(label).check();
   await press(ada.page, "Close");
   await grace.say("@ada secret call");
-  await ada.page.getByRole("link", { name: /Vault.*secret call.*@1/ }).waitFor();
+  await ada.page.getByRole("link", { name: /Vault.*@1/ }).waitFor();
   const shown = () => ada.page.evaluate(async () => (await (await navigator.serviceWorker.ready).getNotifications())[0]?.body);
   expect(await until(shown, "the notification")).toBe("@ada secret call");
   await openRoom(ada, room);

@@ -117,7 +117,9 @@ async function visitRoom(name: string): Promise<Id> {
 }
 
 async function openSection(name: string): Promise<Locator> {
-  await ada.page.getByRole("button", { name: "About this room" }).click();
+  const isNarrow = ada.page.viewportSize()!.width <= 720;
+  if (isNarrow) await ada.page.getByRole("button", { name: "Room menu" }).click();
+  await ada.page.getByRole(isNarrow ? "menuitem" : "button", { name: "About this room" }).click();
   await ada.page.getByRole("button", { name: "Webhooks and commands" }).click();
   return ada.page.getByRole("region", { name, exact: true });
 }
