@@ -21,11 +21,21 @@ async function openRelease(mara: Person): Promise<void> {
   await page.keyboard.press("Enter");
   await page.getByRole("navigation").getByRole("link", { name: "release" }).click();
   await page.locator("pre span").first().waitFor();
+  await page.getByRole("button", { name: "4 replies" }).waitFor();
+}
+
+/** Waits for the picture, and leaves nothing highlighted. */
+async function settle(mara: Person): Promise<void> {
+  const { page } = mara;
+  await until(() => mara.stored("start screen").locator("img").evaluate((one) => (one as HTMLImageElement).naturalWidth > 0), "the picture");
+  await page.mouse.move(0, 0);
+  await page.evaluate(() => (document.activeElement as HTMLElement).blur());
 }
 
 async function photographPhone(mara: Person): Promise<void> {
-  await mara.page.setViewportSize({ width: 430, height: 932 });
+  await mara.page.setViewportSize({ width: 430, height: 940 });
   await openRelease(mara);
+  await settle(mara);
   await mara.page.screenshot({ path: picture("web-client-phone"), animations: "disabled" });
 }
 
@@ -35,9 +45,7 @@ async function photographDesktop(mara: Person): Promise<void> {
   await openRelease(mara);
   await page.getByRole("button", { name: "4 replies" }).click();
   await mara.hears("Thursday still holds");
-  await until(() => mara.stored("start screen").locator("img").evaluate((one) => (one as HTMLImageElement).naturalWidth > 0), "the picture");
-  await page.mouse.move(0, 0);
-  await page.evaluate(() => (document.activeElement as HTMLElement).blur());
+  await settle(mara);
   await page.screenshot({ path: picture("web-client"), animations: "disabled" });
 
   await page.setViewportSize({ width: 1360, height: 620 });
