@@ -2,7 +2,9 @@
 
 use clap::ValueEnum;
 use client::messages::is_same_emoji;
-use protocol::{Body, Kind, Millis, RoomId, Seq, client::PresenceStatus, entry::BodyError, markup, mentions};
+use protocol::{
+    Body, Kind, Millis, RoomId, Seq, UserId, client::PresenceStatus, entry::BodyError, markup, mentions,
+};
 use serde_json::{Map, Value, json};
 
 use super::{
@@ -77,10 +79,13 @@ impl ChatState {
     fn entry_of(&self, text: &str) -> Result<(Kind, Option<Seq>, Body), BodyError> {
         let text = with_emoji(text);
         let (kind, target, body) = match (self.action, self.thread) {
-            (Action::Message, None) => (Kind::Message, None, self.body_of(&text)),
-            (Action::Reply(seq), None) => (Kind::Reply, Some(seq), self.body_of(&text)),
+            (Action::Message, None) => (Kind::Message, None, self.body_of(&text, None)),
+            (Action::Reply(seq), None) => {
+                let author = self.message(MessageKey::Stored(seq)).map(|message| message.from);
+                (Kind::Reply, Some(seq), self.body_of(&text, author))
+            }
             (Action::Message | Action::Reply(_), Some(root)) => {
-                let mut body = self.body_of(&text);
+                let mut body = self.body_of(&text, None);
                 body.insert("thread".to_owned(), true.into());
                 (Kind::Reply, Some(root), body)
             }
@@ -112,14 +117,15 @@ impl ChatState {
         Ok((kind, target, Body::new(&Value::Object(body))?))
     }
 
-    /// A text with those whom it mentions.
-    fn body_of(&self, text: &str) -> Map<String, Value> {
+    /// A text with those whom it mentions: the people that it names, and the author of the message that it answers.
+    fn body_of(&self, text: &str, answered: Option<UserId>) -> Map<String, Value> {
         let mut body = Map::from_iter([("text".to_owned(), text.into())]);
         let people = self.known_people();
         let is_known = |name: &str| name == EVERYBODY || people.iter().any(|person| person.name == name);
         let named = |name: &String| markup::person_in(name, |name| is_known(name).then(|| name.to_owned()));
         let names: Vec<String> = markup::names(text).iter().filter_map(named).collect();
-        let users = people.iter().filter(|person| names.contains(&person.name));
+        let users =
+            people.iter().filter(|person| names.contains(&person.name) || Some(person.id) == answered);
         let users: Vec<Value> =
             users.take(mentions::MAX_USERS).map(|one| one.id.to_string().into()).collect();
         if names.iter().any(|name| name == EVERYBODY) {

@@ -253,7 +253,7 @@ fn a_selected_message_is_answered_changed_and_deleted() {
         screen.sent(),
         [
             (Kind::Edit, Some(2), json!({ "text": "two!" })),
-            (Kind::Reply, Some(1), json!({ "text": "yes" })),
+            (Kind::Reply, Some(1), json!({ "text": "yes", "mentions": { "users": [BOB] } })),
             (Kind::Reaction, Some(1), json!({ "emoji": "👍" })),
         ]
     );
