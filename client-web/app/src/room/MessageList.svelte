@@ -1,12 +1,12 @@
 <script lang="ts">
   import { isMessage, isOnlyInThread, threadOf, type ListedRoom, type PendingMessage, type Seq, type Timeline } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
-  import { listOf } from "../lib/cards.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { heightOf } from "../lib/files.js";
   import { gist } from "../lib/gist.js";
+  import { estimateHeight } from "../lib/estimates.js";
   import { t } from "../lib/language.svelte.js";
   import { intentOf, Lines, type DayLine, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/lines.js";
+  import { AIMING_MS, ListPointer } from "../lib/listpointer.svelte.js";
   import type { Quotation } from "../lib/log.svelte.js";
   import { keepPlace, keptPlace, type KeptPlace } from "../lib/places.js";
   import { focusTapped, seqAt } from "../lib/pointing.js";
@@ -14,7 +14,6 @@
   import { router, threadHref, type Route } from "../lib/route.svelte.js";
   import { Scroller, type Place } from "../lib/scroller.svelte.js";
   import { RoomSource, type Source } from "../lib/source.js";
-  import { steadyNow } from "../lib/steady.js";
   import type { ThreadSource } from "../lib/threadsource.svelte.js";
   import { viewer } from "../lib/viewer.svelte.js";
   import { watchUsers } from "../lib/watch.svelte.js";
@@ -47,9 +46,7 @@
   /** Pixels above the first message of a day that was jumped to: the day's name is there. */
   const BELOW_DAY = 44;
   const FOUND_MS = 2_200;
-  const POINT_MS = 150;
-  /** At the end of the list, previews push the lines up. They wait until the pointer has rested this long, but only so many times. */
-  const AIMING_MS = 500;
+  /** How often link previews wait for the pointer to rest. */
   const AIMING_WAITS = 10;
   /** The server counts the replies to so many entries at once. */
   const MOST_COUNTED = 1_000;
@@ -67,12 +64,12 @@
   let menus: MessageOptions;
   let [before, after] = [null as unknown as HTMLElement, null as unknown as HTMLElement];
 
-  /** The pointer or the keyboard is at this message. */
-  let pointed = $state<Seq | null>(null);
+  const pointer = new ListPointer();
+  /** The keyboard is at this message. */
   let current = $state<Seq | null>(null);
   let inside = $state(false);
   let opened = $state.raw<Opened | null>(null);
-  const active = $derived(opened?.line.seq ?? pointed ?? (inside ? current : null));
+  const active = $derived(opened?.line.seq ?? pointer.seq ?? (inside ? current : null));
   let found = $state<Seq | null>(null);
   let hasFocus = $state(document.hasFocus());
   const focused = $derived(hasFocus && !isCovered);
@@ -82,7 +79,7 @@
   let unread = $state.raw(untrack(() => source.takeUnread()));
   const options = (): LineOptions => ({ me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, remarkOn: chat.encryption?.remarkOn });
   const lines = new Lines(untrack(options));
-  const scroller = new Scroller<Line>({ home: "end", isTopAligned: root !== undefined, estimate, steady: (line) => line.type === "message" || line.type === "events", moved });
+  const scroller = new Scroller<Line>({ home: "end", isTopAligned: root !== undefined, estimate: estimateHeight, steady: (line) => line.type === "message" || line.type === "events", moved });
   const shown = $derived(source.shown);
   let placed = false;
   let waiting = false;
@@ -101,7 +98,6 @@
   onMount(() => void (thread || log.present.refresh()));
 
   // Link previews make messages higher. The one that the user is at stays where it is.
-  let aimedAt = -Infinity;
   onMount(() => {
     // The room's list decides when they appear.
     if (thread) return;
@@ -110,9 +106,9 @@
   });
 
   async function present(show: () => void) {
-    for (let waits = 0; waits < AIMING_WAITS && scroller.atEnd && steadyNow() - aimedAt < AIMING_MS; waits++) {
-      await new Promise((resolve) => setTimeout(resolve, AIMING_MS));
-    }
+    let waits = 0;
+    // At the end of the list, previews push the lines up.
+    while (scroller.atEnd && waits++ < AIMING_WAITS && pointer.isAiming) await new Promise((resolve) => setTimeout(resolve, AIMING_MS));
     if (gone) show();
     else scroller.hold(active === null ? undefined : `e${active}`, show);
   }
@@ -371,15 +367,6 @@
     return { from, text, files, masked: !!masked };
   }
 
-  /** The height of a line in pixels, as well as one can tell without rendering it. */
-  function estimate(line: Line, width: number): number {
-    if (line.type !== "message") return line.type === "day" || line.type === "new" ? 36 : 30;
-    const letters = Math.max(20, (Math.min(width, 736) - 60) / 7.2);
-    const rows = !line.text && line.files.length ? 0 : line.text.length < letters ? 1 : line.text.split("\n").reduce((sum, row) => sum + Math.max(1, Math.ceil(row.length / letters)), 0);
-    return rows * 22 + 4 + (line.heading ? 26 : 0) + (line.reactions.length ? 34 : 0) + (line.replyTo === null ? 0 : 26) + (line.thread ? 30 : 0) + heightOf(line.files, width - 80)
-      + listOf(line.body["cards"]).length * 36;
-  }
-
   const actions: MessageActions = {
     react: (line, emoji) => menus.react(line, emoji),
     open: (what, line, anchor) => menus.open(what, line, anchor),
@@ -404,22 +391,6 @@
     return !!last;
   }
 
-  function onpointermove(event: PointerEvent) {
-    clearTimeout(pointing);
-    aimedAt = steadyNow();
-    if (event.pointerType !== "touch") pointed = seqAt(event.target);
-  }
-  /** A message has come to a pointer that rests. While the list moves, that changes with every line. */
-  function onpointerover(event: PointerEvent) {
-    clearTimeout(pointing);
-    if (event.pointerType !== "touch") pointing = setTimeout(() => (pointed = seqAt(event.target)), POINT_MS);
-  }
-  let pointing: ReturnType<typeof setTimeout> | undefined;
-  function onpointerleave() {
-    clearTimeout(pointing);
-    pointed = null;
-  }
-
   /** The list is one stop of the Tab key. Inside, the arrows go from message to message. */
   function onkeydown(event: KeyboardEvent) {
     if (event.ctrlKey || event.metaKey || event.altKey || (event.target as Element).closest("button, a")) return;
@@ -440,7 +411,7 @@
     if (!next) return;
     current = next.seq;
     // The keyboard takes over from a pointer that rests on another message.
-    pointed = null;
+    pointer.seq = null;
     scroller.reveal(next.key);
     focusCurrent();
   }
@@ -480,7 +451,7 @@
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions, a11y_click_events_have_key_events, a11y_mouse_events_have_key_events -->
   <div class="box" role="log" aria-label={t.messages} aria-live="off" tabindex="0" bind:this={box}
-    {onkeydown} onclick={focusTapped} {onpointermove} {onpointerover} {onpointerleave} {onfocusin} {onfocusout}>
+    {onkeydown} onclick={focusTapped} onpointermove={pointer.move} onpointerover={pointer.over} onpointerleave={pointer.leave} {onfocusin} {onfocusout}>
     <div bind:this={before}></div>
     <div class="rows" bind:this={rows}>
       {#each scroller.rendered as line (line.key)}
