@@ -7,8 +7,8 @@ use rusqlite::Connection;
 use super::{
     SqliteStore,
     codec::{RowExt, SqliteError, int, rows},
-    log_tables::author,
     query::ConnectionExt,
+    threads::author,
 };
 use crate::{
     Documents, StoreError,

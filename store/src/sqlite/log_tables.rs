@@ -1,6 +1,6 @@
 //! The statements for the tables of room logs: rows, bucket headers and the marks of writers.
 
-use protocol::{RoomId, Seq, UserId, WriterId};
+use protocol::{RoomId, Seq, WriterId};
 use rusqlite::{Connection, Statement, params};
 
 use super::{
@@ -138,12 +138,6 @@ pub(super) fn create_bucket(
         int(new.member_seq),
     ])?;
     Ok(CasOutcome::Applied(()))
-}
-
-/// The author of an entry that is not buffered.
-pub(super) fn author(db: &Connection, room: RoomId, seq: Seq) -> Result<Option<UserId>, SqliteError> {
-    let sql = "SELECT sender FROM room_log WHERE room = ?1 AND seq = ?2";
-    db.first(sql, (room.to_bytes(), int(seq)), |row| codec::user_id(row, 0))
 }
 
 /// Writes an append whose condition is met.

@@ -7,7 +7,6 @@ use rusqlite::{Connection, Row};
 use super::{
     SqliteStore,
     codec::{self, RowExt, SqliteError, int},
-    log_tables::author,
     query::ConnectionExt,
 };
 use crate::{
@@ -22,6 +21,12 @@ fn view(row: &Row<'_>) -> Result<FollowedThread, SqliteError> {
     let (room, root, following, read) =
         (codec::room_id(row, 0)?, row.number(1)?, row.value(2)?, row.number(3)?);
     Ok(FollowedThread { room, root, following, read })
+}
+
+/// The author of an entry that is not buffered.
+pub(super) fn author(db: &Connection, room: RoomId, seq: Seq) -> Result<Option<UserId>, SqliteError> {
+    let sql = "SELECT sender FROM room_log WHERE room = ?1 AND seq = ?2";
+    db.first(sql, (room.to_bytes(), int(seq)), |row| codec::user_id(row, 0))
 }
 
 /// The room must have no buffered rows: the first message is looked up in its log.
