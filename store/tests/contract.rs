@@ -223,7 +223,7 @@ macro_rules! suite {
             }
             threads {
                 replies_in_threads_are_found_and_not_counted_in_the_room,
-                who_stops_following_a_thread_is_not_added_again,
+                only_a_new_mention_makes_somebody_follow_a_thread_again,
                 mentions_in_other_rooms_hide_none,
             }
             files {

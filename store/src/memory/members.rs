@@ -36,8 +36,8 @@ impl State {
         }
         self.mentions.extend(derived.mentions.iter().map(|mention| (mention.user, room, mention.seq)));
         derived.inbox.iter().for_each(|update| self.put_inbox_update(room, update));
-        self.thread_entries.extend(derived.thread_entries.iter().map(|entry| (room, *entry)));
         derived.participants.iter().for_each(|reply| self.put_participants(room, reply));
+        self.thread_entries.extend(derived.thread_entries.iter().map(|entry| (room, *entry)));
         for AuthorMark { user, seq } in derived.read_marks(room) {
             self.put_read_mark(user, room, seq);
         }

@@ -20,8 +20,13 @@ pub(super) struct ThreadView {
 impl State {
     pub(super) fn put_participants(&mut self, room: RoomId, reply: &Participants) {
         let first = self.logs.get(&room).and_then(|log| log.author(reply.root));
-        for user in reply.users().chain(first) {
-            self.threads.entry((user, room, reply.root)).or_default().following.get_or_insert(true);
+        // A reply that is derived a second time is listed already, and must not undo a later choice.
+        let is_new = !self.thread_entries.contains(&(room, ThreadEntry { root: reply.root, seq: reply.seq }));
+        for user in reply.mentioned.iter().copied().chain(first).chain([reply.author]) {
+            let following = &mut self.threads.entry((user, room, reply.root)).or_default().following;
+            if following.is_none() || (is_new && reply.mentioned.contains(&user)) {
+                *following = Some(true);
+            }
         }
         let view = self.threads.entry((reply.author, room, reply.root)).or_default();
         view.read = view.read.max(reply.seq);

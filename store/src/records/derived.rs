@@ -1,7 +1,7 @@
 //! The updates of the derived tables that follow from rows of a log.
 
 use protocol::{
-    FileId, InviteId, Seq, UserId,
+    FileId, InviteId, Millis, Seq, UserId,
     entry::{HistoryAccess, RoomChange, Visibility},
     files::files_of,
     mentions::Mentions,
@@ -157,14 +157,16 @@ impl ThreadEntry {
     }
 }
 
-/// Who takes part in a thread by one reply. These users and the author of the first message follow the thread, unless they have
-/// ended that before. The author of the reply has read it.
+/// Who takes part in a thread by one reply. Its author and the author of the first message follow the thread, unless they have
+/// ended that before. Those whom it mentions follow it, unless they end that afterwards. The author of the reply has read it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Participants {
     /// The message that began the thread.
     pub root: Seq,
     /// The reply.
     pub seq: Seq,
+    /// Its time.
+    pub at: Millis,
     /// Its author.
     pub author: UserId,
     /// Those whom it mentions by name.
@@ -176,12 +178,7 @@ impl Participants {
     pub fn of(row: &Row) -> Option<Self> {
         let ThreadEntry { root, seq } = ThreadEntry::of(row)?;
         let mentioned = Mentions::of(&row.kind, row.body.as_ref()?).unwrap_or_default().users;
-        Some(Self { root, seq, author: row.from, mentioned })
-    }
-
-    /// The author and the mentioned users.
-    pub(crate) fn users(&self) -> impl Iterator<Item = UserId> + Send {
-        self.mentioned.iter().copied().chain([self.author])
+        Some(Self { root, seq, at: row.at, author: row.from, mentioned })
     }
 }
 

@@ -1,5 +1,5 @@
 //! Threads. Who follows one is stored under the user and under the thread. That somebody follows by taking part has the oldest
-//! timestamp, so that it never overrides a choice.
+//! timestamp, so that it never overrides a choice. A mention has the time of its reply, and overrides earlier choices.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -41,14 +41,15 @@ impl Core {
         room: RoomId,
         replies: &[Participants],
     ) -> Result<(), StoreError> {
-        let mut followers = BTreeSet::new();
-        for reply in replies {
-            followers.extend(reply.users().map(|user| (reply.root, user)));
-        }
         let roots: BTreeSet<Seq> = replies.iter().map(|reply| reply.root).collect();
         let firsts = stream::iter(roots).map(|root| self.author(room, root)).buffer_unordered(FAN_OUT);
-        followers.extend(firsts.try_collect::<Vec<_>>().await?.into_iter().flatten());
-        let follow = |(root, user)| self.set_following(user, (room, root), true, BY_TAKING_PART);
+        let firsts = firsts.try_collect::<Vec<_>>().await?.into_iter().flatten();
+        let authors = replies.iter().map(|reply| (reply.root, reply.author)).chain(firsts);
+        let mut followers: BTreeMap<_, _> = authors.map(|follower| (follower, BY_TAKING_PART)).collect();
+        for reply in replies {
+            followers.extend(reply.mentioned.iter().map(|user| ((reply.root, *user), position(reply.at))));
+        }
+        let follow = |((root, user), timestamp)| self.set_following(user, (room, root), true, timestamp);
         write_each(Vec::from_iter(followers), follow).await
     }
 

@@ -322,12 +322,12 @@ pub(super) fn put_derived(
     for update in &derived.inbox {
         put_inbox_update(db, room, update)?;
     }
+    for reply in &derived.participants {
+        threads::put_participants(db, room, reply)?;
+    }
     for entry in &derived.thread_entries {
         let sql = "INSERT INTO thread_entry (room, root, seq) VALUES (?1, ?2, ?3) ON CONFLICT DO NOTHING";
         db.run(sql, (room.to_bytes(), int(entry.root), int(entry.seq)))?;
-    }
-    for reply in &derived.participants {
-        threads::put_participants(db, room, reply)?;
     }
     marks::put_read_marks(db, room, &derived.read_marks(room))?;
     for used in &derived.file_uses {

@@ -38,8 +38,15 @@ pub(super) fn put_participants(
     let first = author(db, room, reply.root)?;
     let sql = "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, 1)
          ON CONFLICT DO UPDATE SET following = 1 WHERE following IS NULL";
-    for user in reply.users().chain(first) {
+    for user in first.into_iter().chain([reply.author]) {
         db.run(sql, (user.to_bytes(), room.to_bytes(), int(reply.root)))?;
+    }
+    // A reply that is derived a second time is listed already, and must not undo a later choice.
+    let sql = "INSERT INTO thread_view (user, room, root, following) VALUES (?1, ?2, ?3, 1)
+         ON CONFLICT DO UPDATE SET following = 1 WHERE following IS NULL
+             OR NOT EXISTS (SELECT 1 FROM thread_entry WHERE room = ?2 AND root = ?3 AND seq = ?4)";
+    for user in &reply.mentioned {
+        db.run(sql, (user.to_bytes(), room.to_bytes(), int(reply.root), int(reply.seq)))?;
     }
     put_thread_mark(db, reply.author, (room, reply.root), reply.seq)
 }

@@ -32,7 +32,7 @@ pub(crate) async fn replies_in_threads_are_found_and_not_counted_in_the_room(sto
         message(2, epoch, 2),
         reply(3, epoch, 2, json!({ "text": "in it", "thread": true, "mentions": mentions })),
         reply(4, epoch, 1, json!({ "text": "an ordinary reply" })),
-        reply(5, epoch, 1, json!({ "text": "in both", "thread": true, "also_in_room": true })),
+        reply(8, epoch, 1, json!({ "text": "in both", "thread": true, "also_in_room": true })),
         reply(6, epoch, 2, json!({ "text": "in it", "thread": true })),
     ];
     let owner = committed(owner.append(&*store, batch(rows, &mut SeededRandom(1))).await);
@@ -49,35 +49,39 @@ pub(crate) async fn replies_in_threads_are_found_and_not_counted_in_the_room(sto
     assert_eq!(entries(1, 9, 1).await, [entry(1, 5)]);
 }
 
-pub(crate) async fn who_stops_following_a_thread_is_not_added_again(store: Arc<dyn Store>) {
-    let join = async |root, author, mentioned: &[UserId]| {
-        let participants = vec![Participants { root, seq: root + 1, author, mentioned: mentioned.to_vec() }];
-        store.put_derived(ROOM, &DerivedUpdates { participants, ..DerivedUpdates::default() }).await.unwrap();
+pub(crate) async fn only_a_new_mention_makes_somebody_follow_a_thread_again(store: Arc<dyn Store>) {
+    let reply = async |seq, at, author, mentioned: &[UserId]| {
+        let participants = vec![Participants { root: 7, seq, at, author, mentioned: mentioned.to_vec() }];
+        let thread_entries = vec![ThreadEntry { root: 7, seq }];
+        let derived = DerivedUpdates { participants, thread_entries, ..DerivedUpdates::default() };
+        store.put_derived(ROOM, &derived).await.unwrap();
+        store.thread_followers(ROOM, 7).await.unwrap()
     };
-    join(7, ALICE, &[BOB]).await;
-    assert_eq!(store.thread_followers(ROOM, 7).await.unwrap(), [ALICE, BOB]);
-    store.follow_thread(BOB, ROOM, 7, false, 1_000).await.unwrap();
-    join(7, ALICE, &[BOB]).await;
-    assert_eq!(store.thread_followers(ROOM, 7).await.unwrap(), [ALICE]);
+    assert_eq!(reply(8, 100, ALICE, &[BOB]).await, [ALICE, BOB]);
+    store.follow_thread(BOB, ROOM, 7, false, 200).await.unwrap();
+    assert_eq!(reply(5, 100, ALICE, &[BOB]).await, [ALICE], "the same reply again");
+    assert_eq!(reply(9, 300, BOB, &[]).await, [ALICE]);
+    assert_eq!(reply(10, 400, ALICE, &[BOB]).await, [ALICE, BOB]);
     // A choice from the future is not the last one.
     store.follow_thread(BOB, ROOM, 7, false, 9_000).await.unwrap();
     store.follow_thread(BOB, ROOM, 7, true, 1_001).await.unwrap();
     assert_eq!(store.thread_followers(ROOM, 7).await.unwrap(), [ALICE, BOB]);
 
-    for seq in [9, 8] {
+    for seq in [12, 11] {
         store.put_thread_mark(ALICE, ROOM, 7, seq).await.unwrap();
     }
     store.put_thread_mark(ALICE, ROOM, 20, 21).await.unwrap();
     let thread = |root, following, read| FollowedThread { room: ROOM, root, following, read };
     assert_eq!(
         store.threads_in(ALICE, ROOM).await.unwrap(),
-        [thread(20, None, 21), thread(7, Some(true), 9)]
+        [thread(20, None, 21), thread(7, Some(true), 12)]
     );
     assert_eq!(store.rooms_with_threads(ALICE).await.unwrap(), [ROOM]);
     assert_eq!(store.rooms_with_threads(UserId::from_u128(999)).await.unwrap(), []);
-    assert_eq!(store.thread_of(BOB, ROOM, 7).await.unwrap(), thread(7, Some(true), 0));
+    assert_eq!(store.thread_of(BOB, ROOM, 7).await.unwrap(), thread(7, Some(true), 9));
     assert_eq!(store.thread_of(BOB, ROOM, 8).await.unwrap(), thread(8, None, 0));
-    join(20, BOB, &[ALICE]).await;
+    let participants = vec![Participants { root: 20, seq: 21, at: 500, author: BOB, mentioned: vec![ALICE] }];
+    store.put_derived(ROOM, &DerivedUpdates { participants, ..DerivedUpdates::default() }).await.unwrap();
     assert_eq!(store.thread_of(ALICE, ROOM, 20).await.unwrap(), thread(20, Some(true), 21));
 }
 

@@ -117,7 +117,7 @@ const OPENINGS: [Opening; 2] =
 const REPLY: ThreadEntry = ThreadEntry { root: ROOT, seq: 3 };
 
 fn participants() -> Vec<Participants> {
-    vec![Participants { root: ROOT, seq: REPLY.seq, author: FAY, mentioned: vec![GUS] }]
+    vec![Participants { root: ROOT, seq: REPLY.seq, at: 1, author: FAY, mentioned: vec![GUS] }]
 }
 
 fn fay() -> UserRecord {
