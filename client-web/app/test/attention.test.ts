@@ -1,6 +1,6 @@
-import type { Entry } from "@rookery/sdk";
+import type { Entry, FollowedThread } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { countWanted, isQuiet, isWanted, type RoomChoice } from "../src/lib/attention.js";
+import { countWanted, isQuiet, isThreadWanted, isWanted, type RoomChoice } from "../src/lib/attention.js";
 
 const NOW = 1_000_000;
 const entry = (mentions?: object): Entry => ({ seq: 1, at: 1, from: "bob", kind: "message", body: { text: "x", ...(mentions && { mentions }) } });
@@ -47,4 +47,12 @@ test("hours of quiet may span midnight", () => {
   expect([at(21, 59), at(22), at(3), at(6, 59), at(7)].map((time) => isQuiet(night, time))).toEqual([false, true, true, true, false]);
   expect([at(11), at(12), at(13)].map((time) => isQuiet({ from: 720, until: 780 }, time))).toEqual([false, true, false]);
   expect(isQuiet({ from: 0, until: 0 }, at(0))).toBe(false);
+});
+
+test("a reply in a thread counts once, and a mention of everybody there does not count", () => {
+  const reply = (more: object): Entry => ({ ...entry(), seq: 5, kind: "reply", target: 1, body: { text: "x", thread: true, ...more } });
+  expect(wanted(reply({ mentions: { room: true } }), "public")).toBe(false);
+  const counts = (more: object, read_seq: number) => isThreadWanted({ unread: 1, last: reply(more) } as FollowedThread, { read_seq }, "ada");
+  expect([counts({}, 9), counts({ also_in_room: true }, 4)]).toEqual([true, true]);
+  expect([counts({ also_in_room: true }, 5), counts({ also_in_room: true, mentions: { users: ["ada"] } }, 4)]).toEqual([false, false]);
 });

@@ -3,7 +3,7 @@
  * room's level is `all`. A reply to the user is a mention. The list, the inbox, the title, the icons, notifications and the announcements
  * for screen readers all follow this rule. Functions without side effects.
  */
-import { isMentioned, isOnlyInThread, type Entry, type Id, type ListedRoom, type Millis, type MyRoom } from "@rookery/sdk";
+import { isMentioned, isOnlyInThread, mentionsOf, type Entry, type FollowedThread, type Id, type ListedRoom, type Millis, type MyRoom } from "@rookery/sdk";
 import { isConversation } from "./conversations.js";
 
 export const LEVELS = ["all", "mentions", "nothing"] as const;
@@ -38,7 +38,17 @@ export function isQuiet({ from, until }: QuietHours, now: Date): boolean {
 /** Whether a message concerns the user. `isFollowed`: it is in a thread that the user follows. */
 export function isWanted(entry: Entry, room: Place, choice: RoomChoice, me: Id, now: Millis, isFollowed = false): boolean {
   if (isMuted(choice, now)) return false;
-  return isMentioned(me, entry) || isFollowed || (levelOf(room, choice) === "all" && (!isOnlyInThread(entry) || isConversation(room)));
+  if (isFollowed) return true;
+  const wantsAll = levelOf(room, choice) === "all";
+  // A mention of everybody makes nobody follow a thread, so nothing would count it.
+  if (isOnlyInThread(entry)) return mentionsOf(entry).users.includes(me) || (wantsAll && isConversation(room));
+  return wantsAll || isMentioned(me, entry);
+}
+
+/** Whether a followed thread counts. A single unread reply that the room shows, too, is read there, and counts there if it is a mention. */
+export function isThreadWanted({ unread, last }: FollowedThread, room: Pick<ListedRoom, "read_seq">, me: Id): boolean {
+  const isLeftToRoom = unread === 1 && !isOnlyInThread(last) && (last.seq <= room.read_seq || isMentioned(me, last));
+  return unread > 0 && !isLeftToRoom;
 }
 
 /** How many of a room's unread messages concern the user, without those in threads. An invitation counts as one. */

@@ -7,7 +7,7 @@ import {
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
 import { account, DRAFTS } from "./account.js";
-import { countWanted } from "./attention.js";
+import { countWanted, isThreadWanted } from "./attention.js";
 import { authorName } from "./author.js";
 import { Batch } from "./batch.js";
 import { deleteDraftFiles } from "./draftfiles.js";
@@ -89,7 +89,10 @@ class Chat {
   readonly pins = new Pins(this.rookery.rest);
   readonly threads = new Threads(this.rookery);
   /** The followed threads with unread replies, except those in muted rooms. */
-  readonly unreadThreads = $derived(this.threads.followed?.filter(({ room, unread }) => unread > 0 && this.room(room) && !notifications.isMuted(room)) ?? []);
+  readonly unreadThreads = $derived(this.threads.followed?.filter((thread) => {
+    const room = this.room(thread.room);
+    return room && !notifications.isMuted(room.id) && isThreadWanted(thread, room, this.me?.id ?? "");
+  }) ?? []);
   /** All that concerns the user, with each thread once: the number of the inbox, in the title and on the application's icon. */
   readonly badge = $derived(this.rooms.reduce((sum, room) => sum + this.highlightsOf(room), this.unreadThreads.length));
   readonly #byId = $derived(new Map(this.rooms.map((room) => [room.id, room])));
@@ -350,6 +353,11 @@ class Chat {
     // Copies of earlier versions have no such count.
     const mentions = room.id === this.reading ? 0 : (room.mentions ?? 0);
     return countWanted({ ...room, unread: this.unreadOf(room), mentions }, notifications.of(room.id), clock.now);
+  }
+
+  /** How many of a room's threads have unread replies for the user. */
+  unreadThreadsIn({ id }: ListedRoom): number {
+    return this.unreadThreads.filter(({ room }) => room === id).length;
   }
 
   /** The unread entries of a room that is being opened; null if there are none. */

@@ -158,14 +158,15 @@
     missed = mentions && { why: "edit", seq, mentions };
   }
 
-  const allowed = ({ users, room }: Mentions): Mentions => ({ users, room: room && people.mayCallAll });
+  const staysInThread = $derived(thread !== undefined && !alsoInRoom);
+  const allowed = ({ users, room }: Mentions): Mentions => ({ users, room: room && people.mayCallAll && !staysInThread });
 
   function say(text: string) {
     // In a direct room, the other user has to follow a new thread, also one under a message of this user.
     const isNewThread = thread !== undefined && !chat.threads.find(room.id, thread);
     const named = people.namedIn(text, reply?.from ?? (isNewThread ? room.peer?.id : undefined));
     const body = { ...withMentions(text, allowed(named)), ...roomLinks.fieldFor(text) };
-    missed = named.room && !people.mayCallAll && room.visibility !== "direct" ? { why: "forbidden" } : null;
+    missed = named.room && !allowed(named).room && room.visibility !== "direct" ? { why: people.mayCallAll ? "thread" : "forbidden" } : null;
     const target = thread ?? reply?.seq;
     attachments.send(place, room.id, thread === undefined ? body : inThread(body, alsoInRoom), target === undefined ? {} : { target });
     alsoInRoom = false;

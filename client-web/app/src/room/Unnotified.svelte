@@ -1,8 +1,8 @@
 <script lang="ts" module>
   import type { Mentions, Seq } from "@rookery/sdk";
 
-  /** Whom the last message named without notifying them: an edit has added them, or the user may not mention everybody. */
-  export type Missed = { why: "edit"; seq: Seq; mentions: Mentions } | { why: "forbidden" };
+  /** Whom the last message named without notifying them: an edit has added them, or the user may not mention everybody, or not in a thread. */
+  export type Missed = { why: "edit"; seq: Seq; mentions: Mentions } | { why: "forbidden" | "thread" };
 </script>
 
 <script lang="ts">
@@ -28,7 +28,7 @@
 <div role="status">
   {#if missed}
     <div class="note line">
-      <p class="grow">{missed.why === "edit" ? words.editNotifiesNobody(namesOf(missed.mentions)) : words.onlyAdministratorsCallAll}</p>
+      <p class="grow">{missed.why === "edit" ? words.editNotifiesNobody(namesOf(missed.mentions)) : words.notEverybody[missed.why]}</p>
       {#if missed.why === "edit"}<button class="button small" type="button" onclick={() => notify(missed)}>{words.notifyByReply}</button>{/if}
       <button class="icon-button small" type="button" aria-label={t.close} title={t.close} onclick={onclose}><Icon name="close" size={16} /></button>
     </div>

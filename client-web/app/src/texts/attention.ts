@@ -37,7 +37,10 @@ const en = {
 
   editNotifiesNobody: (names: string) => `An edit notifies nobody: ${names} won't hear of it.`,
   notifyByReply: "Notify with a reply",
-  onlyAdministratorsCallAll: "In a room of this size, only administrators can notify everybody. Your message was sent without that.",
+  notEverybody: {
+    forbidden: "In a room of this size, only administrators can notify everybody. Your message was sent without that.",
+    thread: "Your reply notifies only those who follow this thread. To notify everybody, show it in the room, too.",
+  },
 };
 
 const de: typeof en = {
@@ -76,7 +79,10 @@ const de: typeof en = {
 
   editNotifiesNobody: (names) => `Eine Bearbeitung benachrichtigt niemanden, auch nicht ${names}.`,
   notifyByReply: "Mit einer Antwort benachrichtigen",
-  onlyAdministratorsCallAll: "In einem Raum dieser Größe können nur Administratoren alle benachrichtigen. Deine Nachricht wurde ohne das gesendet.",
+  notEverybody: {
+    forbidden: "In einem Raum dieser Größe können nur Administratoren alle benachrichtigen. Deine Nachricht wurde ohne das gesendet.",
+    thread: "Deine Antwort benachrichtigt nur, wer diesem Thread folgt. Um alle zu benachrichtigen, zeige sie auch im Raum.",
+  },
 };
 
 export const words = inLanguage({ en, de });
