@@ -51,6 +51,7 @@ test("a reply, a mention in a thread, an invitation and a direct message all cou
   await linus.rest.post(yard, { kind: "reply", target: root.seq, body: inThread(withMentions("@ada, are you in?", { users: [adaId] })) });
   await announces("are you in?");
   await counts(2);
+  await ada.page.getByRole("link", { name: /^Yard.*Unread replies in a thread/ }).waitFor();
   await linus.rest.invite((await linus.rest.createRoom({ name: "Cellar", visibility: "private" })).id, adaId);
   await announces("Invitation to Cellar");
   await counts(3);

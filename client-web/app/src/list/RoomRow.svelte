@@ -23,6 +23,7 @@
   const title = $derived(chat.title(room));
   const unread = $derived(chat.unreadOf(room));
   const forMe = $derived(chat.highlightsOf(room));
+  const threads = $derived(chat.unreadThreadsIn(room));
   const countsAll = $derived(levelOf(room, notifications.of(room.id)) === "all");
   const isMuted = $derived(notifications.isMuted(room.id));
   const doing = $derived(room.peer && chat.statusText(room.peer.id));
@@ -43,7 +44,7 @@
 </script>
 
 <div class="row" class:open={hasMenu}>
-  <a href={roomHref(room.id)} class="room" class:unread={isUnread(room)} aria-current={isCurrent ? "page" : undefined} data-for-me={forMe || undefined} draggable="false"
+  <a href={roomHref(room.id)} class="room" class:unread={isUnread(room)} aria-current={isCurrent ? "page" : undefined} data-for-me={forMe + threads || undefined} draggable="false"
     {onkeydown} {oncontextmenu} {@attach longPress((link) => onmenu(link))}>
     <RoomSign {room} />
     <span class="grow">
@@ -53,6 +54,7 @@
     {#if !isCurrent && (drafts.has(room.id) || attachments.of(room.id).length)}<span title={t.hasDraft}><Icon name="edit" size={13} /><span class="unseen">{t.hasDraft}</span></span>{/if}
     {@render chat.encryption?.listMark(room)}
     {#if isMuted}<span title={t.isMuted}><Icon name="muted" size={13} /><span class="unseen">{t.isMuted}</span></span>{/if}
+    {#if threads}<span title={words.unreadInThreads}><Icon name="thread" size={13} /><span class="unseen">{words.unreadInThreads}</span></span>{/if}
     {#if room.role && forMe > 0 && !countsAll}<Count count={forMe} sign="@" label={t.mentions} isForMe />{/if}
     {#if unread > (countsAll ? 0 : forMe)}<Count count={unread} label={t.unread} isForMe={countsAll && forMe > 0} />{/if}
   </a>

@@ -47,12 +47,12 @@
     if (!isChoosing) order.reset();
     return arrange(layout.isByActivity ? order.of(chat.rooms) : byName(chat.rooms, (room) => chat.title(room), language.locale), layout);
   });
-  /** The open room is always shown, and folding hides nothing that is for the user. */
+  /** The open room is always shown, and folding hides nothing that is for the user. The filter shows all unread rooms. */
   const shown = $derived.by(() => {
     if (!isChoosing || !layout.isUnreadOnly) keptByFilter.clear();
     if (layout.isUnreadOnly) for (const room of chat.rooms) if (room.id === current || isUnread(room)) keptByFilter.add(room.id);
     const fits = (room: ListedRoom, section: string): boolean =>
-      room.id === current || (layout.isFolded(section) ? chat.highlightsOf(room) > 0 : !layout.isUnreadOnly || keptByFilter.has(room.id));
+      room.id === current || (layout.isUnreadOnly ? keptByFilter.has(room.id) : !layout.isFolded(section) || chat.highlightsOf(room) + chat.unreadThreadsIn(room) > 0);
     return sections.map((section) => ({ section, rooms: section.rooms.filter((room) => fits(room, section.id)) }));
   });
 
@@ -82,7 +82,7 @@
   /** Opens the next or previous unread room, also in a folded section. */
   export function stepToUnread(by: 1 | -1) {
     hold();
-    const next = nextRoom(sections.flatMap(({ rooms }) => rooms), current, by, isUnread);
+    const next = nextRoom(sections.flatMap(({ rooms }) => rooms), current, by, (room) => isUnread(room) && (!room.role || chat.unreadOf(room) > 0));
     if (next) router.go(roomHref(next.id));
     else if (chat.unreadThreads.length) onopen("threads");
     else chat.tell(words.allRead);
@@ -178,7 +178,7 @@
 
 <style>
   .frame { position: relative; display: grid; grid-template: minmax(0, 1fr) / minmax(0, 1fr); flex: 1; min-height: 0; }
-  nav { position: relative; overflow-y: auto; padding: 0 var(--s2) var(--s4); background: var(--side); will-change: scroll-position; overscroll-behavior: contain; scroll-padding-block: var(--s6); }
+  nav { position: relative; overflow-y: auto; padding: 0 var(--s2) var(--s4); background: var(--side); will-change: scroll-position; overscroll-behavior: contain; scroll-padding-block: 3rem; }
   .section.over { border-radius: var(--radius); box-shadow: inset 0 0 0 2px var(--accent); }
   li.over { box-shadow: 0 -2px 0 var(--accent); }
   .hint { padding: 0 var(--s2) var(--s1) calc(22px + var(--s4)); }

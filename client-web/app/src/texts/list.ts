@@ -3,6 +3,7 @@ import { inLanguage } from "../lib/language.svelte.js";
 
 const en = {
   onlyUnread: "Only unread rooms",
+  unreadInThreads: "Unread replies in a thread",
   allRead: "Nothing is unread.",
   showAll: "Show all rooms",
   listOptions: "List options",
@@ -51,6 +52,7 @@ const en = {
 
 const de: typeof en = {
   onlyUnread: "Nur ungelesene Räume",
+  unreadInThreads: "Ungelesene Antworten in einem Thread",
   allRead: "Nichts ist ungelesen.",
   showAll: "Alle Räume zeigen",
   listOptions: "Optionen der Liste",
