@@ -36,3 +36,8 @@ test("reactions are new until they were seen, and rooms that the user has left h
   expect(shown("all", { listed: [...listed, mention(entry(13), "left")], reactionsSeen: 12 })).toEqual(["reaction yard 14*", "reaction yard 12"]);
   expect(shown("saved", { saved: [{ room: "left", seq: 1 }, { room: "yard", seq: 2 }] })).toEqual(["saved yard 2"]);
 });
+
+test("the new mentions of one room stay together, the oldest first", () => {
+  const listed = [mention(entry(15)), mention(entry(13), "shed"), mention(entry(11))];
+  expect(shown("mention", { rooms: [room("yard"), room("shed")], listed })).toEqual(["mention yard 11*", "mention yard 15*", "mention shed 13*"]);
+});

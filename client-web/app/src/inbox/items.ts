@@ -47,11 +47,17 @@ export function itemsOf(filter: Filter, sources: Sources): Item[] {
     ...threads.filter((thread) => filter === "thread" || ((thread.isNew || thread.entry?.from !== sources.me) && !isListed(thread))),
     ...sources.rooms.flatMap((room) => ofRoom(room, listed, sources)),
   ];
-  const time = ({ entry, room }: Item): Millis => entry?.at ?? room.last?.at ?? Number.MAX_SAFE_INTEGER;
+  // Reading a message marks the earlier ones of its room or thread as read, so these come before it.
+  const newest = new Map(listed.filter(isUnreadMessage).reverse().map((item) => [placeOf(item), item.entry!.at]));
+  const time = (item: Item): Millis => (isUnreadMessage(item) ? newest.get(placeOf(item)) : item.entry?.at) ?? item.room.last?.at ?? Number.MAX_SAFE_INTEGER;
   // Where only mentions count, the messages of a `room` item are mentions of everybody.
   const fits = ({ kind, room }: Item) => filter === "all" || kind === filter || (filter === "mention" && kind === "room" && sources.countFor(room) === room.mentions);
-  return items.filter(fits).sort((a, b) => Number(b.isNew) - Number(a.isNew) || time(b) - time(a));
+  return items.filter(fits).sort((a, b) => Number(b.isNew) - Number(a.isNew) || time(b) - time(a) || (a.seq ?? 0) - (b.seq ?? 0));
 }
+
+const isUnreadMessage = ({ kind, isNew }: Item): boolean => isNew && (kind === "mention" || kind === "reply");
+
+const placeOf = ({ room, entry }: Item): string => `${room.id} ${isOnlyInThread(entry!) ? threadOf(entry!) : ""}`;
 
 function ofListed({ kind, entry, target }: InboxItem, room: ListedRoom, { threads, reactionsSeen }: Sources): Item {
   const item = { key: `${kind} ${room.id} ${entry.seq}`, kind, room, entry, target };
