@@ -70,7 +70,7 @@
   .find { display: flex; align-items: center; gap: var(--s2); flex: none; height: 32px; margin: 0 var(--s3) var(--s2); padding: 0 var(--s2); border: 1px solid var(--line); border-radius: var(--radius); background: var(--raised); color: var(--soft); font-size: var(--text-m); text-align: start; }
   .find:hover { border-color: var(--line-strong); }
   .find kbd { border: 0; background: none; font-size: 0.6875rem; }
-  @media (max-width: 720px) { .find kbd { display: none; } }
+  @media (max-width: 45em) { .find kbd { display: none; } }
   .doing { color: var(--soft); font-size: var(--text-s); font-weight: 450; }
   .offer { display: flex; flex-wrap: wrap; gap: var(--s2); margin: var(--s2) var(--s3); padding: var(--s2) var(--s3); border-radius: var(--radius); background: var(--accent-wash); font-size: var(--text-m); }
   .storage { margin: 0 var(--s2); }

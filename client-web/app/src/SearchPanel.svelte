@@ -16,7 +16,7 @@
   import { searchTexts as words } from "./texts/search.js";
 
   /** On narrow screens the panel covers the room. */
-  const isOnTop = () => matchMedia("(max-width: 1000px)").matches;
+  const isOnTop = () => matchMedia("(max-width: 62.5em)").matches;
   const search = new MessageSearch(chat.rookery.rest);
   const onclose = () => (searchPanel.text = null);
   let order = $state<FoundOrder>("newest");
@@ -190,5 +190,5 @@
   .text { display: -webkit-box; overflow: hidden; overflow-wrap: anywhere; -webkit-box-orient: vertical; -webkit-line-clamp: 4; line-clamp: 4; }
   mark { border-radius: 3px; background: var(--found); color: inherit; font-weight: 650; }
   .none { padding: var(--s5); text-align: center; }
-  @media (max-width: 1000px) { .search { position: fixed; inset: 0 0 0 auto; z-index: 6; width: min(420px, 100vw); box-shadow: var(--shadow); } }
+  @media (max-width: 62.5em) { .search { position: fixed; inset: 0 0 0 auto; z-index: 6; width: min(420px, 100vw); box-shadow: var(--shadow); } }
 </style>

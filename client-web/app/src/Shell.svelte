@@ -202,8 +202,8 @@
   .offer { pointer-events: auto; }
   .offer .link { margin-inline-start: var(--s2); color: inherit; font-weight: 600; }
   @keyframes appear { from { opacity: 0; transform: translateY(-8px); } }
-  @media (max-width: 1000px) { .shell.searching { grid-template-columns: min(17rem, 34vw) minmax(0, 1fr); } }
-  @media (max-width: 720px) {
+  @media (max-width: 62.5em) { .shell.searching { grid-template-columns: min(17rem, 34vw) minmax(0, 1fr); } }
+  @media (max-width: 45em) {
     .shell, .shell.searching { grid-template-columns: minmax(0, 1fr); }
     .shell:not(.inside) :global(main) { display: none; }
     .shell.inside :global(.sidebar) { display: none; }

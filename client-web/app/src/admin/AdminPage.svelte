@@ -49,5 +49,5 @@
 
 <style>
   .admin { display: grid; grid-template: minmax(0, 1fr) / 248px minmax(0, 1fr); height: 100dvh; }
-  @media (max-width: 720px) { .admin { grid-template: auto minmax(0, 1fr) / minmax(0, 1fr); } }
+  @media (max-width: 45em) { .admin { grid-template: auto minmax(0, 1fr) / minmax(0, 1fr); } }
 </style>

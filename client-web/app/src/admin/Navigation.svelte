@@ -41,7 +41,7 @@
   nav a:hover { background: var(--press); }
   nav a[aria-current="page"] { background: var(--accent-wash); color: var(--ink); }
   .count { min-width: 20px; margin-inline-start: auto; padding: 0 6px; border-radius: 10px; background: var(--accent); color: var(--accent-ink); font-size: 0.6875rem; font-weight: 650; line-height: 20px; text-align: center; }
-  @media (max-width: 720px) {
+  @media (max-width: 45em) {
     .side { border-inline-end: 0; border-bottom: 1px solid var(--line); }
     nav { flex-direction: row; padding-top: 3px; scrollbar-width: none; }
     nav a { gap: var(--s2); }

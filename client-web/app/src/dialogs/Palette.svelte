@@ -180,5 +180,5 @@
   .none { padding: var(--s5); text-align: center; }
   .none:not(:empty) { margin-top: calc(-1 * var(--s2)); }
   @keyframes open { from { opacity: 0; transform: translateY(-6px); } }
-  @media (max-width: 720px) { dialog { margin-top: 12px; } kbd { display: none; } }
+  @media (max-width: 45em) { dialog { margin-top: 12px; } kbd { display: none; } }
 </style>

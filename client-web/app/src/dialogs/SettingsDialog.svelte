@@ -52,7 +52,7 @@
   .leave { grid-area: leave; }
   .panel { grid-area: panel; display: grid; grid-template-columns: minmax(0, 1fr); align-content: start; gap: var(--s4); padding: var(--s1); overflow-y: auto; }
   .panel > :global(.part:first-child) { padding-top: 0; border: 0; }
-  @media (max-width: 720px) {
+  @media (max-width: 45em) {
     .settings { grid-template: "tabs" auto "panel" minmax(0, 1fr) "leave" auto / minmax(0, 1fr); height: min(36rem, calc(100dvh - 7rem)); }
     .tabs { display: flex; flex-wrap: wrap; padding-bottom: var(--s2); border-bottom: 1px solid var(--line); }
     .tabs .item { width: auto; padding-inline: var(--s2); }

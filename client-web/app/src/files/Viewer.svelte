@@ -264,5 +264,5 @@
   .caption { position: absolute; inset: auto 0 0; max-height: 30%; padding: var(--s5) var(--s5) max(var(--s4), env(safe-area-inset-bottom)); overflow-y: auto; background: linear-gradient(transparent, rgb(0 0 0 / 80%)); text-align: center; overflow-wrap: anywhere; }
   @keyframes open { from { opacity: 0; } }
   /* Fingers lead to the other pictures. The buttons stay for screen readers. */
-  @media (max-width: 720px) { .wide { display: none; } .side:not(:focus-visible) { opacity: 0; pointer-events: none; } }
+  @media (max-width: 45em) { .wide { display: none; } .side:not(:focus-visible) { opacity: 0; pointer-events: none; } }
 </style>

@@ -98,7 +98,7 @@
   li, form { padding: var(--s3); border: 1px solid var(--line); border-radius: var(--radius-l); overflow-wrap: anywhere; }
   form { background: var(--side); }
   /* A list in a list has no room for a second frame on a phone. */
-  @media (max-width: 720px) { :global(li) li, :global(li) form { padding: var(--s2); } }
+  @media (max-width: 45em) { :global(li) li, :global(li) form { padding: var(--s2); } }
   section :global(.actions) { display: flex; flex-wrap: wrap; align-items: flex-start; gap: var(--s2); }
   section :global(.actions .field) { margin: 0; }
   section :global(.pair) { display: grid; grid-template-columns: repeat(auto-fit, minmax(min(100%, 11rem), 1fr)); align-items: start; gap: var(--s3); }

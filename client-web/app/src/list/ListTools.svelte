@@ -50,7 +50,7 @@
   .unread .cut { color: var(--ink); font-weight: 650; }
   .sign { display: grid; place-items: center; width: 22px; flex: none; }
   [aria-pressed="true"] { background: var(--accent-wash); }
-  @media (max-width: 720px) {
+  @media (max-width: 45em) {
     .entry { gap: var(--s3); font-size: var(--text-l); }
     .icon-button { width: var(--tap); height: var(--tap); }
   }

@@ -77,11 +77,11 @@
     :global(nav:not(.scrolling)) .row:hover .icon-button { display: inline-grid; }
     :global(nav:not(.scrolling)) .row:hover .room { padding-inline-end: 2rem; }
   }
-  @media (min-width: 721px) {
+  @media (min-width: 45.01em) {
     .last:not(.remark) { display: none; }
     .remark { margin-block: -2px 2px; }
   }
-  @media (max-width: 720px) {
+  @media (max-width: 45em) {
     .room { gap: var(--s3); min-height: 3.25rem; font-size: var(--text-l); }
     .last { font-size: var(--text-m); }
   }

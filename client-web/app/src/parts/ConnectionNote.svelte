@@ -41,5 +41,5 @@
 
 <style>
   .lost { display: flex; align-items: center; gap: var(--s2); margin: 0 var(--s2) var(--s2); padding: var(--s1) var(--s1) var(--s1) var(--s3); min-height: 40px; border-radius: var(--radius); background: var(--warn-wash); color: var(--warn); font-size: var(--text-m); }
-  @media (max-width: 720px) { .lost { margin: var(--s2); } }
+  @media (max-width: 45em) { .lost { margin: var(--s2); } }
 </style>

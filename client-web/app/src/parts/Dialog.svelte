@@ -39,5 +39,5 @@
   header { display: flex; align-items: center; justify-content: space-between; gap: var(--s3); margin-right: calc(-1 * var(--s2)); }
   h2 { overflow-wrap: anywhere; }
   @keyframes open { from { opacity: 0; transform: translateY(8px); } }
-  @media (max-width: 720px) { .inside { padding: var(--s3) var(--s4) var(--s4); } }
+  @media (max-width: 45em) { .inside { padding: var(--s3) var(--s4) var(--s4); } }
 </style>

@@ -309,5 +309,5 @@
   .also { padding: var(--s1) var(--s1) 0; }
   .long { padding: var(--s1) var(--s3) 0; color: var(--danger); }
   @media (forced-colors: active) { .box:focus-within { outline: 2px solid Highlight; } }
-  @media (max-width: 720px) { .composer { padding-inline: var(--s2); } }
+  @media (max-width: 45em) { .composer { padding-inline: var(--s2); } }
 </style>

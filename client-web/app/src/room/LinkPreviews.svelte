@@ -61,5 +61,5 @@
   /* Its size does not depend on the picture, so nothing moves when it has loaded. */
   .picture { flex: none; align-self: center; width: 112px; height: 72px; overflow: hidden; border-radius: 6px; background: var(--press); }
   img { width: 100%; height: 100%; object-fit: cover; }
-  @media (max-width: 720px) { .picture { width: 56px; height: 56px; } }
+  @media (max-width: 45em) { .picture { width: 56px; height: 56px; } }
 </style>

@@ -208,6 +208,6 @@
   .role { padding: 0 6px; border: 1px solid var(--line); border-radius: 9px; color: var(--soft); font-size: 0.6875rem; line-height: 16px; }
   .until { padding: var(--s1) var(--s3); }
   .none { padding: var(--s4) var(--s2); font-size: var(--text-m); }
-  @media (max-width: 1000px) { aside { position: fixed; inset: 0 0 0 auto; z-index: 5; width: min(320px, 100vw); box-shadow: var(--shadow); } }
-  @media (max-width: 720px) { aside { width: 100vw; border: 0; } }
+  @media (max-width: 62.5em) { aside { position: fixed; inset: 0 0 0 auto; z-index: 5; width: min(320px, 100vw); box-shadow: var(--shadow); } }
+  @media (max-width: 45em) { aside { width: 100vw; border: 0; } }
 </style>

@@ -189,7 +189,7 @@
   .head .who { -webkit-user-select: text; user-select: text; }
   .quick { font: var(--text-l) / 1 var(--emoji), var(--font); }
   @media (forced-colors: active) { .for-me::before { background: Highlight; } .found { outline: 2px solid Highlight; outline-offset: -2px; } }
-  @media (max-width: 720px) { article { padding-right: var(--s2); } }
+  @media (max-width: 45em) { article { padding-right: var(--s2); } }
   /* A long press opens the actions, among them "Copy text". */
   @media (pointer: coarse) { article, .head .who { -webkit-user-select: none; user-select: none; -webkit-touch-callout: none; } }
   @media (pointer: coarse) { .tools .icon-button { width: 40px; height: 40px; } .tools, .heading .tools.left { top: -36px; } }

@@ -80,7 +80,7 @@
   .back, .menu { display: none; }
   @container (max-width: 30rem) { .action { display: none; } .menu { display: inline-grid; } }
   @container (max-width: 16rem) { .sign { display: none; } }
-  @media (max-width: 720px) {
+  @media (max-width: 45em) {
     header { gap: 0; padding: 0 var(--s1); }
     .action { display: none; }
     .back, .menu { display: inline-grid; }

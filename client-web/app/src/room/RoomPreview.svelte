@@ -100,5 +100,5 @@
   .replies { margin-inline-start: calc(var(--gutter) + var(--s3)); border-inline-start: 2px solid var(--line); }
   .offer { display: flex; flex-wrap: wrap; align-items: center; justify-content: center; gap: var(--s2) var(--s4); margin: var(--s3) var(--s4) var(--s4); padding: var(--s3) var(--s4); border-radius: var(--radius-l); background: var(--side); text-align: center; overflow-wrap: anywhere; }
   .back { display: none; }
-  @media (max-width: 720px) { header { padding-inline-start: var(--s1); } .back { display: inline-grid; } }
+  @media (max-width: 45em) { header { padding-inline-start: var(--s1); } .back { display: inline-grid; } }
 </style>

@@ -96,7 +96,7 @@
   const typingWords = (users: Id[]): string => (users.length ? t.typing(users.slice(0, 2).map((user) => isolated(chat.name(user))), users.length > 2) : "");
   const hasThreads = $derived(chat.threads.followed !== null && listed?.durability === "durable");
   const isLocked = $derived(!!listed && !!chat.encryption?.hidesMessages(listed));
-  const narrow = new MediaQuery("max-width: 720px");
+  const narrow = new MediaQuery("max-width: 45em");
   /** On a phone, a thread fills the screen. */
   const isCovered = $derived(thread !== null && !isLocked && narrow.current);
 
@@ -182,7 +182,7 @@
 <style>
   .room { --gutter: calc(var(--author) + var(--s4)); display: grid; grid-template-columns: minmax(0, 1fr); min-width: 0; min-height: 0; height: 100dvh; }
   .room.wide { grid-template-columns: minmax(0, 1fr) min(18rem, 30vw); }
-  .room.reading { grid-template-columns: minmax(0, 1fr) minmax(320px, 32%); }
+  .room.reading { grid-template-columns: minmax(0, 1fr) minmax(20rem, 32%); }
   .talk { position: relative; display: flex; flex-direction: column; min-height: 0; min-width: 0; }
   .phone-note { display: none; }
   .typing { height: 1.5rem; padding: 0 var(--s4); font-size: var(--text-s); line-height: 1.5rem; }
@@ -190,8 +190,8 @@
   .ephemeral { margin: var(--s2) var(--s4) 0; }
   .visit { display: grid; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); text-align: center; }
   .visit h1 { overflow-wrap: anywhere; }
-  @media (max-width: 1000px) { .room.wide, .room.reading { grid-template-columns: minmax(0, 1fr); } }
-  @media (max-width: 720px) {
+  @media (max-width: 62.5em) { .room.wide, .room.reading { grid-template-columns: minmax(0, 1fr); } }
+  @media (max-width: 45em) {
     .phone-note { display: block; }
     .typing { height: max(1.25rem, env(safe-area-inset-bottom)); padding: 0 var(--s4); line-height: 1.25rem; }
   }

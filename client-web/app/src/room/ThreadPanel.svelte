@@ -51,7 +51,7 @@
       <h2>{t.thread}</h2>
       <p class="soft cut"><bdi>{chat.title(room)}</bdi></p>
     </div>
-    <button class="button small" type="button" title={t.followHelp} disabled={thread.following === null} onclick={follow}>{thread.following ? t.unfollow : t.follow}</button>
+    <button class="button small" type="button" title={t.followHelp} disabled={thread.following === null} onclick={follow}><span class="cut">{thread.following ? t.unfollow : t.follow}</span></button>
     <button class="icon-button" type="button" aria-label={t.closeThread} title={t.close} onclick={onclose}><Icon name="close" /></button>
   </header>
   <div class="phone-note"><ConnectionNote /></div>
@@ -62,10 +62,12 @@
 <style>
   aside { position: relative; display: flex; flex-direction: column; min-width: 0; min-height: 0; padding-bottom: max(var(--s3), env(safe-area-inset-bottom)); border-inline-start: 1px solid var(--line); background: var(--page); }
   header { display: flex; align-items: center; gap: var(--s1); min-height: var(--head); flex: none; padding: 0 var(--s2) 0 var(--s4); border-bottom: 1px solid var(--line); }
+  header > div { min-width: 4em; }
+  header .button { flex: 0 1 auto; min-width: 0; }
   header p { font-size: var(--text-m); line-height: 1.3; }
   .phone-note { display: none; }
-  @media (max-width: 1000px) { aside { position: fixed; inset: 0 0 0 auto; z-index: 5; width: min(26.25rem, 100vw); box-shadow: var(--shadow); } }
-  @media (max-width: 720px) {
+  @media (max-width: 62.5em) { aside { position: fixed; inset: 0 0 0 auto; z-index: 5; width: min(26.25rem, 100vw); box-shadow: var(--shadow); } }
+  @media (max-width: 45em) {
     aside { width: 100vw; border: 0; }
     .phone-note { display: block; }
   }

@@ -64,5 +64,5 @@
   li + li { border-top: 1px solid var(--line); }
   time { font-variant-numeric: tabular-nums; white-space: nowrap; }
   bdi { font-weight: 600; }
-  @media (max-width: 720px) { .address { grid-column: 2; } }
+  @media (max-width: 45em) { .address { grid-column: 2; } }
 </style>

@@ -41,5 +41,5 @@
   h1:focus { outline: none; }
   .up { width: 100%; }
   .up a { gap: var(--s1); width: fit-content; min-height: 24px; font-size: var(--text-m); font-weight: 550; text-decoration: none; }
-  @media (max-width: 720px) { .page { padding: var(--s4) var(--s4) var(--s6); } }
+  @media (max-width: 45em) { .page { padding: var(--s4) var(--s4) var(--s6); } }
 </style>
