@@ -17,7 +17,7 @@
       [keyGroups.inbox, [[does.item, "↑ ↓"], [does.filter, "← →"], [t.open, "Enter"], [does.done, "E"]]],
       [keyGroups.list, [[does.step, "↑ ↓"], [does.menu, "Tab", "Enter"], [does.favourite, alt, shift, "↑ ↓"]]],
       [keyGroups.writing, [
-        [t.send, "Enter"], [does.line, shift, "Enter"], [does.edit, "↑"], [does.suggest, "@ : /"], [does.style, control, "B I"], [does.messages, shift, "Tab"],
+        [t.send, "Enter"], [does.line, shift, "Enter"], [does.edit, "↑"], [does.suggest, "@ # : /"], [does.style, control, "B I"], [does.messages, shift, "Tab"],
       ]],
     ];
   });

@@ -1,5 +1,6 @@
 /** A message in one line, for lists, quotations and notifications. */
 import { filesOf, noticeOf, textOf, type Entry, type FileInfo } from "@rookery/sdk";
+import { shortcodes } from "./emoji.svelte.js";
 import { kindOf } from "./files.js";
 import { t } from "./language.svelte.js";
 import { plain } from "./markup.js";
@@ -15,7 +16,7 @@ export function nameFiles(files: readonly FileInfo[]): string {
 }
 
 /** The text of a message, or what stands for its files. */
-export const gist = (text: string, files: readonly FileInfo[] = []): string => plain(text) || nameFiles(files);
+export const gist = (text: string, files: readonly FileInfo[] = []): string => shortcodes.replace(plain(text)) || nameFiles(files);
 
 export function gistOf(entry: Pick<Entry, "from" | "body">): string {
   const notice = noticeOf(entry);
