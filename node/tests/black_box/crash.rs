@@ -215,8 +215,11 @@ async fn kill_after_each_kind_of_entry(server: &mut Server) {
 
     let (thread, stop) = (format!("/v1/rooms/{room}/threads/{root}"), json!({ "following": false }));
     assert_eq!(cyd.call(HttpMethod::PUT, &thread, Some(stop)).await.unwrap().status, 204);
-    post_and_kill(&bob, reply).await;
+    post_and_kill(&bob, json!({ "kind": "reply", "target": root, "body": { "text": "so", "thread": true } }))
+        .await;
     assert_eq!([unread_replies(&ann).await, unread_replies(&cyd).await], [Some(2), None]);
+    post_and_kill(&bob, reply).await;
+    assert_eq!(unread_replies(&cyd).await, Some(3), "a new mention");
 }
 
 #[expect(clippy::print_stdout, reason = "shown when the test fails")]

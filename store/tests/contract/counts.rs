@@ -151,9 +151,11 @@ async fn the_end_of_a_log_is_one_partition_over_cql() {
     let ownership = owner_of(&store, ROOM).await;
     let rows = talk(1, ownership.epoch(), 30);
     drop(committed(ownership.append(&store, batch(rows, &mut random)).await));
-    let before = store.stats().reads;
-    assert_eq!(read_tail(&store, ROOM, 3).await.unwrap().0.len(), 30);
-    assert_eq!(store.stats().reads - before, 1);
+    // The writer still reads the targets of replies.
+    let reader = ScyllaStore::open(keyspace.options()).await.unwrap();
+    let before = reader.stats().reads;
+    assert_eq!(read_tail(&reader, ROOM, 3).await.unwrap().0.len(), 30);
+    assert_eq!(reader.stats().reads - before, 1);
 }
 
 #[tokio::test]

@@ -32,7 +32,7 @@ pub(crate) async fn replies_in_threads_are_found_and_not_counted_in_the_room(sto
         message(2, epoch, 2),
         reply(3, epoch, 2, json!({ "text": "in it", "thread": true, "mentions": mentions })),
         reply(4, epoch, 1, json!({ "text": "an ordinary reply" })),
-        reply(8, epoch, 1, json!({ "text": "in both", "thread": true, "also_in_room": true })),
+        reply(5, epoch, 1, json!({ "text": "in both", "thread": true, "also_in_room": true })),
         reply(6, epoch, 2, json!({ "text": "in it", "thread": true })),
     ];
     let owner = committed(owner.append(&*store, batch(rows, &mut SeededRandom(1))).await);
@@ -59,7 +59,7 @@ pub(crate) async fn only_a_new_mention_makes_somebody_follow_a_thread_again(stor
     };
     assert_eq!(reply(8, 100, ALICE, &[BOB]).await, [ALICE, BOB]);
     store.follow_thread(BOB, ROOM, 7, false, 200).await.unwrap();
-    assert_eq!(reply(5, 100, ALICE, &[BOB]).await, [ALICE], "the same reply again");
+    assert_eq!(reply(8, 100, ALICE, &[BOB]).await, [ALICE], "the same reply again");
     assert_eq!(reply(9, 300, BOB, &[]).await, [ALICE]);
     assert_eq!(reply(10, 400, ALICE, &[BOB]).await, [ALICE, BOB]);
     // A choice from the future is not the last one.
