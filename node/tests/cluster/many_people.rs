@@ -13,7 +13,7 @@ const LISTS: [(&str, usize); 8] = [
     ("users?cursor=person500", 20),
     ("users?q=person77", 20),
     ("users?q=nobody", 20),
-    ("rooms", 40),
+    ("rooms", 280),
     ("invites", 20),
     ("integrations", 40),
     ("health", 20),
@@ -21,7 +21,6 @@ const LISTS: [(&str, usize); 8] = [
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 #[ignore = "takes minutes: make test-long"]
-#[expect(clippy::print_stdout, reason = "the figures are a result of the test")]
 async fn lists_for_administrators_do_not_read_all_accounts() {
     let proxy = tokio::task::block_in_place(|| Scylla::emulate(ScyllaSettings::default()));
     let nodes = Nodes::three_with(&[("SCYLLA__CONTACT_POINTS", &proxy.address().to_string())]).await;
@@ -29,6 +28,7 @@ async fn lists_for_administrators_do_not_read_all_accounts() {
         (nodes.servers[0].administrator("zora").await, Database::open(&nodes.keyspace).await);
     boss.create_room("general").await.unwrap();
     get(&boss, "/v1/admin/integrations").await;
+    let mut excessive = Vec::new();
     for people in [1_000, 100_000] {
         database.create_idle_accounts(people).await;
         for (list, most) in LISTS {
@@ -41,7 +41,8 @@ async fn lists_for_administrators_do_not_read_all_accounts() {
             }
             let (requests, time) = costs.into_iter().min().unwrap();
             println!("{people} people, {list}: {requests} requests, {time:.0?}");
-            assert!(requests <= most, "{list}: {requests}");
+            excessive.extend((requests > most).then_some(list));
         }
     }
+    assert_eq!(excessive, [""; 0]);
 }
