@@ -34,6 +34,7 @@ async fn only_a_server_without_accounts_prints_a_setup_link() {
     server.admin(&["--offline", "create-user", "ann"], PASSWORD);
     assert_eq!(printed_token(&mut server).await, None);
     server.run();
+    assert!(server.log().contains("this server has no administrator: run `rookery admin appoint NAME`"));
     let link = server.admin(&["setup-link"], "").remove(0)["url"].take();
     let token = link.as_str().unwrap().strip_prefix(&format!("{}/#/setup/", server.url())).unwrap();
     assert_eq!(register(&server, "eve", &printed).await["code"], "invite_invalid");

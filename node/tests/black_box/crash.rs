@@ -212,6 +212,7 @@ async fn kill_after_each_kind_of_entry(server: &mut Server) {
         [unread_replies(&ann).await, unread_replies(&bob).await, unread_replies(&cyd).await],
         [Some(1), Some(0), Some(1)]
     );
+    assert_eq!(get(&cyd, "/v1/inbox").await["items"][0]["entry"]["body"]["text"], "@cyd");
 
     let (thread, stop) = (format!("/v1/rooms/{room}/threads/{root}"), json!({ "following": false }));
     assert_eq!(cyd.call(HttpMethod::PUT, &thread, Some(stop)).await.unwrap().status, 204);
