@@ -8,8 +8,10 @@ import { settings } from "./settings.svelte.js";
 /** Read marks in a second. By default, the server accepts 50 frames. */
 const MARKS_PER_SECOND = 40;
 
-export const isUnread = (room: ListedRoom): boolean =>
-  !room.role || (chat.unreadOf(room) > 0 && !notifications.isMuted(room.id)) || chat.unreadThreadsIn(room) > 0;
+/** Whether a room has an invitation or unread messages, not counting its threads. */
+export const hasUnreadMessages = (room: ListedRoom): boolean => !room.role || (chat.unreadOf(room) > 0 && !notifications.isMuted(room.id));
+
+export const isUnread = (room: ListedRoom): boolean => hasUnreadMessages(room) || chat.unreadThreadsIn(room) > 0;
 
 /** Marks rooms and their threads as read. Messages that arrive meanwhile stay unread. */
 export async function markRead(rooms: readonly ListedRoom[]): Promise<void> {

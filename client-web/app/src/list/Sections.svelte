@@ -10,7 +10,7 @@
   import { roomHref, router } from "../lib/route.svelte.js";
   import { arrange, byName, nextRoom, type Section } from "../lib/sections.js";
   import { settings } from "../lib/settings.svelte.js";
-  import { isUnread } from "../lib/unread.js";
+  import { hasUnreadMessages, isUnread } from "../lib/unread.js";
   import { words } from "../texts/list.js";
   import OffScreen from "./OffScreen.svelte";
   import RoomMenu from "./RoomMenu.svelte";
@@ -82,7 +82,7 @@
   /** Opens the next or previous unread room, also in a folded section. */
   export function stepToUnread(by: 1 | -1) {
     hold();
-    const next = nextRoom(sections.flatMap(({ rooms }) => rooms), current, by, (room) => isUnread(room) && (!room.role || chat.unreadOf(room) > 0));
+    const next = nextRoom(sections.flatMap(({ rooms }) => rooms), current, by, hasUnreadMessages);
     if (next) router.go(roomHref(next.id));
     else if (chat.unreadThreads.length) onopen("threads");
     else chat.tell(words.allRead);
