@@ -113,9 +113,8 @@ struct RoomThreads<'a> {
 }
 
 /// List the threads that you follow in your rooms. Those with unread replies are on the first pages; each page has those with the
-/// newest replies first. You follow a thread that you have begun, written in or been mentioned in, until you end that; a new
-/// mention undoes that. Of more
-/// than 1,000 threads, the list has the newest of each room.
+/// newest replies first. You follow a thread that you have begun, written in or been mentioned in, until you stop following it.
+/// A new mention makes you follow it again. Of more than 1,000 threads, the list has the newest of each room.
 #[utoipa::path(get, path = "/v1/threads", tag = "threads", operation_id = "list_followed_threads",
     params(ThreadsQuery), responses((status = 200, body = Items<FollowedThreadView>)))]
 async fn mine(
