@@ -1,5 +1,6 @@
 //! What is known of a file when its upload is finished.
 
+pub use pictures::{Dimensions, Picture};
 use serde::{Deserialize, Serialize};
 
 use crate::ContentKey;
@@ -21,28 +22,6 @@ pub struct FinishedFile {
     pub picture: Option<Picture>,
     /// Length of a sound or video in milliseconds, if the file says it.
     pub duration_ms: Option<u64>,
-}
-
-/// Pixels of a picture or video when it is upright.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Dimensions {
-    /// From left to right.
-    pub width: u32,
-    /// From top to bottom.
-    pub height: u32,
-}
-
-/// What clients need to show a picture soon.
-#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Picture {
-    /// ThumbHash: about 25 bytes that show a blurred picture until a real one is loaded.
-    pub preview: Vec<u8>,
-    /// Whether there is a [`Variant::Large`], because the original is clearly larger.
-    pub has_large: bool,
-    /// Whether there is a [`Variant::Small`], because the original is clearly larger.
-    pub has_small: bool,
-    /// Whether it moves. Thumbnails show the first frame.
-    pub is_animated: bool,
 }
 
 /// The versions in which a content is stored.

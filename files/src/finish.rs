@@ -19,6 +19,11 @@ use futures_util::{
     FutureExt, StreamExt, TryStreamExt,
     future::{BoxFuture, Shared},
 };
+use pictures::{
+    MAX_PICTURE_BYTES,
+    metadata::{self, Cleaned, PictureKind},
+    thumbnails::{self, PictureError, Processed},
+};
 use tokio_util::task::TaskTracker;
 
 use crate::{
@@ -26,8 +31,6 @@ use crate::{
     backend::Backend,
     contents,
     kind::{self, Kind},
-    metadata::{self, Cleaned, PictureKind},
-    picture::{self, PictureError, Processed},
     scanner::Scan,
     uploads::{self, Source},
     workers::Workers,
@@ -35,8 +38,6 @@ use crate::{
 
 /// The description of a finished file, in the folder of its upload. With it, a repeated call is answered.
 const RECORD: &str = "finished";
-/// Largest picture that is loaded into memory. Larger ones become ordinary files.
-const MAX_PICTURE_BYTES: u64 = 32 * 1024 * 1024;
 
 type Running = Shared<BoxFuture<'static, Result<FinishedFile, FileError>>>;
 
@@ -86,7 +87,7 @@ impl Finisher {
 
     /// Stores a picture as an avatar.
     pub(crate) async fn avatar(&self, content: ContentKey, bytes: Bytes) -> Result<(), FileError> {
-        let [large, small] = self.convert(bytes, picture::avatar).await?;
+        let [large, small] = self.convert(bytes, thumbnails::avatar).await?;
         self.0.backend.put(&contents::name(content, Variant::Small), small.into()).await?;
         self.0.backend.put(&contents::name(content, Variant::Original), large.into()).await
     }
@@ -161,7 +162,7 @@ impl Inner {
         let max_pixels = self.options.max_pixels;
         let work = move || {
             let Ok(cleaned) = metadata::clean(kind, &bytes) else { return (bytes, None) };
-            let processed = picture::process(kind, &cleaned, max_pixels);
+            let processed = thumbnails::process(kind, &cleaned, max_pixels, thumbnails::SIDES);
             let processed = processed
                 .inspect_err(|error| tracing::debug!(%error, "a picture is stored as an ordinary file"));
             (cleaned.bytes, processed.ok())

@@ -1,6 +1,6 @@
 //! What a file is, judged by its bytes. Names and announcements of clients don't count.
 
-use crate::metadata::PictureKind;
+use pictures::metadata::PictureKind;
 
 /// Bytes at the beginning of a file that are looked at.
 pub(crate) const HEAD_BYTES: u64 = 8 * 1024;
@@ -38,17 +38,6 @@ pub(crate) enum Kind {
     Media(&'static str),
     /// Only offered for download.
     Other(&'static str),
-}
-
-impl PictureKind {
-    pub(crate) const fn media_type(self) -> &'static str {
-        match self {
-            Self::Jpeg => "image/jpeg",
-            Self::Png => "image/png",
-            Self::Gif => "image/gif",
-            Self::WebP => "image/webp",
-        }
-    }
 }
 
 /// Whether clients may show a file of this type in place: raster pictures, sound and video. Anything else is only offered for

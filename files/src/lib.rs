@@ -8,8 +8,8 @@
 //! * [`uploads`]: what has arrived, in parts;
 //! * [`finish`]: from the last byte to a file that others can get;
 //! * [`kind`]: what a file is, judged by its bytes; [`scanner`]: whether it has a virus;
-//! * [`metadata`] and [`mp4`]: remove what pictures and videos say besides what they show;
-//! * [`picture`]: thumbnails and avatars; [`workers`]: the threads that make them;
+//! * [`mp4`]: removes what videos say besides what they show;
+//! * [`workers`]: the threads on which the crate `rookery-pictures` cleans pictures and makes thumbnails;
 //! * [`contents`]: finished files and their variants;
 //! * [`backend`]: what a storage can do; [`folder`] and [`s3`]: the implementations.
 //!
@@ -25,10 +25,8 @@ mod finish;
 mod folder;
 mod ids;
 mod kind;
-mod metadata;
 mod mp4;
 mod options;
-mod picture;
 mod s3;
 mod scanner;
 mod storage;

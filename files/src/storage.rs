@@ -4,6 +4,7 @@ use std::{fmt, ops::Range, path::PathBuf, sync::Arc, time::SystemTime};
 
 use bytes::Bytes;
 use futures_util::{Stream, TryStreamExt, stream::BoxStream};
+use pictures::{metadata, thumbnails};
 use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
@@ -13,7 +14,7 @@ use crate::{
     file_info::Dimensions,
     finish::Finisher,
     folder::Folder,
-    kind, metadata, picture,
+    kind,
     s3::Bucket,
     uploads::{self, Receiver, parts},
 };
@@ -219,7 +220,7 @@ impl FileStorage {
     pub async fn thumbnail(&self, bytes: Bytes, side: u32) -> Result<(Vec<u8>, Dimensions), FileError> {
         self.0
             .finisher
-            .convert(bytes, move |kind, cleaned, most| picture::thumbnail(kind, cleaned, most, side))
+            .convert(bytes, move |kind, cleaned, most| thumbnails::thumbnail(kind, cleaned, most, side))
             .await
     }
 

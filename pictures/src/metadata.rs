@@ -3,8 +3,6 @@
 //!
 //! What is needed to show the picture stays: colour profile, orientation, transparency, animation. Everything unknown goes. High
 //! dynamic range goes too, if it is stored as a second picture behind the first.
-//!
-//! Pure: bytes in, bytes out.
 
 mod gif;
 mod jpeg;
@@ -15,29 +13,57 @@ use image::metadata::Orientation;
 
 /// The kinds of pictures that clients show in place.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum PictureKind {
+pub enum PictureKind {
+    /// JPEG.
     Jpeg,
+    /// PNG, also animated.
     Png,
+    /// GIF.
     Gif,
+    /// WebP.
     WebP,
+}
+
+impl PictureKind {
+    /// The kind of a file that begins with these bytes.
+    pub fn of(head: &[u8]) -> Option<Self> {
+        match head {
+            [0xff, 0xd8, 0xff, ..] => Some(Self::Jpeg),
+            [0x89, b'P', b'N', b'G', ..] => Some(Self::Png),
+            [b'G', b'I', b'F', ..] => Some(Self::Gif),
+            _ => (head.get(8..12) == Some(b"WEBP")).then_some(Self::WebP),
+        }
+    }
+
+    /// Its media type.
+    pub const fn media_type(self) -> &'static str {
+        match self {
+            Self::Jpeg => "image/jpeg",
+            Self::Png => "image/png",
+            Self::Gif => "image/gif",
+            Self::WebP => "image/webp",
+        }
+    }
 }
 
 /// A picture without metadata.
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) struct Cleaned {
-    pub(crate) bytes: Vec<u8>,
+pub struct Cleaned {
+    /// The picture.
+    pub bytes: Vec<u8>,
     /// How the pixels must be turned to be upright. Viewers find it in the picture, too.
-    pub(crate) orientation: Orientation,
-    pub(crate) is_animated: bool,
+    pub orientation: Orientation,
+    /// Whether it moves.
+    pub is_animated: bool,
 }
 
 /// The bytes don't follow the rules of their kind.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error("the picture is broken")]
-pub(crate) struct Broken;
+pub struct Broken;
 
 /// Copies a picture without its metadata.
-pub(crate) fn clean(kind: PictureKind, bytes: &[u8]) -> Result<Cleaned, Broken> {
+pub fn clean(kind: PictureKind, bytes: &[u8]) -> Result<Cleaned, Broken> {
     match kind {
         PictureKind::Jpeg => jpeg::clean(bytes),
         PictureKind::Png => png::clean(bytes),
@@ -47,7 +73,7 @@ pub(crate) fn clean(kind: PictureKind, bytes: &[u8]) -> Result<Cleaned, Broken> 
 }
 
 /// Whether a stored picture that begins so may move. A GIF says it only later, so each of them may.
-pub(crate) fn may_move(head: &[u8]) -> bool {
+pub fn may_move(head: &[u8]) -> bool {
     webp::announces_animation(head) || png::announces_animation(head) == Ok(true) || head.starts_with(b"GIF")
 }
 

@@ -13,16 +13,15 @@ use image::{
 use moxcms::{ColorProfile, DataColorSpace, Layout, TransformOptions};
 
 use crate::{
-    file_info::{Dimensions, Picture},
+    Dimensions, Picture,
     metadata::{Cleaned, PictureKind},
 };
 
-/// Longer sides of the thumbnails in pixels.
-pub(crate) const LARGE: u32 = 1_280;
-pub(crate) const SMALL: u32 = 320;
+/// Longer sides of the server's two thumbnails in pixels.
+pub const SIDES: [u32; 2] = [1_280, 320];
 /// Sides of an avatar in pixels.
-pub(crate) const AVATAR_LARGE: u32 = 256;
-pub(crate) const AVATAR_SMALL: u32 = 64;
+const AVATAR_LARGE: u32 = 256;
+const AVATAR_SMALL: u32 = 64;
 /// ThumbHash accepts at most 100 pixels.
 const PREVIEW: u32 = 100;
 /// WebP qualities, 0 to 100, at which thumbnails show no flaws on a screen.
@@ -32,29 +31,36 @@ const BYTES_PER_PIXEL: u64 = 8;
 
 /// A picture can't be shown here.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum PictureError {
+pub enum PictureError {
+    /// Its width and height.
     #[error("{0} × {1} pixels are too many")]
     TooLarge(u32, u32),
+    /// It is broken.
     #[error(transparent)]
     Decode(#[from] image::ImageError),
+    /// A thumbnail could not be made.
     #[error("the picture can't be made smaller")]
     Encode,
 }
 
 /// What others get besides the picture itself.
-pub(crate) struct Processed {
-    pub(crate) dimensions: Dimensions,
-    pub(crate) picture: Picture,
-    /// Thumbnails as WebP, if the picture is clearly larger.
-    pub(crate) large: Option<Vec<u8>>,
-    pub(crate) small: Option<Vec<u8>>,
+pub struct Processed {
+    /// Its size.
+    pub dimensions: Dimensions,
+    /// Its blurred copy, and what else clients need.
+    pub picture: Picture,
+    /// A thumbnail as WebP, if the picture is clearly larger.
+    pub large: Option<Vec<u8>>,
+    /// The same for the smaller side.
+    pub small: Option<Vec<u8>>,
 }
 
-/// Makes thumbnails of a picture.
-pub(crate) fn process(
+/// Makes thumbnails of a picture with these longer sides. Equal sides give only the large one.
+pub fn process(
     kind: PictureKind,
     cleaned: &Cleaned,
     max_pixels: u64,
+    [large, small]: [u32; 2],
 ) -> Result<Processed, PictureError> {
     let mut pixels = decode(kind, &cleaned.bytes, max_pixels)?;
     let dimensions = upright(pixels.width, pixels.height, cleaned.orientation);
@@ -66,8 +72,8 @@ pub(crate) fn process(
         pixels = pixels.fit(side)?;
         pixels.encode(cleaned.orientation).map(Some)
     };
-    let large = thumbnail(LARGE)?;
-    let small = thumbnail(SMALL)?;
+    let large = thumbnail(large)?;
+    let small = thumbnail(small)?;
     let preview = pixels.fit(PREVIEW)?.turned(cleaned.orientation).into_rgba8();
     let (width, height) = (preview.width() as usize, preview.height() as usize);
     let picture = Picture {
@@ -80,18 +86,14 @@ pub(crate) fn process(
 }
 
 /// The middle of a picture in the two sizes of an avatar, the larger first.
-pub(crate) fn avatar(
-    kind: PictureKind,
-    cleaned: &Cleaned,
-    max_pixels: u64,
-) -> Result<[Vec<u8>; 2], PictureError> {
+pub fn avatar(kind: PictureKind, cleaned: &Cleaned, max_pixels: u64) -> Result<[Vec<u8>; 2], PictureError> {
     let pixels = decode(kind, &cleaned.bytes, max_pixels)?;
     let square = |side| pixels.resize(side, side)?.encode(cleaned.orientation);
     Ok([square(AVATAR_LARGE)?, square(AVATAR_SMALL)?])
 }
 
 /// A picture as WebP, with at most `side` pixels on its longer side.
-pub(crate) fn thumbnail(
+pub fn thumbnail(
     kind: PictureKind,
     cleaned: &Cleaned,
     max_pixels: u64,
