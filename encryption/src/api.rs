@@ -11,6 +11,9 @@ pub use crate::{
     room_key::Epoch,
 };
 
+/// Opens one sealed entry. The server gets it only in a report.
+pub type MessageKey = Array<32>;
+
 /// Most devices that have the keys of one person.
 pub const MAX_DEVICES: usize = 10;
 /// Most unused key packages of one device.

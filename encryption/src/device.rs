@@ -5,6 +5,7 @@ mod approval;
 mod backup;
 mod catch_up;
 mod commit;
+mod evidence;
 mod messages;
 mod plan;
 mod recovery;

@@ -16,10 +16,11 @@
 //! | what callers see | [`Device`], [`Host`], `status`, [`api`] |
 //! | a person | `recovery_code`, `identity`, `key_box`, `contacts` |
 //! | a room's group | `roster`, `public_group`, `group`, `known_group`, `removals`, [`server`] |
-//! | its history | `room_key`, `keyring`, `message` |
+//! | its history | `room_key`, `keyring`, `message`, `attachments` |
 //! | libraries | `bytes`, `crypto`, `provider` |
 
 pub mod api;
+mod attachments;
 mod bytes;
 mod contacts;
 mod crypto;
@@ -44,4 +45,6 @@ mod status;
 pub use device::Device;
 pub use error::Error;
 pub use host::{Host, Request};
-pub use status::{Access, AccountStatus, Draft, Opened, PersonStatus, RoomStatus, SignOutProgress, Standing};
+pub use status::{
+    Access, AccountStatus, Draft, Evidence, Opened, PersonStatus, RoomStatus, SignOutProgress, Standing,
+};

@@ -1,10 +1,14 @@
 //! Sealed messages. Unlike MLS's own, they open in any order, more than once, and on a device that has joined later.
 
-use protocol::{Body, Entry, Kind, RoomId, Seq, UserId, encryption::PLACEHOLDER};
+use protocol::{
+    Body, Entry, Kind, RoomId, Seq, UserId,
+    encryption::{PLACEHOLDER, SealedFile},
+};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
 use crate::{
+    attachments,
     bytes::{Array, Bytes, KeyId, Signature, decode, encode},
     crypto::{Secret, hash, is_signed},
     error::{Error, require},
@@ -58,8 +62,8 @@ impl Original {
     }
 
     /// The JSON that is sealed for an edit with this body.
-    pub(crate) fn add_to(&self, edit: &Body) -> String {
-        let mut fields: Map<String, Value> = edit.parse().unwrap_or_default();
+    pub(crate) fn add_to(&self, edit: &str) -> String {
+        let mut fields: Map<String, Value> = serde_json::from_str(edit).unwrap_or_default();
         fields.insert(ORIGINAL.to_owned(), json!(self));
         Value::Object(fields).to_string()
     }
@@ -71,6 +75,17 @@ pub(crate) struct SealedBody {
     pub(crate) sealed: Bytes,
     pub(crate) commit: u64,
     pub(crate) key: KeyId,
+}
+
+impl SealedBody {
+    fn envelope(&self) -> Result<Envelope, Error> {
+        require(self.sealed.first() == Some(&FORMAT), "it has the format of a later version")?;
+        decode(&self.sealed)
+    }
+
+    pub(crate) fn message_key(&self, key: &RoomKey, author: UserId) -> Result<Secret, Error> {
+        Ok(message_key(key, author, self.envelope()?.salt))
+    }
 }
 
 #[derive(Serialize, Deserialize)]
@@ -98,6 +113,7 @@ impl Content {
         commit: u64,
         key: &RoomKey,
         me: &OwnDevice,
+        files: &[SealedFile],
     ) -> Result<Body, Error> {
         let mut plain = encode(&(self, me.secret.sign("message", &(key.id(room), self))));
         plain.resize(plain.len().next_multiple_of(PADDING), 0);
@@ -117,15 +133,21 @@ impl Content {
         if self.kind.is_message() {
             readable(&self.body).for_each(|(name, value)| body[name] = value);
         }
+        if !files.is_empty() {
+            body["files"] = json!(files);
+        }
         Body::new(&body).map_err(|_| Error::TooLarge)
     }
 
     /// Checks the device's signature. The caller checks its certificate, and the message's place.
     pub(crate) fn open(sealed: &SealedBody, key: &RoomKey, from: UserId) -> Result<Self, Error> {
-        require(sealed.sealed.first() == Some(&FORMAT), "it has the format of a later version")?;
-        let envelope: Envelope = decode(&sealed.sealed)?;
-        let secret = message_key(key, from, envelope.salt);
-        require(hash("message key", &secret).0 == envelope.commitment, "it has another author or key")?;
+        Self::open_with(sealed, &sealed.message_key(key, from)?, from)
+    }
+
+    /// The same with the key of this one message.
+    pub(crate) fn open_with(sealed: &SealedBody, secret: &Secret, from: UserId) -> Result<Self, Error> {
+        let envelope = sealed.envelope()?;
+        require(hash("message key", secret).0 == envelope.commitment, "it has another author or key")?;
         let plain =
             secret.open("message", &envelope.ciphertext).ok_or_else(|| Error::invalid("it is damaged"))?;
         let (content, signature): (Self, Signature) = decode(&plain)?;
@@ -137,8 +159,8 @@ impl Content {
 
     /// The body. That of an edit which stands for the message `edited` gets the readable fields of its [`Original`].
     pub(crate) fn body(&self, edited: Option<&Entry>) -> Result<Body, Error> {
-        let body: Body =
-            serde_json::from_str(&self.body).map_err(|_| Error::invalid("its content is no body"))?;
+        let body = serde_json::from_str(&self.body).map_err(|_| Error::invalid("its content is no body"))?;
+        let body = attachments::reveal(body);
         if self.kind != Kind::Edit {
             return Ok(body);
         }

@@ -1,19 +1,20 @@
-//! What the server checks before it stores a commit or a key box. It needs no secret, and does no I/O.
+//! What the server checks before it stores a commit, a key box or a report. It does no I/O.
 
 use std::collections::BTreeSet;
 
 use openmls::prelude::{OpenMlsProvider, Sender};
-use protocol::{DeviceId, Millis, RoomId, Seq, UserId};
+use protocol::{Body, DeviceId, Entry, Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
 
 use crate::{
     api::{
         Bytes, Certificate, Commit, CommitRange, CommitSummary, Directory, Epoch, GroupInfo, KeyBox, KeyId,
-        MAX_DEVICES, MAX_PEOPLE, MAX_WANTED, MemberKeys, NewCommit, NewKeyBox, Package, SealedForDevice,
-        SealedForRecovery,
+        MAX_DEVICES, MAX_PEOPLE, MAX_WANTED, MemberKeys, MessageKey, NewCommit, NewKeyBox, Package,
+        SealedForDevice, SealedForRecovery,
     },
-    crypto::Random,
+    crypto::{Random, Secret},
     error::{Error, require},
+    message::{Content, SealedBody},
     provider::Provider,
     public_group::{self, Members, Published, to_tls},
     roster::Roster,
@@ -360,4 +361,19 @@ pub fn is_usable(package: &Package, device: DeviceId, key_box: &KeyBox, now: Mil
     key_box.certificate(device) == Some(&package.certificate)
         && now < package.expires_at
         && package.key_package.len() <= MAX_LEAF_BYTES
+}
+
+/// Decrypts an entry of the log with the key from a report, and checks that its author has signed it for this place. The entry commits to
+/// its key, so no other key gives another text.
+///
+/// # Errors
+/// [`Error::Invalid`] if the key or a signature is wrong.
+pub fn open_reported(entry: &Entry, key: MessageKey) -> Result<Body, Error> {
+    let sealed: Option<SealedBody> = entry.body.as_ref().and_then(|body| body.parse().ok());
+    let sealed = sealed.ok_or_else(|| Error::invalid("it is not encrypted"))?;
+    let content = Content::open_with(&sealed, &Secret(key.0), entry.from)?;
+    require(content.author.is_valid(), "its author has not signed it")?;
+    let is_in_place = (&content.kind, content.target) == (&entry.kind, entry.target);
+    require(is_in_place, "its author gave it another kind or target")?;
+    content.body(None)
 }

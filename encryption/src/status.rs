@@ -1,7 +1,9 @@
 //! What a [`crate::Device`] takes from its user, and what it tells them.
 
-use protocol::{Body, DeviceId, Kind, RoomId, Seq, UserId};
+use protocol::{Body, DeviceId, Kind, Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
+
+use crate::api::MessageKey;
 
 /// Whether this device has its user's keys.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize)]
@@ -136,4 +138,17 @@ pub enum Opened {
         /// The rule that it breaks, for logs.
         reason: String,
     },
+}
+
+/// One version of a message, for a report.
+#[derive(Debug, Clone, PartialEq, Serialize)]
+pub struct Evidence {
+    /// The message, or an edit of it.
+    pub seq: Seq,
+    /// When it was written.
+    pub at: Millis,
+    /// Opens this version and nothing else. `None` if it is from before the room was encrypted.
+    pub key: Option<MessageKey>,
+    /// What the key reveals, which includes the keys of its files.
+    pub body: Body,
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{Body, Kind, UserId, input, mentions::Mentions};
+use crate::{Body, FileId, Kind, UserId, input, mentions::Mentions};
 
 /// Most people who have joined an encrypted room or are invited to it.
 pub const MAX_PEOPLE: usize = 100;
@@ -71,6 +71,51 @@ pub struct SealedBody {
     /// A copy: see [`crate::threads`].
     #[serde(default, deserialize_with = "input::or_default")]
     pub also_in_room: bool,
+    /// The ids of its files, which the server keeps for as long as the message. Release `8844b0a6` refuses this field.
+    #[serde(default, deserialize_with = "input::or_default")]
+    pub files: Vec<SealedFile>,
+}
+
+/// What the server learns of a file from a sealed body.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct SealedFile {
+    /// Its id.
+    pub id: FileId,
+}
+
+/// The lengths of an encrypted file: a header, then a thumbnail if there is one, then the content. Both parts consist of chunks with
+/// one tag each.
+///
+/// ```
+/// use rookery_protocol::encryption::file_format::{CHUNK_BYTES, part_bytes};
+///
+/// assert_eq!([0, 1, CHUNK_BYTES, CHUNK_BYTES + 1].map(part_bytes), [16, 17, 65_552, 65_569]);
+/// ```
+pub mod file_format {
+    /// The first bytes.
+    pub const HEADER: &[u8; 16] = b"rookery file 1\r\n";
+    /// Plain bytes of each chunk but the last of its part.
+    pub const CHUNK_BYTES: u64 = 65_536;
+    /// What encryption adds to a chunk.
+    pub const TAG_BYTES: u64 = 16;
+    /// Most plain bytes of a thumbnail.
+    pub const MAX_THUMBNAIL_BYTES: u64 = 1 << 20;
+
+    /// The chunks of a part with so many plain bytes. An empty part has one.
+    pub const fn chunks(plain: u64) -> u64 {
+        plain.saturating_sub(1) / CHUNK_BYTES + 1
+    }
+
+    /// The encrypted length of such a part.
+    pub const fn part_bytes(plain: u64) -> u64 {
+        plain.saturating_add(chunks(plain) * TAG_BYTES)
+    }
+
+    /// The greatest encrypted length of a file with so many plain bytes.
+    pub const fn max_file_bytes(plain: u64) -> u64 {
+        part_bytes(plain).saturating_add(HEADER.len() as u64 + part_bytes(MAX_THUMBNAIL_BYTES))
+    }
 }
 
 impl SealedBody {

@@ -18,6 +18,7 @@ use super::{
 };
 use crate::{
     api::Certificate,
+    attachments,
     crypto::hash,
     error::{Error, require},
     host::Host,
@@ -26,8 +27,8 @@ use crate::{
 };
 
 #[derive(Deserialize)]
-struct MessageList {
-    items: Vec<CurrentMessage>,
+pub(super) struct MessageList {
+    pub(super) items: Vec<CurrentMessage>,
 }
 
 /// Writing and reading.
@@ -39,9 +40,10 @@ impl<H: Host> Device<H> {
     /// [`Error::Locked`], [`Error::NoAccess`] or [`Error::TooLarge`]; `not_found` for an edit of a message that is deleted or unreadable.
     pub async fn seal(&mut self, room: RoomId, draft: &Draft, refresh: bool) -> Result<Body, Error> {
         require(has_content(&draft.kind), "only messages, replies, edits and reactions are sealed")?;
+        let (body, files) = attachments::hide(&draft.kind, &draft.body);
         let body = match (&draft.kind, draft.target) {
-            (Kind::Edit, Some(target)) => self.original(room, target).await?.add_to(&draft.body),
-            _ => draft.body.as_json().to_owned(),
+            (Kind::Edit, Some(target)) => self.original(room, target).await?.add_to(&body),
+            _ => body,
         };
         let (mut account, mut room) = (self.load_account().await?, self.load_room(room).await?);
         let newest = Seen::new(self, &room).newest().await?.map_or(0, |(seq, _)| seq);
@@ -71,7 +73,7 @@ impl<H: Host> Device<H> {
             after: reader.seen.newest().await?,
             body,
         };
-        content.seal(room.id, room.keyring.head(), key, &me)
+        content.seal(room.id, room.keyring.head(), key, &me, &files)
     }
 
     /// Says what to show of each entry. Pass all entries of an encrypted room, also those that are not sealed. If anything is

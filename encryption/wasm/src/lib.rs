@@ -16,9 +16,10 @@ use std::{
 };
 
 use encryption::{Device, Draft, Error, Host, Request};
-use protocol::{DeviceId, ErrorCode, Millis, RoomId, UserId, current::CurrentMessage};
+use pictures::metadata::{self, PictureKind};
+use protocol::{DeviceId, ErrorCode, Millis, RoomId, Seq, UserId, current::CurrentMessage};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 #[derive(Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -81,6 +82,9 @@ enum Method {
     Renew([RoomId; 1]),
     Seal(RoomId, Draft, bool),
     Open(RoomId, Vec<CurrentMessage>),
+    Evidence(RoomId, Seq),
+    /// No method of the device: see [`clean_picture`].
+    CleanPicture(),
 }
 
 type Call = Pin<Box<dyn Future<Output = Result<Value, Error>>>>;
@@ -95,12 +99,28 @@ thread_local! {
 #[expect(unsafe_code, reason = "the attribute only names the export")]
 #[unsafe(no_mangle)]
 pub extern "C" fn step() {
-    match read().map_or_else(|error| Poll::Ready(Err(error)), |(input, bytes)| advance(input, bytes)) {
+    let progress = match read() {
+        Ok((Input::Call { method: Method::CleanPicture(), .. }, picture)) => return clean_picture(&picture),
+        Ok((input, bytes)) => advance(input, bytes),
+        Err(error) => Poll::Ready(Err(error)),
+    };
+    match progress {
         Poll::Ready(Ok(value)) => write(&Output::Result(value), &[]),
         Poll::Ready(Err(error)) => {
             write(&Output::Error { code: error.code(), message: error.to_string() }, &[])
         }
         Poll::Pending => {}
+    }
+}
+
+/// Answers with a picture's type and its bytes without metadata; with `null` if the bytes are no picture.
+fn clean_picture(bytes: &[u8]) {
+    match PictureKind::of(bytes).and_then(|kind| Some((kind, metadata::clean(kind, bytes).ok()?))) {
+        Some((kind, cleaned)) => {
+            let result = json!({ "type": kind.media_type(), "animated": cleaned.is_animated });
+            write(&Output::Result(result), &cleaned.bytes);
+        }
+        None => write(&Output::Result(Value::Null), &[]),
     }
 }
 
@@ -149,6 +169,8 @@ async fn call(mut device: Device<Caller>, method: Method) -> Result<Value, Error
         Method::Renew([room]) => json(device.renew(room).await),
         Method::Seal(room, draft, refresh) => json(device.seal(room, &draft, refresh).await),
         Method::Open(room, entries) => json(device.open(room, &entries).await),
+        Method::Evidence(room, seq) => json(device.evidence(room, seq).await),
+        Method::CleanPicture() => unreachable!("it is answered without a device"),
     }
 }
 

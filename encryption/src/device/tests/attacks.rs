@@ -392,7 +392,7 @@ fn authors_are_known_after_they_have_left_and_no_member_can_write_as_another() {
         (borrowed, &eve, "(it is signed with keys that were not let in)"),
         (invented.certificate.clone(), &invented, "(it is signed with keys that were not let in)"),
     ] {
-        let body = Content { author, ..content.clone() }.seal(ROOM, 1, &key, signer).ok();
+        let body = Content { author, ..content.clone() }.seal(ROOM, 1, &key, signer, &[]).ok();
         assert_eq!(cy.shows(Entry { body, ..real.clone() }), shown);
     }
 }

@@ -57,7 +57,7 @@ fn answers() -> Value {
         "room": ROOM,
         "second_key": Array(second.secret.0),
         "last_key": second.seal_last(&first, &random),
-        "message": content.seal(ROOM, 1, &first, &me).unwrap(),
+        "message": content.seal(ROOM, 1, &first, &me, &[]).unwrap(),
     })
 }
 
