@@ -154,11 +154,18 @@ fn file_settings(
             file_bytes = most;
         }
     }
+    let in_encrypted_rooms = config.in_encrypted_rooms && config.types.is_empty();
+    if in_encrypted_rooms && processing.scanner.is_some() {
+        tracing::warn!(
+            "the virus scanner can't check files in encrypted rooms: files.in_encrypted_rooms = false forbids them"
+        );
+    }
     let limit = |mib: u64| Some(mib.saturating_mul(MIB)).filter(|bytes| *bytes > 0);
     FileSettings {
         file_bytes,
         user_bytes: limit(config.user_mib),
         room_bytes: limit(config.room_mib),
         types: Some(config.types.clone()).filter(|types| !types.is_empty()),
+        in_encrypted_rooms,
     }
 }

@@ -2,10 +2,11 @@
 //!
 //! * `setup`: the first administrator; `roles`: further ones; `settings`: what they choose for the whole server;
 //! * `people`: finds accounts; `accounts`: changes them; `reset_links`: new passwords without mail; `hand_over`: when somebody leaves;
-//! * `rooms`, with `room_invites`; `reports`; `integrations`: the bots, webhooks and commands of everybody;
+//! * `rooms`, with `room_invites`; `reports`, with `evidence`; `integrations`: the bots, webhooks and commands of everybody;
 //! * `health`, with `storage` and `usage`.
 
 mod accounts;
+mod evidence;
 mod hand_over;
 mod health;
 mod integrations;
@@ -20,6 +21,7 @@ mod setup;
 mod storage;
 mod usage;
 
+pub use evidence::{Evidence, MAX_VERSIONS};
 pub use hand_over::HandOver;
 pub use integrations::{Integration, IntegrationKind};
 pub use people::{AccountDetails, AccountSummary};

@@ -51,11 +51,19 @@ pub struct FileSettings {
     pub room_bytes: Option<u64>,
     /// Media types that are accepted, such as `image/png` or `image/*`. Default all.
     pub types: Option<Vec<String>>,
+    /// Whether encrypted rooms can have files, which the server can't check. Default `true`.
+    pub in_encrypted_rooms: bool,
 }
 
 impl Default for FileSettings {
     fn default() -> Self {
-        Self { file_bytes: 100 * 1024 * 1024, user_bytes: None, room_bytes: None, types: None }
+        Self {
+            file_bytes: 100 * 1024 * 1024,
+            user_bytes: None,
+            room_bytes: None,
+            types: None,
+            in_encrypted_rooms: true,
+        }
     }
 }
 

@@ -58,7 +58,7 @@ pub struct FileRecord {
     pub room: RoomId,
     /// Who has uploaded it. Only their messages can show it.
     pub user: UserId,
-    /// The name that it was uploaded with.
+    /// The name that it was uploaded with. Only pictures of users and rooms, and encrypted files, have none.
     pub name: String,
     /// Its length in bytes; until it is ready, the length that was announced.
     pub size: u64,
@@ -70,6 +70,13 @@ pub struct FileRecord {
     pub busy_until: Millis,
     /// Counts the changes of this record.
     pub version: u64,
+}
+
+impl FileRecord {
+    /// Whether its client has encrypted it.
+    pub fn is_encrypted(&self) -> bool {
+        self.purpose == FilePurpose::Message && self.name.is_empty()
+    }
 }
 
 /// What has become of an upload.

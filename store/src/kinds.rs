@@ -91,6 +91,7 @@ kinds! {
     Commit = "commit", Commit, Permanent;
     CommitGroup = "commit_group", Commit, Permanent;
     CommitSummary = "commit_summary", Commit, Permanent;
+    ReportedKeys = "reported_keys", Room, Expiring;
 
     Job = "job", Server, Permanent;
     Restore = "restore", Server, Permanent;

@@ -60,6 +60,14 @@ impl<'a> Readable<'a> {
         Self { store, user: None, room, first: 1, end: LogEnd::of(header) }
     }
 
+    /// The whole log, for a caller who has checked the reader's rights in another way. `None` if the room has none.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn unrestricted(store: &'a dyn Store, room: RoomId) -> Result<Option<Self>, StoreError> {
+        Ok(newest_bucket(store, room).await?.map(|(_, header)| Self::whole(store, room, &header)))
+    }
+
     /// As [`Self::of`], with `None` if the user may read nothing.
     ///
     /// # Errors
@@ -129,6 +137,24 @@ impl<'a> Readable<'a> {
             deleted_among(self.store, self.room, rows.iter().map(|row| row.seq).collect(), self.end).await?;
         let shown = |row: &Row| restricted(withhold_deleted(self.entry(row), &deleted), self.first);
         Ok(rows.iter().map(|row| (row.seq, shown(row))).collect())
+    }
+
+    /// A message as it was sent, and then its newest [`MAX_EDITS`](log_index::MAX_EDITS) edits that are not deleted. Empty if the message
+    /// is deleted, or the user may not read it.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn versions(&self, seq: Seq) -> Result<Vec<Entry>, StoreError> {
+        if !self.contains(seq) {
+            return Ok(Vec::new());
+        }
+        let edits = log_index::edits_of(self.store, self.room, &[seq].into(), self.head()).await?;
+        let newest = edits.iter().rev().take(log_index::MAX_EDITS).map(|edit| edit.seq);
+        let mut entries = self.entries(&newest.chain([seq]).collect::<Vec<_>>()).await?;
+        entries.retain(|_, entry| entry.body.is_some());
+        let author =
+            entries.get(&seq).filter(|message| message.kind.is_message()).map(|message| message.from);
+        Ok(entries.into_values().filter(|entry| Some(entry.from) == author).collect())
     }
 
     /// The newest message that the room shows and the user may read, as it is now.

@@ -3,10 +3,15 @@
 mod avatars;
 mod downloads;
 mod links;
+mod reported;
 pub(super) mod uploads;
 
 use super::context::Routes;
 
 pub(super) fn routes() -> Routes {
-    uploads::routes().merge(links::routes()).merge(downloads::routes()).merge(avatars::routes())
+    uploads::routes()
+        .merge(links::routes())
+        .merge(downloads::routes())
+        .merge(avatars::routes())
+        .merge(reported::routes())
 }

@@ -123,7 +123,7 @@ pub(crate) struct EntryRequestBody {
     text: Option<String>,
     /// Whom a message or reply mentions.
     mentions: Option<Mentions>,
-    /// At most 10 files, each as `GET /v1/uploads/{upload}` has described it.
+    /// At most 10 files, each as `GET /v1/uploads/{upload}` has described it. In an encrypted room, each has only its `id`.
     files: Option<Vec<FileDescriptor>>,
     /// Whether a reply belongs to the thread of its target.
     thread: Option<bool>,

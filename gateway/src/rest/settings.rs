@@ -40,6 +40,11 @@ impl RestSettings {
     pub(crate) fn path_prefix(&self) -> &str {
         split_url(&self.public_url).1
     }
+
+    /// What the addresses of files begin with.
+    pub(crate) fn files_prefix(&self) -> &str {
+        self.files_url.as_deref().unwrap_or(self.path_prefix())
+    }
 }
 
 impl Default for RestSettings {

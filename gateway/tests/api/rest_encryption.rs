@@ -3,15 +3,18 @@
 mod cluster;
 mod commits;
 mod features;
+mod files;
+mod reports;
 mod sign_outs;
 
 use std::sync::Arc;
 
 use actors::{Clock, rooms::RoomCommand};
 use axum::body::Body;
+use encryption::Draft;
 use http::header;
 use http_body_util::BodyExt;
-use protocol::{RoomId, UserId};
+use protocol::{Kind, RoomId, Seq, UserId};
 use serde_json::{Value, json};
 use tower::ServiceExt;
 
@@ -50,6 +53,16 @@ async fn ann_and_bob(server: &RestServer) -> (TestDevice, TestDevice, RoomId) {
     let (mut ann, bob) = (person(server, "ann").await, person(server, "bob").await);
     let room = ann.create_encrypted_room(&[&bob]).await;
     (ann, bob, room)
+}
+
+/// Seals and sends an entry.
+async fn send(device: &mut TestDevice, room: RoomId, edits: Option<Seq>, body: Value) -> Seq {
+    let kind = if edits.is_some() { Kind::Edit } else { Kind::Message };
+    let draft =
+        Draft { id: body.to_string(), kind, target: edits, body: protocol::Body::new(&body).unwrap() };
+    let body = device.keys.seal(room, &draft, true).await.unwrap();
+    let entry = json!({ "kind": draft.kind, "target": edits, "body": body });
+    device.call("POST", &format!("/v1/rooms/{room}/entries"), entry).await.unwrap()["seq"].as_u64().unwrap()
 }
 
 #[tokio::test]
@@ -97,7 +110,8 @@ async fn a_room_takes_nothing_but_what_is_sealed_with_its_newest_key() {
     assert_eq!(answer.unwrap_err(), "encrypted");
     for (field, value, code) in [
         ("text", json!("Hello"), Some("encrypted")),
-        ("files", json!([]), Some("encrypted")),
+        ("files", json!([{ "id": room, "name": "plan.pdf" }]), Some("encrypted")),
+        ("files", json!([{ "id": room }]), None),
         ("commit", json!(2), Some("stale_keys")),
         ("key", json!("AAAAAAAAAAAAAAAAAAAAAA=="), Some("stale_keys")),
         ("mentions", Value::Null, None),

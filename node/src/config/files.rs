@@ -19,6 +19,7 @@ pub(crate) struct FilesConfig {
     pub(crate) user_mib: u64,
     pub(crate) room_mib: u64,
     pub(crate) types: Vec<String>,
+    pub(crate) in_encrypted_rooms: bool,
     pub(crate) max_megapixels: u32,
     pub(crate) threads: usize,
     pub(crate) scanner: String,

@@ -65,6 +65,7 @@ impl Operations {
         author: UserId,
         (room, seq): (RoomId, Seq),
     ) -> Result<(), Error> {
+        self.forget_evidence(room, seq).await?;
         self.store.delete_reports(SERVER_REPORTS, room, seq).await?;
         self.try_audit(by.action(action, author).with_detail(format!("{seq} in {room}"))).await
     }

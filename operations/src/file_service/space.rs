@@ -6,7 +6,7 @@
 use std::{collections::BTreeSet, time::Duration};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::{RoomId, UserId};
+use protocol::{RoomId, UserId, encryption::file_format};
 use store::{
     bots::{DeletedBot, OwnedBot, quota_holder},
     documents::Records,
@@ -66,8 +66,10 @@ impl FileService {
     /// Stores the record of a new file, unless it exceeds a limit. It counts while the limits are checked, so several at once
     /// can't exceed one together.
     pub(super) async fn create(&self, new: &FileRecord) -> Result<(), FileServiceError> {
-        if new.purpose == FilePurpose::Message && new.size > self.settings.file_bytes {
-            let most = limit_name(self.settings.file_bytes);
+        let limit = self.settings.file_bytes;
+        let largest = if new.is_encrypted() { file_format::max_file_bytes(limit) } else { limit };
+        if new.purpose == FilePurpose::Message && new.size > largest {
+            let most = limit_name(limit);
             return Err(FileServiceError::TooLarge(format!("a file may have {most} at most")));
         }
         let holder = quota_holder(&*self.store, new.user).await?;

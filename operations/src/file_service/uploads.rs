@@ -27,7 +27,7 @@ const PAUSE: Duration = Duration::from_millis(500);
 const LOOKS: (Duration, Duration) = (Duration::from_millis(20), Duration::from_millis(500));
 
 impl FileService {
-    /// Begins an upload. Its length counts for its user from now on.
+    /// Begins an upload. Its length counts for its user from now on. An empty name marks it as encrypted.
     pub async fn begin(
         &self,
         room: RoomId,

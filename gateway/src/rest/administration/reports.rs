@@ -4,10 +4,12 @@ use std::collections::{BTreeSet, HashMap};
 
 use actors::rooms::is_group;
 use axum::{Json as Answer, extract::State};
+use encryption::api::MessageKey;
 use http::StatusCode;
-use operations::{AdminRole, SignedIn, audit::Action, validate::Validator};
+use operations::{AdminRole, SignedIn, administration::MAX_VERSIONS, audit::Action, validate::Validator};
 use protocol::{
     ErrorCode, Millis, RoomId, Seq, UserId,
+    encryption::is_sealed,
     entry::{Durability, Visibility},
 };
 use serde::{Deserialize, Serialize};
@@ -22,7 +24,7 @@ use store::{
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
-use super::report_text::text_of;
+use super::report_text::{text_of, text_of_versions, versions_in};
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{MaybeJson, Path, Query},
@@ -51,6 +53,18 @@ pub(super) fn routes() -> Routes {
 struct ReportRequest {
     /// At most 256 characters.
     reason: Option<String>,
+    /// For an encrypted message: the keys of at most 201 of its versions. Without any, the report has no text.
+    keys: Option<Vec<ReportKey>>,
+}
+
+/// The key of one version of an encrypted message. It opens nothing else.
+#[derive(Deserialize, ToSchema)]
+struct ReportKey {
+    /// The message, or an edit of it.
+    seq: Seq,
+    /// In Base64.
+    #[schema(value_type = String)]
+    key: MessageKey,
 }
 
 /// Which page of the reports.
@@ -85,8 +99,17 @@ struct ReportView {
     room: RoomId,
     /// Its sequence number.
     seq: Seq,
-    /// What it said when it was reported, with the words of its cards. Edits and its deletion don't change this. Empty if it is encrypted.
+    /// What it said when it was reported, with the words of its cards. Edits and its deletion don't change this. Of an encrypted
+    /// message, the newest version that the report has a key for, or else nothing.
     text: String,
+    /// Whether the message is encrypted, and the server has checked that its author has signed these texts. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    verified: bool,
+    /// With `verified`: the versions before `text`, oldest first. They may be cut, to 64 KiB together.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    earlier_texts: Vec<String>,
     /// Who has written it.
     author: Profile,
     /// Who has reported it.
@@ -149,15 +172,22 @@ async fn report(
     let place = rest.access(room, caller.user).await?.may_read()?.room;
     let message = rest.undeleted_message(caller.user, room, seq).await?.entry;
     let at = rest.clock.now();
-    let told = Report {
-        room,
-        seq,
-        reporter: caller.user,
-        author: message.from,
-        at,
-        reason,
-        text: text_of(&message),
+    let evidence = match &request.keys.unwrap_or_default()[..] {
+        [] => None,
+        keys if keys.len() > MAX_VERSIONS => {
+            return Err(Problem::field("keys", format!("must have at most {MAX_VERSIONS} items")));
+        }
+        keys => {
+            let keys = keys.iter().map(|ReportKey { seq, key }| (*seq, *key)).collect();
+            Some(rest.verify_report(caller.user, (room, seq), keys).await?)
+        }
     };
+    let text = match &evidence {
+        Some(evidence) => text_of_versions(&evidence.versions),
+        None if message.body.as_ref().is_some_and(is_sealed) => String::new(),
+        None => text_of(&message),
+    };
+    let told = Report { room, seq, reporter: caller.user, author: message.from, at, reason, text };
     let has_administrators = RoomKind::of(&place) == RoomKind::Room;
     let (to_server, is_taken_by_room) = {
         let _one = rest.reporting.lock().await;
@@ -166,6 +196,9 @@ async fn report(
     };
     if to_server == Added::TooMany && !is_taken_by_room {
         return Err(Problem::new(ErrorCode::TooMany, format!("you have {PER_REPORTER} open reports")));
+    }
+    if let Some(evidence) = evidence.filter(|_| to_server != Added::TooMany) {
+        rest.keep_evidence((room, seq), &evidence).await?;
     }
     rest.audit(caller.action(Action::MessageReported, message.from).with_detail(format!("{seq} in {room}")))
         .await;
@@ -297,15 +330,20 @@ impl RestContext {
         let users: HashMap<UserId, Profile> =
             users.into_iter().map(|user| (user.user, user.into())).collect();
         let view = |Expiring { report: told, expires_at, room: place }| {
+            let is_encrypted = place.as_ref().is_some_and(|place| place.encryption.is_some());
             let place = place.filter(|_| shows_rooms);
             let room_kind = place.as_ref().map(RoomKind::of);
             let room_name = place.filter(|_| room_kind == Some(RoomKind::Room)).map(|place| place.name);
             let (author, reporter) = (users.get(&told.author)?.clone(), users.get(&told.reporter)?.clone());
             let Report { room, seq, at, reason, text, .. } = told;
+            let mut earlier_texts = versions_in(&text).unwrap_or_default();
+            let newest = earlier_texts.pop();
             Some(ReportView {
                 room,
                 seq,
-                text,
+                verified: is_encrypted && newest.is_some(),
+                text: newest.unwrap_or(text),
+                earlier_texts,
                 author,
                 reporter,
                 at,

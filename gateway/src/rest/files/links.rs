@@ -122,7 +122,7 @@ async fn links(
     }
     let files = rest.file_service()?;
     let found = rest.readable_files(files, caller.user, room, &wanted).await?;
-    let prefix = rest.settings.files_url.as_deref().unwrap_or(rest.settings.path_prefix());
+    let prefix = rest.settings.files_prefix();
     let now = rest.clock.now();
     let found = stream::iter(found)
         .map(|(shown, file)| async move { (is_animated(files, &file).await, shown, file) });
@@ -168,7 +168,8 @@ fn smallest(content: &FileContent, wanted: Size) -> Size {
     }
 }
 
-/// Forward a file to this room without uploading it again. Put the answer into the list `files` of a message's body.
+/// Forward a file to this room without uploading it again. Put the answer into the list `files` of a message's body. This does not
+/// work for encrypted files and rooms.
 #[utoipa::path(post, path = "/v1/rooms/{room}/files", tag = "files", operation_id = "forward_file",
     params(("room" = String, Path)),
     request_body = ForwardFileRequest, responses((status = 201, body = FileDescriptor)))]
@@ -178,11 +179,17 @@ async fn forward(
     Path(room): Path<RoomId>,
     Json(ForwardFileRequest { room: source, seq, file }): Json<ForwardFileRequest>,
 ) -> Result<(StatusCode, Answer<FileDescriptor>), Problem> {
-    let files = rest.files_for_sending(room, caller.user).await?;
+    let files = rest.files_for_sending(room, caller.user, false).await?;
     let not_found = || Problem::new(ErrorCode::NotFound, "no such file");
     rest.access(source, caller.user).await?.may_read()?;
     let found = rest.readable_files(files, caller.user, source, &[MessageFile { seq, file }]).await?;
     let (_, found) = found.into_iter().next().ok_or_else(not_found)?;
+    if found.is_encrypted() {
+        return Err(Problem::new(
+            ErrorCode::Encrypted,
+            "this file is encrypted: decrypt it, and upload it again",
+        ));
+    }
     let forwarded = files.forward(&found, room, caller.user).await?.ok_or_else(not_found)?;
     let FileState::Ready(content) = &forwarded.state else { return Err(not_found()) };
     Ok((StatusCode::CREATED, Answer(FileDescriptor::new(&forwarded, content))))

@@ -13,19 +13,19 @@ use data_encoding::BASE64;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
 use operations::{SignedIn, file_service::FileService, validate::Validator};
 use protocol::{ErrorCode, FileId, RoomId, UserId, entry::Durability, files::MAX_FILES};
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use store::{
     bots::Scope,
     files::{FilePurpose, FileRecord, FileState},
 };
-use utoipa::ToSchema;
+use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use crate::{
     request::METHOD_OVERRIDE,
     rest::{
         context::{Rest, RestContext, Routes},
-        extract::Path,
+        extract::{Path, Query},
         file_descriptor::FileDescriptor,
         problem::Problem,
         routes::{Access, Permission},
@@ -65,10 +65,18 @@ pub(super) fn routes() -> Routes {
         .add(routes!(cancel), Access::of(Permission::Own).for_bots(&[Scope::Files]))
 }
 
+/// Which files the rules are for.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct RulesQuery {
+    /// Whether you encrypt your files. Encrypted rooms take only such files, and other rooms take none.
+    encrypted: Option<bool>,
+}
+
 /// What may be uploaded to a room.
 #[derive(Serialize, ToSchema)]
 struct UploadRules {
-    /// Most bytes of one file.
+    /// Most bytes of one file, before it is encrypted.
     file_bytes: u64,
     /// Bytes that you may still upload, by the limits for you and for this room. Absent: no limit.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -129,16 +137,33 @@ impl RestContext {
         })
     }
 
-    /// The files of a room, for somebody who may send to it.
+    /// The files of a room, for somebody who may send such a file to it.
     pub(crate) async fn files_for_sending(
         &self,
         room: RoomId,
         user: UserId,
+        is_encrypted: bool,
     ) -> Result<&Arc<FileService>, Problem> {
-        let access = self.access(room, user).await?.may_send(self.clock.now())?.not_encrypted("files")?;
+        let access = self.access(room, user).await?.may_send(self.clock.now())?;
         let files = self.file_service()?;
         if access.room.durability == Durability::Ephemeral {
             return Err(no_files("the messages of this room are not stored, and neither are files"));
+        }
+        match (access.room.encryption.is_some(), is_encrypted) {
+            (false, false) => {}
+            (false, true) => return Err(Problem::new(ErrorCode::Invalid, "this room is not encrypted")),
+            (true, false) => {
+                let message = "this room is encrypted, and takes only encrypted files: update your app";
+                return Err(Problem::new(ErrorCode::Encrypted, message));
+            }
+            (true, true) if !files.settings.in_encrypted_rooms => {
+                return Err(Problem::new(
+                    ErrorCode::Forbidden,
+                    "this server takes no files in encrypted rooms",
+                ));
+            }
+            // Older servers refuse sealed messages with files.
+            (true, true) => self.rooms.require_updated_cluster()?,
         }
         Ok(files)
     }
@@ -151,13 +176,14 @@ fn no_files(message: &'static str) -> Problem {
 
 /// Find out what may be uploaded to a room.
 #[utoipa::path(get, path = "/v1/rooms/{room}/uploads", tag = "files", operation_id = "get_upload_rules",
-    params(("room" = String, Path)), responses((status = 200, body = UploadRules)))]
+    params(("room" = String, Path), RulesQuery), responses((status = 200, body = UploadRules)))]
 async fn limits(
     State(rest): State<Rest>,
     caller: SignedIn,
     Path(room): Path<RoomId>,
+    Query(query): Query<RulesQuery>,
 ) -> Result<Answer<UploadRules>, Problem> {
-    let files = rest.files_for_sending(room, caller.user).await?;
+    let files = rest.files_for_sending(room, caller.user, query.encrypted == Some(true)).await?;
     Ok(Answer(UploadRules {
         file_bytes: files.settings.file_bytes,
         left_bytes: files.left_bytes(caller.user, room).await?,
@@ -172,7 +198,8 @@ async fn limits(
     params(("room" = String, Path),
         ("Tus-Resumable" = String, Header, description = "`1.0.0`"),
         ("Upload-Length" = u64, Header, description = "All bytes of the file"),
-        ("Upload-Metadata" = Option<String>, Header, description = "`filename`, a space, and the name in base64")),
+        ("Upload-Metadata" = Option<String>, Header,
+            description = "`filename`, a space, and the name in base64. For an encrypted file, only `encrypted`")),
     responses((status = 201, description = "The upload has begun",
         headers(("Location" = String, description = "Its address, which ends with its id")))))]
 async fn create(
@@ -181,10 +208,11 @@ async fn create(
     Path(room): Path<RoomId>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
-    let files = rest.files_for_sending(room, caller.user).await?;
+    let is_encrypted = metadata(&headers).any(|(key, _)| key == "encrypted");
+    let files = rest.files_for_sending(room, caller.user, is_encrypted).await?;
     require_version(&headers)?;
     let length = number(&headers, &UPLOAD_LENGTH)?;
-    let name = Validator::file_name(&file_name(&headers)?);
+    let name = if is_encrypted { String::new() } else { Validator::file_name(&file_name(&headers)?) };
     let upload = files.begin(room, caller.user, name, length).await?;
     let location = format!("{}/v1/uploads/{}", rest.settings.path_prefix(), upload.file);
     Ok((StatusCode::CREATED, tus_headers(&[(header::LOCATION, location)])).into_response())
@@ -252,7 +280,7 @@ async fn append(
         return Err(problem.with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE));
     }
     // They may have been removed from the room since the upload began.
-    rest.access(upload.room, caller.user).await?.may_send(rest.clock.now())?.not_encrypted("files")?;
+    rest.files_for_sending(upload.room, caller.user, upload.is_encrypted()).await?;
     let offset = number(&parts.headers, &UPLOAD_OFFSET)?;
     let received = files.offset(&upload).await?;
     if offset != received {
@@ -356,11 +384,17 @@ fn number(headers: &HeaderMap, name: &HeaderName) -> Result<u64, Problem> {
         .ok_or_else(|| Problem::new(ErrorCode::Invalid, format!("the header {name} must be a number")))
 }
 
+/// The keys and values of the metadata.
+fn metadata(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
+    let metadata = headers.get(UPLOAD_METADATA).and_then(|value| value.to_str().ok()).unwrap_or_default();
+    metadata.split(',').map(str::trim).map(|pair| pair.split_once(' ').unwrap_or((pair, "")))
+}
+
 /// The name in the metadata; empty if there is none.
 fn file_name(headers: &HeaderMap) -> Result<String, Problem> {
-    let metadata = headers.get(UPLOAD_METADATA).and_then(|value| value.to_str().ok()).unwrap_or_default();
-    let mut pairs = metadata.split(',').filter_map(|pair| pair.trim().split_once(' '));
-    let Some((_, name)) = pairs.find(|(key, _)| *key == "filename") else { return Ok(String::new()) };
+    let Some((_, name)) = metadata(headers).find(|(key, _)| *key == "filename") else {
+        return Ok(String::new());
+    };
     let name = BASE64.decode(name.trim().as_bytes()).ok().and_then(|name| String::from_utf8(name).ok());
     name.ok_or_else(|| Problem::new(ErrorCode::Invalid, "the file's name must be UTF-8 in base64"))
 }

@@ -3,11 +3,11 @@
 use axum::{Json as Answer, extract::State};
 use operations::SignedIn;
 use protocol::{
-    ErrorCode, RoomId, Seq, UserId,
+    Entry, ErrorCode, RoomId, Seq, UserId,
     current::{CurrentMessage, MAX_MESSAGES},
 };
 use serde::{Deserialize, Serialize};
-use store::bots::Scope;
+use store::{bots::Scope, readable::Readable, reader::ReadAs};
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
@@ -20,7 +20,9 @@ use crate::rest::{
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
+        .add(routes!(versions), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
 }
 
 /// Which messages to read.
@@ -57,6 +59,28 @@ async fn list(
     };
     rest.access(room, caller.user).await?.may_read()?;
     Ok(Answer(MessageList { items: rest.messages(caller.user, room, &seqs).await? }))
+}
+
+/// The versions of a message.
+#[derive(Serialize, ToSchema)]
+struct VersionList {
+    /// The message as it was sent, and then its newest 200 edits.
+    #[schema(value_type = Vec<schema::Entry>)]
+    items: Vec<Entry>,
+}
+
+/// Read a message of a durable room as it was sent, and its edits.
+#[utoipa::path(get, path = "/v1/rooms/{room}/entries/{seq}/versions", tag = "entries", operation_id = "get_message_versions",
+    params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 200, body = VersionList)))]
+async fn versions(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, seq)): Path<(RoomId, Seq)>,
+) -> Result<Answer<VersionList>, Problem> {
+    rest.access(room, caller.user).await?.may_read()?;
+    let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await?;
+    let items = readable.ok_or_else(no_such_message)?.versions(seq).await?;
+    if items.is_empty() { Err(no_such_message()) } else { Ok(Answer(VersionList { items })) }
 }
 
 /// The answer for a message that does not exist, or that the user may not read.

@@ -19,7 +19,7 @@ use crate::{
 };
 
 #[tokio::test]
-async fn files_webhooks_commands_and_previews_stop_and_say_why() {
+async fn plain_files_webhooks_commands_and_previews_stop_and_say_why() {
     let server = server().await;
     tokio::spawn(server.integrations.outgoing.clone().run(CancellationToken::new()));
     let (owner, room) = server.ann_and_room().await;

@@ -129,7 +129,9 @@ pub(super) fn variants(route: &Route, known: &Landmarks) -> Option<Vec<(String, 
         "GET ROOM/messages" => queries(&[&format!("seqs={thread},{first},{reply},{last}")]),
         "GET ROOM/unread" => queries(&["after=0", &format!("after={first}"), &format!("after={reply}")]),
         "GET ROOM/threads" => queries(&["from=1&to=100"]),
-        "GET ROOM/threads/{seq}" => each(Value::Null),
+        "GET ROOM/threads/{seq}"
+        | "GET ROOM/entries/{seq}/versions"
+        | "GET /v1/reports/{room}/{seq}/files" => each(Value::Null),
         "GET /v1/search" => {
             searches(room).into_iter().map(|query| (format!("{path}?{query}"), Value::Null)).collect()
         }
