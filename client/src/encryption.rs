@@ -23,12 +23,12 @@ use std::{
 
 use anyhow::{Context, Result};
 pub use encryption::{
-    Access, AccountStatus, Device, Draft, Error as EncryptionError, PersonStatus, RoomStatus,
+    Access, AccountStatus, Device, Draft, Error as EncryptionError, Evidence, PersonStatus, RoomStatus,
     SignOutProgress, Standing,
 };
 use futures_util::FutureExt;
-use protocol::{Body, DeviceId, RoomId};
-use serde_json::Value;
+use protocol::{Body, DeviceId, RoomId, Seq};
+use serde_json::{Value, json};
 use tokio::{
     sync::{Notify, watch},
     time::timeout,
@@ -155,6 +155,25 @@ impl Encryption {
     /// As [`Device::seal`].
     pub async fn seal(&self, room: RoomId, draft: &Draft, refresh: bool) -> Result<Body, EncryptionError> {
         Box::pin(self.lock().await?.seal(room, draft, refresh)).await
+    }
+
+    /// The versions of a message that this device can read, for [`Self::report`].
+    ///
+    /// # Errors
+    /// As [`Device::evidence`].
+    pub async fn evidence(&self, room: RoomId, seq: Seq) -> Result<Vec<Evidence>, EncryptionError> {
+        Box::pin(self.lock().await?.evidence(room, seq)).await
+    }
+
+    /// Reports a message. The server and the administrators can then read these versions of it, and open their files.
+    ///
+    /// # Errors
+    /// As [`Rest::fetch`].
+    pub async fn report(&self, room: RoomId, seq: Seq, reason: &str, versions: &[Evidence]) -> Result<()> {
+        let keys = versions.iter().filter_map(|one| Some(json!({ "seq": one.seq, "key": one.key? })));
+        let request = json!({ "reason": reason, "keys": keys.collect::<Vec<_>>() });
+        let path = format!("/v1/rooms/{room}/entries/{seq}/report");
+        self.rest().fetch::<Value>(HttpMethod::POST, &path, Some(request)).await.map(drop)
     }
 
     /// Ends the sign-in, and deletes its keys and the user's file of removals.

@@ -10,7 +10,7 @@
 //! while let Some(entry) = entries.next().await {
 //!     for file in entry.body.iter().flat_map(files_of) {
 //!         let mut bytes = Vec::new(); // or a tokio::fs::File
-//!         Download::new(room, entry.seq, file.id).finish(&rest, &mut bytes).await?;
+//!         Download::of(room, entry.seq, &file)?.finish(&rest, &mut bytes).await?;
 //!     }
 //! }
 //! # Ok(())
@@ -18,17 +18,19 @@
 //! ```
 //!
 //! Both go on after a broken connection, for as long as it takes: set a deadline. They refresh an expired access token.
+//! For an encrypted room, call [`Upload::encrypted`] before [`Upload::finish`].
 
+mod cipher;
 mod download;
+mod encrypter;
 mod retries;
 mod upload;
 
 pub use download::Download;
-pub use upload::Upload;
-
 use protocol::{Body, FileId, entry::BodyError, files::MAX_FILES};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
+pub use upload::Upload;
 
 /// Longest name, in characters.
 const NAME: usize = 255;
@@ -47,7 +49,7 @@ pub struct FileInfo {
     /// Its length in bytes.
     #[serde(default)]
     pub size: u64,
-    /// Further fields, such as `width`, `height` and `preview`.
+    /// Further fields, such as `width`, `height` and `preview`. `encrypted` has the key of an encrypted file.
     #[serde(flatten)]
     pub more: Map<String, Value>,
 }

@@ -11,6 +11,7 @@ use anyhow::{Context, Result, bail};
 use clap::{Args, Subcommand};
 use client::{
     Rest,
+    encryption::EntryState,
     files::files_of,
     net::Server,
     rest::{HttpMethod, Refusal},
@@ -23,7 +24,7 @@ use crate::{
     accounts::{Account, Accounts},
     chat,
     dialog::Dialog,
-    encryption::{KeysAction, Task, confirm_losing_kept_keys, confirm_losing_keys},
+    encryption::{KeysAction, Task, confirm_losing_kept_keys, confirm_losing_keys, missing_keys},
     exit_status::{Failure, status_of},
     files, log, rooms, send,
     session::Session,
@@ -420,8 +421,15 @@ async fn download(session: &Session, room: &str, seq: Seq, folder: &Path) -> Res
     let room = rooms::find(session, room).await?;
     let path = format!("/v1/rooms/{room}/entries?limit=1&after={}", seq.saturating_sub(1));
     let page: Page = session.call(HttpMethod::GET, &path, None).await?;
-    let entry = page.entries.iter().find(|entry| entry.seq == seq);
-    let found = entry.and_then(|entry| entry.body.as_ref()).map(files_of).unwrap_or_default();
+    let mut entry = page.entries.into_iter().find(|entry| entry.seq == seq);
+    if let Some(encryption) = session.encryption_of(room).await? {
+        let opened = encryption.open(room, Vec::from_iter(entry)).await?.pop();
+        if opened.as_ref().is_some_and(|opened| opened.state == EntryState::Waiting) {
+            return Err(missing_keys(session, room).await?.into());
+        }
+        entry = opened.map(|opened| opened.entry);
+    }
+    let found = entry.and_then(|entry| entry.body).as_ref().map(files_of).unwrap_or_default();
     if found.is_empty() {
         return Err(Failure::NotFound(format!("the message {seq} has no files")).into());
     }

@@ -5,7 +5,7 @@ use std::{
     time::Duration,
 };
 
-use anyhow::{Context, Result, bail, ensure};
+use anyhow::{Context, Result, bail};
 use client::files::{Download, FileInfo, Upload};
 use protocol::{RoomId, Seq};
 use tempfile::{Builder, NamedTempFile};
@@ -29,8 +29,8 @@ pub(crate) async fn upload(
 ) -> Result<FileInfo> {
     // Even a refused upload tells the server the file's name.
     let encryption = repeat(Instant::now() + LOOK_UP, || session.encryption_of(room)).await?;
-    ensure!(encryption.is_none(), "files don't work in encrypted rooms yet");
     let upload = Upload::open(room, path).await?;
+    let upload = if encryption.is_some() { upload.encrypted().await? } else { upload };
     let size = upload.size();
     tell(0, size);
     upload.on_progress(move |sent| tell(sent, size)).finish(session.rest()).await
@@ -47,7 +47,7 @@ pub(crate) async fn save(
     std::fs::create_dir_all(folder).with_context(cannot)?;
     let new = new_file(folder).with_context(cannot)?;
     let mut out = File::from_std(new.reopen()?);
-    Download::new(room, seq, file.id).finish(session.rest(), &mut out).await?;
+    Download::of(room, seq, file)?.finish(session.rest(), &mut out).await?;
     keep(new, folder, &file.name)
 }
 

@@ -14,7 +14,11 @@ use tokio::{
     time::timeout,
 };
 
-use super::retries::{LocalFile, Retries};
+use super::{
+    FileInfo,
+    cipher::{Decrypter, FIELD, FileKeys, damaged},
+    retries::{LocalFile, Retries},
+};
 use crate::rest::{Refusal, Rest};
 
 /// Longest wait for the next bytes.
@@ -26,7 +30,9 @@ pub struct Download {
     room: RoomId,
     seq: Seq,
     file: FileId,
+    /// The position of the next byte in the file as the server has it.
     received: u64,
+    decrypter: Option<Box<Decrypter>>,
     retries: Retries,
 }
 
@@ -41,16 +47,27 @@ struct Link {
 }
 
 impl Download {
-    /// A file that the message `seq` of a room shows.
+    /// A file that the message `seq` of a room shows. It is decrypted if it is encrypted.
+    ///
+    /// # Errors
+    /// When the descriptor's key is malformed.
+    pub fn of(room: RoomId, seq: Seq, file: &FileInfo) -> Result<Self> {
+        let keys = file.more.get(FIELD).map(FileKeys::deserialize).transpose().map_err(|_| damaged())?;
+        let decrypter = keys.map(|keys| Box::new(Decrypter::new(&keys, file.size)));
+        let received = decrypter.as_ref().map_or(0, |decrypter| decrypter.start);
+        Ok(Self { received, decrypter, ..Self::new(room, seq, file.id) })
+    }
+
+    /// The same by its id, which is not enough to decrypt it.
     pub fn new(room: RoomId, seq: Seq, file: FileId) -> Self {
-        Self { room, seq, file, received: 0, retries: Retries::new() }
+        Self { room, seq, file, received: 0, decrypter: None, retries: Retries::new() }
     }
 
     /// Writes the whole file into `out`, and returns its length. If it fails and is called again, it goes on with the same `out`.
     ///
     /// # Errors
     /// A [`Refusal`] when there is no such file that the user may read, or the sign-in has ended.
-    /// Another error when `out` can't be written.
+    /// Another error when `out` can't be written, or an encrypted file is not the one that was sent: then discard what `out` has.
     pub async fn finish(&mut self, rest: &Rest, out: &mut (impl AsyncWrite + Unpin)) -> Result<u64> {
         loop {
             match self.receive(rest, out).await {
@@ -59,7 +76,10 @@ impl Download {
             }
         }
         out.flush().await.map_err(LocalFile::from)?;
-        Ok(self.received)
+        match &self.decrypter {
+            Some(decrypter) => Ok(decrypter.finish()?),
+            None => Ok(self.received),
+        }
     }
 
     async fn receive(&mut self, rest: &Rest, out: &mut (impl AsyncWrite + Unpin)) -> Result<()> {
@@ -82,7 +102,11 @@ impl Download {
         ensure!(status == StatusCode::PARTIAL_CONTENT || self.received == 0, "the server does not go on");
         while let Some(frame) = timeout(IDLE, answer.body.frame()).await.context("no bytes in time")? {
             let Ok(bytes) = frame?.into_data() else { continue };
-            out.write_all(&bytes).await.map_err(LocalFile::from)?;
+            let plain = match &mut self.decrypter {
+                Some(decrypter) => decrypter.push(&bytes).map_err(LocalFile::from)?.into(),
+                None => bytes.clone(),
+            };
+            out.write_all(&plain).await.map_err(LocalFile::from)?;
             self.received += bytes.len() as u64;
             self.retries.reset();
         }

@@ -13,7 +13,7 @@ const WAITS: (Duration, Duration) = (Duration::from_millis(250), Duration::from_
 /// Failures in a row after which the server will not take the request at all. Without a connection there is no limit.
 const FAILURES: u32 = 8;
 
-/// The file on this computer can't be read or written: another attempt is of no use.
+/// The file on this computer can't be read, written or decrypted: another attempt is of no use.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 pub(super) struct LocalFile(#[from] io::Error);

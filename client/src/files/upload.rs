@@ -1,21 +1,23 @@
 //! The way of one file to the server, by the tus protocol: in parts, and after a broken connection from where it was.
 
-use std::{io, io::SeekFrom, path::Path, time::Duration};
+use std::{io, path::Path, time::Duration};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use bytes::Bytes;
 use data_encoding::BASE64;
+use encryption::api::Array;
 use hyper::{HeaderMap, Method};
 use protocol::{FileId, RoomId};
 use serde::Deserialize;
 use tokio::{
     fs::File,
-    io::{AsyncRead, AsyncReadExt, AsyncSeek, AsyncSeekExt},
+    io::{AsyncRead, AsyncSeek},
     time::{Instant, sleep},
 };
 
 use super::{
     FileInfo,
+    encrypter::{Encrypter, Prepared, read_at},
     retries::{LocalFile, Retries},
 };
 use crate::rest::{Refusal, Rest, RestRequest};
@@ -37,6 +39,7 @@ pub struct Upload<R = File> {
     name: String,
     size: u64,
     source: R,
+    encrypter: Option<Box<Encrypter>>,
     id: Option<FileId>,
     /// How much has arrived; `None` if only the server knows it.
     offset: Option<u64>,
@@ -102,6 +105,7 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
             name: name.to_owned(),
             size,
             source,
+            encrypter: None,
             id: None,
             offset: None,
             part: PARTS.1,
@@ -112,7 +116,24 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
         }
     }
 
-    /// Its length in bytes.
+    /// Encrypts the file with a key of its own, as an encrypted room requires. A picture loses its metadata and gets a thumbnail. The
+    /// [`FileInfo`] then has the key, so send it only to that room.
+    ///
+    /// # Errors
+    /// When the file can't be read, or the upload has begun.
+    pub async fn encrypted(mut self) -> Result<Self> {
+        ensure!(
+            self.id.is_none() && self.encrypter.is_none(),
+            "the upload has begun or is encrypted already"
+        );
+        let mut key = [0; 32];
+        getrandom::fill(&mut key).expect("the operating system has random numbers");
+        let encrypter =
+            Encrypter::new(Prepared::read(&mut self.source, self.size).await?, self.size, Array(key))?;
+        Ok(Self { size: encrypter.length(), encrypter: Some(Box::new(encrypter)), ..self })
+    }
+
+    /// The bytes that are uploaded.
     pub fn size(&self) -> u64 {
         self.size
     }
@@ -144,6 +165,8 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
                         }
                         // A proxy may take less at once than the server.
                         Some(413) if self.id.is_some() && !was_small => {}
+                        // Not all servers of the cluster know encrypted files.
+                        Some(409) if self.id.is_none() => return Err(error),
                         _ => self.retries.after(error).await?,
                     }
                 }
@@ -161,8 +184,11 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
     }
 
     async fn begin(&mut self, rest: &Rest) -> Result<()> {
-        let name = format!("filename {}", BASE64.encode(self.name.as_bytes()));
-        let headers = [("upload-length", self.size.to_string()), ("upload-metadata", name)];
+        let metadata = match self.encrypter {
+            Some(_) => "encrypted".to_owned(),
+            None => format!("filename {}", BASE64.encode(self.name.as_bytes())),
+        };
+        let headers = [("upload-length", self.size.to_string()), ("upload-metadata", metadata)];
         let path = format!("/v1/rooms/{}/uploads", self.room);
         let answer = ask(rest, Method::POST, &path, &headers, Bytes::new()).await?;
         let location = answer.get("location").and_then(|location| location.to_str().ok());
@@ -189,9 +215,11 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
 
     async fn read(&mut self, offset: u64) -> io::Result<Bytes> {
         let left = usize::try_from(self.size - offset).unwrap_or(usize::MAX);
-        let mut part = vec![0; left.min(self.part)];
-        self.source.seek(SeekFrom::Start(offset)).await?;
-        self.source.read_exact(&mut part).await?;
+        let length = left.min(self.part);
+        let part = match &mut self.encrypter {
+            Some(encrypter) => encrypter.read(&mut self.source, offset, length).await?,
+            None => read_at(&mut self.source, offset, length).await?,
+        };
         Ok(part.into())
     }
 
@@ -203,7 +231,10 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
                 return Err(refused("the server does not get the file ready in time".to_owned()).into());
             }
             State::Processing => sleep(LOOK_EVERY).await,
-            State::Ready => return Ok(Some(known.file.context("the server does not describe the file")?)),
+            State::Ready => {
+                let file = self.encrypter.as_ref().map_or(known.file, |own| own.describe(id, &self.name));
+                return Ok(Some(file.context("the server does not describe the file")?));
+            }
             State::Refused => {
                 let reason = known.reason.map(|reason| reason.message);
                 let text = reason.unwrap_or_else(|| "the server does not accept the file".to_owned());

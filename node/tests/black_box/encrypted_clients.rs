@@ -1,5 +1,7 @@
 //! The Rust SDK in encrypted rooms.
 
+mod files;
+
 use std::{
     fs,
     os::unix::fs::PermissionsExt,

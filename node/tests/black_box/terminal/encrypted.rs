@@ -23,7 +23,7 @@ fn somebody_with_new_keys_reads_what_follows_and_older_messages_after_comparing_
 
     let (code, question, _) = run("ada", &["encrypt", "@bob"], "no\n");
     assert!(
-        code == 1 && ["beta", "files, search", "@bob"].iter().all(|part| question.contains(part)),
+        code == 1 && ["beta", "link previews", "@bob"].iter().all(|part| question.contains(part)),
         "{question}"
     );
     assert!(!done("ada", &["rooms", "--json"], "").contains("encrypted"));
@@ -33,8 +33,10 @@ fn somebody_with_new_keys_reads_what_follows_and_older_messages_after_comparing_
     });
     assert_eq!(done("ada", &["history", "@bob"], "").matches(CANARY).count(), 4);
     let file = terminal.server.write_file("plan.txt", CANARY);
-    let (code, _, error) = run("ada", &["send", "@bob", "--file", file.to_str().unwrap()], "");
-    assert_eq!((code, error.as_str()), (1, "rookery: files don't work in encrypted rooms yet\n"));
+    let seq = done("ada", &["send", "@bob", "--file", file.to_str().unwrap()], "");
+    let folder = terminal.server.folder().join("saved");
+    let saved = done("bob", &["download", "@ada", &seq, "--to", folder.to_str().unwrap()], "");
+    assert!(saved.ends_with("plan.txt") && fs::read_to_string(&saved).unwrap() == CANARY, "{saved}");
 
     assert_eq!(run("bob", &["logout"], "no\n").0, 1, "no other device has his keys");
     terminal.done(&["login", terminal.server.url(), "--name", "bob"], &format!("{PASSWORD}\nyes\n"));
