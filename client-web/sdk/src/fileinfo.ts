@@ -16,6 +16,27 @@ export interface FileInfo {
   /** A ThumbHash in base64: what a picture looks like from afar, until it is loaded. */
   preview?: string;
   duration_ms?: number;
+  /** Missing if the server has the file in the clear. `files.read` reads both kinds. */
+  encrypted?: FileEncryption;
+}
+
+/** What decrypts a file. Keys and hashes are in base64. */
+export interface FileEncryption {
+  key: string;
+  hash: string;
+  /** Whether the picture moves. Its thumbnail shows the first frame. */
+  animated?: boolean;
+  /** A smaller picture inside the same file. `size` is in plain bytes. */
+  thumbnail?: { type: string; size: number; hash: string };
+}
+
+/** How to read a file. */
+export interface ReadOptions {
+  /** Reads the thumbnail of a picture instead, if the picture has one. */
+  thumbnail?: boolean;
+  signal?: AbortSignal;
+  /** Called with the share that has arrived, from 0 to 1. */
+  onProgress?(share: number): void;
 }
 
 /** A file that is being uploaded for a pending message. */
@@ -76,6 +97,7 @@ export interface FilePlace {
 /** Files of one message that are read. Servers accept fewer. */
 const MOST_FILES = 50;
 const NAME_CHARS = 255;
+export const THUMBNAIL_BYTES = 1024 * 1024;
 /** A name with these would look like another one: they hide what follows, or turn its direction. */
 const DECEPTIVE = /[\p{Cc}\p{Zl}\p{Zp}\u061c\u200b\u200e\u200f\u202a-\u202e\u2060-\u2069\ufeff]/gu;
 
@@ -86,7 +108,7 @@ export function filesOf({ body }: { body?: Body }): FileInfo[] {
 }
 
 function checked(value: unknown): FileInfo | null {
-  const { id, name, type, size, width, height, preview, duration_ms } = (value ?? {}) as Partial<Record<keyof FileInfo, unknown>>;
+  const { id, name, type, size, width, height, preview, duration_ms, encrypted } = (value ?? {}) as Partial<Record<keyof FileInfo, unknown>>;
   if (typeof id !== "string" || !/^[\w-]{1,64}$/.test(id) || !isCount(size)) return null;
   const clean = typeof name === "string" ? name.replace(DECEPTIVE, "").replace(/[/\\]/g, "_").trim().slice(0, NAME_CHARS) : "";
   return {
@@ -94,5 +116,15 @@ function checked(value: unknown): FileInfo | null {
     ...(isCount(width, 65_535) && isCount(height, 65_535) && width && height && { width, height }),
     ...(typeof preview === "string" && /^[\w+/=-]{6,64}$/.test(preview) && { preview }),
     ...(isCount(duration_ms) && { duration_ms }),
+    ...(!!encrypted && { encrypted: checkedEncryption(encrypted) }),
+  };
+}
+
+/** A file with unusable keys stays in its message, and is `damaged` when it is read. */
+function checkedEncryption({ key, hash, animated, thumbnail }: Partial<FileEncryption>): FileEncryption {
+  const short = (text: unknown): string => (typeof text === "string" ? text.slice(0, 64) : "");
+  return {
+    key: short(key), hash: short(hash), ...(animated === true && { animated }),
+    ...(thumbnail && isCount(thumbnail.size, THUMBNAIL_BYTES) && { thumbnail: { type: short(thumbnail.type), size: thumbnail.size, hash: short(thumbnail.hash) } }),
   };
 }

@@ -1,9 +1,10 @@
-/** Pictures and other files of messages: sends them, and knows where they can be loaded. */
+/** Pictures and other files of messages: sends and reads them, and knows where they can be loaded. */
 import type { Connection } from "./connection.js";
-import type { FileLink, FilePlace } from "./fileinfo.js";
+import type { FileInfo, FileLink, FilePlace, ReadOptions } from "./fileinfo.js";
 import { FileLinks } from "./links.js";
 import type { Draft } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
+import { Refusal } from "./refusal.js";
 import type { Rest } from "./rest.js";
 import type { Sender } from "./sender.js";
 import type { Body, Id, Kind, Seq } from "./wire.js";
@@ -15,6 +16,7 @@ export interface FilesSources {
   connection: Connection;
   rest: Rest;
   sender(): Sender | null;
+  isEncrypted(room: Id): Promise<boolean>;
   enqueue(room: Id, body: Body | string, options: Partial<Draft>, files: readonly Blob[]): string;
 }
 
@@ -61,9 +63,23 @@ export class Files {
 
   /**
    * Where a file can be loaded now. Its addresses end after some minutes: ask again for each use. Null if the user can't read the
-   * file; rejects without a connection.
+   * file; rejects without a connection. For an encrypted file, use `read`.
    */
   link(place: FilePlace): Promise<FileLink | null> {
     return this.#links.get(place);
+  }
+
+  /**
+   * The content of a message's file, plain or encrypted. Its type is safe for `URL.createObjectURL`: `application/octet-stream` for all
+   * but pictures, sound and video. Rejects with `not_found` if the user can't read the file, and with `damaged` if it was altered or cut.
+   */
+  async read({ room, seq }: Omit<FilePlace, "file">, file: FileInfo, options: ReadOptions = {}): Promise<Blob> {
+    // Otherwise, keys in a descriptor would get a file past the server's virus scanner and its list of types.
+    if (file.encrypted && !(await this.sources.isEncrypted(room))) throw new Refusal("damaged", "only encrypted rooms have encrypted files", 0);
+    const link = await this.link({ room, seq, file: file.id });
+    if (!link) throw new Refusal("not_found", "the file does not exist, or the user can't read it", 404);
+    const { decryptFile } = await import("./download.js");
+    const url = (options.thumbnail && !file.encrypted && link.thumbnail_url) || link.url;
+    return decryptFile(url, file, { ...options, fetch: this.platform.fetch });
   }
 }

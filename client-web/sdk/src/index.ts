@@ -4,7 +4,7 @@
  * In reading order: `wire` (the frames) and `decode` (checks them) · `timeline` and `outbox` (two state machines without
  * side effects: entries that were received, messages that are to be sent) · `timelines` and `sender` (connect these to the
  * server and to storage) · `fold` (applies edits, reactions and deletions) · `messages` (what people see of all that) ·
- * `files`, `uploads` and `links` (pictures and other files) · `connection` and `auth` (stay connected, stay signed in) ·
+ * `files`, `uploads`, `links` and `download` (pictures and other files) · `connection` and `auth` (stay connected, stay signed in) ·
  * `rest`, `resources` and `integrations` (the REST API and its types) ·
  * `rooms` (their list) · `entries` (the loop for bots) · `client` and `rookery` (put all together) · `node` (the entry in Node) ·
  * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`).
@@ -22,7 +22,9 @@ export { People } from "./people.js";
 export { bodyOf, editedBody, isMessage, reactionKey, textOf, type Bodies, type Mentions, type ReactionBody, type TextBody } from "./bodies.js";
 export type { EntriesOptions, EntriesGap } from "./entries.js";
 export { Files } from "./files.js";
-export { filesOf, type FileInfo, type FileLink, type FilePlace, type Upload, type UploadLimits } from "./fileinfo.js";
+export {
+  filesOf, type FileEncryption, type FileInfo, type FileLink, type FilePlace, type ReadOptions, type Upload, type UploadLimits,
+} from "./fileinfo.js";
 export type { FileStore, StoredFile } from "./storage/filestore.js";
 export { isMentioned, mentionsOf, withMentions } from "./mentions.js";
 export { noticeOf, NOTICES_BOT, OPERATOR, type Notice } from "./notices.js";

@@ -139,7 +139,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.#requests = new Requests(this.#platform.clock, this.connection);
     this.timelines = new Timelines(this.#platform, this.connection, this.#requests);
     this.files = new Files(this.#platform, {
-      server, connection: this.connection, rest: this.rest, sender: () => this.#sender,
+      server, connection: this.connection, rest: this.rest, sender: () => this.#sender, isEncrypted: (room) => this.isEncrypted(room),
       enqueue: (room, body, options, files) => this.#enqueue(room, body, options, files),
     });
     this.people = new People(this.#platform, this.connection, this.rest);

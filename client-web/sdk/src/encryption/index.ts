@@ -13,6 +13,7 @@ import { EncryptionHooks } from "./hooks.js";
 import { IndexedDbKeys } from "./indexeddb.js";
 import { MemoryKeys } from "./storage.js";
 
+export { decryptFile, type DownloadOptions } from "../download.js";
 export type { Encryption, EncryptionEvents } from "./encryption.js";
 export type { AccountStatus, Draft, PersonStatus, RoomStatus, SignOutProgress } from "./status.js";
 export type { KeyStorage } from "./storage.js";

@@ -1,6 +1,7 @@
 /** The entry `@rookery/sdk/encryption` in Node. */
 import { webcrypto } from "node:crypto";
 import { readFile } from "node:fs/promises";
+import { decryptFile as decrypt } from "../download.js";
 import { Refusal } from "../refusal.js";
 import type { EncryptionModule } from "../rookery.js";
 import { FolderKeys } from "./folder.js";
@@ -12,13 +13,22 @@ let compiled: Promise<WebAssembly.Module> | undefined;
 /** Called by the client. */
 export const attach: EncryptionModule["attach"] = (client, { keys, server = "", refreshToken }, platform, conversations) => {
   if (!keys) throw new Refusal("no_storage", "encrypted rooms need the option `keys`: a folder", 0);
-  // The library takes its random numbers from there, and Node 18 lacks it.
-  globalThis.crypto ??= webcrypto as Crypto;
+  provideCrypto();
   const storage = typeof keys === "string" ? new FolderKeys(keys) : keys;
   return new EncryptionHooks({
     client, platform, conversations, server, refreshToken, storage, isOfOneServer: false, library: () => (compiled ??= loadLibrary()),
   });
 };
+
+export const decryptFile: typeof decrypt = (url, file, options) => {
+  provideCrypto();
+  return decrypt(url, file, options);
+};
+
+/** Files and the library's random numbers need it, and Node 18 lacks it. */
+function provideCrypto(): void {
+  globalThis.crypto ??= webcrypto as Crypto;
+}
 
 async function loadLibrary(): Promise<WebAssembly.Module> {
   const bytes = await readFile(new URL("../../encryption.wasm", import.meta.url)).catch(() => {
