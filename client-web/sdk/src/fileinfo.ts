@@ -51,6 +51,8 @@ export interface Upload {
   readonly sent: number;
   /** The server's id for the upload, once it has begun. */
   readonly serverId?: string;
+  /** In an encrypted room, instead of `serverId`: older versions would resume that upload with the plain bytes. */
+  readonly encrypted?: { serverId: string; encryption: FileEncryption };
   /** The stored file, once the upload is complete. */
   readonly file?: FileInfo;
   /** The error code, if the file was refused. */

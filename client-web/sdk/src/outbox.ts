@@ -245,7 +245,7 @@ export class Outbox {
     if (item?.state !== "waiting" || !item.uploads) return [];
     setUploads(item, item.uploads.map((one) => (one.id === id ? { ...one, ...change } : one)));
     if (change.code !== undefined) this.#fail(item, change.code);
-    else if (change.serverId !== undefined || change.file) this.#commit({ sends: [item] });
+    else if (change.serverId !== undefined || change.encrypted || change.file) this.#commit({ sends: [item] });
     this.#changed(item.room);
     this.#release(item.room);
     return this.#take();
@@ -391,7 +391,9 @@ export class Outbox {
 
   /** Gives the message a number, unless every server would refuse it, or files are missing. */
   #submit(item: Pending): void {
-    const code = item.uploads && this.rooms.isEncrypted(item.room) ? "encrypted" : refusalOf(item, this.#limits);
+    // Files that were uploaded before the room became encrypted are uploaded again.
+    if (item.uploads && this.rooms.isEncrypted(item.room)) setUploads(item, item.uploads.map(({ file, ...one }) => (file?.encrypted ? { ...one, file } : one)));
+    const code = refusalOf(item, this.#limits);
     if (code !== undefined) this.#fail(item, code);
     else if (this.#mayGo(item)) this.#assign(item);
     else this.#wait(item);

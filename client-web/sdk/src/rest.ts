@@ -141,7 +141,12 @@ export class Rest {
   fileLinks = (room: Id, files: { seq: Seq; file: string }[]) => this.ask<FileLinkList>("POST", `/v1/rooms/${room}/links`, { files });
   /** What may be uploaded to a room. Refused with `not_found` by servers that accept no files. */
   uploadLimits = (room: Id) => this.ask<UploadLimits>("GET", `/v1/rooms/${room}/uploads`);
-  /** Makes a message's file available in another room, without uploading it again. Put the result into `files` of a message there. */
+  /** The same for an encrypted room. Refused with `forbidden` if the operator allows no files there, and with `conflict` or `encrypted` until all servers are updated. */
+  encryptedUploadLimits = (room: Id) => this.ask<UploadLimits>("GET", `/v1/rooms/${room}/uploads?encrypted=true`);
+  /**
+   * Makes a message's file available in another room, without uploading it again. Put the result into `files` of a message there.
+   * Refused for encrypted files and into encrypted rooms: use `files.read` and `files.send` then.
+   */
   shareFile = (room: Id, from: FilePlace) => this.ask<FileInfo>("POST", `/v1/rooms/${room}/files`, from);
 
   /** The threads whose first messages are in this part of the log: at most 1,000 entries. */

@@ -461,16 +461,18 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     if (this.#sender && this.#user === user) return this.#senderStarted;
     this.#sender?.stop();
     this.#user = user;
+    const checkUser = async () => {
+      await this.auth.token();
+      if (this.me !== user) throw otherUser();
+    };
     const sender = new Sender(this.#platform, user, {
       send: (frame) => void this.connection.send(frame),
       ask: async (method, path, body, options) => {
-        await this.auth.token();
-        if (this.me !== user) throw otherUser();
-        // This request has the name of a file.
-        const room = /(\w+)\/uploads$/.exec(path)?.[1];
-        if (room && (await this.isEncrypted(room))) throw new Refusal("encrypted", "files can't be sent in encrypted rooms", 422);
+        await checkUser();
         return this.auth.ask(method, path, body, options);
       },
+      mustEncrypt: (room) => checkUser().then(() => this.#plainRooms.lookUp(room, true)),
+      encrypt: async (file, upload, signal) => (await this.#neededHooks()).encryptFile(file, upload, signal),
       requests: this.#requests,
       head: (room) => (this.room(room)?.durability === "durable" ? this.room(room)!.head : 0),
       isEncrypted: (room) => this.#plainRooms.isEncrypted(room),

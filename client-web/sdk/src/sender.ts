@@ -9,7 +9,7 @@ import { timeOfDay, type Platform } from "./platform.js";
 import type { Requests } from "./requests.js";
 import { OutboxWriter, STORE_MS } from "./storage/outboxwriter.js";
 import { FallbackStore, type StoredSend } from "./storage/store.js";
-import type { AskServer } from "./transfer.js";
+import type { UploadLink } from "./transfer.js";
 import { Uploads } from "./uploads.js";
 import type { Ack, Body, Entry, Id, Millis, Refused, SendFrame, Seq, Welcome } from "./wire.js";
 import { WriterPool } from "./writers.js";
@@ -28,11 +28,9 @@ export interface SenderEvents {
 }
 
 /** The connection to the server. */
-export interface SenderLink extends OutboxRooms {
+export interface SenderLink extends OutboxRooms, UploadLink {
   send(frame: SendFrame): void;
   requests: Requests;
-  /** Sends a request as the user. */
-  ask: AskServer;
   /** What to send, an error code, or null if the room turns out not to be encrypted. */
   seal(pending: Pending): Promise<Body | string | null>;
 }
@@ -225,7 +223,7 @@ export class Sender extends Emitter<SenderEvents> {
 
   #uploader(): Uploads {
     const changed = (local: string, id: string, change: Partial<Upload>) => this.#do(this.outbox.uploading(local, id, change));
-    return (this.#uploads ??= new Uploads(this.#platform, this.user, this.#files, this.link.ask, changed));
+    return (this.#uploads ??= new Uploads(this.#platform, this.user, this.#files, this.link, changed));
   }
 
   async #freshWriter(): Promise<void> {

@@ -4,7 +4,7 @@ import type { Pending } from "./pending.js";
 import { timeOfDay, type Platform } from "./platform.js";
 import { Refusal } from "./refusal.js";
 import type { FileStore } from "./storage/filestore.js";
-import { Transfer, type AskServer } from "./transfer.js";
+import { deleteUpload, Transfer, type UploadLink } from "./transfer.js";
 import type { Id } from "./wire.js";
 
 /** Files that are uploaded at once; the others wait. */
@@ -29,7 +29,7 @@ export class Uploads {
 
   /** `fresh`: files that were just chosen. `tell` hears what becomes of each file. */
   constructor(
-    private readonly platform: Platform, private readonly user: Id, private readonly fresh: Map<string, Blob>, private readonly ask: AskServer,
+    private readonly platform: Platform, private readonly user: Id, private readonly fresh: Map<string, Blob>, private readonly link: UploadLink,
     private readonly tell: (local: string, id: string, change: Partial<Upload>) => void,
   ) {
     this.#store = Promise.resolve(platform.files?.() ?? null).catch(() => null);
@@ -49,11 +49,11 @@ export class Uploads {
   drop(uploads: readonly Upload[], isSent: boolean): void {
     const ids = uploads.map(({ id }) => id);
     this.#queue = this.#queue.filter(({ upload }) => !ids.includes(upload.id));
-    for (const { id, serverId } of uploads) {
+    for (const { id, encrypted, serverId } of uploads) {
       this.#running.get(id)?.transfer.stop();
       this.fresh.delete(id);
-      // The server removes by itself what is never sent.
-      if (!isSent && serverId) void this.ask("DELETE", `/v1/uploads/${serverId}`, undefined, { headers: { "tus-resumable": "1.0.0" } }).catch(() => {});
+      const begun = encrypted?.serverId ?? serverId;
+      if (!isSent && begun) deleteUpload(this.link, begun);
     }
     void this.#store.then((store) => store?.remove(ids)).catch(() => {});
   }
@@ -79,12 +79,15 @@ export class Uploads {
 
   async #run({ local, room, upload }: Task): Promise<void> {
     const { id } = upload;
-    const transfer = new Transfer(this.platform, this.ask, room, upload, (change) => this.tell(local, id, change));
+    const transfer = new Transfer(this.platform, this.link, room, upload, (change) => this.tell(local, id, change));
     this.#running.set(id, { local, transfer });
     try {
       const file = await this.file(id);
       if (!file) throw new Refusal(GONE, "the file is gone", 0);
-      this.tell(local, id, { file: await transfer.run(file), sent: upload.size });
+      const stored = await transfer.run(file);
+      // From here on, `begin` starts it anew: its room may have become encrypted.
+      transfer.stop();
+      this.tell(local, id, { file: stored, sent: upload.size });
     } catch (error) {
       if (!transfer.isStopped) this.#refused(local, id, error instanceof Refusal ? error.code : GONE);
     } finally {

@@ -1,7 +1,8 @@
 /** The format of encrypted files: what is encrypted here is read back, and nothing else is. */
-import { randomBytes } from "node:crypto";
+import { createHash, randomBytes } from "node:crypto";
+import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { filesOf, type FileInfo } from "@rookery/sdk";
+import { filesOf, type FileEncryption, type FileInfo } from "@rookery/sdk";
 import { decryptFile, type DownloadOptions } from "@rookery/sdk/encryption";
 import { logo } from "../../demo/pictures.js";
 import { encrypt, newKey } from "../src/encryption/ciphertext.js";
@@ -18,7 +19,7 @@ const blobOf = (bytes: Uint8Array | string, type = ""): Blob => new Blob([Buffer
 const bytesOf = async (blob: Blob): Promise<Buffer> => Buffer.from(await blob.arrayBuffer());
 
 async function store(content: Buffer, thumbnail?: Buffer, key = newKey()): Promise<Stored> {
-  const { size, encryption, read } = await encrypt({ content: blobOf(content), thumbnail: thumbnail && blobOf(thumbnail, "image/png") }, key);
+  const { size, encryption, read } = await encrypt({ content: blobOf(content), thumbnail: thumbnail && blobOf(thumbnail, "image/webp") }, key);
   return { bytes: Buffer.concat(await read(0, size)), file: { id: "f1", name: "a", type: "text/plain", size: content.length, encrypted: encryption } };
 }
 
@@ -30,6 +31,17 @@ test.each([0, 1, CHUNK_BYTES, CHUNK_BYTES + 1, 17 * CHUNK_BYTES + 5])("a file of
   const stored = await store(content);
   expect(stored.bytes.length).toBe(HEADER.length + size + TAG_BYTES * Math.max(1, Math.ceil(size / CHUNK_BYTES)));
   expect((await bytesOf(await open(stored))).equals(content)).toBe(true);
+});
+
+test("files are encrypted to the known answers", async () => {
+  const fixture = readFileSync(new URL("../../../encryption/fixtures/file.json", import.meta.url), "utf8");
+  const { cases } = JSON.parse(fixture) as { cases: { size: number; encrypted: FileEncryption; length: number; sha256: string }[] };
+  const counting = (length: number) => Buffer.from(Array.from({ length }, (_, at) => at % 251));
+  expect(cases.length).toBeGreaterThan(0);
+  for (const { size, encrypted, length, sha256 } of cases) {
+    const { bytes, file } = await store(counting(size), encrypted.thumbnail && counting(encrypted.thumbnail.size), encrypted.key);
+    expect([file.encrypted, bytes.length, createHash("sha256").update(bytes).digest("hex")]).toEqual([encrypted, length, sha256]);
+  }
 });
 
 test("a thumbnail is read with one range, and the content without it", async () => {

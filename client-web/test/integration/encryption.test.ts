@@ -187,8 +187,9 @@ test.each(["file", "request"])("nor does a %s", async (way) => {
   await ada.keys.encrypt(room, [grace.rookery.me]);
   if (way === "file") grace.rookery.files.send(room, Object.assign(new Blob(["secret"]), { name: "plan.txt" }));
   else await grace.rookery.rest.post(room, { kind: "message", body: { text: "secret" } });
-  expect(await grace.rookery.settled()).toMatchObject(way === "file" ? [{ code: "encrypted" }] : []);
-  expect(sent.filter((text) => text.includes("/uploads"))).toEqual([]);
+  await until(() => grace.rookery.pending(room).every(({ state }) => state !== "waiting"), "the upload");
+  grace.rookery.connection.start();
+  expect(await grace.rookery.settled()).toEqual([]);
 });
 
 test("a writer who has left a direct room lets the recipient in", async () => {
@@ -297,10 +298,9 @@ test("neither a body nor the server can set the marks of an entry", async () => 
 
 test("what can't be encrypted fails here, and later messages go on", async () => {
   const { grace, room } = await pair();
-  grace.rookery.files.send(room, new Blob(["secret"]), "secret file");
   grace.rookery.send(room, "secret ".repeat(2_200));
   await say(grace, room, "secret ".repeat(1_570));
-  expect((await grace.rookery.settled()).map(({ code }) => code)).toEqual(["encrypted", "too_large"]);
+  expect((await grace.rookery.settled()).map(({ code }) => code)).toEqual(["too_large"]);
 
   const without = new Rookery({ server: server.url, refreshToken: grace.rookery.auth.session!.refresh_token });
   clients.push(without);

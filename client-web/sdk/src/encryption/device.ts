@@ -33,9 +33,14 @@ type Input = { call: { user: Id; device: Id; now: number; method: Method } } | "
 type Question = { request: { method: string; path: string; body: string | null } } | { load: string } | { store: string };
 type Output = Question | { result: unknown } | { error: { code: string; message: string } };
 
+/** Removes a picture's metadata, except its orientation. Null if it is no JPEG, PNG, GIF or WebP, or is broken. */
+type CleanPicture = (bytes: Uint8Array) => Promise<{ picture: Blob; animated: boolean } | null>;
+
 /** Calls run one after the other. */
 export class Device {
-  constructor(private readonly call: <T>(method: Method) => Promise<T>, private readonly tryCall: <T>(method: Method) => T | undefined) {}
+  constructor(
+    private readonly call: <T>(method: Method) => Promise<T>, private readonly tryCall: <T>(method: Method) => T | undefined, readonly cleanPicture: CleanPicture,
+  ) {}
 
   account = (): Promise<AccountStatus> => this.call({ account: [] });
   createKeys = (): Promise<AccountStatus> => this.call({ createKeys: [] });
@@ -128,7 +133,17 @@ export function createDevice(module: WebAssembly.Module, host: Host, user: Id, d
     return "result" in output ? (output.result as T) : undefined;
   }
 
-  return new Device(call, tryCall);
+  /** In an instance of its own, because the memory of an instance never shrinks. */
+  const cleanPicture: CleanPicture = async (original) => {
+    const instance = new Instance(module);
+    await instance.start();
+    const [output, bytes] = instance.step([begin({ cleanPicture: [] })[0], original]);
+    if ("error" in output) throw new EncryptionError(output.error.code, output.error.message);
+    const { result } = output as { result: { type: string; animated: boolean } | null };
+    return result && { picture: new Blob([bytes as BlobPart], { type: result.type }), animated: result.animated };
+  };
+
+  return new Device(call, tryCall, cleanPicture);
 }
 
 async function answer(host: Host, question: Question, bytes: Uint8Array): Promise<Message<Input>> {

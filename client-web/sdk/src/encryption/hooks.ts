@@ -1,6 +1,8 @@
 /** Stands between the client and the server, so that the rest of the client has only entries in the clear. */
 import { deviceOfToken, type SignedOutReason } from "../auth.js";
 import { defined } from "../defined.js";
+import type { Upload } from "../fileinfo.js";
+import type { Payload } from "../payload.js";
 import type { Pending } from "../pending.js";
 import { Refusal } from "../refusal.js";
 import type { MyRoom } from "../resources.js";
@@ -15,6 +17,7 @@ import { Scheduler } from "./scheduler.js";
 import { Sealer } from "./sealer.js";
 import type { Draft } from "./status.js";
 import { StorageFailure } from "./storage.js";
+import { encryptedPayload } from "./upload.js";
 
 /** Frames of one room that wait to be decrypted: far more than the server sends in that time. Beyond it, the client reconnects. */
 const QUEUED_FRAMES = 10_000;
@@ -106,6 +109,11 @@ export class EncryptionHooks {
   /** What to send, if it can be sealed at once. */
   trySeal(pending: Pending): Body | undefined {
     return this.#signIn?.sealer.trySeal(pending.room, draftOf(pending));
+  }
+
+  /** What is uploaded instead of a file. */
+  encryptFile(file: Blob, upload: Upload, signal: AbortSignal): Promise<Payload> {
+    return encryptedPayload(this.#current().keys, file, upload, signal);
   }
 
   /** `rest.post` for an encrypted room. */

@@ -1,10 +1,11 @@
 /**
  * The entry `@rookery/sdk/encryption`. The cryptography and all decisions about keys are in `encryption.wasm`, which is built from the
- * Rust crate `encryption/`, and loaded when a key is first needed.
+ * Rust crate `encryption/`, and loaded when a key is first needed. Only files are encrypted here, with WebCrypto.
  *
  * In reading order: `encryption` (what applications call) · `hooks` (what the client calls) · `keys` (the library and the storage of one
  * sign-in) · `revocation` (when keys are deleted) · `decrypter` and `sealer` (incoming and outgoing entries) · `scheduler` (when to look for
- * new keys) · `storage`, `indexeddb` and `folder` · `device` and `wasi` (call the library) · `node` (the entry in Node).
+ * new keys) · `upload`, `ciphertext` and `fileformat` (encrypt files) · `movie`, `thumbnail` and `thumbhash` (prepare them) · `storage`,
+ * `indexeddb` and `folder` · `device` and `wasi` (call the library) · `node` (the entry in Node).
  */
 import { namespace, socketUrl } from "../address.js";
 import { Refusal } from "../refusal.js";

@@ -69,10 +69,10 @@ export class Keys {
 
   /**
    * The session has ended: calls that are running store nothing more. Unless it can be resumed, deletes the keys and the unsent messages
-   * of encrypted rooms. Returns whether they stay.
+   * and files of encrypted rooms. Returns whether they stay.
    */
   async end(reason: SignedOutReason): Promise<boolean> {
-    const { storage, platform: { store } } = this.context;
+    const { storage, platform: { store, files } } = this.context;
     this.#hasEnded = true;
     await this.restored;
     if (reason !== "asked" && storage.devices && !this.isBot && !(await isRevoked(this.context, this.device))) return true;
@@ -80,6 +80,8 @@ export class Keys {
     if (reason !== "ended") await storage.clear(this.user);
     const unsent = (await store.sends(this.user)).filter(({ room }) => this.rooms.has(room));
     await store.commit({ forget: unsent.map(({ local }) => local) });
+    const unsentFiles = unsent.flatMap(({ uploads = [] }) => uploads.map(({ id }) => id));
+    if (unsentFiles.length) await (await files?.())?.remove(unsentFiles);
     return false;
   }
 

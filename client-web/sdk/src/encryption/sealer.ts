@@ -13,8 +13,6 @@ const REPEATABLE = 200;
 /** Whether a user has written the body of an entry. Only such bodies are encrypted. */
 export const hasContent = ({ kind, body }: Pick<Entry, "kind" | "body">): boolean => !!body && ["message", "reply", "edit", "reaction"].includes(kind);
 
-const hasFiles = ({ body }: Draft): boolean => !!(body["files"] as unknown[] | undefined)?.length;
-
 /** See the top of this file. */
 export class Sealer {
   #sent = new Map<string, { draft: Draft; sealed: Body }>();
@@ -28,7 +26,6 @@ export class Sealer {
     this.keys.remember(room);
     if (draft.kind === "deletion") return {};
     if (!hasContent(draft)) throw new Refusal("unsupported", `entries of the kind ${draft.kind} can't be encrypted`, 0);
-    if (hasFiles(draft)) throw new Refusal("encrypted", "files can't be sent in encrypted rooms", 0);
     const sealed = await this.keys.call((device) => device.seal(room, draft, refresh));
     this.#newest = { room, draft: structuredClone(draft), sealed };
     return sealed;
@@ -36,7 +33,7 @@ export class Sealer {
 
   /** `seal`, if that succeeds without waiting. */
   trySeal(room: Id, draft: Draft): Body | undefined {
-    const sealed = hasFiles(draft) ? undefined : this.keys.tryCall((device) => device.trySeal(room, draft));
+    const sealed = this.keys.tryCall((device) => device.trySeal(room, draft));
     if (sealed) this.#newest = { room, draft: structuredClone(draft), sealed };
     return sealed;
   }
