@@ -3,8 +3,11 @@
  * `ROOKERY_MISSED_COMMITS=1000` makes the longest absence.
  */
 import { spawn, type ChildProcess } from "node:child_process";
+import { randomBytes } from "node:crypto";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { sunrise } from "../../demo/pictures.js";
 import { newDevice, registerWithKeys, type KeyDevice } from "../keyusers.js";
 import { binary, Server, until, WITHOUT_LIMITS } from "../server.js";
 import { PASSWORD } from "../users.js";
@@ -87,6 +90,22 @@ test("a browser joins the room of a terminal, and both show the same safety numb
   await talk(ada, grace, "Hello");
   const shown = await ada.run(["trust", room, "grace"], "yes");
   expect(shown.match(/\d{5}/g)!.join(" ")).toBe(await compareNumbers(grace, "ada"));
+});
+
+test("they exchange files", async () => {
+  const { page } = grace;
+  const path = join(server.folder, "sunrise.png");
+  writeFileSync(path, sunrise());
+  await ada.run(["send", room, "A picture", "--file", path]);
+  await until(() => grace.stored("A picture").locator("img").evaluateAll((all) => all.some((one) => (one as HTMLImageElement).naturalWidth === 900)), "the picture");
+
+  const buffer = randomBytes(200_000);
+  await page.locator(".composer input[type=file]").setInputFiles({ name: "plan.bin", mimeType: "application/octet-stream", buffer });
+  await page.getByRole("button", { name: "Remove plan.bin" }).waitFor();
+  await grace.say("A plan");
+  const seq = await grace.stored("A plan").getAttribute("data-seq");
+  const saved = await ada.run(["download", room, seq!, "--to", server.folder]);
+  expect(readFileSync(saved.trim()).equals(buffer)).toBe(true);
 });
 
 test(`both go on after a join, ${COMMITS} missed commits and a removal`, { timeout: 60_000 + COMMITS * 600 }, async () => {

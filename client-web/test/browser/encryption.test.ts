@@ -146,8 +146,6 @@ test("sending takes one write and waits for no lock, unless another tab has chan
 });
 
 test("what would tell the server a text says why it does not work, or asks first", async () => {
-  await press(ada.page, /^Attach/);
-  await sees(ada, "Files can't be sent");
   await press(ada.page.getByRole("main"), /^Search/);
   await sees(ada, "Search finds no encrypted messages");
   await ada.say("/deploy secret");

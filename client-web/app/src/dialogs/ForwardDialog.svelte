@@ -1,14 +1,18 @@
 <script lang="ts">
   import type { Id, ListedRoom } from "@rookery/sdk";
+  import { onDestroy } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { isReadOnly } from "../lib/conversations.js";
+  import { readReason } from "../lib/filereasons.js";
   import { fold } from "../lib/fold.js";
+  import { forward } from "../lib/forward.js";
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import type { MessageLine } from "../lib/lines.js";
   import { FixedOrder } from "../lib/order.js";
   import Dialog from "../parts/Dialog.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
+  import { fileTexts as words } from "../texts/files.js";
 
   /** `from`: the room of the message. */
   let { line, from, onclose }: { line: MessageLine; from: Id; onclose: () => void } = $props();
@@ -19,35 +23,36 @@
   const found = $derived(order.of(chat.rooms).filter((room) => room.role && !isReadOnly(room) && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
   const highlighted = new Highlighted(() => found, ({ id }) => id);
 
-  /** As a quotation with the name of its author. Files need a connection: the server makes them readable in the other room. */
-  async function forward(room: ListedRoom) {
+  /** Closing the dialog cancels the download of files. */
+  const closing = new AbortController();
+  onDestroy(() => closing.abort());
+
+  async function choose(room: ListedRoom) {
     if (busy || (chat.encryption && !(await chat.encryption.mayForward(from, room)))) return;
     busy = true;
     try {
-      const files = await Promise.all(line.files.map(({ id }) => chat.rookery.rest.shareFile(room.id, { room: from, seq: line.seq, file: id })));
-      const text = `**${chat.author(line.from)}**${line.text && `\n${line.text.replace(/^/gm, "> ")}`}`;
-      chat.rookery.send(room.id, { text, ...(files.length && { files }) });
-      chat.tell(t.forwarded(chat.title(room)));
+      chat.tell(await forward(line, from, room, closing.signal));
     } catch (error) {
-      chat.tellError(error);
+      if (!closing.signal.aborted) chat.tell(readReason(error));
     }
-    onclose();
+    if (!closing.signal.aborted) onclose();
   }
 </script>
 
 <Dialog title={t.forwardTo} {onclose}>
   <!-- svelte-ignore a11y_autofocus -->
   <input class="input" type="search" aria-label={t.searchRooms} placeholder={t.searchRooms} bind:value={text} autofocus autocomplete="off"
-    oninput={() => highlighted.goTo(null)} onkeydown={(event) => highlighted.onkeydown(event, forward)} />
+    oninput={() => highlighted.goTo(null)} onkeydown={(event) => highlighted.onkeydown(event, choose)} />
   <p class="unseen" role="status">{highlighted.item ? chat.title(highlighted.item) : ""}</p>
   <ul>
     {#each found as room (room.id)}
       <li>
         <button class="item" type="button" disabled={busy} data-highlighted={highlighted.is(room)} {@attach highlighted.is(room) && inSight}
-          onpointermove={() => highlighted.goTo(room)} onfocus={() => highlighted.goTo(room)} onclick={() => forward(room)}><RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span></button>
+          onpointermove={() => highlighted.goTo(room)} onfocus={() => highlighted.goTo(room)} onclick={() => choose(room)}><RoomSign {room} /><span class="cut" dir="auto">{chat.title(room)}</span></button>
       </li>
     {:else}<li class="soft">{t.nothingFound}</li>{/each}
   </ul>
+  {#if busy && line.files.length}<p class="soft" role="status">{words.loadingFiles}</p>{/if}
 </Dialog>
 
 <style>

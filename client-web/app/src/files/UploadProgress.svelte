@@ -1,16 +1,18 @@
 <script lang="ts">
   import type { Upload } from "@rookery/sdk";
   import { t } from "../lib/language.svelte.js";
-  import { fileReasonOf } from "../lib/reasons.js";
   import Icon from "../parts/Icon.svelte";
 
-  /** Lies over a file that is not on the server yet: how far it is, and a button that takes it out of the message. `isPicture`: on a picture. */
-  let { upload, isWaiting, isPicture, onremove }: { upload: Upload; isWaiting: boolean; isPicture: boolean; onremove: () => void } = $props();
+  /**
+   * Lies over a file that is not on the server yet: how far it is, and a button that takes it out of the message. `isPicture`: on a picture.
+   * `refusal`: why the server has not taken it.
+   */
+  let { upload, refusal, isWaiting, isPicture, onremove }: { upload: Upload; refusal: string | undefined; isWaiting: boolean; isPicture: boolean; onremove: () => void } = $props();
   const isComplete = $derived(upload.sent >= upload.size);
 </script>
 
-<div class="over" class:picture={isPicture} class:refused={upload.code} title={upload.code && fileReasonOf(upload.code)}>
-  {#if upload.code}<span class="unseen">{fileReasonOf(upload.code)}</span>
+<div class="over" class:picture={isPicture} class:refused={refusal} title={refusal}>
+  {#if refusal}<span class="unseen">{refusal}</span>
   {:else if isWaiting}
     <!-- Once everything has arrived, the server looks at the file. -->
     <progress aria-label={t.uploading(upload.name)} max={upload.size} value={isComplete ? undefined : upload.sent}></progress>

@@ -1,9 +1,11 @@
 <script lang="ts">
-  import type { FileLink } from "@rookery/sdk";
+  import { Refusal, type FileLink } from "@rookery/sdk";
   import type { Attachment } from "svelte/attachments";
   import { prefersReducedMotion } from "svelte/motion";
   import { chat } from "../lib/chat.svelte.js";
+  import { DecryptedPicture } from "../lib/decrypted.svelte.js";
   import { download } from "../lib/download.js";
+  import { readReason } from "../lib/filereasons.js";
   import { kindOf, mayMove } from "../lib/files.js";
   import { gist } from "../lib/gist.js";
   import { shortcutKey } from "../lib/keys.js";
@@ -50,10 +52,14 @@
   const isOnline = $derived(chat.link.state === "ready");
   const shown = $derived(contained({ width: file.width ?? 16, height: file.height ?? 9 }, frame));
   const caption = $derived(item.text && gist(item.text));
-  const isPlaying = $derived(!!link?.animated && (wish ?? !prefersReducedMotion.current));
+  const isAnimated = $derived(!!(file.encrypted ?? link)?.animated);
+  const isPlaying = $derived(isAnimated && (wish ?? !prefersReducedMotion.current));
+  const thumbnail = new DecryptedPicture(() => isPicture && !!file.encrypted?.thumbnail && { place: item, file, thumbnail: true });
+  const whole = new DecryptedPicture(() => isPicture && { place: item, file, isAwaited: true });
+  const failure = $derived(whole.error instanceof Refusal ? readReason(whole.error) : isFailed || whole.error ? t.cantShow : "");
   // Only the original moves.
-  const large = $derived(link ? (isPlaying ? link.url : (link.preview_url ?? link.url)) : kept);
-  const isFrozen = $derived(!isPlaying && (link ? !!link.animated : mayMove(file) && prefersReducedMotion.current));
+  const large = $derived(link ? (isPlaying ? link.url : (link.preview_url ?? link.url)) : whole.url || thumbnail.url || kept);
+  const isFrozen = $derived(!isPlaying && (isAnimated || (!link && mayMove(file) && prefersReducedMotion.current)));
 
   // Another picture begins as a whole.
   $effect(() => {
@@ -65,7 +71,7 @@
   });
 
   $effect(() => {
-    if (!isPicture) return;
+    if (!isPicture || file.encrypted) return;
     const { room, seq, file: { id } } = item;
     let isCurrent = true;
     let made: string | null = null;
@@ -87,7 +93,7 @@
 
   const isClose = $derived(view.scale * devicePixelRatio * Math.max(shown.width, shown.height) > 1280 * ORIGINAL_FROM || view.scale > ORIGINAL_FROM);
   $effect(() => {
-    if (!isPicture || !isClose || !isOnline) return;
+    if (!isPicture || file.encrypted || !isClose || !isOnline) return;
     const { room, seq, file: { id } } = item;
     let isCurrent = true;
     chat.rookery.files.link({ room, seq, file: id }).then((found) => {
@@ -215,14 +221,14 @@
         <video controls playsinline aria-label={file.name} {@attach playing(item, file, () => (isFailed = true))}></video>
       {/if}
     {/key}
-    {#if isFailed || chat.notice}<p class="notice" role="alert">{chat.notice || t.cantShow}</p>{/if}
+    {#if failure || chat.notice}<p class="notice" role="alert">{chat.notice || failure}</p>{/if}
   </div>
   <header>
     <div class="grow">
       <p class="cut" dir="auto"><strong>{chat.author(item.from)}</strong></p>
       <p class="tiny cut">{moment(item.at)}{#if viewer.items.length > 1}{` · ${t.ofAll(at + 1, viewer.items.length)}`}{/if}</p>
     </div>
-    {#if link?.animated}
+    {#if isAnimated}
       {@const label = isPlaying ? t.stopPlaying(file.name) : t.play(file.name)}
       <button class="tool" type="button" aria-label={label} title={label} onclick={() => (wish = !isPlaying)}><Icon name={isPlaying ? "pause" : "play"} /></button>
     {/if}

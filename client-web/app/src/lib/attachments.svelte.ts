@@ -4,6 +4,7 @@ import { SvelteMap } from "svelte/reactivity";
 import { account } from "./account.js";
 import { chat } from "./chat.svelte.js";
 import { deleteDraftFile, keepDraftFile, readDraftFiles, type DraftFile } from "./draftfiles.js";
+import { whyNoEncryptedFiles } from "./filereasons.js";
 import { limitName, problemOf } from "./files.js";
 import { language, t } from "./language.svelte.js";
 import { previews } from "./previews.svelte.js";
@@ -14,6 +15,8 @@ export interface Attachment {
   id: string;
   file: File;
 }
+
+type Described = Pick<File, "name" | "type" | "size">;
 
 /** Remembers a server that takes no files, so that the button is not shown for a moment each time. */
 const WITHOUT = "without_files";
@@ -29,7 +32,7 @@ class Attachments {
   /** Whether the server takes files at all. */
   areAllowed = $state(browser.text(WITHOUT) === null);
   readonly #chosen = new SvelteMap<string, readonly Attachment[]>();
-  readonly #limits = new Map<Id, { at: number; limits: UploadLimits }>();
+  readonly #limits = new Map<Id, { at: number; isEncrypted: boolean; limits: UploadLimits }>();
   #isKnown = false;
 
   of(place: string): readonly Attachment[] {
@@ -60,32 +63,32 @@ class Attachments {
 
   /** Adds files to the message of a writing field. Returns what to say about those that can't be sent. */
   async add(room: Id, place: string, files: readonly File[]): Promise<string[]> {
-    const late = new Promise<undefined>((resolve) => setTimeout(resolve, PATIENCE_MS));
-    let limits: UploadLimits | null | undefined;
-    try {
-      limits = await Promise.race([this.#limitsOf(room), late]);
-    } catch (error) {
-      limits = this.#limits.get(room)?.limits;
-      // It may take a while, such as an update of all servers, and the messages behind these files would wait.
-      if (!limits && error instanceof Refusal && error.code === "unavailable") return [t.noFilesNow];
-    }
-    if (!this.areAllowed || limits === null) return [t.noFilesHere];
-    const complaints: string[] = [];
+    const { allowed, complaints } = await this.check(room, files, () => this.of(place).map(({ file }) => file));
     const now = Date.now();
-    for (const [at, file] of files.entries()) {
-      const chosen = this.of(place);
-      const problem = limits ? problemOf(file, chosen.map((one) => one.file), limits) : file.size === 0 ? "empty" : null;
-      if (problem) {
-        const most = problem === "too_many" ? limits!.files : limitName(problem === "too_large" ? limits!.file_bytes : (limits?.left_bytes ?? 0), language.locale);
-        complaints.push(t.fileProblems[problem](file.name, most));
-        continue;
-      }
+    for (const [at, file] of allowed.entries()) {
       // Pages without encryption have no `randomUUID`.
       const id = crypto.getRandomValues(new Uint32Array(4)).join("-");
       this.#put(place, { id, file });
       void keepDraftFile({ id, user: chat.me!.id, place, at: now + at, file }).then(() => account.set(CHANGE, { added: id } satisfies Change));
     }
-    return [...new Set(complaints)];
+    return complaints;
+  }
+
+  /** The files that a room takes in one message with the `others`, and what to say about the rest. */
+  async check<T extends Described>(room: Id, files: readonly T[], others: () => Described[]): Promise<{ allowed: T[]; complaints: string[] }> {
+    const limits = await this.#limitsOrRefusal(room);
+    if (typeof limits === "string") return { allowed: [], complaints: [limits] };
+    const [allowed, complaints] = [[] as T[], new Set<string>()];
+    for (const file of files) {
+      const problem = limits ? problemOf(file, [...others(), ...allowed], limits) : file.size === 0 ? "empty" : null;
+      if (!problem) {
+        allowed.push(file);
+        continue;
+      }
+      const most = problem === "too_many" ? limits!.files : limitName(problem === "too_large" ? limits!.file_bytes : (limits?.left_bytes ?? 0), language.locale);
+      complaints.add(t.fileProblems[problem](file.name, most));
+    }
+    return { allowed, complaints: [...complaints] };
   }
 
   remove(place: string, id: string): void {
@@ -114,13 +117,30 @@ class Attachments {
     this.#chosen.set(place, [...this.of(place), one]);
   }
 
+  /** A text if the room takes no files, and undefined if the server has not answered. */
+  async #limitsOrRefusal(room: Id): Promise<UploadLimits | string | undefined> {
+    const late = new Promise<undefined>((resolve) => setTimeout(resolve, PATIENCE_MS));
+    let limits: UploadLimits | null | undefined;
+    try {
+      limits = await Promise.race([this.#limitsOf(room), late]);
+    } catch (error) {
+      const code = error instanceof Refusal ? error.code : "";
+      const refusal = chat.room(room)?.encrypted && whyNoEncryptedFiles(code);
+      if (refusal) return refusal;
+      limits = this.#limits.get(room)?.limits;
+      // It may take a while, such as an update of all servers, and the messages behind these files would wait.
+      if (!limits && code === "unavailable") return t.noFilesNow;
+    }
+    return !this.areAllowed || limits === null ? t.noFilesHere : limits;
+  }
+
   /** Null if the room takes no files. */
   async #limitsOf(room: Id): Promise<UploadLimits | null> {
-    const known = this.#limits.get(room);
-    if (known && steadyNow() - known.at < LIMITS_MS) return known.limits;
+    const [known, isEncrypted] = [this.#limits.get(room), !!chat.room(room)?.encrypted];
+    if (known?.isEncrypted === isEncrypted && steadyNow() - known.at < LIMITS_MS) return known.limits;
     try {
-      const limits = await chat.rookery.rest.uploadLimits(room);
-      this.#limits.set(room, { at: steadyNow(), limits });
+      const limits = await chat.rookery.rest[isEncrypted ? "encryptedUploadLimits" : "uploadLimits"](room);
+      this.#limits.set(room, { at: steadyNow(), isEncrypted, limits });
       this.#allow(true);
       return limits;
     } catch (error) {

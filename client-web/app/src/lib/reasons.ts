@@ -17,8 +17,5 @@ export const pictureReason = (error: unknown): string => (error instanceof Refus
 /** Why a message was not sent. */
 export const reasonOf = (code = ""): string => t.messageReasons[code] ?? t.reasons[code] ?? t.refused;
 
-/** Why a file was not taken. */
-export const fileReasonOf = (code: string): string => t.fileReasons[code] ?? reasonOf(code);
-
 /** Whether the same message would be refused again, whenever it is sent. */
 export const isFinal = (code = ""): boolean => ["invalid", "unsupported", "too_large", "type", "infected", "file_gone"].includes(code);

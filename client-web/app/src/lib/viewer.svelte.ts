@@ -1,6 +1,7 @@
 /** The pictures and videos that are shown over the whole window. */
 import { filesOf, type Entry, type FileInfo, type Id, type Millis, type Seq } from "@rookery/sdk";
 import { chat } from "./chat.svelte.js";
+import { dropDecrypted } from "./decrypted.svelte.js";
 import { kindOf } from "./files.js";
 import { t } from "./language.svelte.js";
 import { dropThumbnails } from "./thumbnails.js";
@@ -25,8 +26,10 @@ class Viewer {
     chat.rookery.timelines.on("entries", ({ room, entries }) => {
       const deleted = entries.flatMap(({ kind, target }) => (kind === "deletion" && target !== undefined ? [target] : []));
       if (deleted.length) void dropThumbnails(room, deleted).catch(() => {});
+      for (const seq of deleted) dropDecrypted(room, seq);
       if (this.#heard(room, entries)) chat.tell(t.fileGone);
     });
+    chat.rookery.on("closed", ({ room }) => dropDecrypted(room));
   }
 
   /** Opens a file of one of these messages, between the others. */

@@ -3,8 +3,8 @@
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
 
-  /** Lets the user choose files. On a touch screen, it asks first whether from the camera, the pictures or all files. In an encrypted room, it gives no files. */
-  let { disabled, encrypted, onfiles }: { disabled: boolean; encrypted: boolean | undefined; onfiles: (files: File[]) => void } = $props();
+  /** Lets the user choose files. On a touch screen, it asks first whether from the camera, the pictures or all files. */
+  let { disabled, onfiles }: { disabled: boolean; onfiles: (files: File[]) => void } = $props();
 
   const touch = matchMedia("(pointer: coarse)").matches;
   const sources: { name: string; icon: IconName; accept: string; capture?: string }[] = $derived([
@@ -33,7 +33,7 @@
 
 <input type="file" multiple hidden bind:this={input} {onchange} />
 <button class="icon-button" type="button" {disabled} aria-label={t.attach} title={t.attach} aria-haspopup={touch ? "menu" : undefined} aria-expanded={touch ? !!menu : undefined}
-  onclick={(event) => { if (encrypted) onfiles([]); else if (!touch) choose(); else menu = menu ? null : event.currentTarget; }}><Icon name="attach" /></button>
+  onclick={(event) => { if (!touch) choose(); else menu = menu ? null : event.currentTarget; }}><Icon name="attach" /></button>
 {#if menu}
   <Popover anchor={menu} label={t.attach} onclose={() => (menu = null)}>
     {#each sources as { name, icon, accept, capture } (icon)}<button class="item" role="menuitem" type="button" onclick={() => choose(accept, capture)}><Icon name={icon} />{name}</button>{/each}

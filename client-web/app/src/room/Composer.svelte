@@ -41,6 +41,8 @@
 
   /** What the server adds to the name and size of a file. */
   const FILE_BYTES = 250;
+  /** The key and the hashes of an encrypted file. */
+  const FILE_KEY_BYTES = 250;
   /** What fits into a message once it is encrypted. */
   const SEALED_BYTES = 11_000;
   const id = $props.id();
@@ -70,7 +72,7 @@
   let complaints = $state.raw<string[]>([]);
   const files = $derived(edit?.files ?? attachments.of(place).map(({ id, file: { name, size } }) => ({ id, name, size })));
   const mayAttach = $derived(attachments.areAllowed && room.durability === "durable" && !edit);
-  const bytes = $derived(new TextEncoder().encode(JSON.stringify({ text, files })).length + files.length * FILE_BYTES);
+  const bytes = $derived(new TextEncoder().encode(JSON.stringify({ text, files })).length + files.length * (FILE_BYTES + (room.encrypted && !edit ? FILE_KEY_BYTES : 0)));
   const limit = $derived(room.encrypted ? SEALED_BYTES : (chat.rookery.connection.welcome?.limits.body_bytes ?? 16_384));
   const tooLong = $derived(bytes > limit);
   const isEmpty = $derived(isBlank(text) && !files.length);
@@ -122,7 +124,6 @@
 
   /** Adds files to the message. */
   export async function attach(chosen: readonly File[]) {
-    if (room.encrypted) return chat.encryption?.explain("files");
     if (!mayAttach) return void (complaints = [edit ? t.noFilesInEdit : t.noFilesHere]);
     complaints = await attachments.add(room.id, place, chosen);
     if (!touch) area.focus();
@@ -287,7 +288,7 @@
         {oninput} {onkeydown} {onpaste} onkeyup={oncursor} onclick={oncursor} onblur={() => suggester.close()} aria-invalid={tooLong} aria-describedby={tooLong ? `${id}-long` : hint && `${id}-hint`}
         aria-autocomplete="list" aria-haspopup="listbox" aria-controls={suggester.list.length ? `${id}-list` : undefined} aria-activedescendant={suggester.list[suggester.chosen] ? `${id}-list-${suggester.chosen}` : undefined}></textarea>
       <!-- Behind the field: before it, Shift Tab leads to the messages. -->
-      {#if mayAttach}<AttachButton {disabled} encrypted={room.encrypted} onfiles={attach} />{/if}
+      {#if mayAttach}<AttachButton {disabled} onfiles={attach} />{/if}
       <button class="icon-button" type="button" aria-label={t.emoji} title={t.emoji} {disabled} aria-expanded={!!picker} onclick={(event) => (picker = picker ? null : event.currentTarget)}><Icon name="smile" /></button>
       <button class="icon-button send" aria-label={t.send} title={t.send} disabled={disabled || isEmpty || tooLong}><Icon name="send" /></button>
     </div>

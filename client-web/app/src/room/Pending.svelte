@@ -4,11 +4,12 @@
   import UploadProgress from "../files/UploadProgress.svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { ownCopy } from "../lib/database.js";
+  import { fileReasonOf } from "../lib/filereasons.js";
   import { kindOf } from "../lib/files.js";
   import { t } from "../lib/language.svelte.js";
   import type { Intent, PendingLine } from "../lib/lines.js";
   import { previews } from "../lib/previews.svelte.js";
-  import { fileReasonOf, isFinal, reasonOf } from "../lib/reasons.js";
+  import { isFinal, reasonOf } from "../lib/reasons.js";
   import Avatar from "../parts/Avatar.svelte";
   import Icon from "../parts/Icon.svelte";
   import Markup from "../parts/Markup.svelte";
@@ -38,6 +39,7 @@
   const uploads = $derived(line.pending.uploads ?? []);
   /** The code of a file that the server does not take. */
   const refused = $derived(uploads.find((one) => one.code)?.code);
+  const whyRefused = (code: string): string => fileReasonOf(code, !!chat.room(line.pending.room)?.encrypted);
   /** It waits for the files of an earlier message. */
   const isHeld = $derived(stage === "waiting" && uploads.every((one) => one.file));
   /** Pictures have a size only when the server has seen them. Until then it is that of their copies here, which are made in a moment. */
@@ -73,7 +75,7 @@
       <Files {files}>
         {#snippet over(file)}
           {@const upload = uploads.find((one) => one.id === file.id)}
-          {#if upload && !upload.file}<UploadProgress {upload} isWaiting={stage === "waiting"} isPicture={kindOf(file) === "picture" || kindOf(file) === "video"} onremove={() => chat.rookery.files.remove(local, upload.id)} />{/if}
+          {#if upload && !upload.file}<UploadProgress {upload} refusal={upload.code && whyRefused(upload.code)} isWaiting={stage === "waiting"} isPicture={kindOf(file) === "picture" || kindOf(file) === "video"} onremove={() => chat.rookery.files.remove(local, upload.id)} />{/if}
         {/snippet}
       </Files>
     {/if}
@@ -81,7 +83,7 @@
       <!-- The server forgets files that are not sent for a day. Sending again uploads them again. -->
       <div class="ask" role="alert">
         <Icon name="warn" size={16} />
-        <span class="tiny">{stage === "failed" ? t.notSentBecause(refused ? fileReasonOf(refused) : reasonOf(line.pending.code)) : t.maybeSent}</span>
+        <span class="tiny">{stage === "failed" ? t.notSentBecause(refused ? whyRefused(refused) : reasonOf(line.pending.code)) : t.maybeSent}</span>
         {#if stage === "unknown" || !isFinal(line.pending.code) || (uploads.length && !refused)}<button class="button small" type="button" onclick={() => chat.rookery.retry(local)}>{t.sendAgain}</button>{/if}
         {#if stage === "failed" && intent}<button class="button small" type="button" onclick={() => rewrite(intent)}>{t.edit}</button>{/if}
         <button class="button small danger" type="button" onclick={() => chat.rookery.discard(local)}>{t.discard}</button>

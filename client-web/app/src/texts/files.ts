@@ -1,0 +1,24 @@
+/** The texts about encrypted files. They load with the rooms, not with the first page. */
+import { inLanguage } from "../lib/language.svelte.js";
+
+const en = {
+  damaged: "This file was altered or is incomplete, so it is not opened. Ask the sender to send it again.",
+  damagedShort: "Altered or incomplete",
+  forbidden: "This server allows no files in encrypted rooms.",
+  notUpdated: "Files in encrypted rooms work once the server's update is complete.",
+  loading: (name: string, percent: number) => `Loading ${name}: ${percent}%`,
+  loadingFiles: "Loading the files to forward them…",
+  forwarding: (room: string) => `Forwarding to ${room}. Keep this app open until the files are uploaded.`,
+};
+
+const de: typeof en = {
+  damaged: "Diese Datei wurde verändert oder ist unvollständig und wird deshalb nicht geöffnet. Lass sie dir noch einmal senden.",
+  damagedShort: "Verändert oder unvollständig",
+  forbidden: "Dieser Server erlaubt keine Dateien in verschlüsselten Räumen.",
+  notUpdated: "Dateien gehen in verschlüsselten Räumen, sobald das Update des Servers abgeschlossen ist.",
+  loading: (name, percent) => `${name} wird geladen: ${percent} %`,
+  loadingFiles: "Die Dateien werden zum Weiterleiten geladen …",
+  forwarding: (room) => `Wird an ${room} weitergeleitet. Lass die App offen, bis die Dateien hochgeladen sind.`,
+};
+
+export const fileTexts = inLanguage({ en, de });
