@@ -41,8 +41,8 @@ afterAll(async () => {
   grace.rookery.close();
   await ada.leave();
   await server.stop();
-  // Lost races for a commit.
-  expect(ada.complaints.filter((text) => !/status of 409.*\/(group|keys)/.test(text))).toEqual([]);
+  // Lost races for a commit, and the forbidden file.
+  expect(ada.complaints.filter((text) => !/status of 409.*\/(group|keys)|status of 403.*\/uploads/.test(text))).toEqual([]);
 });
 
 const gracesCopy = (place: Id, text: RegExp): Promise<Message> =>
@@ -61,6 +61,19 @@ async function forward(text: string, to: string): Promise<void> {
   await ada.page.getByRole("menuitem", { name: "Forward" }).click();
   await press(dialog(ada, /^Forward/), new RegExp(to));
 }
+
+test("the page says so if the operator forbids files in encrypted rooms", async () => {
+  const { page } = ada;
+  await page.route(/uploads\?encrypted/, (route) => route.fulfill({ status: 403, json: { code: "forbidden" } }));
+  // On a busy machine the page may not wait for the response, and keep the file: so this chooses it until it is refused.
+  await until(async () => {
+    await page.locator(".composer input[type=file]").setInputFiles({ name: "plan.txt", mimeType: "text/plain", buffer: Buffer.from("plan") });
+    const [refusal, chosen] = [page.getByText("This server allows no files in encrypted rooms."), page.getByRole("button", { name: "Remove plan.txt" })];
+    await refusal.or(chosen).waitFor();
+    return (await refusal.isVisible()) || chosen.click();
+  }, "the refusal");
+  await page.unroute(/uploads\?encrypted/);
+});
 
 test("a photo is sent without its location, and shown from its own thumbnail; the server learns nothing of it", async () => {
   const { page } = ada;
