@@ -9,7 +9,7 @@
   import { layer } from "./lib/layers.js";
   import { fieldsOf, reason } from "./lib/reasons.js";
   import { roomHref, router, threadHref } from "./lib/route.svelte.js";
-  import { MessageSearch, searchIn, searchPanel, type FoundOrder } from "./lib/search.svelte.js";
+  import { isSearchPrivate, MessageSearch, searchPanel, type FoundOrder } from "./lib/search.svelte.js";
   import Avatar from "./parts/Avatar.svelte";
   import Icon from "./parts/Icon.svelte";
   import RoomSign from "./parts/RoomSign.svelte";
@@ -31,25 +31,38 @@
 
   const text = $derived(searchPanel.text ?? "");
   const filter = $derived(text === dismissed ? null : openFilter(text, caret?.text === text ? caret.at : text.length));
-  /** Words that somebody looks for in an encrypted room are probably from there, and the server could find nothing. */
-  const asked = $derived(chat.rooms.some((room) => room.encrypted && ` ${text}`.includes(` ${searchIn(room)}`)) ? "" : askable(text));
+  const query = $derived(askable(text));
+  const isPrivate = $derived(isSearchPrivate(chat.rooms));
+  /** Undefined until the code for encrypted rooms is loaded. The server receives nothing meanwhile. */
+  const onDevice = $derived(isPrivate ? chat.encryption?.deviceSearch() : undefined);
+  /** What the server receives. */
+  const asked = $derived(isPrivate ? (onDevice?.sendable ?? "") : query);
+  const maySendNames = $derived(!isPrivate || (onDevice?.serverUse === "while_typing" && asked === query));
+  const hits = $derived(onDevice?.mergedWith(search) ?? search.found);
+  const hasMore = $derived(search.hasMore || !!onDevice?.hits.hasMore);
+  const isAnswered = $derived((asked ? search.answered && !search.failure : !!onDevice?.coverage) && !onDevice?.isLoading);
   /** Half a name is no mistake. */
   const isChoosing = $derived(choices.all.length > 0 || choices.isAsking);
   const failure = $derived(isChoosing && search.failure instanceof Refusal && search.failure.code === "invalid" ? null : search.failure);
 
   $effect(() => {
+    const [device, text, sort] = [onDevice, query, order];
+    untrack(() => device?.begin(text, sort));
+  });
+  $effect(() => {
     const [text, sort] = [asked, order];
     untrack(() => search.begin(text, sort));
   });
   $effect(() => {
-    const open = filter;
-    return untrack(() => choices.offer(open));
+    const [open, mayAsk] = [filter, maySendNames];
+    return untrack(() => choices.offer(open, mayAsk));
   });
   onMount(() => {
     field.focus();
     const closed = isOnTop() ? layer(onclose) : () => {};
     return () => {
       search.end();
+      onDevice?.end();
       closed();
     };
   });
@@ -57,6 +70,11 @@
   function open({ room, seq, thread }: FoundMessage) {
     if (isOnTop()) onclose();
     router.go(thread ? threadHref(room, thread, seq) : roomHref(room, seq));
+  }
+
+  function more() {
+    if (search.hasMore) void search.more();
+    if (onDevice?.hits.hasMore) onDevice.more();
   }
 
   /** Adds a filter, which the user completes. */
@@ -132,7 +150,6 @@
       <option value="best">{t.bestFirst}</option>
     </select>
   </div>
-  {@render chat.encryption?.searchNote()}
   {#if choices.all.length}
     <div class="choices" {id} role="listbox" aria-label={filter?.name === "from" ? t.people : filter?.name === "in" ? t.rooms : t.filterValues}>
       {#each choices.all as choice, at (at)}
@@ -146,9 +163,10 @@
     </div>
   {/if}
   <div class="found" bind:this={box}>
+    {#if onDevice}{@render chat.encryption?.searchPlaces(onDevice)}{/if}
     {#if !search.complete}<p class="note">{t.stillIndexing}</p>{/if}
     <ul aria-label={t.foundMessages}>
-      {#each search.found as found (`${found.room} ${found.seq}`)}
+      {#each hits as found (`${found.room} ${found.seq}`)}
         {@const author = chat.profile(found.from)}
         <li>
           <button class="item" type="button" onclick={() => open(found)}>
@@ -164,8 +182,8 @@
       {/each}
     </ul>
     {#if failure}<p class="note danger" role="alert">{problem(failure)}</p>
-    {:else if search.answered && !search.failure && !search.found.length && !search.hasMore}<p class="soft none" role="status">{t.nothingFound}</p>{/if}
-    {#if search.hasMore}<button class="button small" type="button" onclick={() => search.more()}>{t.showMore}</button>{/if}
+    {:else if isAnswered && !hits.length && !hasMore}<p class="soft none" role="status">{onDevice?.coverage ? words.nothingSoFar : t.nothingFound}</p>{/if}
+    {#if hasMore}<button class="button small" type="button" onclick={more}>{t.showMore}</button>{/if}
   </div>
 </aside>
 

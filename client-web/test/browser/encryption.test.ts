@@ -3,10 +3,10 @@
  * of accessibility, and screenshots; Firefox always has them.
  */
 import { Rookery } from "@rookery/sdk";
-import type { Page } from "playwright-core";
+import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
-import { connectUser, PASSWORD } from "../users.js";
+import { connectUser, fill, PASSWORD } from "../users.js";
 import type { Options } from "./driver.js";
 import {
   compareNumbers, confirmDevice, createRoomToEncrypt, dialog, ENCRYPT, invite, letIn, makeNewKeys, openRoom, press, saveCode, setUp, signIn,
@@ -146,8 +146,6 @@ test("sending takes one write and waits for no lock, unless another tab has chan
 });
 
 test("what would tell the server a text says why it does not work, or asks first", async () => {
-  await press(ada.page.getByRole("main"), /^Search/);
-  await sees(ada, "Search finds no encrypted messages");
   await ada.say("/deploy secret");
   await sees(ada, "Commands that programs answer");
   const field = ada.page.getByRole("textbox", { name: /^Message to/ });
@@ -161,6 +159,37 @@ test("what would tell the server a text says why it does not work, or asks first
   await press(dialog(ada, "Forward without encryption?"), "Cancel");
   await press(dialog(ada, /^Forward/), "Close");
   expect(sent.filter((text) => text.includes(`${room}/previews`))).toEqual([]);
+});
+
+test("encrypted rooms are searched on the device, and the server receives only the words that are meant for it", async () => {
+  const { page } = ada;
+  const panel = page.getByRole("complementary", { name: "Search messages" });
+  const [field, hits] = [panel.getByRole("searchbox"), panel.getByRole("list", { name: "Found messages" }).getByRole("button")];
+  const askServer = panel.getByRole("button", { name: "Send these words to the server" });
+  /** Timers fire in order, so this one follows those after which the page would ask the server. */
+  const typeAndPause = (into: Locator, text: string) => into.fill(text).then(() => page.evaluate(() => new Promise((over) => setTimeout(over, 260))));
+
+  await page.keyboard.press("Control+k");
+  await typeAndPause(page.getByRole("searchbox"), "secret answ");
+  await page.getByRole("option", { name: /^Search messages for/ }).click();
+  await hits.filter({ hasText: "secret answer" }).waitFor();
+  await look(ada, "There are no older ones", "search");
+  for (const text of ["from:grace secret", 'in:"Vault" secret', 'in:"Yard" secret']) await typeAndPause(field, text);
+  await askServer.waitFor();
+  await field.fill("hello");
+  await askServer.click();
+  await hits.filter({ hasText: "Hello" }).waitFor();
+  expect(await panel.evaluate((all) => all.contains(document.activeElement))).toBe(true);
+  await typeAndPause(field, "hello secret");
+  await panel.getByText("Nothing found in the messages").waitFor();
+  await press(panel, "Close the search");
+
+  await press(page.getByRole("main"), /^Search/);
+  await typeAndPause(field, `${await field.inputValue()}secret -from:me -change -once`);
+  await until(async () => (await hits.count()) === 1, "one hit");
+  expect(await askServer.count()).toBe(0);
+  await press(panel, "Close the search");
+  expect(sent.flatMap((text) => /\/v1\/search\?q=([^&]*)/.exec(text)?.[1] ?? [])).toEqual(["hello"]);
 });
 
 test("a new device shows one notice, and everything after six digits", async () => {
@@ -375,6 +404,42 @@ longTest("somebody whom nobody lets in restarts encryption, and the others are a
   await look(ada, "no known member has let in", "unconfirmed");
   await press(ada.page, "Accept their keys");
   await ada.hears("secret after the restart");
+});
+
+longTest("a search goes back on request, and can be stopped", async () => {
+  const other = new Rookery({ server: server.url });
+  await other.signIn("ada", PASSWORD);
+  const { id } = await other.rest.createRoom({ name: "Attic", visibility: "private" });
+  await other.start();
+  await until(() => other.connection.state === "ready", "the connection");
+  await fill(other, id, ["heirloom", ...Array<string>(500).fill("dust")]);
+  other.close();
+  const { page } = ada;
+  await openRoom(ada, id);
+  for (const button of ["About this room", ENCRYPT]) await press(page, button);
+  await switchOn(ada);
+  await press(page.getByRole("dialog"), "Close");
+  await press(page.getByRole("main"), /^Search/);
+  const panel = page.getByRole("complementary", { name: "Search messages" });
+  await panel.getByRole("searchbox").fill('in:"Attic" heirloom');
+  await panel.getByText("Nothing found in the messages").waitFor();
+  await page.evaluate(() => {
+    const { fetch } = window;
+    const released = new Promise((release) => addEventListener("release", release));
+    window.fetch = (url, init) => (String(url).includes("/entries?") ? released.then(() => fetch(url, init)) : fetch(url, init));
+  });
+  await press(panel, "Search older messages");
+  await panel.getByRole("progressbar").waitFor();
+  await look(ada, "back to", "search-back");
+  await press(panel, "Stop");
+  await page.evaluate(() => dispatchEvent(new Event("release")));
+  await press(panel, "Search older messages");
+  await panel.getByText("Searched 501 messages. There are no older ones.").waitFor();
+  await panel.getByRole("button", { name: /heirloom/ }).click();
+  await ada.hears("heirloom");
+  await press(panel, "Close the search");
+  await openRoom(ada, room);
+  await page.getByRole("heading", { name: "Vault", level: 1 }).waitFor();
 });
 
 longTest("a browser remembers whom it saw removed when the server ends its sign-in", async () => {

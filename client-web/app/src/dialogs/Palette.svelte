@@ -8,11 +8,12 @@
   import { closeOnBackdrop, modal } from "../lib/layers.js";
   import { FixedOrder } from "../lib/order.js";
   import { roomHref, router } from "../lib/route.svelte.js";
-  import { searchPanel } from "../lib/search.svelte.js";
+  import { isSearchPrivate, searchPanel } from "../lib/search.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import AvatarImage from "../parts/AvatarImage.svelte";
   import BotBadge from "../parts/BotBadge.svelte";
   import Icon, { type IconName } from "../parts/Icon.svelte";
+  import { searchTexts as words } from "../texts/search.js";
 
   /** A command of the application. */
   export interface Command {
@@ -34,6 +35,7 @@
     /** The picture of a room. */
     avatar?: string | undefined;
     unread?: number;
+    keepsOpen?: true;
     run: () => unknown;
   }
 
@@ -52,6 +54,8 @@
   let searched = $state("");
   /** Enter came before the answer. */
   let isEntered = false;
+  /** The text may be meant for the search in encrypted rooms, so the server receives it only on request. */
+  const isPrivate = $derived(isSearchPrivate(chat.rooms));
   const order = new FixedOrder<ListedRoom>(({ id }) => id);
 
   /** Every word has to begin a word of the name. */
@@ -80,9 +84,11 @@
       { name: t.publicRooms, choices: rooms.filter((room) => !known.has(room.id)).slice(0, MOST).map((room) => ({
         key: room.id, label: t.joinNamed(room.name ?? ""), text: room.name ?? t.unnamedRoom, more: [t.members(room.member_count ?? 0), room.topic].filter(Boolean).join(" · "), icon: "hash", avatar: room.avatar, run: () => chat.join(room.id),
       })) },
-      { name: t.messages, choices: [{ key: "search", label: t.searchFor(wanted), text: t.searchFor(wanted), more: "", icon: "search", run: () => (searchPanel.text = wanted) }] },
     ];
-    return [...here, ...answered].filter((group) => group.choices.length > 0);
+    const messages: Group = { name: t.messages, choices: [{ key: "search", label: t.searchFor(wanted), text: t.searchFor(wanted), more: "", icon: "search", run: () => (searchPanel.text = wanted) }] };
+    const lookUp: Group = { name: words.sendsWords, choices: [{ key: "look up", label: words.lookUp(wanted), text: words.lookUp(wanted), more: "", icon: "browse", keepsOpen: true, run: () => search(wanted) }] };
+    const further = isPrivate && wanted ? [messages, ...(answered.length ? answered : [lookUp])] : answered.length ? [...answered, messages] : [];
+    return [...here, ...further].filter((group) => group.choices.length > 0);
   });
   const choices = $derived(groups.flatMap((group) => group.choices));
   const highlighted = new Highlighted(() => choices, ({ key }) => key);
@@ -91,7 +97,7 @@
     const wanted = text.trim();
     isEntered = false;
     highlighted.goTo(null);
-    if (!wanted) return;
+    if (!wanted || isPrivate) return;
     const pause = setTimeout(() => void search(wanted), PAUSE_MS);
     return () => clearTimeout(pause);
   });
@@ -110,7 +116,7 @@
   }
 
   async function run(choice: Choice) {
-    onclose();
+    if (!choice.keepsOpen) onclose();
     try {
       await choice.run();
     } catch (error) {
@@ -176,6 +182,7 @@
   .item { cursor: pointer; }
   .sign { position: relative; display: grid; place-items: center; width: 22px; height: 22px; border-radius: 6px; color: var(--soft); }
   .name { flex: 0 1 auto; max-width: 60%; font-size: var(--text-l); }
+  .name:has(+ .grow:empty) { max-width: none; }
   .unread { font-weight: 650; }
   .none { padding: var(--s5); text-align: center; }
   .none:not(:empty) { margin-top: calc(-1 * var(--s2)); }

@@ -10,8 +10,10 @@
   import { keys } from "./keys.svelte.js";
   import KeySettings from "./KeySettings.svelte";
   import RoomNotices from "./RoomNotices.svelte";
+  import type { DeviceSearch } from "./search/devicesearch.svelte.js";
+  import SearchPlaces from "./search/SearchPlaces.svelte";
 
-  export { codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote };
+  export { codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchPlaces };
 </script>
 
 {#snippet listMark(room: ListedRoom)}
@@ -31,9 +33,7 @@
 
 {#snippet keySettings()}<KeySettings />{/snippet}
 
-{#snippet searchNote()}
-  {#if chat.rooms.some((room) => room.encrypted)}<p class="soft tiny beside">{words.limits.search}</p>{/if}
-{/snippet}
+{#snippet searchPlaces(search: DeviceSearch)}<SearchPlaces {search} />{/snippet}
 
 {#snippet reportNote(room: ListedRoom)}
   {#if room.encrypted}<p class="note">{words.limits.reports} {words.reasonIsReadable}</p>{/if}
@@ -52,5 +52,4 @@
   /* In a narrow header, the whole word wraps to a hidden second line, and only the icon is left. */
   .lock { display: inline-flex; flex-wrap: wrap; column-gap: var(--s1); max-width: 100%; height: 1.3em; overflow: hidden; margin-inline-end: var(--s2); font-weight: 550; vertical-align: top; outline-offset: -2px; }
   .lock span { display: flex; align-items: center; height: 100%; }
-  .beside { padding: var(--s2) var(--s4); }
 </style>

@@ -7,13 +7,17 @@ import { encryptionTexts as words, type Feature } from "../texts/encryption.js";
 import { keys, type Question } from "./keys.svelte.js";
 import Overlays from "./Overlays.svelte";
 import { remarkOn } from "./remarks.js";
-import { codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote } from "./Snippets.svelte";
+import { DeviceSearch } from "./search/devicesearch.svelte.js";
+import { codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchPlaces } from "./Snippets.svelte";
 
 const whyNot = (feature: Feature): string => words.limits[feature];
+/** It keeps its index until the session ends. */
+let deviceSearch: DeviceSearch | undefined;
 
 const parts = {
-  codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchNote, remarkOn, whyNot,
+  codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchPlaces, remarkOn, whyNot,
   explain: (feature: Feature) => chat.tell(whyNot(feature)),
+  deviceSearch: () => (deviceSearch ??= new DeviceSearch()),
   isLocked: (room: ListedRoom) => keys.isLocked(room),
   hidesMessages: (room: ListedRoom) => keys.hidesMessages(room),
 

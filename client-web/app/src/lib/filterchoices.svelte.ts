@@ -27,10 +27,10 @@ export class FilterChoices {
   /** Whether the server may still add some. */
   isAsking = $state(false);
 
-  /** Returns what ends the offer. */
-  offer(filter: OpenFilter | null): () => void {
-    [this.all, this.at, this.isAsking] = [filter ? known(filter).slice(0, MOST) : [], 0, filter?.name === "from"];
-    if (filter?.name !== "from") return () => {};
+  /** Returns what ends the offer. `mayAsk`: the server may receive the name, with the words that follow it. */
+  offer(filter: OpenFilter | null, mayAsk: boolean): () => void {
+    [this.all, this.at, this.isAsking] = [filter ? known(filter).slice(0, MOST) : [], 0, mayAsk && filter?.name === "from"];
+    if (!mayAsk || filter?.name !== "from") return () => {};
     let isCurrent = true;
     const pause = setTimeout(async () => {
       const found = await chat.rookery.rest.findUsers(filter.value.replace(/^@/, ""), MOST).catch(() => null);

@@ -12,11 +12,11 @@ export interface OpenFilter {
   end: number;
 }
 
-const NAMES = "from|in|before|after|on|has|mentions";
+export const FILTER_NAMES = "from|in|before|after|on|has|mentions";
 /** As the server reads them. */
-const QUOTES = '"“”„‟«»‹›＂「」『』〝〞';
-const OPEN = new RegExp(`(?<=(?:^|\\s)-?)(${NAMES})[:：]\\s*([${QUOTES}]?)([^${QUOTES}:：]*)$`, "iu");
-const EMPTY = new RegExp(`(?<=^|\\s)-?(?:${NAMES})[:：]\\s*(?:[${QUOTES}]?$|(?=-?(?:${NAMES})[:：]))`, "giu");
+export const QUOTES = '"“”„‟«»‹›＂「」『』〝〞';
+const OPEN = new RegExp(`(?<=(?:^|\\s)-?)(${FILTER_NAMES})[:：]\\s*([${QUOTES}]?)([^${QUOTES}:：]*)$`, "iu");
+const EMPTY = new RegExp(`(?<=^|\\s)-?(?:${FILTER_NAMES})[:：]\\s*(?:[${QUOTES}]?$|(?=-?(?:${FILTER_NAMES})[:：]))`, "giu");
 const REST_OF_WORD = /^\S*/u;
 const PART_OF_DAY = /^(\d{0,4}|\d{4}-\d{0,2}|\d{4}-\d{1,2}-0?)$/;
 

@@ -13,6 +13,18 @@ export function searchIn({ id, name, peer, people }: ListedRoom): string {
   return name && !people && !/^@|"/.test(name) ? `in:"${name}" ` : `in:${id} `;
 }
 
+let hadEncryptedRoom = false;
+
+/**
+ * Whether what the user types into a search may be meant for an encrypted room, and must not be sent unasked. It stays true when the last
+ * such room is gone, because the words may still be in the field.
+ */
+export function isSearchPrivate(rooms: readonly ListedRoom[]): boolean {
+  return (hadEncryptedRoom ||= rooms.some(({ encrypted, role }) => encrypted && role));
+}
+
+/** Hits of a page. */
+export const FOUND_AT_ONCE = 30;
 /** After the last key, before the server is asked. */
 const PAUSE_MS = 250;
 
@@ -59,7 +71,7 @@ export class MessageSearch {
   async #ask(cursor: string | null): Promise<void> {
     const asked = ++this.#asked;
     try {
-      const page = await this.rest.searchMessages(this.#text, { sort: this.#sort, cursor, limit: 30 });
+      const page = await this.rest.searchMessages(this.#text, { sort: this.#sort, cursor, limit: FOUND_AT_ONCE });
       // Meanwhile, something else is looked for.
       if (asked !== this.#asked) return;
       this.found = cursor === null ? page.items : [...this.found, ...page.items];

@@ -39,7 +39,7 @@
     return topic || (visibility === "private" ? t.privateRoom : t.publicRoom);
   });
 
-  const search = () => (room.encrypted ? chat.encryption?.explain("search") : (searchPanel.text = searchIn(room)));
+  const search = () => (searchPanel.text = searchIn(room));
 
   /** The dialog that follows returns the focus to where it was. */
   function choose({ run }: Action) {

@@ -13,7 +13,7 @@ const en = {
   whatWontWork: "What won't work",
   limits: {
     files: "Files can't be sent in encrypted rooms: they can't be encrypted yet.",
-    search: "Search finds no encrypted messages: the server can't read them.",
+    search: "Search runs on your device, so it takes longer to find old messages.",
     notifications: "Notifications have no text while the app is closed: they come from the server.",
     webhooks: "Webhooks don't work: they have no keys.",
     previews: "Links get no previews: the server would learn the address.",
@@ -187,7 +187,7 @@ const de: typeof en = {
   whatWontWork: "Was nicht funktioniert",
   limits: {
     files: "Dateien gehen in verschlüsselten Räumen nicht: Sie lassen sich noch nicht verschlüsseln.",
-    search: "Die Suche findet keine verschlüsselten Nachrichten: Der Server kann sie nicht lesen.",
+    search: "Die Suche läuft auf deinem Gerät. Alte Nachrichten zu finden dauert deshalb länger.",
     notifications: "Benachrichtigungen haben bei geschlossener App keinen Text: Sie kommen vom Server.",
     webhooks: "Webhooks funktionieren nicht: Sie haben keine Schlüssel.",
     previews: "Links bekommen keine Vorschau: Der Server würde die Adresse erfahren.",

@@ -8,6 +8,9 @@ const en = {
   },
   inRoom: (room: string) => `in ${room}`,
   inThreadOf: (room: string) => `in a thread in ${room}`,
+  nothingSoFar: "Nothing found in the messages that were searched.",
+  lookUp: (name: string) => `Find people and public rooms named “${name}”`,
+  sendsWords: "Sends these words to the server",
 };
 
 const de: typeof en = {
@@ -17,6 +20,9 @@ const de: typeof en = {
   },
   inRoom: (room) => `in ${room}`,
   inThreadOf: (room) => `in einem Thread in ${room}`,
+  nothingSoFar: "In den durchsuchten Nachrichten nichts gefunden.",
+  lookUp: (name) => `Personen und öffentliche Räume namens „${name}“ finden`,
+  sendsWords: "Sendet diese Wörter an den Server",
 };
 
 export const searchTexts = inLanguage({ en, de });
