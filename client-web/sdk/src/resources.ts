@@ -148,6 +148,10 @@ export interface MessageReport {
   seq: Seq;
   /** Its words at the time of the report, even if it was edited or deleted since. Cards, the sender's name and file names have their own lines. */
   text: string;
+  /** The message is encrypted. The server has decrypted it with the reporter's keys, and checked the author's signatures. */
+  verified?: true;
+  /** If it is `verified`: the reported versions before `text`, oldest first. */
+  earlier_texts?: string[];
   author: Profile;
   reporter: Profile;
   at: Millis;

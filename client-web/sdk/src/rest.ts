@@ -178,7 +178,7 @@ export class Rest {
   pin = (room: Id, seq: Seq) => this.ask<void>("PUT", `/v1/rooms/${room}/pins/${seq}`);
   unpin = (room: Id, seq: Seq) => this.ask<void>("DELETE", `/v1/rooms/${room}/pins/${seq}`);
 
-  /** Reports a message to the administrators of its room and of the server. */
+  /** Reports a message to the administrators of its room and of the server. They can read an encrypted one only after `encryption.report`. */
   report = (room: Id, seq: Seq, reason = "") => this.ask<void>("POST", `/v1/rooms/${room}/entries/${seq}/report`, { reason });
   /** The reported messages of a room, for its administrators. */
   reports = (room: Id) => this.ask<List<MessageReport>>("GET", `/v1/rooms/${room}/reports`);

@@ -151,9 +151,6 @@ test("what would tell the server a text says why it does not work, or asks first
   const field = ada.page.getByRole("textbox", { name: /^Message to/ });
   await field.fill(":owl:");
   await until(async () => (await field.inputValue()) === "🦉", "the emoji");
-  await choose(ada, "secret answer", /^Report/);
-  await sees(ada, "Reports have no proof");
-  await press(dialog(ada, /^Report/), "Report");
   await choose(ada, "secret answer", /^Forward/);
   await press(dialog(ada, /^Forward/), "Yard");
   await press(dialog(ada, "Forward without encryption?"), "Cancel");
@@ -190,6 +187,27 @@ test("encrypted rooms are searched on the device, and the server receives only t
   expect(await askServer.count()).toBe(0);
   await press(panel, "Close the search");
   expect(sent.flatMap((text) => /\/v1\/search\?q=([^&]*)/.exec(text)?.[1] ?? [])).toEqual(["hello"]);
+});
+
+test("a report shows what it reveals, and the room's administrators read all versions", async () => {
+  await grace.say("rude remark");
+  await grace.hears("rude remark");
+  const field = grace.page.getByRole("textbox", { name: /^Message to/ });
+  await field.press("ArrowUp");
+  await until(async () => (await field.inputValue()) === "rude remark", "the message in the field");
+  await grace.say("kind remark");
+  await ada.hears("kind remark");
+  await choose(ada, "kind remark", /^Report/);
+  const form = dialog(ada, /^Report/);
+  await form.getByRole("listitem").filter({ hasText: /Version 1.*rude remark/s }).waitFor();
+  await look(ada, "All other messages stay encrypted", "report");
+  await press(form, "Report");
+  await form.waitFor({ state: "detached" });
+  await press(ada.page, "About this room");
+  const reports = ada.page.getByRole("region", { name: "Reported messages" });
+  await look(ada, "the author really wrote this", "reports");
+  expect(await reports.locator("blockquote").allInnerTexts()).toEqual(["rude remark", "kind remark"]);
+  await press(ada.page.getByRole("dialog"), "Close");
 });
 
 test("a new device shows one notice, and everything after six digits", async () => {

@@ -5,6 +5,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { MemoryStore, Rookery, textOf, withMentions, type Id, type Platform, type RookeryOptions, type Seq, type Socket } from "@rookery/sdk";
 import { answerMessages } from "@rookery/sdk/bot";
+import type { MessageVersion } from "@rookery/sdk/encryption";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { FolderKeys } from "../../sdk/src/encryption/folder.js";
 import { NodeSocket } from "../../sdk/src/nodesocket.js";
@@ -115,6 +116,28 @@ test("edits, reactions, threads, pins, deletions, news and the list work as in o
   await later.rookery.start();
   await until(() => textOf(later.rookery.room(room)!.last!) === "secret call", "the last message");
   expect(later.rookery.room(room)).toMatchObject({ encrypted: true, mentions: 1 });
+});
+
+test("a report proves the versions of one message, and a forged one is refused", async () => {
+  const { ada, grace, room } = await pair();
+  const [seq, other] = [await say(ada, room, "secret insult"), await say(ada, room, "secret aside")];
+  ada.rookery.edit(room, seq, "secret apology");
+  await reads(grace, room, "secret apology");
+  const [versions, [aside]] = [await grace.keys.evidence(room, seq), await grace.keys.evidence(room, other)];
+  expect(versions.map(textOf)).toEqual(["secret insult", "secret apology"]);
+  const [original, edit] = versions as [MessageVersion, MessageVersion];
+  const alteredKey = (original.key!.startsWith("A") ? "B" : "A") + original.key!.slice(1);
+  for (const forged of [aside!, { seq, key: aside!.key }, { seq, key: edit.key }, { seq, key: alteredKey }]) {
+    await expect(grace.keys.report(room, seq, [forged, edit])).rejects.toMatchObject({ code: "invalid" });
+  }
+  expect((await ada.rookery.rest.reports(room)).items).toEqual([]);
+
+  ada.rookery.edit(room, seq, "secret afterthought");
+  await reads(grace, room, "secret afterthought");
+  await grace.keys.report(room, seq, versions, "rude");
+  expect((await ada.rookery.rest.reports(room)).items).toMatchObject([
+    { seq, verified: true, text: "secret apology", earlier_texts: ["secret insult"], reason: "rude", author: { id: ada.rookery.me } },
+  ]);
 });
 
 test("unsent messages are stored once and in order over a lost answer, a restart and new keys", async () => {

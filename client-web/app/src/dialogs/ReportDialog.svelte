@@ -1,5 +1,7 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
+  import type { MessageVersion } from "@rookery/sdk/encryption";
+  import { onMount, untrack } from "svelte";
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { isConversation } from "../lib/conversations.js";
@@ -13,9 +15,17 @@
   const id = $props.id();
   let why = $state("");
   const attempt = new Attempt(() => onclose());
+  const isEncrypted = untrack(() => !!room.encrypted);
+  /** What the report reveals of an encrypted message. An edit after they are shown is not added. */
+  let versions = $state.raw<MessageVersion[]>();
+  const loading = new Attempt();
+
+  const load = () => loading.run(async () => (versions = await (await chat.rookery.encryption()).evidence(room.id, line.seq)));
+  onMount(() => void (isEncrypted && load()));
 
   const report = attempt.submit(async () => {
-    await chat.rookery.rest.report(room.id, line.seq, why.trim());
+    if (versions) await (await chat.rookery.encryption()).report(room.id, line.seq, versions, why.trim());
+    else await chat.rookery.rest.report(room.id, line.seq, why.trim());
     chat.tell(t.wasReported);
   });
 </script>
@@ -29,11 +39,12 @@
       <input class="input" {id} bind:value={why} maxlength="256" autocomplete="off" autofocus dir="auto" />
       <small>{isConversation(room) ? t.reportToServer : t.reportToRoom}{room.durability === "ephemeral" ? ` ${t.reportIsKept}` : ""}</small>
     </div>
-    {@render chat.encryption?.reportNote(room)}
-    <Failure error={attempt.failure} />
+    {#if versions}{@render chat.encryption?.revealed(versions)}{:else if loading.busy}<p class="soft" role="status">{t.moment}</p>{/if}
+    <Failure error={loading.failure ?? attempt.failure} />
     <div class="line end">
       <button class="button" type="button" onclick={onclose}>{t.cancel}</button>
-      <button class="button danger primary" disabled={attempt.busy}>{t.report}</button>
+      {#if loading.failure}<button class="button" type="button" onclick={load}>{t.tryAgain}</button>{/if}
+      <button class="button danger primary" disabled={attempt.busy || (isEncrypted && !versions)}>{t.report}</button>
     </div>
   </form>
 </Dialog>

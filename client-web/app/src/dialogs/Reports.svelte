@@ -5,6 +5,8 @@
   import { chat } from "../lib/chat.svelte.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
   import { roomHref, router } from "../lib/route.svelte.js";
+  import ReportedTexts from "../parts/ReportedTexts.svelte";
+  import { reportTexts as words } from "../texts/reports.js";
   import ConfirmDialog from "./ConfirmDialog.svelte";
 
   /** The reported messages of a room, for its administrators. `onleave`: a message is shown in the room. */
@@ -46,12 +48,7 @@
         {@const { seq, author } = about[0]!}
         <li>
           <p dir="auto"><strong>{authorName(author)}</strong></p>
-          <!-- The message may have been edited between two reports. -->
-          {#each new Set(about.map(({ text }) => text)) as text (text)}
-            <!-- A long text scrolls, so the keyboard must reach it. -->
-            <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-            <p class="text" tabindex="0">{text || (room.encrypted ? chat.encryption?.whyNot("reports") : t.files(1))}</p>
-          {/each}
+          <ReportedTexts reports={about} noText={room.encrypted ? words.notRevealed : t.files(1)} />
           {#each about as { reporter, at, reason: why } (reporter.id)}<p class="soft tiny" dir="auto">{t.reportedBy(reporter.display_name, shortMoment(at))}{why ? `: ${why}` : ""}</p>{/each}
           <div class="line">
             <button class="button small" type="button" onclick={() => show(seq)}>{t.showInRoom}</button>
@@ -69,6 +66,5 @@
 <style>
   ul { display: grid; gap: var(--s3); max-height: 320px; overflow-y: auto; }
   li { display: grid; gap: var(--s1); padding: var(--s3); border: 1px solid var(--line); border-radius: var(--radius); overflow-wrap: anywhere; }
-  .text { max-height: 10rem; overflow-y: auto; white-space: pre-wrap; unicode-bidi: plaintext; }
   .line { margin-top: var(--s1); }
 </style>

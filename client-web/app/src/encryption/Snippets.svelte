@@ -1,6 +1,7 @@
 <script lang="ts" module>
   /** What the components of all pages show of encryption. */
   import type { ListedRoom } from "@rookery/sdk";
+  import type { MessageVersion } from "@rookery/sdk/encryption";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
@@ -9,11 +10,12 @@
   import EncryptDialog from "./EncryptDialog.svelte";
   import { keys } from "./keys.svelte.js";
   import KeySettings from "./KeySettings.svelte";
+  import Revealed from "./Revealed.svelte";
   import RoomNotices from "./RoomNotices.svelte";
   import type { DeviceSearch } from "./search/devicesearch.svelte.js";
   import SearchPlaces from "./search/SearchPlaces.svelte";
 
-  export { codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchPlaces };
+  export { codeReminder, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces };
 </script>
 
 {#snippet listMark(room: ListedRoom)}
@@ -35,9 +37,7 @@
 
 {#snippet searchPlaces(search: DeviceSearch)}<SearchPlaces {search} />{/snippet}
 
-{#snippet reportNote(room: ListedRoom)}
-  {#if room.encrypted}<p class="note">{words.limits.reports} {words.reasonIsReadable}</p>{/if}
-{/snippet}
+{#snippet revealed(versions: MessageVersion[])}<Revealed {versions} />{/snippet}
 
 {#snippet integrationsNote()}
   <p class="soft tiny">{words.limits.notifications}</p>

@@ -8,14 +8,14 @@ import { keys, type Question } from "./keys.svelte.js";
 import Overlays from "./Overlays.svelte";
 import { remarkOn } from "./remarks.js";
 import { DeviceSearch } from "./search/devicesearch.svelte.js";
-import { codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchPlaces } from "./Snippets.svelte";
+import { codeReminder, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces } from "./Snippets.svelte";
 
 const whyNot = (feature: Feature): string => words.limits[feature];
 /** It keeps its index until the session ends. */
 let deviceSearch: DeviceSearch | undefined;
 
 const parts = {
-  codeReminder, headerLock, integrationsNote, keySettings, listMark, reportNote, roomNotices, searchPlaces, remarkOn, whyNot,
+  codeReminder, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces, remarkOn, whyNot,
   explain: (feature: Feature) => chat.tell(whyNot(feature)),
   deviceSearch: () => (deviceSearch ??= new DeviceSearch()),
   isLocked: (room: ListedRoom) => keys.isLocked(room),

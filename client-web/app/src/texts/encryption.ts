@@ -18,7 +18,7 @@ const en = {
     webhooks: "Webhooks don't work: they have no keys.",
     previews: "Links get no previews: the server would learn the address.",
     commands: "Commands that programs answer don't work: the server would read them.",
-    reports: "Reports have no proof of what a message said: the server can't read it.",
+    reports: "A member who reports a message shows it, with its files, to the server's administrators.",
     oldClients: "Old apps can neither read nor write here: they can't encrypt.",
   },
   goodToKnow: "Good to know",
@@ -27,12 +27,21 @@ const en = {
     "This web app comes from the server. Whoever controls that could change the app to read along.",
     "Beta: no outside cryptographer has reviewed this encryption yet.",
   ],
-  reasonIsReadable: "Your reason is not encrypted.",
   askForward: {
     title: "Forward without encryption?",
     text: "That room is not encrypted, so the server can read this message there.",
     act: "Forward",
   },
+
+  // Reports
+  reveals: "What this report reveals",
+  version: (number: number) => `Version ${number}`,
+  wasNotEncrypted: "not encrypted, so the server can read it already",
+  withCards: "With all that its cards say.",
+  revealsOnlyThis: "These administrators and the server's operator can then read this, with proof of who wrote it. All other messages stay encrypted.",
+  revealsFiles: "The server's administrators and its operator can also open these files.",
+  revealsNothing: "This device can't open the message, so the report does not include its text.",
+  reasonIsReadable: "Your reason is not encrypted.",
 
   // The recovery code
   recoveryCode: "Recovery code",
@@ -192,7 +201,7 @@ const de: typeof en = {
     webhooks: "Webhooks funktionieren nicht: Sie haben keine Schlüssel.",
     previews: "Links bekommen keine Vorschau: Der Server würde die Adresse erfahren.",
     commands: "Befehle, auf die Programme antworten, gehen nicht: Der Server würde sie lesen.",
-    reports: "Meldungen belegen nicht, was in einer Nachricht stand: Der Server kann sie nicht lesen.",
+    reports: "Wer eine Nachricht meldet, zeigt sie samt ihren Dateien der Administration des Servers.",
     oldClients: "Alte Apps können hier weder lesen noch schreiben: Sie können nicht verschlüsseln.",
   },
   goodToKnow: "Gut zu wissen",
@@ -201,12 +210,20 @@ const de: typeof en = {
     "Diese Web-App kommt vom Server. Wer ihn kontrolliert, könnte die App ändern, um mitzulesen.",
     "Beta: Diese Verschlüsselung wurde noch nicht von unabhängigen Fachleuten geprüft.",
   ],
-  reasonIsReadable: "Deine Begründung wird nicht verschlüsselt.",
   askForward: {
     title: "Unverschlüsselt weiterleiten?",
     text: "Jener Raum ist nicht verschlüsselt. Der Server kann diese Nachricht dort lesen.",
     act: "Weiterleiten",
   },
+
+  reveals: "Was diese Meldung offenlegt",
+  version: (number) => `Fassung ${number}`,
+  wasNotEncrypted: "unverschlüsselt, der Server kann sie schon lesen",
+  withCards: "Mit allem, was auf ihren Karten steht.",
+  revealsOnlyThis: "Diese Administratoren und der Betreiber des Servers können das dann lesen, mit einem Beleg, von wem es stammt. Alle anderen Nachrichten bleiben verschlüsselt.",
+  revealsFiles: "Die Administratoren und der Betreiber des Servers können auch diese Dateien öffnen.",
+  revealsNothing: "Dieses Gerät kann die Nachricht nicht öffnen. Die Meldung enthält ihren Text deshalb nicht.",
+  reasonIsReadable: "Deine Begründung wird nicht verschlüsselt.",
 
   recoveryCode: "Wiederherstellungscode",
   yourCode: "Dein Wiederherstellungscode",

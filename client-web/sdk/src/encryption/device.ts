@@ -1,6 +1,6 @@
 /** `Device` of the crate `encryption/`, which documents its methods. `encryption/wasm` is the other side of this file. */
-import type { Body, Entry, Id } from "../wire.js";
-import type { AccountStatus, Draft, Opened, RoomStatus, SignOutProgress } from "./status.js";
+import type { Body, Entry, Id, Seq } from "../wire.js";
+import type { AccountStatus, Draft, MessageVersion, Opened, RoomStatus, SignOutProgress } from "./status.js";
 import { StorageFailure, type CachedRecords } from "./storage.js";
 import { instantiate, type Message } from "./wasi.js";
 
@@ -65,6 +65,7 @@ export class Device {
   confirm = (room: Id): Promise<RoomStatus> => this.call({ confirm: [room] });
   restart = (room: Id, users: Id[]): Promise<RoomStatus> => this.call({ restart: [room, users] });
   renew = (room: Id): Promise<RoomStatus> => this.call({ renew: [room] });
+  evidence = (room: Id, seq: Seq): Promise<MessageVersion[]> => this.call({ evidence: [room, seq] });
   seal = (room: Id, draft: Draft, refresh: boolean): Promise<Body> => this.call({ seal: [room, draft, refresh] });
   /** `seal`, if that needs neither the storage nor the server. It does not wait for other calls. */
   trySeal = (room: Id, draft: Draft): Body | undefined => this.tryCall({ seal: [room, draft, false] });

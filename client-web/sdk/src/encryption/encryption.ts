@@ -3,12 +3,12 @@ import type { Client } from "../client.js";
 import { Emitter } from "../emitter.js";
 import type { Refusal } from "../refusal.js";
 import { isEqual } from "../snapshots.js";
-import type { Body, Entry, Id } from "../wire.js";
+import type { Body, Entry, Id, Seq } from "../wire.js";
 import type { Decrypter } from "./decrypter.js";
 import type { Device } from "./device.js";
 import type { Keys } from "./keys.js";
 import type { Sealer } from "./sealer.js";
-import type { AccountStatus, Draft, RoomStatus, SignOutProgress } from "./status.js";
+import type { AccountStatus, Draft, MessageVersion, RoomStatus, SignOutProgress } from "./status.js";
 
 export interface EncryptionEvents {
   account: AccountStatus;
@@ -105,6 +105,18 @@ export class Encryption extends Emitter<EncryptionEvents> {
   /** Tries again for entries that are `waiting` or `withheld`. The others stay the same objects. */
   async decryptAgain(room: Id, entries: readonly Entry[]): Promise<Entry[]> {
     return this.signIn().decrypter.decryptAgain(room, entries);
+  }
+
+  /** What a report of a message reveals: the versions that this device can read, oldest first. Of more than ten, the first and the newest nine. */
+  evidence = (room: Id, seq: Seq): Promise<MessageVersion[]> => this.#call((device) => device.evidence(room, seq));
+
+  /**
+   * Reports a message, and gives the server the keys of these versions and their files. Pass the result of `evidence` that the user has
+   * agreed to. Fails with `invalid` if a key does not decrypt its version of this message.
+   */
+  async report(room: Id, seq: Seq, versions: readonly Pick<MessageVersion, "seq" | "key">[], reason = ""): Promise<void> {
+    const keys = versions.flatMap(({ seq, key }) => (key === null ? [] : { seq, key }));
+    await this.client.auth.request("POST", `/v1/rooms/${room}/entries/${seq}/report`, { reason, ...(keys.length && { keys }) });
   }
 
   /** For requests of your own: calls `send` with the sealed body, and with a new one if that fails with `stale_keys`. */

@@ -16,7 +16,7 @@ import { MemoryKeys } from "./storage.js";
 
 export { decryptFile, type DownloadOptions } from "../download.js";
 export type { Encryption, EncryptionEvents } from "./encryption.js";
-export type { AccountStatus, Draft, PersonStatus, RoomStatus, SignOutProgress } from "./status.js";
+export type { AccountStatus, Draft, MessageVersion, PersonStatus, RoomStatus, SignOutProgress } from "./status.js";
 export type { KeyStorage } from "./storage.js";
 
 /** Longest wait for the library on a slow network. */

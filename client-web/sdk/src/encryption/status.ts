@@ -1,5 +1,5 @@
 /** What the library takes and tells: the JSON of `encryption/src/status.rs`. */
-import type { Body, Id, Kind, Seq } from "../wire.js";
+import type { Body, Id, Kind, Millis, Seq } from "../wire.js";
 
 /** Whether this device has its user's keys. */
 export type AccountStatus =
@@ -50,6 +50,17 @@ export interface Draft {
   id: string;
   kind: Kind;
   target?: Seq;
+  body: Body;
+}
+
+/** What a message said at one time. */
+export interface MessageVersion {
+  /** The entry with this content: the message, or one of its edits. */
+  seq: Seq;
+  at: Millis;
+  /** Decrypts this entry and no other. Null if it is from before the room was encrypted. */
+  key: string | null;
+  /** Decrypted. It contains the keys of its files. */
   body: Body;
 }
 

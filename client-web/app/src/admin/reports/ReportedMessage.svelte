@@ -1,6 +1,7 @@
 <script lang="ts">
   import { chat } from "../../lib/chat.svelte.js";
   import { moment, t } from "../../lib/language.svelte.js";
+  import ReportedTexts from "../../parts/ReportedTexts.svelte";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";
   import { fullNameOf, roomNameOf } from "../format.js";
@@ -44,12 +45,7 @@
 
 <li class="card padded stack">
   <PersonLabel user={author} more={place} isLink={admin.isFull}>{#if author.disabled}<span class="tag danger">{people.disabled}</span>{/if}</PersonLabel>
-  <!-- The message may have been edited between two reports. -->
-  {#each new Set(reports.map(({ text }) => text)) as text (text)}
-    <!-- A long text scrolls, so the keyboard must reach it. -->
-    <!-- svelte-ignore a11y_no_noninteractive_tabindex -->
-    <blockquote class:soft={!text} tabindex="0">{text || words.noText}</blockquote>
-  {/each}
+  <ReportedTexts {reports} noText={words.noText} />
   <ul>
     {#each reports as { reporter, at, reason } (reporter.id)}
       <li class="help">{t.reportedBy(fullNameOf(reporter), moment(at))}{#if reason}: <bdi class="reason">{reason}</bdi>{/if}</li>
@@ -65,6 +61,5 @@
 </li>
 
 <style>
-  blockquote { max-height: 14rem; margin: 0; padding: var(--s3) var(--s4); overflow-y: auto; border-radius: var(--radius); background: var(--side); white-space: pre-wrap; unicode-bidi: plaintext; }
   .reason { color: var(--ink); }
 </style>
