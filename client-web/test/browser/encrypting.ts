@@ -96,7 +96,7 @@ export async function unlockWithCode(person: Person, code: string): Promise<void
 
 /** On a new device, without another one or the code. Returns the new recovery code. */
 export async function makeNewKeys(person: Person): Promise<string> {
-  for (const button of ["Unlock this device", "I have neither", "Make new keys"]) await press(person.page, button);
+  for (const button of ["Unlock this device", "I have neither", "Get a new code"]) await press(person.page, button);
   return saveCode(person);
 }
 
@@ -120,7 +120,7 @@ export async function compareNumbers(person: Person, name: string, sharesHistory
 
 export async function signOutLostDevice(person: Person, code: string, rooms: number): Promise<void> {
   await person.openSettings("Account");
-  const [profile, form] = [person.page.getByRole("dialog").first(), dialog(person, "Sign out a device with keys")];
+  const [profile, form] = [person.page.getByRole("dialog").first(), dialog(person, "Sign out an unlocked device")];
   await press(profile.getByRole("listitem"), /^Sign out/);
   await form.getByLabel("Recovery code").fill(code);
   await press(form, "Sign out");

@@ -84,7 +84,7 @@ async function signOutLast(person: Person): Promise<void> {
   await person.page.evaluate(() => (location.hash = "#/"));
   await person.openSettings();
   await press(person.page, "Sign out");
-  await look(person, "no device has your keys", "last-device");
+  await look(person, "none of your devices can read", "last-device");
   await press(dialog(person, "Do you have your recovery code?"), "Sign out");
   await person.page.getByLabel("Password", { exact: true }).waitFor();
 }
@@ -99,7 +99,10 @@ test("without encrypted rooms, neither the page nor its service worker loads any
 
 test("a room is encrypted after its limits were shown, and an invited person reads all of it", async () => {
   room = await createRoomToEncrypt(ada, "Vault");
-  await look(ada, "This web app comes from the server", "switch-on");
+  await look(ada, "no outside expert has checked", "switch-on");
+  expect(await dialog(ada, ENCRYPT).getByRole("listitem").count()).toBe(3);
+  await ada.page.getByText("What else changes").click();
+  await sees(ada, "This web app comes from the server");
   await switchOn(ada);
   await look(ada, "Your recovery code", "code");
   await saveCode(ada);
@@ -107,9 +110,14 @@ test("a room is encrypted after its limits were shown, and an invited person rea
   await ada.hears("secret plan");
   await invite(ada, "grace");
   await sees(ada, "Can't read here before setting up encryption");
+  const adasPage = ada.page.url();
+  await ada.page.goto("about:blank");
   await openRoom(grace, room, true);
-  await look(grace, "You need keys of your own", "invited");
+  await look(grace, "set up encryption once", "invited");
   code = await setUp(grace);
+  await look(grace, "You are waiting for", "first-wait");
+  expect(await grace.page.getByRole("button", { name: /Restart|Nobody can/ }).count()).toBe(0);
+  await ada.page.goto(adasPage);
   await grace.hears("secret plan");
   await grace.say("secret answer");
   await ada.hears("secret answer");
@@ -214,7 +222,12 @@ test("a new device shows one notice, and everything after six digits", async () 
   await choose(ada, "secret plan", /^Pin/);
   await signIn(phone);
   await openRoom(phone, room);
-  await look(phone, "does not have your keys yet", "locked");
+  await look(phone, "can't read your encrypted messages yet", "locked");
+  await grace.openSettings("Account");
+  const devices = grace.page.getByRole("region", { name: "Signed-in devices" }).getByRole("listitem");
+  await devices.filter({ hasText: "Can read your encrypted messages", hasNot: grace.page.getByRole("button") }).waitFor();
+  await look(grace, "Not unlocked for encrypted messages", "devices");
+  await press(grace.page.getByRole("dialog"), "Close");
   expect(await phone.page.locator("article").count()).toBe(0);
   await unlockWithDevice(phone, async (digits) => {
     await look(grace, "A new device asks", "request");
@@ -336,11 +349,12 @@ longTest("new keys open what follows when a member lets them in, and the history
   await signIn(grace);
   await openRoom(grace, room);
   expect(await makeNewKeys(grace)).not.toBe(code);
-  await look(grace, "has let you in", "waiting");
-  await sees(phone, "does not have your keys yet");
-  await look(ada, "has new keys", "new-keys");
+  await look(grace, "You are waiting for", "waiting");
+  await sees(phone, "can't read your encrypted messages yet");
+  await look(ada, "has set up encryption again", "new-keys");
   await letIn(ada);
   await look(grace, "before you were let in", "withheld");
+  await until(() => grace.isInSight(grace.page.getByText("before you were let in")), "the reason in sight");
   await ada.say("secret for new keys");
   await grace.hears("secret for new keys");
   expect(await grace.stored("secret plan").count()).toBe(0);
@@ -370,11 +384,11 @@ longTest("somebody with keys who is missing from the members is pointed out", as
 longTest("a text that the server has put in place of a message is hidden", async () => {
   await ada.page.evaluate(() => {
     const { parse } = JSON;
-    JSON.parse = (text) => parse(text.includes?.('"type":"entries"') ? text.replace(/"body":\{[^{}]*"sealed"[^{}]*\}/, '"body":{"text":"forged"}') : text);
+    JSON.parse = (text) => parse(text.includes?.('"type":"entries"') ? text.replace(/"body":\{[^{}]*"sealed"[^{}]*\}/, '"body":{"text":"planted"}') : text);
   });
   await grace.say("secret original");
   await look(ada, "A message is hidden", "rejected");
-  expect(await ada.page.getByText("forged").count()).toBe(0);
+  expect(await ada.page.getByText("planted").count()).toBe(0);
   await ada.page.reload();
   await ada.hears("secret original");
 });
@@ -414,13 +428,13 @@ longTest("somebody whom nobody lets in restarts encryption, and the others are a
   await openRoom(ada, plainRoom);
   await openRoom(grace, room);
   await grace.openSettings("Account");
-  for (const button of ["I have lost my recovery code", "Make new keys"]) await press(grace.page, button);
+  for (const button of ["I have lost my recovery code", "Get a new code"]) await press(grace.page, button);
   await saveCode(grace);
-  for (const button of ["Close", "Nobody can let me in", "Restart encryption"]) await press(grace.page, button);
+  for (const button of ["Close", "Encrypted", "Nobody can let me in", "Restart encryption"]) await press(grace.page, button);
   await grace.say("secret after the restart");
   await openRoom(ada, room);
-  await look(ada, "no known member has let in", "unconfirmed");
-  await press(ada.page, "Accept their keys");
+  await look(ada, "who they seem to be", "unconfirmed");
+  await press(ada.page, "It is really them");
   await ada.hears("secret after the restart");
 });
 

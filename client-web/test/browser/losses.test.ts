@@ -105,10 +105,10 @@ test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a device reads on after the 
   await field().fill("secret draft");
   const restore = server.backUp();
   await ada.openSettings("Account");
-  for (const button of ["I have lost my recovery code", "Make new keys"]) await press(ada.page, button);
+  for (const button of ["I have lost my recovery code", "Get a new code"]) await press(ada.page, button);
   const code = await dialog(ada, "Your recovery code").locator("code").innerText();
   await restore();
-  await ada.page.getByText("your keys are still on this device").waitFor();
+  await ada.page.getByText("this device is still unlocked").waitFor();
   await signIn(ada);
   await expectNothingCoveredOnPhone();
   await openRoom(ada, plainRoom);
@@ -122,7 +122,7 @@ test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a device reads on after the 
 test.skipIf(process.env["ROOKERY_TEST_CASSANDRA"])("a new password asks first on a device without keys, and then deletes those of the others", async () => {
   await signIn(phone);
   await openRoom(phone, room);
-  await phone.page.getByText("does not have your keys yet").waitFor();
+  await phone.page.getByText("can't read your encrypted messages yet").waitFor();
   await phone.openSettings("Account");
   await phone.page.locator("summary", { hasText: "Change password" }).click();
   await phone.page.getByLabel("Current password").last().fill(PASSWORD);

@@ -32,7 +32,8 @@
     {#each pins as pin (pin.seq)}
       <li>
         <p class="soft tiny"><strong dir="auto">{chat.author(pin.from)}</strong> · {shortMoment(pin.at)}</p>
-        <div class="text" dir="auto"><Markup text={textOf(pin)} mentions={mentionsOf(pin)} /><Files files={filesOf(pin)} place={{ room: room.id, seq: pin.seq }} onopen={(file) => view(pin, file)} /></div>
+        {#if pin.sealed}<p class="soft">{chat.encryption?.whyHidden(pin)}</p>
+        {:else}<div class="text" dir="auto"><Markup text={textOf(pin)} mentions={mentionsOf(pin)} /><Files files={filesOf(pin)} place={{ room: room.id, seq: pin.seq }} onopen={(file) => view(pin, file)} /></div>{/if}
         <div class="line">
           <button class="button small" type="button" onclick={() => open(pin)}>{t.showInRoom}</button>
           {#if room.role !== "member" && !room.archived}<button class="button small" type="button" onclick={() => unpin(pin)}><Icon name="unpin" size={15} />{t.unpin}</button>{/if}

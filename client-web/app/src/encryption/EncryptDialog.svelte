@@ -52,6 +52,6 @@
     <button class="button" type="button" onclick={cancel}>{t.cancel}</button>
     {#if loading.failure}<button class="button primary" type="button" onclick={load}>{t.tryAgain}</button>
     {:else if isLocked}<button class="button primary" type="button" onclick={() => (keys.dialog = "unlock")}>{words.unlock}</button>
-    {:else}<button class="button primary" type="button" disabled={!members || members.isTooMany || attempt.busy} onclick={switchOn}>{restarts ? words.restart : words.switchOn}</button>{/if}
+    {:else}<button class="button primary" class:danger={restarts} type="button" disabled={!members || members.isTooMany || attempt.busy} onclick={switchOn}>{restarts ? words.restart : words.switchOn}</button>{/if}
   </div>
 </Dialog>

@@ -2,18 +2,19 @@
   import type { ListedRoom } from "@rookery/sdk";
   import Icon from "../parts/Icon.svelte";
   import { Attempt } from "../lib/attempt.svelte.js";
+  import { chat } from "../lib/chat.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import { keys } from "./keys.svelte.js";
-  import EncryptDialog from "./EncryptDialog.svelte";
   import { nameOf } from "./remarks.js";
 
   /** Says what to do in a room whose keys this device lacks. It takes the place of the messages, unless some can be read. */
   let { room }: { room: ListedRoom } = $props();
   const attempt = new Attempt();
-  let isRestarting = $state(false);
   const status = $derived(keys.rooms.get(room.id));
   const unconfirmed = $derived(status?.people.filter(({ standing }) => standing === "unconfirmed").map(({ user }) => nameOf(user)).join(", ") ?? "");
+  /** Who can let the user in. While there is somebody, a restart would only hide messages, so only the room's details offer it. */
+  const members = $derived(status?.people.filter(({ user, standing }) => user !== chat.me?.id && ["member", "without_history"].includes(standing)) ?? []);
 </script>
 
 <div class="locked" class:brief={!keys.hidesMessages(room)}>
@@ -30,14 +31,15 @@
   {:else if status?.access === "unconfirmed"}
     <p class="soft" role="status">{words.unconfirmed(unconfirmed)}</p>
     <button class="button primary" type="button" disabled={attempt.busy} onclick={() => attempt.run(() => keys.api.confirm(room.id))}>{words.goOnWith}</button>
-    <button class="link" type="button" onclick={() => (isRestarting = true)}>{words.goOnWithout}</button>
+    <button class="link" type="button" onclick={() => (keys.restarting = room.id)}>{words.goOnWithout}</button>
+  {:else if members.length}
+    <p class="soft" role="status">{words.waitsForMember(members.length === 1 ? nameOf(members[0]!.user) : words.anotherMember)}</p>
   {:else}
-    <p class="soft" role="status">{words.waitsForMember}</p>
-    <button class="link" type="button" onclick={() => (isRestarting = true)}>{words.nobodyCan}</button>
+    <p class="soft" role="status">{words.nobodyIsLeft}</p>
+    <button class="button" type="button" onclick={() => (keys.restarting = room.id)}>{words.restart}</button>
   {/if}
   <Failure error={attempt.failure} />
 </div>
-{#if isRestarting}<EncryptDialog {room} restarts onclose={() => (isRestarting = false)} />{/if}
 
 <style>
   .locked { display: grid; flex: 1; place-content: center; justify-items: center; gap: var(--s3); padding: var(--s4); overflow-y: auto; text-align: center; }

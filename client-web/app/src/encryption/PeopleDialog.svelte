@@ -19,6 +19,11 @@
   let compared = $state.raw<PersonStatus | null>(null);
   const attempt = new Attempt();
   const comparing = new Attempt(() => (compared = null));
+
+  function offerRestart() {
+    keys.restarting = status!.room;
+    onclose();
+  }
 </script>
 
 <Dialog title={words.title} {onclose} wide>
@@ -48,6 +53,7 @@
   </section>
   <Failure error={attempt.failure} />
   <Limits />
+  {#if keys.isReady && status?.access === "waiting"}<div><button class="link" type="button" onclick={offerRestart}>{words.nobodyCan}</button></div>{/if}
 </Dialog>
 {#if compared}
   {@const { user, safety_number } = compared}

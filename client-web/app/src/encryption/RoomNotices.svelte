@@ -7,6 +7,7 @@
   import { reason } from "../lib/reasons.js";
   import { chat } from "../lib/chat.svelte.js";
   import { encryptionTexts as words } from "../texts/encryption.js";
+  import EncryptDialog from "./EncryptDialog.svelte";
   import { keys } from "./keys.svelte.js";
   import LockedRoom from "./LockedRoom.svelte";
   import { isUnlisted, loadMembers, type Members } from "./members.js";
@@ -29,7 +30,6 @@
   const having = (...standings: PersonStatus["standing"][]) => status?.people.filter(({ user, standing }) => user !== chat.me?.id && standings.includes(standing)) ?? [];
   const names = (people: PersonStatus[]) => people.map(({ user }) => nameOf(user)).join(", ");
   const entries = $derived(log.shown(chat.timelines.get(id) ?? chat.rookery.timeline(id)).entries);
-  const has = (state: string) => entries.some((entry) => entry.encryption === state && !entry.masked);
   /** The list says who is invited, also to those who can't ask the server for them. */
   const strangers = $derived(unlisted.filter(({ user }) => !invitedIn(entries).includes(user)));
   const lastChange = $derived(entries.findLast(({ kind, body }) => kind === "membership" && body?.["change"] === "joined")?.seq);
@@ -38,6 +38,9 @@
     likes.isPaused = true;
     return () => (likes.isPaused = false);
   });
+
+  // A member may let the user in while the question is open.
+  $effect(() => void (keys.isLocked(room) || (keys.restarting = null)));
 
   $effect(() => {
     void lastChange;
@@ -77,11 +80,10 @@
       {@render notice(words[person.standing === "waiting" ? "waits" : "hasNewKeys"](nameOf(person.user)), words.letIn, () => letIn(person).catch(chat.tellError))}
     {/each}
     {#if having("no_keys").length}{@render notice(words.withoutKeys(names(having("no_keys"))))}{/if}
-    {#if has("waiting")}{@render notice(status?.awaits_keys ? words.awaitsKeys : words.loadsKeys)}
-    {:else if has("withheld")}{@render notice(words.withheld)}{/if}
   {/if}
 </div>
 {#if keys.isLocked(room)}<LockedRoom {room} />{/if}
+{#if keys.restarting === id}<EncryptDialog {room} restarts onclose={() => (keys.restarting = null)} />{/if}
 {#if keys.detailed === id}<PeopleDialog {status} invited={members?.invited ?? []} {unlisted} onletin={letIn} onclose={() => (keys.detailed = null)} />{/if}
 
 <style>

@@ -1,8 +1,7 @@
 <script lang="ts" module>
   /** What the components of all pages show of encryption. */
-  import type { ListedRoom } from "@rookery/sdk";
+  import type { Device, ListedRoom } from "@rookery/sdk";
   import type { MessageVersion } from "@rookery/sdk/encryption";
-  import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";
@@ -15,7 +14,7 @@
   import type { DeviceSearch } from "./search/devicesearch.svelte.js";
   import SearchPlaces from "./search/SearchPlaces.svelte";
 
-  export { codeReminder, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces };
+  export { codeReminder, deviceMark, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces };
 </script>
 
 {#snippet listMark(room: ListedRoom)}
@@ -33,6 +32,13 @@
 
 {#snippet codeReminder()}<CodeReminder />{/snippet}
 
+<!-- A locked device knows only about itself. -->
+{#snippet deviceMark({ device, current }: Device)}
+  {@const { account } = keys}
+  {#if account?.state === "ready" && account.devices.includes(device)}<span class="device mark tiny"><Icon name="lock" size={13} />{words.deviceReads}</span>
+  {:else if account && account.state !== "no_keys" && (current || keys.isReady)}<span class="device soft tiny">{words.deviceIsLocked}</span>{/if}
+{/snippet}
+
 {#snippet keySettings()}<KeySettings />{/snippet}
 
 {#snippet searchPlaces(search: DeviceSearch)}<SearchPlaces {search} />{/snippet}
@@ -49,6 +55,7 @@
 
 <style>
   .mark { color: var(--accent); }
+  .device { display: flex; align-items: center; gap: var(--s1); }
   /* In a narrow header, the whole word wraps to a hidden second line, and only the icon is left. */
   .lock { display: inline-flex; flex-wrap: wrap; column-gap: var(--s1); max-width: 100%; height: 1.3em; overflow: hidden; margin-inline-end: var(--s2); font-weight: 550; vertical-align: top; outline-offset: -2px; }
   .lock span { display: flex; align-items: center; height: 100%; }

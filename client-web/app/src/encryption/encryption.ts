@@ -6,17 +6,16 @@ import { chat } from "../lib/chat.svelte.js";
 import { encryptionTexts as words, type Feature } from "../texts/encryption.js";
 import { keys, type Question } from "./keys.svelte.js";
 import Overlays from "./Overlays.svelte";
-import { remarkOn } from "./remarks.js";
+import { remarkOn, whyHidden } from "./remarks.js";
 import { DeviceSearch } from "./search/devicesearch.svelte.js";
-import { codeReminder, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces } from "./Snippets.svelte";
+import { codeReminder, deviceMark, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces } from "./Snippets.svelte";
 
 const whyNot = (feature: Feature): string => words.limits[feature];
 /** It keeps its index until the session ends. */
 let deviceSearch: DeviceSearch | undefined;
 
 const parts = {
-  codeReminder, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces, remarkOn, whyNot,
-  explain: (feature: Feature) => chat.tell(whyNot(feature)),
+  codeReminder, deviceMark, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces, remarkOn, whyHidden, whyNot,
   deviceSearch: () => (deviceSearch ??= new DeviceSearch()),
   isLocked: (room: ListedRoom) => keys.isLocked(room),
   hidesMessages: (room: ListedRoom) => keys.hidesMessages(room),

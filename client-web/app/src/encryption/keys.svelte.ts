@@ -33,6 +33,8 @@ class Keys {
   /** The room that the user is asked to encrypt, and the one whose details are shown. */
   offered = $state<Id | null>(null);
   detailed = $state<Id | null>(null);
+  /** The room whose encryption the user is asked to restart. */
+  restarting = $state<Id | null>(null);
   approving = $state<Id | null>(null);
   lost = $state.raw<{ device: Id; done(): void } | null>(null);
   question = $state.raw<(Question & { answer(isYes: boolean): void }) | null>(null);

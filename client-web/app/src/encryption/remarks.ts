@@ -5,20 +5,32 @@ import { isolated } from "../lib/direction.js";
 import type { RoomEvent } from "../lib/lines.js";
 import { router } from "../lib/route.svelte.js";
 import { encryptionTexts as words } from "../texts/encryption.js";
+import { keys } from "./keys.svelte.js";
 
 export const nameOf = (user: Id): string => isolated(chat.name(user));
 
-/** Nothing for most entries. Messages without keys have one notice for all, above the list. */
+/** Nothing for most entries. */
 export function remarkOn(entry: Entry): RoomEvent | undefined {
   const { seq, at, from } = entry;
   const text = sentence(entry);
-  return text && { seq, at, from, what: { type: "remark", text } };
+  return text && { seq, at, from, what: { type: "remark", text, hidesMessage: !!entry.sealed } };
+}
+
+/** Why this device can't show a message of the open room, and what helps. */
+export function whyHidden({ from, encryption }: Entry): string {
+  if (encryption === "rejected") return words.rejected(nameOf(from));
+  const status = router.current.page === "room" ? keys.rooms.get(router.current.room) : undefined;
+  const standing = status?.people.find(({ user }) => user === chat.me?.id)?.standing;
+  if (encryption === "withheld") return words.cantOpen[standing === "without_history" ? "beforeNewCode" : "beforeJoining"];
+  if (keys.account && !keys.isReady) return words.cantOpen.locked;
+  if (status && status.access !== "ready") return words.cantOpen.notLetIn;
+  return words.cantOpen[status?.awaits_keys ? "awaitsMember" : "loading"];
 }
 
 /** A function, because names and the language change. */
 function sentence(entry: Entry): (() => string) | undefined {
   const { kind, from, body, encryption, masked } = entry;
-  if (isMessage(entry) && !masked && encryption === "rejected") return () => words.rejected(nameOf(from));
+  if (isMessage(entry) && !masked && entry.sealed) return () => whyHidden(entry);
   if (isMessage(entry) && !masked && encryption === "out_of_place") return () => words.outOfPlace(nameOf(from));
   if (kind !== "commit" || !body) return undefined;
   if (body["number"] === 1) return () => words.switchedOn(nameOf(from));

@@ -18,7 +18,8 @@ export function nameFiles(files: readonly FileInfo[]): string {
 /** The text of a message, or what stands for its files. */
 export const gist = (text: string, files: readonly FileInfo[] = []): string => shortcodes.replace(plain(text)) || nameFiles(files);
 
-export function gistOf(entry: Pick<Entry, "from" | "body">): string {
+export function gistOf(entry: Pick<Entry, "from" | "body" | "sealed">): string {
+  if (entry.sealed) return t.messageHidden;
   const notice = noticeOf(entry);
   return notice ? t.notice(notice) : gist(textOf(entry), filesOf(entry));
 }

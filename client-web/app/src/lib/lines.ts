@@ -96,7 +96,7 @@ export type Happening =
   | { type: "topic"; topic: string }
   | { type: "pin"; seq: Seq; isPinned: boolean }
   | { type: "reason"; reason: string }
-  | { type: "remark"; text(): string }
+  | { type: "remark"; text(): string; hidesMessage: boolean }
   | { type: "settings" };
 
 export interface LineOptions {

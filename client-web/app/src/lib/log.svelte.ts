@@ -1,5 +1,6 @@
 /** Loads what the message list of a room shows, besides the SDK's live timeline. */
 import { filesOf, maskDeleted, textOf, type Entry, type FileInfo, type Id, type PageOfLog, type Rookery, type Seq, type Timeline } from "@rookery/sdk";
+import { t } from "./language.svelte.js";
 import type { MessageLine } from "./lines.js";
 import { fromPage, grow, show, type Past, type Shown } from "./past.js";
 import { PresentMessages } from "./present.svelte.js";
@@ -84,7 +85,7 @@ export class RoomLog {
   /** A message that is not in the list, as it is now. Undefined while it is being loaded; null if the user can't read it. */
   quotation(seq: Seq): Quotation | null | undefined {
     const entry = this.present.get(seq);
-    return entry && { from: entry.from, text: textOf(entry), files: filesOf(entry), masked: !!entry.masked };
+    return entry && { from: entry.from, text: entry.sealed ? t.messageHidden : textOf(entry), files: filesOf(entry), masked: !!entry.masked };
   }
 
   /** A line with the edit or deletion that is behind the loaded entries, if there is one. */

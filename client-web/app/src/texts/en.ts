@@ -87,7 +87,7 @@ export const en = {
   sendLink: "Send a link",
   backToSignIn: "Back to signing in",
   chooseNewPassword: "Choose a new password",
-  resetDeletesKeys: "This signs out all your devices, and deletes their encryption keys. You will need your recovery code to read your encrypted messages. If you don't have it, first make a new one on a device that is still signed in.",
+  resetDeletesKeys: "This signs out all your devices. You will then need your recovery code to read your encrypted messages. If you don't have it, first get a new one on a device that is still signed in.",
   resetAnyway: "Change password anyway",
   newPasswordSet: "Your password was changed, and all your devices were signed out.",
   confirmEmail: "Confirm your e-mail address",
@@ -98,7 +98,7 @@ export const en = {
   goOn: "Continue",
   needsInvitation: "To create an account, open the invitation link that you were sent.",
   signedOut: "You have been signed out.",
-  signedOutWithKeys: "Your session has ended, but your keys are still on this device. Sign in with the same account to read your encrypted rooms again.",
+  signedOutWithKeys: "Your session has ended, but this device is still unlocked. Sign in with the same account to read your encrypted rooms again.",
 
   // Rooms
   rooms: "Rooms",
@@ -122,6 +122,7 @@ export const en = {
   noRooms: "No rooms yet.",
   findOne: "Find one",
   isTyping: "typing…",
+  messageHidden: "Encrypted message that this device can't open. The room says why.",
   messageDeleted: "message deleted",
   messageErased: "message erased",
   unread: " unread",
@@ -565,7 +566,7 @@ export const en = {
     unsupported: "This server does not support this kind of message.",
     locked: "This device did not have your keys at that time.",
     no_access: "This device did not have the room's keys at that time.",
-    storage_failed: "This browser could not read or save the room's keys. Free some disk space, or copy the text and reload the page.",
+    storage_failed: "This browser could not read or save what it needs for encryption. Free some disk space, or copy the text and reload the page.",
   } as Record<string, string>,
   /** Why a file was refused, after it was uploaded. */
   fileReasons: {
