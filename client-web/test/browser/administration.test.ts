@@ -3,8 +3,10 @@ import { Rookery, type Id } from "@rookery/sdk";
 import { readFileSync } from "node:fs";
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { logo } from "../../demo/pictures.js";
+import { enter, newDevice, registerWithKeys } from "../keyusers.js";
 import { MailServer } from "../mailserver.js";
-import { freePort, Server, WITHOUT_LIMITS } from "../server.js";
+import { freePort, Server, until, WITHOUT_LIMITS } from "../server.js";
 import { PASSWORD } from "../users.js";
 import { Person } from "./person.js";
 
@@ -186,6 +188,28 @@ test("health says what to do, draws charts and sends a test mail", async () => {
   await sees("has accepted the mail");
   await sees("No uploaded files were found.");
   await isAccessible("health");
+});
+
+test("the report of an encrypted message has its text and its picture", async () => {
+  const [author, reporter] = [await newDevice(server), await newDevice(server)];
+  clients.push(author.rookery, reporter.rookery);
+  await Promise.all([registerWithKeys(author, "mallory"), registerWithKeys(reporter, "rita")]);
+  const { id } = await author.rookery.rest.direct(reporter.rookery.me);
+  await reporter.rookery.rest.direct(author.rookery.me);
+  await author.keys.encrypt(id, [reporter.rookery.me]);
+  await enter(author, id);
+  author.rookery.files.send(id, [Object.assign(new Blob([new Uint8Array(logo())], { type: "image/png" }), { name: "proof.png" })], "sealed insult");
+  const seq = await until(() => author.rookery.messages(id)[0]?.seq, "the message");
+  await reporter.keys.report(id, seq, await reporter.keys.evidence(id, seq));
+  await open("Reports");
+  await press("Refresh");
+  const report = item("sealed insult");
+  await sees("the author really wrote this", report);
+  await report.getByText("Reported files").click();
+  await press("Show picture", report);
+  await until(() => report.getByRole("img", { name: "proof.png" }).evaluate((picture: HTMLImageElement) => picture.naturalWidth === 256), "the picture");
+  await press("Dismiss", report);
+  await confirm("Dismiss");
 });
 
 test("a webhook is switched off and handed over", async () => {

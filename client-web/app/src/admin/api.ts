@@ -1,10 +1,10 @@
 /** The REST routes for administrators. They are not in the SDK, which every user loads. `password` is the caller's own. */
-import type { Id, List, Millis, Seq } from "@rookery/sdk";
+import { filesOf, type Id, type List, type Millis, type Seq } from "@rookery/sdk";
 import { chat } from "../lib/chat.svelte.js";
 import type { Cursor } from "./paged.js";
 import type {
   Account, AccountDetails, ActivityEntry, ActivityFilter, AdminRoom, DailyUsage, HandOver, Health, Integration, Invitation, InvitationRequest,
-  Report, ResetLink, Retention, RoomName, Settings, SettingsChange, StorageUse,
+  Report, ReportedFile, ResetLink, Retention, RoomName, Settings, SettingsChange, StorageUse,
 } from "./resources.js";
 
 const PAGE_SIZE = 50;
@@ -38,6 +38,11 @@ export const api = {
   revokeRoomInvitation: (room: RoomName, id: Id) => ask("DELETE", `admin/rooms/${room.id}/invites/${id}`),
 
   reports: (cursor: Cursor) => page<Report>("reports", cursor),
+  /** The author has written the descriptors, so they are checked. */
+  reportedFiles: async (room: Id, seq: Seq): Promise<ReportedFile[]> => {
+    const { items } = await ask<List<{ file: unknown; url: string }>>("GET", `reports/${room}/${seq}/files`);
+    return items.flatMap(({ file, url }) => filesOf({ body: { files: [file] } }).map((checked) => ({ file: checked, url })));
+  },
   dismissReports: (room: Id, seq: Seq) => ask("DELETE", `reports/${room}/${seq}`),
   deleteReported: (room: Id, seq: Seq) => ask("POST", `admin/reports/${room}/${seq}/delete-message`),
 

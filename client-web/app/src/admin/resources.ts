@@ -1,5 +1,5 @@
 /** The JSON objects of the REST routes for administrators. */
-import type { Device, Id, MessageReport, Millis, OutgoingHook, Profile, RestRoom, Role } from "@rookery/sdk";
+import type { Device, FileInfo, Id, MessageReport, Millis, OutgoingHook, Profile, RestRoom, Role } from "@rookery/sdk";
 
 export interface RoomName {
   id: Id;
@@ -60,6 +60,13 @@ export interface Report extends MessageReport {
   /** Absent for limited administrators, as is the name. */
   room_kind?: "room" | "direct" | "group";
   room_name?: string;
+}
+
+/** A file of an encrypted message, with the keys that its report has revealed. */
+export interface ReportedFile {
+  file: FileInfo;
+  /** The encrypted content, for some minutes. */
+  url: string;
 }
 
 /** Without limits, everything is kept. */

@@ -10,6 +10,9 @@ import { remarkOn, whyHidden } from "./remarks.js";
 import { DeviceSearch } from "./search/devicesearch.svelte.js";
 import { codeReminder, deviceMark, headerLock, integrationsNote, keySettings, listMark, revealed, roomNotices, searchPlaces } from "./Snippets.svelte";
 
+/** For the administrators' page, which decrypts reported files. */
+export { decryptFile } from "@rookery/sdk/encryption";
+
 const whyNot = (feature: Feature): string => words.limits[feature];
 /** It keeps its index until the session ends. */
 let deviceSearch: DeviceSearch | undefined;

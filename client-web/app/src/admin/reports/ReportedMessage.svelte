@@ -10,6 +10,7 @@
   import { words as people } from "../texts/people.js";
   import { words } from "../texts/reports.js";
   import { messageKey } from "./grouping.js";
+  import ReportedFiles from "./ReportedFiles.svelte";
 
   /** A message with its `reports`, of which there is at least one. */
   let { reports }: { reports: Report[] } = $props();
@@ -46,6 +47,7 @@
 <li class="card padded stack">
   <PersonLabel user={author} more={place} isLink={admin.isFull}>{#if author.disabled}<span class="tag danger">{people.disabled}</span>{/if}</PersonLabel>
   <ReportedTexts {reports} noText={words.noText} />
+  {#if admin.isFull && reports.some(({ verified }) => verified)}<ReportedFiles {report} />{/if}
   <ul>
     {#each reports as { reporter, at, reason } (reporter.id)}
       <li class="help">{t.reportedBy(fullNameOf(reporter), moment(at))}{#if reason}: <bdi class="reason">{reason}</bdi>{/if}</li>
