@@ -16,7 +16,7 @@ async fn report(device: &TestDevice, room: RoomId, seq: Seq, keys: &[Value]) -> 
 }
 
 async fn listed(device: &TestDevice, room: RoomId) -> Value {
-    let report = device.get(&format!("/v1/rooms/{room}/reports")).await["items"][0].take();
+    let report = device.get(&format!("/v1/rooms/{room}/reports")).await["items"][0].clone();
     json!([report["verified"], report["earlier_texts"], report["text"]])
 }
 
