@@ -34,6 +34,9 @@ use crate::{
     session::{FrameClass, Notice, Session, StartGuard},
 };
 
+/// Most news of threads that wait. Beyond that, followers find replies when they list their threads.
+const MAX_UNTOLD_THREADS: usize = 10_000;
+
 /// What the actor has to do, in this order.
 #[derive(Debug)]
 pub(super) enum Output {
@@ -62,6 +65,8 @@ pub(super) struct UnreadState {
     fetching: HashMap<RoomId, Vec<HeadUpdate>>,
     /// Rooms whose deleted messages have to be looked up.
     deletion_lookups: HashSet<RoomId>,
+    /// News of threads that wait for the user's unread count in their room.
+    untold_threads: Vec<(UserId, ThreadHead)>,
     /// Unread messages that mention a user by name.
     mentions: HashMap<(UserId, RoomId), BTreeSet<Seq>>,
     /// What has changed in this node's rooms since the other nodes were told.
@@ -250,6 +255,9 @@ impl UnreadState {
 
     /// Sends what has changed since the last time. Rooms that lack deletions follow when these were looked up.
     pub(super) fn send_news(&mut self, out: &mut Vec<Output>) {
+        for (user, thread) in std::mem::take(&mut self.untold_threads) {
+            self.tell_of_thread(user, thread, out);
+        }
         if !self.fetching.is_empty() {
             return;
         }
@@ -302,13 +310,33 @@ impl UnreadState {
     }
 
     /// Tells these users what is new in a thread.
-    pub(super) fn thread(&self, users: &[UserId], thread: ThreadHead, out: &mut Vec<Output>) {
+    pub(super) fn thread(&mut self, users: &[UserId], thread: ThreadHead, out: &mut Vec<Output>) {
+        let (room, mut lookups) = (thread.room, Vec::new());
         for &user in users {
-            // Clients of release `d61934f` expect a room in each frame.
-            let Some(head) = self.unread(user, thread.room) else { continue };
-            let frame = ServerFrame::Heads(Heads { rooms: vec![head], threads: vec![thread] });
-            out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Ephemeral)));
+            if let Some(Membership { mark, .. }) = self.tell_of_thread(user, thread, out) {
+                lookups.push(MarkLookup { user, room, mark: mark.seq, is_new_mark: false });
+            }
         }
+        look_up_marks(lookups, out);
+    }
+
+    /// Clients of release `d61934f` expect a room with its count in each frame. If that count lacks totals, the news waits, and the
+    /// membership is returned.
+    fn tell_of_thread(
+        &mut self,
+        user: UserId,
+        thread: ThreadHead,
+        out: &mut Vec<Output>,
+    ) -> Option<Membership> {
+        let membership = self.membership(user, thread.room)?;
+        let Some(head) = self.count(user, membership) else {
+            self.untold_threads
+                .extend((self.untold_threads.len() < MAX_UNTOLD_THREADS).then_some((user, thread)));
+            return Some(membership);
+        };
+        let frame = ServerFrame::Heads(Heads { rooms: vec![head], threads: vec![thread] });
+        out.extend(self.told_sessions(user).map(|to| to.push(&frame, FrameClass::Ephemeral)));
+        None
     }
 }
 

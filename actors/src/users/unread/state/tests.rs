@@ -220,6 +220,23 @@ fn the_store_counts_behind_a_mark_within_the_log() {
 }
 
 #[test]
+fn a_reply_in_a_thread_is_told_although_the_count_of_its_room_is_being_looked_up() {
+    let mut state = UnreadState::new(true);
+    is_there(&mut state, 1);
+    mark_read(&mut state, 4);
+    let thread = ThreadHead { room: ROOM, root: 2, head: Some(5), read: None };
+    let Effects { frames, queries, .. } = Effects::of(|out| state.thread(&[USER], thread, out));
+    let [Query::Marks(lookups)] = &queries[..] else { panic!("{queries:?}") };
+    assert_eq!((frames, news(&mut state)), (vec![], vec![]));
+    let log = LogCounts { head: 5, total: totals(4), read: totals(3), ..LogCounts::default() };
+    answer(&mut state, Answer::Marks(lookups.clone(), Some(vec![log])));
+    let told =
+        Heads { rooms: vec![Head { room: ROOM, head: 5, unread: 1, mentions: 0 }], threads: vec![thread] };
+    assert_eq!(Effects::of(|out| state.send_news(out)).frames, [(1, ServerFrame::Heads(told))]);
+    assert_eq!(news(&mut state), []);
+}
+
+#[test]
 fn a_read_mark_that_arrives_late_does_not_move_back() {
     let mut state = UnreadState::new(true);
     is_there(&mut state, 1);
