@@ -110,9 +110,10 @@ impl Operations {
             name,
             full_name: None,
             email: None,
-            colour: COLOURS[user.as_u128() as usize % COLOURS.len()].to_owned(),
+            colour: colour_of(user),
             password_hash,
             disabled: false,
+            restricted: false,
             created_at: self.clock.now(),
             avatar: None,
         })
@@ -125,6 +126,11 @@ impl Operations {
             NewUser::NameTaken => Err(name_taken()),
         }
     }
+}
+
+/// The colour of a new account.
+pub(crate) fn colour_of(user: UserId) -> String {
+    COLOURS[user.as_u128() as usize % COLOURS.len()].to_owned()
 }
 
 /// The refusal for a signed-in user whose account is gone.

@@ -116,6 +116,7 @@ mod tests {
             email: Some("ada@example.org".to_owned()),
             colour: "#123456".to_owned(),
             password_hash: "$argon2id$".to_owned(),
+            restricted: false,
             disabled: false,
             created_at: 2,
             avatar: None,

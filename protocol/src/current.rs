@@ -8,8 +8,11 @@ use crate::{Body, Entry, Kind, Millis, encryption::is_sealed, files, markup};
 /// Most messages that one request reads.
 pub const MAX_MESSAGES: usize = 100;
 
+/// The field of a body that only a backend can write in its rooms. An edit without it keeps that of the message.
+pub const TRUSTED: &str = "trusted";
+
 /// Fields of a body that no edit changes. If a body becomes too large, the last ones are left out first.
-const UNEDITABLE: [&str; 3] = ["thread", "also_in_room", "mentions"];
+pub const UNEDITABLE: [&str; 3] = ["thread", "also_in_room", "mentions"];
 
 /// A message or reply after its edits and its deletion.
 ///
@@ -65,6 +68,9 @@ impl CurrentMessage {
 
 fn merged(old: &Body, new: &Body) -> Option<Body> {
     let (mut old, mut new): (Map<String, Value>, Map<String, Value>) = (old.parse().ok()?, new.parse().ok()?);
+    if !new.contains_key(TRUSTED) {
+        new.extend(old.remove_entry(TRUSTED));
+    }
     for field in UNEDITABLE {
         new.remove(field);
         new.extend(old.remove_entry(field));

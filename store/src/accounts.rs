@@ -3,7 +3,7 @@
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, Millis, RoomId, UserId};
 
-use crate::{Listing, StoreError};
+use crate::{Listing, StoreError, backends::BackendId};
 
 /// An account.
 #[derive(Clone, PartialEq, Eq)]
@@ -25,6 +25,8 @@ pub struct UserRecord {
     pub password_hash: String,
     /// Whether the account is blocked from signing in.
     pub disabled: bool,
+    /// Whether the user knows only their own rooms and the people in them: a guest, or the user of a backend.
+    pub restricted: bool,
     /// Creation time.
     pub created_at: Millis,
     /// The account's picture.
@@ -36,7 +38,35 @@ impl UserRecord {
     pub fn is_erased(&self) -> bool {
         self.disabled && self.display_name == ERASED_NAME
     }
+
+    /// The columns `password_hash` and `disabled`. Release `8844b0a6` knows no restrictions, so a restricted account is stored as disabled,
+    /// and the beginning of its hash says whether it really is.
+    pub(crate) fn access_columns(&self) -> (String, bool) {
+        let mark = match (self.restricted, self.disabled) {
+            (false, _) => "",
+            (true, false) => RESTRICTED,
+            (true, true) => RESTRICTED_AND_DISABLED,
+        };
+        ([mark, &self.password_hash].concat(), self.disabled || self.restricted)
+    }
+
+    /// The account whose fields are those columns.
+    pub(crate) fn decode_access(self) -> Self {
+        // That release leaves the hash when it erases an account.
+        let (hash, disabled) = match self.password_hash.strip_prefix(RESTRICTED) {
+            Some(hash) => (Some(hash), self.is_erased()),
+            None => (self.password_hash.strip_prefix(RESTRICTED_AND_DISABLED), true),
+        };
+        match hash.map(str::to_owned) {
+            Some(password_hash) => Self { password_hash, disabled, restricted: true, ..self },
+            None => self,
+        }
+    }
 }
+
+/// See [`UserRecord::access_columns`].
+pub(crate) const RESTRICTED: &str = "restricted:";
+const RESTRICTED_AND_DISABLED: &str = "restricted-disabled:";
 
 impl std::fmt::Debug for UserRecord {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -66,7 +96,7 @@ pub enum NewUser {
     NameTaken,
 }
 
-/// Which accounts a search finds.
+/// Which accounts a search finds. It never finds the users of backends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Among {
     /// Those that are not disabled.
@@ -77,7 +107,7 @@ pub enum Among {
 
 impl Among {
     pub(crate) fn includes(self, user: &UserRecord) -> bool {
-        self == Self::All || !user.disabled
+        (self == Self::All || !user.disabled) && BackendId::of_user(user.user).is_none()
     }
 }
 
@@ -231,6 +261,9 @@ pub trait Accounts: Send + Sync {
 
     /// Disables or enables an account; `false` if it does not exist.
     async fn set_disabled(&self, user: UserId, disabled: bool) -> Result<bool, StoreError>;
+
+    /// Restricts an account, or lifts that; `false` if it does not exist.
+    async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError>;
 
     /// Disables an account and removes its personal data: the display name becomes [`ERASED_NAME`]; full name,
     /// e-mail address and picture are deleted. The sign-in name stays reserved, so that nobody can impersonate the user. `false` if

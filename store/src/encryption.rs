@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 pub use crate::records::rooms::RoomEncryption;
 use crate::{
     StoreError,
+    backends::BackendId,
     documents::Record,
     integrations::RecordId,
     kinds::{Kind, SLOTS},
@@ -102,9 +103,11 @@ struct Column {
 
 /// Encryption.
 impl RoomRecord {
-    /// Whether it is of a kind that can be encrypted.
+    /// Whether it is of a kind that can be encrypted. A backend has to read its rooms.
     pub fn is_encryptable(&self) -> bool {
-        self.visibility != Visibility::Public && self.durability == Durability::Durable
+        self.visibility != Visibility::Public
+            && self.durability == Durability::Durable
+            && BackendId::of_room(self.room).is_none()
     }
 
     /// The number of the newest commit; 0 if it is not encrypted.

@@ -234,6 +234,7 @@ mod tests {
             email: None,
             colour: String::new(),
             password_hash: String::new(),
+            restricted: false,
             disabled: false,
             created_at: 0,
             avatar: None,

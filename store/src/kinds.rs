@@ -93,6 +93,16 @@ kinds! {
     CommitSummary = "commit_summary", Commit, Permanent;
     ReportedKeys = "reported_keys", Room, Expiring;
 
+    Backend = "backend", Server, Permanent;
+    ExternalIdentity = "external_identity", User, Permanent;
+    UserDetails = "user_details", User, Permanent;
+    RoomDetails = "room_details", Room, Permanent;
+    FeedRoom = "feed_room", Server, Permanent;
+    FeedPage = "feed_page", Nobody, Expiring;
+    FeedEnd = "feed_end", Server, Permanent;
+    FeedCursors = "feed_cursors", Server, Permanent;
+    FeedWebhook = "feed_webhook", Server, Permanent;
+
     Job = "job", Server, Permanent;
     Restore = "restore", Server, Permanent;
     ResumedSession = "resumed_session", Server, Permanent;

@@ -27,6 +27,7 @@
 //! * [`encryption`]: the newest commit of an encrypted room, and where its documents are;
 //! * `search`: how people find rooms and each other, with [`fold()`], which makes texts comparable;
 //! * [`copy`]: copies everything from one store to another;
+//! * [`backends`]: the users and rooms of other products; [`feed`]: the journal of their rooms;
 //! * [`folder`]: the data folder and its lock; [`metrics`]: response times and errors;
 //! * [`memory`], [`sqlite`] and [`scylla`]: the implementations. All pass the suite in `tests/contract`.
 //!
@@ -38,6 +39,7 @@
 
 pub mod accounts;
 pub mod audit;
+pub mod backends;
 mod backoff;
 pub mod bots;
 pub mod copy;
@@ -48,6 +50,7 @@ pub mod encryption;
 mod enum_names;
 pub mod erasure;
 mod error;
+pub mod feed;
 pub mod files;
 mod fold;
 pub mod folder;

@@ -11,7 +11,7 @@ use protocol::{
 
 use crate::{
     Store, StoreError,
-    deleted::{LogEnd, deleted_among, withhold_deleted},
+    deleted::{LogEnd, deleted_among, deleted_in_page, withhold_deleted},
     log::{BucketHeader, Row, newest_bucket},
     log_index::{self, EditRecord},
     reader::{ReadAs, ReadError, lowest_readable, to_entry},
@@ -137,6 +137,23 @@ impl<'a> Readable<'a> {
             deleted_among(self.store, self.room, rows.iter().map(|row| row.seq).collect(), self.end).await?;
         let shown = |row: &Row| restricted(withhold_deleted(self.entry(row), &deleted), self.first);
         Ok(rows.iter().map(|row| (row.seq, shown(row))).collect())
+    }
+
+    /// The first `limit` entries after `after`, up to `upto`, without deleted content.
+    ///
+    /// # Errors
+    /// When the store fails.
+    pub async fn range(&self, after: Seq, upto: Seq, limit: usize) -> Result<Vec<Entry>, StoreError> {
+        let (after, upto) = (after.max(self.first - 1), upto.min(self.head()));
+        if after >= upto {
+            return Ok(Vec::new());
+        }
+        let rows = self.store.committed_rows_after(self.room, after, upto, limit).await?;
+        let deleted = deleted_in_page(self.store, self.room, &rows, self.end).await?;
+        Ok(rows
+            .iter()
+            .map(|row| restricted(withhold_deleted(self.entry(row), &deleted), self.first))
+            .collect())
     }
 
     /// A message as it was sent, and then its newest [`MAX_EDITS`](log_index::MAX_EDITS) edits that are not deleted. Empty if the message

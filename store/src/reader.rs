@@ -243,10 +243,21 @@ pub(crate) async fn lowest_readable(
             Ok(openings::first_for_member(history, &openings, member.joined_seq))
         }
         (_, HistoryAccess::All, Visibility::Public) if read_as == ReadAs::Anybody => {
+            if is_restricted(store, user).await? {
+                return Err(ReadError::NotFound);
+            }
             Ok(openings::first_for_visitor(&openings))
         }
         (MemberState::Invited | MemberState::Left | MemberState::Kicked, _, _) => Err(ReadError::NotAMember),
     }
+}
+
+/// Whether a user may not visit public rooms.
+///
+/// # Errors
+/// When the store fails.
+pub async fn is_restricted(store: &dyn Store, user: UserId) -> Result<bool, StoreError> {
+    Ok(store.user(user).await?.is_some_and(|account| account.restricted))
 }
 
 /// What decides about the access of one user to a room.

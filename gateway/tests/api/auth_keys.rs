@@ -45,6 +45,7 @@ impl Cluster {
             email: None,
             colour: "#0061a4".into(),
             password_hash: String::new(),
+            restricted: false,
             disabled: false,
             created_at: 0,
             avatar: None,

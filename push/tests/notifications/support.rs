@@ -248,6 +248,7 @@ impl Scene {
             email: None,
             colour: "#123456".to_owned(),
             password_hash: String::new(),
+            restricted: false,
             disabled: false,
             created_at: NOW,
             avatar: None,

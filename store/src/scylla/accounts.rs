@@ -50,6 +50,8 @@ struct AccountRow {
 /// An account, which counts only when it is ready.
 struct Account {
     record: UserRecord,
+    /// The columns `password_hash` and `disabled` as they are stored.
+    access: (String, bool),
     is_ready: bool,
 }
 
@@ -57,6 +59,7 @@ impl Decode for Account {
     type Stored = AccountRow;
 
     fn decode(row: AccountRow) -> Result<Self, StoreError> {
+        let access = (row.password_hash.clone(), row.disabled);
         let record = UserRecord {
             user: UserId::decode(row.user)?,
             name: row.name,
@@ -66,10 +69,11 @@ impl Decode for Account {
             colour: row.colour,
             password_hash: row.password_hash,
             disabled: row.disabled,
+            restricted: false,
             created_at: row.created_at.cast_unsigned(),
             avatar: Decode::decode(row.avatar)?,
         };
-        Ok(Self { record, is_ready: row.ready })
+        Ok(Self { record: record.decode_access(), access, is_ready: row.ready })
     }
 }
 
@@ -166,6 +170,27 @@ impl Core {
         }
     }
 
+    async fn change_access(
+        &self,
+        user: UserId,
+        change: impl Fn(UserRecord) -> UserRecord + Send + Sync,
+    ) -> Result<bool, StoreError> {
+        for _ in 0..TRIES {
+            let found: Option<Account> = self.first(&self.statements.account, (user.to_bytes(),)).await?;
+            let Some(Account { record, access: before, .. }) = found.filter(|found| found.is_ready) else {
+                return Ok(false);
+            };
+            let (hash, disabled) = change(record).access_columns();
+            if self
+                .cas(&self.statements.set_access, (hash, disabled, user.to_bytes(), before.0, before.1))
+                .await?
+            {
+                return Ok(true);
+            }
+        }
+        Err(StoreError::Unavailable("too many concurrent changes of this account".to_owned()))
+    }
+
     /// Removes what a refused registration has written.
     async fn give_up(&self, user: &UserRecord) -> Result<(), StoreError> {
         // Not if the account is ready: then it was registered before, and this request had another name.
@@ -176,7 +201,7 @@ impl Core {
 #[async_trait]
 impl Accounts for ScyllaStore {
     async fn create_user(&self, user: &UserRecord) -> Result<NewUser, StoreError> {
-        let id = user.user.to_bytes();
+        let (id, (password_hash, disabled)) = (user.user.to_bytes(), user.access_columns());
         let values = (
             id,
             &user.name,
@@ -184,8 +209,8 @@ impl Accounts for ScyllaStore {
             user.full_name.as_deref().unwrap_or_default(),
             user.email.as_deref().unwrap_or_default(),
             &user.colour,
-            &user.password_hash,
-            user.disabled,
+            password_hash,
+            disabled,
             int(user.created_at),
         );
         self.core.cas(&self.core.statements.create_account, values).await?;
@@ -195,7 +220,9 @@ impl Accounts for ScyllaStore {
             self.core.give_up(user).await?;
             return Ok(NewUser::NameTaken);
         }
-        self.core.upsert(&self.core.statements.put_name, (name_slot(&name.key), &name.key, id)).await?;
+        if Among::All.includes(user) {
+            self.core.upsert(&self.core.statements.put_name, (name_slot(&name.key), &name.key, id)).await?;
+        }
         self.core.put_display_name(user).await?;
         let is_ready = self.core.cas(&self.core.statements.make_ready, (id,)).await?;
         if is_ready || self.core.user_now(user.user).await?.is_some() {
@@ -289,11 +316,17 @@ impl Accounts for ScyllaStore {
     }
 
     async fn set_password(&self, user: UserId, password_hash: &str) -> Result<bool, StoreError> {
-        self.core.cas(&self.core.statements.set_password, (password_hash, user.to_bytes())).await
+        self.core
+            .change_access(user, |found| UserRecord { password_hash: password_hash.to_owned(), ..found })
+            .await
     }
 
     async fn set_disabled(&self, user: UserId, disabled: bool) -> Result<bool, StoreError> {
-        self.core.cas(&self.core.statements.set_disabled, (disabled, user.to_bytes())).await
+        self.core.change_access(user, |found| UserRecord { disabled, ..found }).await
+    }
+
+    async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError> {
+        self.core.change_access(user, |found| UserRecord { restricted, ..found }).await
     }
 
     /// Releases the address first. If this is interrupted, a repetition finds the address still in the account and

@@ -104,6 +104,9 @@ impl Core {
 
     /// Lets others find an account by its display name.
     pub(super) async fn put_display_name(&self, user: &UserRecord) -> Result<(), StoreError> {
+        if !Among::All.includes(user) {
+            return Ok(());
+        }
         for key in search::display_name_keys(&user.display_name, &user.name) {
             let values = (display_name_slot(&key), &key, user.user.to_bytes());
             self.upsert(&self.statements.put_name, values).await?;

@@ -198,8 +198,9 @@ statements! {
          IF ready = true AND display_name = ? AND full_name = ? AND colour = ?";
     set_name: Conditional = "UPDATE {ks}.account SET name = ? WHERE user = ? IF ready = true AND name = ?";
     set_avatar: Conditional = "UPDATE {ks}.account SET avatar = ? WHERE user = ? IF ready = true";
-    set_password: Conditional = "UPDATE {ks}.account SET password_hash = ? WHERE user = ? IF ready = true";
-    set_disabled: Conditional = "UPDATE {ks}.account SET disabled = ? WHERE user = ? IF ready = true";
+    set_access: Conditional =
+        "UPDATE {ks}.account SET password_hash = ?, disabled = ? WHERE user = ?
+         IF ready = true AND password_hash = ? AND disabled = ?";
     erase_profile: Conditional =
         "UPDATE {ks}.account SET display_name = ?, full_name = '', email = '', avatar = null, disabled = true
          WHERE user = ? IF ready = true";

@@ -14,8 +14,10 @@ use super::{
 use crate::{
     Accounts, Listing, StoreError,
     accounts::{
-        Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+        Among, ERASED_NAME, NewUser, ProfileChange, RESTRICTED, SignIn, SigningKey, Ticket, TokenFamily,
+        UserRecord,
     },
+    backends::USER_MARK,
     listing,
     people::oldest_report,
     search::{self, UserPlace, UserSearch},
@@ -105,12 +107,16 @@ impl Accounts for SqliteStore {
     }
 
     async fn set_password(&self, user: UserId, password_hash: &str) -> Result<bool, StoreError> {
-        let sql = "UPDATE account SET password_hash = ?2 WHERE user = ?1";
-        self.modify(sql, (user.to_bytes(), password_hash.to_owned())).await
+        let password_hash = password_hash.to_owned();
+        self.write(move |db| change_access(db, user, |found| UserRecord { password_hash, ..found })).await
     }
 
     async fn set_disabled(&self, user: UserId, disabled: bool) -> Result<bool, StoreError> {
-        self.modify("UPDATE account SET disabled = ?2 WHERE user = ?1", (user.to_bytes(), disabled)).await
+        self.write(move |db| change_access(db, user, |found| UserRecord { disabled, ..found })).await
+    }
+
+    async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError> {
+        self.write(move |db| change_access(db, user, |found| UserRecord { restricted, ..found })).await
     }
 
     async fn erase_profile(&self, user: UserId) -> Result<bool, StoreError> {
@@ -309,10 +315,10 @@ fn users_by_name(
     // `char(1114111)` is the largest character, so this is the upper end of all names with the prefix.
     let sql = format!(
         "SELECT {USER} FROM account WHERE name_key >= ?1 AND name_key < ?1 || char(1114111)
-         AND (?2 IS NULL OR name_key > ?2) AND (?4 OR disabled = 0) ORDER BY name_key LIMIT ?3"
+         AND (?2 IS NULL OR name_key > ?2) AND {} ORDER BY name_key LIMIT ?3",
+        condition(among)
     );
-    let users =
-        db.all(&sql, (&search.prefix, after, codec::rows(limit), among == Among::All), user_record)?;
+    let users = db.all(&sql, (&search.prefix, after, codec::rows(limit)), user_record)?;
     Ok(users.into_iter().map(|user| (UserPlace::Name(listing::name_key(&user.name)), user)).collect())
 }
 
@@ -324,9 +330,11 @@ fn users_by_display_name(
     search: &UserSearch,
     limit: usize,
 ) -> Result<Vec<(UserPlace, UserRecord)>, SqliteError> {
-    let mut query =
-        db.prepare_cached("SELECT user, name, display_name FROM account WHERE ?1 OR disabled = 0")?;
-    let mut rows = query.query([among == Among::All])?;
+    let mut query = db.prepare_cached(&format!(
+        "SELECT user, name, display_name FROM account WHERE {}",
+        condition(among)
+    ))?;
+    let mut rows = query.query([])?;
     let mut places = Vec::new();
     while let Some(row) = rows.next()? {
         let (name, display_name): (String, String) = (row.value(1)?, row.value(2)?);
@@ -338,6 +346,30 @@ fn users_by_display_name(
     places.truncate(limit);
     let records = places.into_iter().map(|(place, id)| Ok(user(db, id)?.map(|user| (place, user))));
     records.filter_map(Result::transpose).collect()
+}
+
+/// [`Among::includes`] in SQL.
+fn condition(among: Among) -> String {
+    let is_own = format!("substr(user, 1, 6) != x'{USER_MARK:012x}'");
+    match among {
+        Among::All => is_own,
+        Among::Enabled => format!(
+            "{is_own} AND (disabled = 0 OR password_hash GLOB '{RESTRICTED}*' AND display_name != '{ERASED_NAME}')"
+        ),
+    }
+}
+
+fn change_access(
+    db: &Connection,
+    user: UserId,
+    change: impl FnOnce(UserRecord) -> UserRecord,
+) -> Result<bool, SqliteError> {
+    let Some(found) = self::user(db, user)? else { return Ok(false) };
+    let (hash, disabled) = change(found).access_columns();
+    db.modify(
+        "UPDATE account SET password_hash = ?2, disabled = ?3 WHERE user = ?1",
+        (user.to_bytes(), hash, disabled),
+    )
 }
 
 fn create_user(db: &Connection, user: &UserRecord) -> Result<NewUser, SqliteError> {
@@ -354,6 +386,7 @@ fn create_user(db: &Connection, user: &UserRecord) -> Result<NewUser, SqliteErro
         "INSERT INTO account (user, name, display_name, full_name, email, colour, password_hash, disabled, created_at,
              name_key, email_key)
          VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11) ON CONFLICT (user) DO NOTHING";
+    let (password_hash, disabled) = user.access_columns();
     let values = (
         user.user.to_bytes(),
         &user.name,
@@ -361,8 +394,8 @@ fn create_user(db: &Connection, user: &UserRecord) -> Result<NewUser, SqliteErro
         &user.full_name,
         &user.email,
         &user.colour,
-        &user.password_hash,
-        user.disabled,
+        password_hash,
+        disabled,
         int(user.created_at),
         name,
         email,
@@ -376,7 +409,7 @@ pub(super) fn user(db: &Connection, user: UserId) -> Result<Option<UserRecord>, 
 }
 
 fn user_record(row: &Row<'_>) -> Result<UserRecord, SqliteError> {
-    Ok(UserRecord {
+    let stored = UserRecord {
         user: codec::user_id(row, 0)?,
         name: row.value(1)?,
         display_name: row.value(2)?,
@@ -385,9 +418,11 @@ fn user_record(row: &Row<'_>) -> Result<UserRecord, SqliteError> {
         colour: row.value(5)?,
         password_hash: row.value(6)?,
         disabled: row.value(7)?,
+        restricted: false,
         created_at: row.number(8)?,
         avatar: codec::optional_file_id(row, 9)?,
-    })
+    };
+    Ok(stored.decode_access())
 }
 
 fn sign_in(row: &Row<'_>) -> Result<SignIn, SqliteError> {

@@ -124,6 +124,37 @@ pub(crate) async fn profiles_passwords_and_states_change(store: Arc<dyn Store>) 
     assert!(!store.set_disabled(BOB, true).await.unwrap());
 }
 
+pub(crate) async fn a_restriction_is_independent_of_password_and_state(store: Arc<dyn Store>) {
+    let customer =
+        UserRecord { restricted: true, ..account(UserId::from_u128(0xe87e_2a10_05e2 << 80), "alien", None) };
+    for user in [&customer, &account(ALICE, "alice", None)] {
+        store.create_user(user).await.unwrap();
+    }
+    assert_eq!(store.user(customer.user).await.unwrap(), Some(customer));
+    let state = async || {
+        let (alice, found) =
+            (store.user(ALICE).await.unwrap().unwrap(), store.users_by_prefix("ali", None, 9).await.unwrap());
+        (alice.password_hash, alice.disabled, alice.restricted, found.items.len())
+    };
+    assert!(
+        store.set_restricted(ALICE, true).await.unwrap() && store.set_password(ALICE, "other").await.unwrap()
+    );
+    assert_eq!(
+        state().await,
+        ("other".to_owned(), false, true, 1),
+        "a search finds guests, but no users of backends"
+    );
+    store.set_disabled(ALICE, true).await.unwrap();
+    assert_eq!(state().await, ("other".to_owned(), true, true, 0));
+    store.set_restricted(ALICE, false).await.unwrap();
+    assert_eq!(state().await, ("other".to_owned(), true, false, 0));
+    store.set_restricted(ALICE, true).await.unwrap();
+    store.set_disabled(ALICE, false).await.unwrap();
+    store.erase_profile(ALICE).await.unwrap();
+    assert!(store.user(ALICE).await.unwrap().unwrap().is_erased());
+    assert!(!store.set_restricted(BOB, true).await.unwrap());
+}
+
 pub(crate) async fn an_erased_profile_is_shut_and_its_address_free(store: Arc<dyn Store>) {
     let alice =
         UserRecord { full_name: Some("Alice A.".into()), ..account(ALICE, "alice", Some("a@example.org")) };

@@ -179,6 +179,7 @@ fn accounts() -> [UserRecord; 3] {
         email: None,
         colour: "#123456".to_owned(),
         password_hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaA".to_owned(),
+        restricted: false,
         disabled: false,
         created_at: NOW,
         avatar: None,

@@ -131,6 +131,7 @@ pub(crate) fn account(user: UserId, name: &str) -> UserRecord {
         email: Some(format!("{name}@example.org")),
         colour: "#aabbcc".to_owned(),
         password_hash: "$argon2id$".to_owned(),
+        restricted: false,
         disabled: false,
         created_at: 77,
         avatar: None,

@@ -110,6 +110,7 @@ impl Database {
             email: None,
             colour: "#336699".to_owned(),
             password_hash: String::new(),
+            restricted: false,
             disabled: false,
             created_at: now(),
             avatar: None,
