@@ -237,11 +237,21 @@ pub(crate) struct SendRequest {
     pub(crate) is_block_checked: bool,
     /// For a deletion by an administrator of the server, who need not be a member: when its target was reported.
     pub(crate) reported_at: Option<Millis>,
+    /// Whether the room's backend sends it, as the system or as one of its users.
+    pub(crate) is_from_backend: bool,
 }
 
 impl SendRequest {
     pub(crate) fn new(entry: NewEntry, reply: ReplyTo, permit: Option<AdmissionPermit>) -> Self {
-        Self { entry, reply, permit, span: Span::NONE, is_block_checked: false, reported_at: None }
+        Self {
+            entry,
+            reply,
+            permit,
+            span: Span::NONE,
+            is_block_checked: false,
+            reported_at: None,
+            is_from_backend: false,
+        }
     }
 }
 

@@ -192,6 +192,8 @@ pub(crate) struct RoomContext {
     pub(crate) committed: OnceLock<CommittedQueue>,
     /// Learns which rooms change.
     pub(crate) changed_rooms: Arc<ChangedRooms>,
+    /// The same for the rooms of backends only.
+    pub(crate) changed_backend_rooms: Arc<ChangedRooms>,
     /// Limits handovers; see [`MAX_HANDOVERS`].
     pub(crate) handovers: Arc<Semaphore>,
     /// Passes an open request that came too late for this actor to the room's next actor or owner. The handle sets

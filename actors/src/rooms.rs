@@ -255,6 +255,12 @@ impl Rooms {
                 page => return page.map_err(unreadable),
             }
         }
+        let store = &*self.context.environment.store;
+        if reader::is_restricted(store, user).await.map_err(|error| Refusal::unavailable(&error))?
+            && !reader::is_member(store, user, room).await.map_err(unreadable)?
+        {
+            return Err(unreadable(ReadError::NotFound));
+        }
         self.recent_page(user, room, from, limit).await
     }
 
@@ -409,6 +415,12 @@ impl Rooms {
         Arc::clone(&self.context.changed_rooms)
     }
 
+    /// The same for the rooms of backends.
+    pub fn changed_backend_rooms(&self) -> Arc<ChangedRooms> {
+        self.context.changed_backend_rooms.start();
+        Arc::clone(&self.context.changed_backend_rooms)
+    }
+
     /// Signals new entries of a room while this node owns it.
     pub fn watch(&self, room: RoomId) -> watch::Receiver<()> {
         self.context.changed_rooms.watch(room)
@@ -422,6 +434,7 @@ impl Rooms {
     /// This node may own other rooms now, whose changes it has not seen.
     pub(crate) fn all_may_have_changed(&self) {
         self.context.changed_rooms.add_all();
+        self.context.changed_backend_rooms.add_all();
     }
 
     /// Counters of rooms and audiences.

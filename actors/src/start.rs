@@ -187,6 +187,7 @@ async fn start_rooms(
         since: Instant::now(),
         committed: OnceLock::new(),
         changed_rooms: Arc::default(),
+        changed_backend_rooms: Arc::default(),
         handovers: Arc::new(Semaphore::new(MAX_HANDOVERS)),
         reopen: Rooms::reopen,
     };

@@ -1,6 +1,7 @@
 //! What each message of another node leads to. The `match` has no wildcard, so a new message does not compile without its arm.
 
 use protocol::{CloseCode, server::ThreadHead};
+use store::backends::BackendId;
 use telemetry::TraceContext;
 
 use super::Inbound;
@@ -84,6 +85,7 @@ impl Inbound {
 
             // About servers.
             PeerMessage::SettingsChanged => remote.servers.outdate_settings(),
+            PeerMessage::FeedChanged { backend } => remote.servers.outdate_feed(BackendId(backend)),
             PeerMessage::RequestServerReport { call } => self.rooms.servers().send_report(peer, call),
             PeerMessage::ServerReport { call, report } => {
                 remote.servers.calls.complete(peer, call, report.to_vec())

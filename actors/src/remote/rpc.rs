@@ -32,17 +32,23 @@ pub(crate) enum RoomRequest {
     Erase { user: UserId },
     /// Delete a reported message, for an administrator of the server.
     DeleteReported { deletion: NewEntry, reported_at: Millis },
+    /// Add an entry for the room's backend.
+    PostForBackend(NewEntry),
 }
 
 impl RoomRequest {
     /// The trace of the request. It travels beside the JSON.
     pub(crate) fn trace(&self) -> TraceContext {
-        if let Self::Post(draft) = self { draft.trace } else { TraceContext::NONE }
+        if let Self::Post(draft) | Self::PostForBackend(draft) = self {
+            draft.trace
+        } else {
+            TraceContext::NONE
+        }
     }
 
     /// Adds the trace that came beside the JSON.
     pub(crate) fn with_trace(mut self, trace: TraceContext) -> Self {
-        if let Self::Post(draft) = &mut self {
+        if let Self::Post(draft) | Self::PostForBackend(draft) = &mut self {
             draft.trace = trace;
         }
         self

@@ -155,6 +155,8 @@ pub(crate) enum PeerMessage<'a> {
     RequestServerReport { call: u64 },
     /// The answer to `RequestServerReport`, in JSON.
     ServerReport { call: u64, report: &'a [u8] },
+    /// To all nodes: the feed of this backend has grown, or its webhook has changed.
+    FeedChanged { backend: u16 },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

@@ -154,13 +154,21 @@ impl Writers {
         if entry.n == writer.accepted + 1 {
             return SendStatus::Next;
         }
-        match writer.recent.iter().find(|recent| recent.n == entry.n) {
-            Some(recent) if recent.content.is_some_and(|content| content != ContentHash::of_entry(entry)) => {
-                SendStatus::Conflict
-            }
+        let content =
+            writer.recent.iter().find(|recent| recent.n == entry.n).and_then(|recent| recent.content);
+        if content.is_some_and(|content| content != ContentHash::of_entry(entry)) {
+            return SendStatus::Conflict;
+        }
+        self.earlier(entry.writer, entry.n)
+    }
+
+    /// What has become of a send that was accepted.
+    pub(crate) fn earlier(&self, writer: WriterId, n: u64) -> SendStatus {
+        let Some(writer) = self.writers.get(&writer) else { return SendStatus::NotLoaded };
+        match writer.recent.iter().find(|recent| recent.n == n) {
             Some(RecentSend { answer: Some((seq, at)), .. }) => SendStatus::Committed { seq: *seq, at: *at },
             Some(_) => SendStatus::Pending,
-            None => SendStatus::Stored((entry.n == writer.accepted).then_some(writer.newest)),
+            None => SendStatus::Stored((n == writer.accepted).then_some(writer.newest)),
         }
     }
 

@@ -6,6 +6,7 @@ use bytes::Bytes;
 use protocol::{Entry, Millis, Seq, UserId, entry::Durability, server::Ack, threads::ThreadReply};
 use ractor::ActorRef;
 use store::{
+    backends::BackendId,
     log_index::BucketIndexer,
     members::{DerivedUpdates, MemberState},
     owner::Ownership,
@@ -29,6 +30,14 @@ use crate::{
 const OWNER_CHANGE: Millis = 10 * 60 * 1_000;
 
 impl RoomActor {
+    /// Tells those who follow the log in the background.
+    fn note_change(&self) {
+        self.context.changed_rooms.add(self.id);
+        if BackendId::of_room(self.id).is_some() {
+            self.context.changed_backend_rooms.add(self.id);
+        }
+    }
+
     fn snapshot(&self, state: &RoomState) -> RoomSnapshot {
         RoomSnapshot {
             epoch: state.epoch(),
@@ -73,7 +82,7 @@ impl RoomActor {
         let deletions = Deletions { messages: Vec::new(), is_incomplete: !derived.deletions.is_empty() };
         let head = RoomCounts::new(state.head(), state.counts());
         self.context.unread.head_changed(self.id, HeadUpdate { head, mentioned, deletions });
-        self.context.changed_rooms.add(self.id);
+        self.note_change();
     }
 
     /// Sends a node the state of the stream. From then on it gets every group.
@@ -185,7 +194,7 @@ impl RoomActor {
             self.tell_users(&delivery.entries, ownership.as_ref().map_or(0, |owner| owner.marks_upto()));
             self.index(&mut actor.bucket_indexer, &delivery.entries);
             self.context.changed_rooms.keep_traces(self.id, std::mem::take(&mut delivery.entry_traces));
-            self.context.changed_rooms.add(self.id);
+            self.note_change();
         }
         let update = HeadUpdate { head, mentioned, deletions };
         self.context.unread.summaries().committed(self.id, state.durability(), &update, &delivery.entries);
@@ -353,7 +362,7 @@ impl RoomActor {
 
     /// Tells everybody who receives the room that older entries are gone.
     pub(super) fn drop_below(&self, actor: &mut RoomActorState, below: Seq) {
-        self.context.changed_rooms.add(self.id);
+        self.note_change();
         self.context.unread.summaries().forget(self.id);
         if let Some(link) = &actor.audience {
             link.drop_below(below);

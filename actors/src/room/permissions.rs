@@ -5,6 +5,7 @@ use protocol::{
     entry::{HistoryAccess, Role, Visibility},
 };
 use store::{
+    backends::is_system_user,
     bots::is_bot,
     members::{InviteRecord, MemberRecord, MemberState, RoomRecord},
 };
@@ -218,6 +219,7 @@ fn may_concern(
     let own = subject.user == at.actor.user;
     let outranked = subject.is_joined() && subject.role >= at.actor.role && !own && !is_bot(subject.user);
     match command {
+        _ if is_system_user(subject.user) => Err(forbidden("this member belongs to the room's backend")),
         RoomCommand::Invite(_) => match subject.state {
             MemberState::Joined | MemberState::Invited => Ok(false),
             MemberState::Banned => Err(conflict("a banned user has to be unbanned before being invited")),

@@ -6,6 +6,7 @@
 //! unanswered and ends, and its next use claims it again.
 
 mod administration;
+mod backends;
 mod bots;
 mod commands;
 pub(crate) mod commit;

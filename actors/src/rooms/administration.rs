@@ -1,4 +1,4 @@
-//! Requests of the server's administrators. Servers of release `8844b0a6` neither understand them nor enforce their results, so they
+//! Requests of the server's administrators, and of backends. Servers of release `8844b0a6` neither understand them nor enforce their results, so they
 //! are refused until all servers are updated.
 
 use protocol::{Body, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId};
@@ -9,7 +9,7 @@ use super::Rooms;
 use crate::{
     messages::{AdminCommand, NewEntry, RoomCommand},
     peers::ADMINISTRATION_MESSAGES,
-    remote::rpc::RoomRequest,
+    remote::rpc::{RoomRequest, RoomResponse, unknown_outcome},
     session::Refusal,
 };
 
@@ -39,6 +39,20 @@ impl Rooms {
     ) -> Result<RoomRecord, Refusal> {
         self.require_updated_cluster()?;
         self.command(room, by, RoomCommand::Administer(command)).await
+    }
+
+    /// As [`Self::post`], for the backend of the room. A repeat gets the position of the first entry, whatever its content.
+    ///
+    /// # Errors
+    /// The reason why the entry was not added.
+    pub async fn post_for_backend(&self, room: RoomId, draft: NewEntry) -> Result<Seq, Refusal> {
+        self.require_updated_cluster()?;
+        match self.request(room, RoomRequest::PostForBackend(draft)).await {
+            Ok(RoomResponse::Posted(seq, _))
+            | Err(Refusal { code: ErrorCode::Stored, seq: Some(seq), .. }) => Ok(seq),
+            Ok(_) => Err(unknown_outcome()),
+            Err(refusal) => Err(refusal),
+        }
     }
 
     /// Deletes a message that was reported at this time, in any room.

@@ -150,6 +150,14 @@ impl Rooms {
                 })?;
                 answered(answer).await.map(|(seq, at)| RoomResponse::Posted(seq, at))
             }
+            RoomRequest::PostForBackend(draft) => {
+                let (reply, answer) = oneshot::channel();
+                self.cast(room, draft.body.as_json().len(), |permit| {
+                    let send = SendRequest::new(draft, ReplyTo::Request(reply), Some(permit));
+                    RoomMessage::Send(Box::new(SendRequest { is_from_backend: true, ..send }))
+                })?;
+                answered(answer).await.map(|(seq, at)| RoomResponse::Posted(seq, at))
+            }
             RoomRequest::Create(new) => {
                 let accounts = new.peer.into_iter().chain([new.by]).collect();
                 let bots = bot_owners::of_accounts(store, accounts).await.map_err(unavailable)?;

@@ -11,10 +11,15 @@ use std::{
 };
 
 use protocol::CloseCode;
+use store::{StoreError, backends::BackendId};
 use tokio::time::sleep;
 
 use super::Users;
-use crate::{local_sessions::LocalSession, peers::PeerId, session::Notice};
+use crate::{
+    local_sessions::LocalSession,
+    peers::PeerId,
+    session::{Notice, Session},
+};
 
 /// The pause after a failure of the store.
 const RETRY_PAUSE: Duration = Duration::from_secs(1);
@@ -78,8 +83,8 @@ impl Users {
         let sessions = &self.remote.sessions;
         for LocalSession { session, .. } in sessions.users().into_iter().flat_map(|user| sessions.of(user)) {
             let is_signed_in = loop {
-                match self.environment.store.sign_in(session.device).await {
-                    Ok(found) => break found.is_some(),
+                match self.is_signed_in(&session).await {
+                    Ok(is_signed_in) => break is_signed_in,
                     Err(_) => sleep(RETRY_PAUSE).await,
                 }
             };
@@ -87,5 +92,14 @@ impl Users {
                 session.outbox.notify(Notice::End(CloseCode::SignedOut));
             }
         }
+    }
+
+    async fn is_signed_in(&self, session: &Session) -> Result<bool, StoreError> {
+        let store = &self.environment.store;
+        Ok(match BackendId::of_user(session.user) {
+            // The users of backends have no stored sign-ins.
+            Some(_) => store.user(session.user).await?.is_some_and(|account| !account.disabled),
+            None => store.sign_in(session.device).await?.is_some(),
+        })
     }
 }

@@ -44,7 +44,14 @@ impl RoomState {
             }
             return;
         }
-        match self.writers.status(&send.entry) {
+        let status = match self.writers.status(&send.entry) {
+            // A backend's id for a message stands for the first one, whatever a repeat contains.
+            SendStatus::Conflict | SendStatus::OtherUser if send.is_from_backend => {
+                self.writers.earlier(send.entry.writer, send.entry.n)
+            }
+            status => status,
+        };
+        match status {
             SendStatus::Next => self.accept(send, now, out),
             // Before any answer that tells that the room exists.
             _ if send.reported_at.is_none() && self.visible_record(send.entry.user).is_err() => {
@@ -178,6 +185,7 @@ impl RoomState {
             ));
         }
         encryption::check_body(entry, record)?;
+        self.check_trusted(send)?;
         self.check_command_claim(entry, now)?;
         self.check_mentions(entry, &member)?;
         self.check_slow_mode(record, entry)?;

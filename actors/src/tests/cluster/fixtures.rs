@@ -336,6 +336,7 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("settings changed", PeerMessage::SettingsChanged),
         ("request server report", PeerMessage::RequestServerReport { call: 1_601 }),
         ("server report", PeerMessage::ServerReport { call: 1_601, report: b"{}" }),
+        ("feed changed", PeerMessage::FeedChanged { backend: 7 }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))
@@ -505,6 +506,7 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
         ("archive", administer(AdminCommand::SetArchived(true))),
         ("administer a deletion", administer(AdminCommand::Delete)),
         ("delete reported", RoomRequest::DeleteReported { deletion: draft(Some(32)), reported_at: 33 }),
+        ("post for a backend", RoomRequest::PostForBackend(draft(Some(32)))),
         ("block", command(RoomCommand::Block)),
         ("unblock", command(RoomCommand::Unblock)),
         ("delete", command(RoomCommand::Delete)),
