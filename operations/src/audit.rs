@@ -43,6 +43,8 @@ actions! {
     AccountResetLinkCreated = "account.reset_link_created", "An administrator created a link to reset a password.";
     AccountResetLinkRevoked = "account.reset_link_revoked", "Such a link was revoked.";
     AccountHandedOver = "account.handed_over", "The rooms, bots and webhooks of a user were given to another user.";
+    AccountRestricted = "account.restricted", "An account became a guest.";
+    AccountUnrestricted = "account.unrestricted", "A guest became an ordinary account.";
     AdministratorAppointed = "administrator.appointed", "A user became an administrator of the server.";
     AdministratorRemoved = "administrator.removed", "A user is no longer an administrator of the server.";
     SetupLinkCreated = "setup_link.created", "A link for the first administrator was created.";
@@ -79,6 +81,8 @@ actions! {
     BotTokenCreated = "bot.token_created", "A bot got a token.";
     BotTokenRevoked = "bot.token_revoked", "A token of a bot was revoked.";
     BotRestored = "bot.restored", "The bot of a webhook or command may write in its room again.";
+    KeyCreated = "key.created", "A backend got an API key.";
+    KeyRevoked = "key.revoked", "An API key was revoked.";
     HookCreated = "hook.created", "An incoming webhook was created.";
     HookRenewed = "hook.renewed", "An incoming webhook got a new URL.";
     HookDeleted = "hook.deleted", "An incoming webhook was deleted.";

@@ -12,6 +12,7 @@
 //! * [`sign_ins`]: signing in and out; [`refreshing`]: new tokens; [`resumption`]: why a sign-in has ended, and signing in again
 //!   as the same device;
 //! * [`bot_tokens`]: tokens of programs, which have limited [`rights`];
+//! * [`api_keys`]: the keys of backends; [`backend_tokens`]: the tokens that they sign for their users;
 //! * [`shared_reads`]: one read of a login session for simultaneous requests; [`events`]: counters for metrics.
 //!
 //! `operations/fixtures/` holds tokens, keys and hashes in the formats that released versions read and write.
@@ -33,7 +34,9 @@ use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::{
     Store,
     accounts::{SignIn, Ticket, UserRecord},
+    backends::BackendId,
 };
+use tokio::sync::OnceCell;
 
 use self::{
     events::{AuthCounters, AuthMethod},
@@ -47,6 +50,8 @@ use self::{
     signature_cache::SignatureCache,
 };
 
+pub mod api_keys;
+mod backend_tokens;
 pub mod bot_tokens;
 pub(crate) mod common_passwords;
 pub mod events;
@@ -69,6 +74,7 @@ pub mod sign_ins;
 mod signature_cache;
 pub mod throttle;
 
+pub use backend_tokens::BackendAccess;
 pub use identity::{Credential, Identifier, Identity};
 pub use keys::{KeyFileError, KeyLoadError, Seal, ServerKeyError, ShortSecret};
 pub use rights::Rights;
@@ -89,6 +95,7 @@ pub struct Auth {
     passwords: Passwords,
     guesses: Guesses,
     events: AuthCounters,
+    root_of_api_keys: OnceCell<[u8; 32]>,
 }
 
 impl Auth {
@@ -125,6 +132,7 @@ impl Auth {
             passwords,
             guesses,
             events,
+            root_of_api_keys: OnceCell::new(),
         })
     }
 
@@ -138,8 +146,8 @@ impl Auth {
 
     async fn authenticate(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
         let identity = self.verify(credential).await?;
-        self.require_sign_in(identity).await?;
-        Ok(identity)
+        let account = self.require_sign_in(identity).await?;
+        Ok(Identity { rights: identity.rights.of_account(&account), ..identity })
     }
 
     async fn verify(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
@@ -201,13 +209,18 @@ impl Auth {
         device: DeviceId,
         rtm: Option<u32>,
     ) -> Result<(String, Millis), Refusal> {
-        let key = self.keys.newest().await.map_err(store_failed)?;
-        let now = self.clock.now() / 1000;
-        let issuer = self.settings.issuer.clone();
+        self.sign(&Claims { rtm, ..self.new_claims(user, device) }).await
+    }
+
+    fn new_claims(&self, sub: UserId, sid: DeviceId) -> Claims {
+        let (now, issuer) = (self.clock.now() / 1000, self.settings.issuer.clone());
         let exp = now + self.settings.access_ms / 1000;
-        let claims =
-            Claims { iss: issuer.clone(), aud: issuer, sub: user, sid: device, nbf: now, iat: now, exp, rtm };
-        Ok((jwt::sign(&key.signing, &key.id, &claims), exp * 1000))
+        Claims { iss: issuer.clone(), aud: issuer, sub, sid, nbf: now, iat: now, exp, rtm: None, key: None }
+    }
+
+    async fn sign(&self, claims: &Claims) -> Result<(String, Millis), Refusal> {
+        let key = self.keys.newest().await.map_err(store_failed)?;
+        Ok((jwt::sign(&key.signing, &key.id, claims), claims.exp * 1000))
     }
 
     async fn verify_token(&self, token: &str) -> Result<Identity, ErrorCode> {
@@ -218,6 +231,7 @@ impl Auth {
         let expected = ExpectedClaims { issuer, audience: issuer };
         let claims =
             parsed.verify(&key, &self.signatures, &expected, self.clock.now()).map_err(error_code)?;
+        self.require_signer(claims.sub, claims.key).await?;
         Ok(Identity {
             user: claims.sub,
             device: claims.sid,
@@ -247,12 +261,14 @@ impl Auth {
         })
     }
 
-    async fn require_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {
+    async fn require_sign_in(&self, identity: Identity) -> Result<UserRecord, ErrorCode> {
+        // The users of backends have no stored sign-ins.
+        let is_stored = BackendId::of_user(identity.user).is_none();
         let read = async {
-            let found = tokio::try_join!(
-                self.store.committed_sign_in(identity.device),
-                self.store.user(identity.user)
-            );
+            let sign_in = async {
+                if is_stored { self.store.committed_sign_in(identity.device).await } else { Ok(None) }
+            };
+            let found = tokio::try_join!(sign_in, self.store.user(identity.user));
             found.map_err(|error| store_failed(error).code)
         };
         let (sign_in, user) = self.sign_in_reads.get((identity.user, identity.device), read).await?;
@@ -260,10 +276,11 @@ impl Auth {
         let sign_in = sign_in.filter(|sign_in| sign_in.user == identity.user && sign_in.expires_at > now);
         match (user, sign_in) {
             (Some(user), _) if user.disabled => Err(ErrorCode::Disabled),
-            (Some(_), Some(sign_in)) => {
+            (Some(user), Some(sign_in)) => {
                 self.note_use(&sign_in, identity.refresh_mark).await;
-                Ok(())
+                Ok(user)
             }
+            (Some(user), None) if !is_stored => Ok(user),
             _ => Err(ErrorCode::Unauthenticated),
         }
     }
@@ -278,7 +295,7 @@ impl Identifier for Auth {
     /// A refusal is counted as one of an access token, in addition to the success that `prove` has counted.
     async fn check_sign_in(&self, identity: Identity) -> Result<(), ErrorCode> {
         let refused = |code: &ErrorCode| self.events.count(AuthMethod::Token, (*code).into()).add(1);
-        self.require_sign_in(identity).await.inspect_err(refused)
+        self.require_sign_in(identity).await.map(drop).inspect_err(refused)
     }
 }
 

@@ -6,7 +6,9 @@ use protocol::{ErrorCode, RoomId, UserId};
 use search::index::Forget;
 use serde::Serialize;
 use store::{
+    backends::ExternalIdentity,
     bots::DeletedBot,
+    documents::Record,
     erasure::Erased,
     notifications::{RoomNotifications, UserNotifications},
     strangers::rooms_ever_of,
@@ -53,6 +55,16 @@ impl Operations {
         self.require_administrator(by).await?;
         self.managed_account(by, user).await?;
         self.remove_role_before_disabling(by, user).await?;
+        self.start_erasure(by, user, progress).await
+    }
+
+    /// The same, for a caller who has checked that `by` may do this.
+    pub(crate) async fn start_erasure(
+        &self,
+        by: Principal,
+        user: UserId,
+        progress: &dyn Progress<ErasureReport>,
+    ) -> Result<(), Error> {
         let erasure = async {
             let recorded = self.try_audit(by.action(Action::AccountErased, user)).await;
             self.erase_with_bots(user, progress).await.and(recorded)
@@ -99,6 +111,10 @@ impl Operations {
     async fn erase_profile(&self, user: UserId) -> Result<(), Error> {
         // First, so that no new messages arrive during the erasure. Push subscriptions are deleted with the sessions.
         self.disable(user).await?;
+        // Before the profile: see `backends/users.rs`.
+        for identity in self.records::<ExternalIdentity>().list(user.as_u128()).await? {
+            self.records::<ExternalIdentity>().delete(identity.key()).await?;
+        }
         self.erase_name_in_groups(user).await?;
         self.store.erase_profile(user).await?;
         self.users.profile_changed(user);

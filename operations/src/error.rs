@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use actors::session::Refusal;
+use actors::{rooms::ListError, session::Refusal};
 use protocol::ErrorCode;
 use store::StoreError;
 use tokio::task::JoinError;
@@ -60,6 +60,15 @@ impl Error {
 impl From<Refusal> for Error {
     fn from(refusal: Refusal) -> Self {
         Self::Refused(refusal)
+    }
+}
+
+impl From<ListError> for Error {
+    fn from(error: ListError) -> Self {
+        match error {
+            ListError::Store(error) => error.into(),
+            ListError::Room(refusal) => refusal.into(),
+        }
     }
 }
 

@@ -10,6 +10,7 @@
 //! * [`registration`], with [`invitations`] and [`server_invites`]; [`accounts`]; [`sessions`], on top of [`auth`] (passwords and tokens);
 //! * `emails` and `password_reset`, with `mail_links`; [`mail`]: the outgoing queue; [`digest`]: mails about unread messages;
 //! * `bots` and `bot_tokens`; `room_integrations`: webhooks and commands;
+//! * [`backends`]: the users, rooms and messages of other products; [`guests`]: what restricted users may see;
 //! * [`file_service`]: uploaded files and pictures;
 //! * `own_keys` and `room_keys`, on top of `key_service`: public keys and MLS commits of encrypted rooms;
 //! * [`administration`], with [`health`], `usage_counter`, `notices` and [`names`];
@@ -27,6 +28,7 @@ pub mod accounts;
 pub mod administration;
 pub mod audit;
 pub mod auth;
+pub mod backends;
 mod bot_tokens;
 mod bots;
 mod context;
@@ -38,6 +40,7 @@ mod error;
 #[cfg(test)]
 mod fakes;
 pub mod file_service;
+pub mod guests;
 pub mod health;
 pub mod invitations;
 mod job_runner;

@@ -38,6 +38,12 @@ pub struct Permissions {
     pub create_bots: bool,
 }
 
+impl Permissions {
+    /// Those of a restricted user.
+    pub const NONE: Self =
+        Self { administration: None, invite: false, create_rooms: false, create_bots: false };
+}
+
 impl Operations {
     /// The settings that apply: those of the configuration, and otherwise the stored ones.
     pub async fn settings(&self) -> Result<Settings, Error> {

@@ -35,6 +35,11 @@ impl Operations {
     pub async fn delete_any_room(&self, by: Principal, room: RoomId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         self.named_room(room).await?;
+        self.delete_as_administrator(by, room).await
+    }
+
+    /// The same, for a caller who has checked that `by` may do this.
+    pub(crate) async fn delete_as_administrator(&self, by: Principal, room: RoomId) -> Result<(), Error> {
         self.schedule_clean_up(room, CERTAIN_AFTER).await?;
         self.rooms.administer(room, by.author(), AdminCommand::Delete).await?;
         self.schedule_clean_up(room, Duration::ZERO).await?;

@@ -9,8 +9,8 @@ use store::{
 };
 
 use crate::{
-    accounts::name_taken, audit::Action, context::Operations, error::Error, principal::Principal,
-    validate::Validator,
+    accounts::name_taken, audit::Action, context::Operations, error::Error, guests::require_own,
+    principal::Principal, validate::Validator,
 };
 
 impl Operations {
@@ -114,11 +114,21 @@ impl Operations {
         }
     }
 
-    /// The account of a person who can sign in; `conflict` if it is disabled.
+    /// The account of a person who can sign in; `conflict` if it is disabled, or belongs to a backend.
     pub(crate) async fn enabled_person(&self, user: UserId) -> Result<UserRecord, Error> {
         let account = self.person(user).await?;
+        require_own(user)?;
         if account.disabled {
             return Err(Error::new(ErrorCode::Conflict, format!("the account {} is disabled", account.name)));
+        }
+        Ok(account)
+    }
+
+    /// The same, and `conflict` for a guest.
+    pub(crate) async fn unrestricted_person(&self, user: UserId) -> Result<UserRecord, Error> {
+        let account = self.enabled_person(user).await?;
+        if account.restricted {
+            return Err(Error::new(ErrorCode::Conflict, format!("the account {} is a guest", account.name)));
         }
         Ok(account)
     }

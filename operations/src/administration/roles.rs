@@ -23,7 +23,7 @@ impl Operations {
     /// Makes a user an administrator. A setup link is invalid from then on.
     pub async fn appoint(&self, by: Principal, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
-        self.enabled_person(user).await?;
+        self.unrestricted_person(user).await?;
         self.change_administration(|document| {
             document.setup_link = None;
             if !document.administrators.contains(&user) {

@@ -76,7 +76,7 @@ impl Auth {
         }
         // An earlier release may have disabled the owner, and left the tokens.
         match self.store.user(token.owner).await.map_err(|error| store_failed(error).code)? {
-            Some(owner) if !owner.disabled => Ok(Identity {
+            Some(owner) if !owner.disabled && !owner.restricted => Ok(Identity {
                 user: token.bot,
                 device: token.id,
                 expires_at,

@@ -7,6 +7,7 @@ use data_encoding::BASE64URL_NOPAD;
 use ed25519_dalek::{Signature, Signer, SigningKey, VerifyingKey};
 use protocol::{DeviceId, Millis, UserId, limits};
 use serde::{Deserialize, Serialize};
+use store::backends::KeyId;
 
 use super::signature_cache::SignatureCache;
 
@@ -35,6 +36,9 @@ pub(crate) struct Claims {
     /// In a token from a refresh: the [mark](super::family::mark) of the refresh token that came with it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(crate) rtm: Option<u32>,
+    /// For the user of a backend: the API key that has signed their token.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) key: Option<KeyId>,
 }
 
 #[derive(Serialize, Deserialize)]
@@ -167,6 +171,7 @@ mod tests {
             iat: now,
             exp: now + 600,
             rtm: None,
+            key: None,
         }
     }
 

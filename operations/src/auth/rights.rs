@@ -2,14 +2,18 @@
 
 use actors::session::Refusal;
 use protocol::{ErrorCode, RoomId};
-use store::bots::{BotToken, Scope};
+use store::{
+    accounts::UserRecord,
+    bots::{BotToken, Scope},
+};
 
-/// The limits of a bot's token. The default is a person's sign-in, which has none.
+/// The limits of a bot's token, or of a restricted user. The default is an ordinary sign-in, which has none.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub struct Rights {
     /// One bit for each scope that is missing.
     missing: u8,
     room: Option<RoomId>,
+    is_restricted: bool,
 }
 
 impl Rights {
@@ -17,7 +21,17 @@ impl Rights {
         Self {
             missing: token.scopes.iter().fold(u8::MAX, |missing, scope| missing & !bit(*scope)),
             room: token.room,
+            is_restricted: false,
         }
+    }
+
+    pub(crate) const fn of_account(self, account: &UserRecord) -> Self {
+        Self { is_restricted: account.restricted, ..self }
+    }
+
+    /// Whether the account is a guest, or the user of a backend. Only requests of the REST API know that: no frame reaches a stranger.
+    pub const fn is_restricted(self) -> bool {
+        self.is_restricted
     }
 
     /// The only room that may be used.

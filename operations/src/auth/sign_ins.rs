@@ -6,6 +6,7 @@ use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use store::{
     accounts::{SignIn, TokenFamily, UserRecord},
+    backends::BackendId,
     bots::is_bot,
 };
 
@@ -131,8 +132,8 @@ impl Auth {
     async fn verified_user(&self, login: &str, password: &str, who: Guesser) -> Result<UserRecord, Refusal> {
         self.guesses.begin(who, login, self.clock.uptime()).map_err(too_many_failures)?;
         let found = self.find_user(login).await;
-        let user =
-            found.inspect_err(|_| self.guesses.not_checked(who, login))?.filter(|user| !is_bot(user.user));
+        let has_password = |user: &UserRecord| !is_bot(user.user) && BackendId::of_user(user.user).is_none();
+        let user = found.inspect_err(|_| self.guesses.not_checked(who, login))?.filter(has_password);
         let hash = user.as_ref().map(|user| user.password_hash.as_str());
         let verified = self.passwords.verify(password, hash).await;
         let verified = verified.inspect_err(|_| self.guesses.not_checked(who, login))?;

@@ -1,0 +1,57 @@
+//! What the backend of another product does with its API key. Each operation can be repeated, also at the same time on several servers.
+//!
+//! Users and rooms are named by the product's own ids, from which [`Backend`] derives ours. So no request can name anything that was not
+//! made through its backend.
+//!
+//! * `keys`: what administrators do; `users`, with `sessions`; `rooms`, with `members`; `messages`.
+
+mod keys;
+mod members;
+mod messages;
+mod rooms;
+mod sessions;
+mod users;
+
+use std::{net::IpAddr, ops::Deref, sync::Arc};
+
+pub use keys::{KeyWish, NewKey};
+pub use messages::{MessageChange, NewMessage};
+pub use rooms::{BackendRoom, RoomChange, UnreadRoom};
+use store::backends::{Backend, DataObject};
+pub use users::{BackendUser, UserChange};
+
+use crate::{principal::Principal, validate::Validator};
+
+/// Most bytes of `data` and of `trusted` of a user or room, as JSON.
+const DATA_BYTES: usize = 4 * 1024;
+
+/// A backend whose key has been checked for the route.
+#[derive(Debug, Clone)]
+pub struct BackendCaller {
+    /// The backend.
+    pub backend: Arc<Backend>,
+    /// Its IP address.
+    pub address: IpAddr,
+}
+
+impl BackendCaller {
+    /// The activity log shows a backend as its system user.
+    fn principal(&self) -> Principal {
+        Principal::User(self.id.system_user(), self.address)
+    }
+}
+
+impl Deref for BackendCaller {
+    type Target = Backend;
+
+    fn deref(&self) -> &Backend {
+        &self.backend
+    }
+}
+
+impl Validator {
+    fn own_data(&mut self, field: &'static str, data: Option<&DataObject>) {
+        let bytes = serde_json::to_vec(&data).map_or(usize::MAX, |json| json.len());
+        self.require(bytes <= DATA_BYTES, field, "must have at most 4 KiB");
+    }
+}

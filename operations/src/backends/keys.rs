@@ -1,0 +1,175 @@
+//! Creates, replaces and revokes API keys. A backend begins with its first key, and stays when it has none.
+
+use protocol::{ErrorCode, Millis};
+use store::{
+    accounts::{ProfileChange, UserRecord},
+    backends::{ApiKey, Backend, BackendId, KeyId, KeyScope},
+    integrations::RecordId,
+};
+
+use super::BackendCaller;
+use crate::{audit::Action, context::Operations, error::Error, principal::Principal, validate::Validator};
+
+/// Most keys of one backend.
+const MAX_KEYS: usize = 10;
+/// Most backends of a server.
+const MAX_BACKENDS: usize = 100;
+/// How long a key works after another one has replaced it.
+const REPLACED_FOR: Millis = 24 * 60 * 60_000;
+/// The first value of [`Backend::unread_after_s`].
+const UNREAD_AFTER_S: u32 = 60;
+/// Its highest value.
+const MAX_UNREAD_AFTER_S: u32 = 24 * 60 * 60;
+
+/// What a new key is for.
+#[derive(Debug, Default)]
+pub struct KeyWish {
+    /// Default: those of the replaced key, or else all.
+    pub scopes: Option<Vec<KeyScope>>,
+    /// The name under which the backend's system messages appear.
+    pub display_name: Option<String>,
+    /// The key that ends a day later.
+    pub replaces: Option<KeyId>,
+}
+
+/// A new key. Not `Debug`, because its text is secret.
+pub struct NewKey {
+    /// Its record.
+    pub key: ApiKey,
+    /// Its text, which is shown only now.
+    pub text: String,
+}
+
+impl Operations {
+    /// Creates a key, and the backend if it is new.
+    ///
+    /// # Errors
+    /// `invalid`, `too_many`, `not_found` for the replaced key, or `conflict` while a server of the previous release is in the cluster.
+    pub async fn create_key(&self, by: Principal, name: &str, wish: KeyWish) -> Result<NewKey, Error> {
+        self.require_administrator(by).await?;
+        self.rooms.require_updated_cluster()?;
+        let (name, display_name) = Validator::check(|rules| {
+            rules.require(
+                wish.scopes.as_ref().is_none_or(|scopes| !scopes.is_empty()),
+                "scopes",
+                "must not be empty",
+            );
+            (rules.user_name(name), wish.display_name.as_deref().map(|name| rules.display_name(name)))
+        })?;
+        let backend = match wish.replaces {
+            Some(_) => self.auth.backend_named(&name).await?.ok_or_else(no_key)?,
+            None => self.create_backend(name).await?,
+        };
+        let (id, now) = (KeyId(self.random.bits() as u32), self.clock.now());
+        let text = self.auth.key_text(&backend, id).await?;
+        self.name_system_user(&backend, display_name).await?;
+        let add = |backend: &mut Backend| {
+            let mut scopes = KeyScope::ALL.to_vec();
+            if let Some(replaced) = wish.replaces {
+                let replaced = backend.keys.iter_mut().find(|key| key.id == replaced).ok_or_else(no_key)?;
+                replaced.expires_at.get_or_insert(now + REPLACED_FOR);
+                scopes.clone_from(&replaced.scopes);
+            }
+            if let Some(wanted) = &wish.scopes {
+                scopes = KeyScope::ALL.into_iter().filter(|scope| wanted.contains(scope)).collect();
+            }
+            let key = ApiKey { id, scopes, created_at: now, expires_at: None };
+            backend.keys.push(key.clone());
+            Error::limit(backend.keys.len(), MAX_KEYS, format!("a backend has at most {MAX_KEYS} keys"))?;
+            Ok(key)
+        };
+        let key = self.change_backend(backend.id, add).await?;
+        self.audit(by.action(Action::KeyCreated, &backend.name).with_detail(id)).await;
+        Ok(NewKey { key, text })
+    }
+
+    /// Ends a key now, with the tokens that it has signed. Their open sockets end when the access tokens expire.
+    pub async fn revoke_key(&self, by: Principal, name: &str, id: KeyId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        let backend = self.auth.backend_named(name).await?.ok_or_else(no_key)?;
+        let remove = |backend: &mut Backend| {
+            let place = backend.keys.iter().position(|key| key.id == id).ok_or_else(no_key)?;
+            Ok(backend.keys.remove(place))
+        };
+        self.change_backend(backend.id, remove).await?;
+        self.try_audit(by.action(Action::KeyRevoked, name).with_detail(id)).await
+    }
+
+    /// All backends by name, each with its valid keys and the display name of its system user.
+    pub async fn backends(&self, by: Principal) -> Result<Vec<(Backend, String)>, Error> {
+        self.require_administrator(by).await?;
+        let mut backends = Vec::new();
+        for mut backend in self.records::<Backend>().list(0).await? {
+            backend.keys = backend.valid_keys(self.clock.now()).cloned().collect();
+            let system = self.store.user(backend.id.system_user()).await?;
+            let display_name = system.map_or_else(|| backend.name.clone(), |account| account.display_name);
+            backends.push((backend, display_name));
+        }
+        backends.sort_by(|(one, _), (other, _)| one.name.cmp(&other.name));
+        Ok(backends)
+    }
+
+    /// Sets after how many seconds the backend is told that a user has not read a message.
+    pub async fn set_unread_delay(&self, caller: &BackendCaller, seconds: u32) -> Result<(), Error> {
+        if !(1..=MAX_UNREAD_AFTER_S).contains(&seconds) {
+            return Err(Error::field("unread_after_s", "must be between 1 and 86,400"));
+        }
+        let set = |backend: &mut Backend| {
+            backend.unread_after_s = seconds;
+            Ok(())
+        };
+        self.change_backend(caller.id, set).await
+    }
+
+    async fn create_backend(&self, name: String) -> Result<Backend, Error> {
+        let id = BackendId::of_name(&name);
+        let (created_at, salt) = (self.clock.now(), RecordId::from_u128(self.random.bits()));
+        let new = Backend { id, name, created_at, salt, keys: Vec::new(), unread_after_s: UNREAD_AFTER_S };
+        let rule = format!("a server has at most {MAX_BACKENDS} backends");
+        self.create_within_limit(&new, |all| Error::limit(all.len(), MAX_BACKENDS, rule)).await?;
+        let found = self.auth.backend_named(&new.name).await?;
+        found.ok_or_else(|| {
+            Error::field("name", "is too similar to that of another backend: choose another one")
+        })
+    }
+
+    /// Its account is disabled, so that nobody finds it. No user can choose a name with a colon.
+    async fn name_system_user(&self, backend: &Backend, display_name: Option<String>) -> Result<(), Error> {
+        let user = backend.id.system_user();
+        if self.store.user(user).await?.is_none() {
+            let account =
+                self.new_bot_account(format!("backend:{}", backend.name), backend.name.clone()).await?;
+            self.store_account(&UserRecord { user, disabled: true, ..account }).await?;
+        }
+        if display_name.is_some() {
+            self.store
+                .update_profile(user, &ProfileChange { display_name, ..ProfileChange::default() })
+                .await?;
+            self.users.profile_changed(user);
+        }
+        Ok(())
+    }
+
+    /// Changes a backend, unless `change` fails. Keys that have expired are removed first.
+    async fn change_backend<T: Send>(
+        &self,
+        id: BackendId,
+        mut change: impl FnMut(&mut Backend) -> Result<T, Error> + Send,
+    ) -> Result<T, Error> {
+        let mut outcome = Err(no_key());
+        let apply = |stored: Option<Backend>| {
+            let mut backend = stored?;
+            backend.keys = backend.valid_keys(self.clock.now()).cloned().collect();
+            outcome = change(&mut backend);
+            outcome.is_ok().then_some(backend)
+        };
+        self.records().change(Backend::key_of(id), apply).await?;
+        // Its webhook works only while it has a key that may read.
+        self.rooms.servers().feed_changed(id);
+        outcome
+    }
+}
+
+fn no_key() -> Error {
+    Error::new(ErrorCode::NotFound, "no such key")
+}

@@ -1,0 +1,83 @@
+//! The members of a backend's rooms. They join without an invitation.
+
+use actors::rooms::{AdminCommand, RoomCommand};
+use protocol::{RoomId, entry::Role};
+use store::{
+    backends::{Backend, ExternalId},
+    members::MemberState,
+};
+
+use super::{BackendCaller, users::erased};
+use crate::{audit::Action, context::Operations, error::Error};
+
+impl Operations {
+    /// Makes a user a member, who is created if necessary. Without a `role`, a member keeps theirs.
+    ///
+    /// # Errors
+    /// `not_found` for the room; `conflict` if the user is banned or erased.
+    pub async fn put_member(
+        &self,
+        backend: &Backend,
+        room: &ExternalId,
+        user: &ExternalId,
+        role: Option<Role>,
+    ) -> Result<(), Error> {
+        if role == Some(Role::Owner) {
+            return Err(Error::field("role", "must be member or admin"));
+        }
+        let (room, system) = (self.named_room(backend.room(room)).await?.room, backend.id.system_user());
+        let user = self.create_user(backend, user, None).await?.ok_or_else(erased)?.user;
+        self.rooms.administer(room, system, AdminCommand::Add(user)).await?;
+        if let Some(role) = role {
+            self.rooms.administer(room, system, AdminCommand::SetRole { user, role }).await?;
+        }
+        Ok(())
+    }
+
+    /// Removes a user from a room, if they are a member.
+    pub async fn remove_member(
+        &self,
+        backend: &Backend,
+        room: &ExternalId,
+        user: &ExternalId,
+    ) -> Result<(), Error> {
+        let kick = RoomCommand::Kick(backend.user(user));
+        Ok(self.rooms.command(backend.room(room), backend.id.system_user(), kick).await.map(drop)?)
+    }
+
+    /// Bans a user from a room, or lifts the ban.
+    pub async fn set_banned(
+        &self,
+        caller: &BackendCaller,
+        room: &ExternalId,
+        user: &ExternalId,
+        banned: bool,
+    ) -> Result<(), Error> {
+        let room = self.named_room(caller.room(room)).await?.room;
+        // Lists of members show accounts.
+        self.create_user(caller, user, None).await?;
+        let user = caller.user(user);
+        let (command, action) = match banned {
+            true => (RoomCommand::Ban(user), Action::MemberBanned),
+            false => (RoomCommand::Unban(user), Action::MemberUnbanned),
+        };
+        self.rooms.command(room, caller.id.system_user(), command).await?;
+        self.audit(caller.principal().action(action, user).with_detail(room)).await;
+        Ok(())
+    }
+
+    /// Backends name a room's members in each request for it, and one who is banned or erased must not keep the others out.
+    pub(super) async fn add_unless_excluded(
+        &self,
+        backend: &Backend,
+        room: RoomId,
+        user: &ExternalId,
+    ) -> Result<(), Error> {
+        let Some(account) = self.create_user(backend, user, None).await? else { return Ok(()) };
+        let state = self.store.member(room, account.user).await?.map(|member| member.state);
+        if state != Some(MemberState::Banned) {
+            self.rooms.administer(room, backend.id.system_user(), AdminCommand::Add(account.user)).await?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,193 @@
+//! Messages that a backend sends, edits and deletes.
+//!
+//! Each request has a writer of its own, which follows from what identifies the request. The room stores one entry for a writer and its
+//! counter, so a repeat is recognised in the same way as that of any client.
+
+use actors::rooms::NewEntry;
+use protocol::{
+    Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
+    current::{TRUSTED, UNEDITABLE},
+    entry::BodyError,
+    mentions::Mentions,
+    threads::ThreadReply,
+};
+use serde_json::json;
+use store::{
+    backends::{Backend, BackendId, DataObject, ExternalId, OwnData},
+    readable::Readable,
+};
+use telemetry::TraceContext;
+
+use crate::{context::Operations, error::Error};
+
+/// A message of a backend.
+#[derive(Debug)]
+pub struct NewMessage {
+    /// Its text.
+    pub text: String,
+    /// Its author; `None` for the system.
+    pub from: Option<ExternalId>,
+    /// The message that it answers.
+    pub reply_to: Option<Seq>,
+    /// Whether it goes into the thread of that message.
+    pub thread: bool,
+    /// Whom it mentions.
+    pub mentions: Vec<ExternalId>,
+    /// The product's data.
+    pub own: OwnData,
+}
+
+/// Changes to a message. What is absent stays.
+#[derive(Debug)]
+pub struct MessageChange {
+    /// Its text.
+    pub text: Option<String>,
+    /// The product's data.
+    pub own: OwnData,
+}
+
+impl Operations {
+    /// Stores a message, unless the room has one with this `id`. Returns the position of the stored one.
+    ///
+    /// # Errors
+    /// `invalid`, `too_large`, `not_found`, and the room's refusals for the author.
+    pub async fn send_for_backend(
+        &self,
+        backend: &Backend,
+        room: &ExternalId,
+        id: &ExternalId,
+        message: NewMessage,
+    ) -> Result<Seq, Error> {
+        let room = backend.room(room);
+        let user = match &message.from {
+            Some(from) => self.author(backend, room, from).await?,
+            None => backend.id.system_user(),
+        };
+        let (mut fields, mut target) = (DataObject::new(), message.reply_to);
+        if message.thread {
+            let answered = target.ok_or_else(|| Error::field("thread", "needs `reply_to`"))?;
+            let Entry { kind, target: root, body, .. } = self.backend_entry(room, answered).await?;
+            target = Some(
+                body.and_then(|body| ThreadReply::of(&kind, root, &body))
+                    .map_or(answered, |reply| reply.root),
+            );
+            fields.insert("thread".to_owned(), true.into());
+        }
+        if !message.mentions.is_empty() {
+            let users = message.mentions.iter().map(|id| backend.user(id)).collect();
+            fields.insert("mentions".to_owned(), json!(Mentions { users, room: false }));
+        }
+        let body = to_body(changed(fields, MessageChange { text: Some(message.text), own: message.own }))?;
+        let kind = if target.is_some() { Kind::Reply } else { Kind::Message };
+        let writer = backend.derive("message", &[&room.to_bytes(), id.as_bytes()]);
+        self.post_once(room, writer, user, (kind, target), body).await
+    }
+
+    /// Edits a message of the system or of one of the backend's users, in the name of its author.
+    pub async fn edit_for_backend(
+        &self,
+        backend: &Backend,
+        room: &ExternalId,
+        seq: Seq,
+        change: MessageChange,
+    ) -> Result<(), Error> {
+        let room = backend.room(room);
+        let newest = self.backend_log(room).await?.versions(seq).await?.pop().ok_or_else(no_message)?;
+        if newest.from != backend.id.system_user() {
+            if BackendId::of_user(newest.from) != Some(backend.id) {
+                return Err(Error::new(ErrorCode::Forbidden, "its author is no user of this backend"));
+            }
+            // The author's next edit would bring back the first value.
+            if change.own.trusted.is_some() {
+                return Err(Error::field("trusted", "can be changed only in system messages"));
+            }
+        }
+        let mut before: DataObject = newest.body.and_then(|body| body.parse().ok()).unwrap_or_default();
+        before.retain(|field, _| !UNEDITABLE.contains(&field.as_str()));
+        let after = changed(before.clone(), change);
+        if after == before {
+            return Ok(());
+        }
+        let body = to_body(after)?;
+        let writer =
+            backend.derive("edit", &[&room.to_bytes(), &newest.seq.to_be_bytes(), body.as_json().as_bytes()]);
+        self.post_once(room, writer, newest.from, (Kind::Edit, Some(seq)), body).await.map(drop)
+    }
+
+    /// Deletes a message of anybody, unless that has happened.
+    pub async fn delete_for_backend(
+        &self,
+        backend: &Backend,
+        room: &ExternalId,
+        seq: Seq,
+    ) -> Result<(), Error> {
+        let room = backend.room(room);
+        if self.backend_entry(room, seq).await?.masked.is_some() {
+            return Ok(());
+        }
+        let deleted = self.rooms.delete_reported(room, seq, backend.id.system_user(), self.clock.now()).await;
+        // Another request may have been faster.
+        if deleted.is_ok() || self.backend_entry(room, seq).await?.masked.is_some() {
+            return Ok(());
+        }
+        Ok(deleted?)
+    }
+
+    async fn post_once(
+        &self,
+        room: RoomId,
+        writer: u128,
+        user: UserId,
+        (kind, target): (Kind, Option<Seq>),
+        body: Body,
+    ) -> Result<Seq, Error> {
+        let (writer, trace) = (WriterId::from_u128(writer), TraceContext::current());
+        Ok(self
+            .rooms
+            .post_for_backend(room, NewEntry { user, writer, n: 1, kind, target, body, trace })
+            .await?)
+    }
+
+    /// The room checks the rest, after it has looked for a repeat.
+    async fn author(&self, backend: &Backend, room: RoomId, id: &ExternalId) -> Result<UserId, Error> {
+        let user = backend.user(id);
+        if self.store.member(room, user).await?.is_none() {
+            self.named_room(room).await?;
+            return Err(Error::new(ErrorCode::NotAMember, "`from` is not a member of this room"));
+        }
+        let account = self.live_account(backend, user).await?.filter(|account| !account.disabled);
+        account.map(|_| user).ok_or_else(|| Error::new(ErrorCode::Disabled, "`from` is disabled or erased"))
+    }
+
+    async fn backend_entry(&self, room: RoomId, seq: Seq) -> Result<Entry, Error> {
+        self.backend_log(room).await?.entries(&[seq]).await?.remove(&seq).ok_or_else(no_message)
+    }
+
+    async fn backend_log(&self, room: RoomId) -> Result<Readable<'_>, Error> {
+        self.named_room(room).await?;
+        Readable::unrestricted(&*self.store, room).await?.ok_or_else(no_message)
+    }
+}
+
+fn changed(mut fields: DataObject, MessageChange { text, own }: MessageChange) -> DataObject {
+    fields.extend(text.map(|text| ("text".to_owned(), text.into())));
+    fields.extend(own.data.map(|data| ("data".to_owned(), data.into())));
+    fields.extend(own.trusted.map(|trusted| (TRUSTED.to_owned(), trusted.into())));
+    fields
+}
+
+fn to_body(fields: DataObject) -> Result<Body, Error> {
+    let is_blank =
+        fields.get("text").and_then(|text| text.as_str()).is_none_or(|text| text.trim().is_empty());
+    if is_blank && !["data", TRUSTED, "files"].iter().any(|field| fields.contains_key(*field)) {
+        return Err(Error::field("text", "must not be empty"));
+    }
+    Body::new(&fields.into()).map_err(|error| match error {
+        BodyError::TooLarge => Error::new(ErrorCode::TooLarge, error.to_string()),
+        _ => Error::new(ErrorCode::Invalid, error.to_string()),
+    })
+}
+
+fn no_message() -> Error {
+    Error::new(ErrorCode::NotFound, "no such message")
+}

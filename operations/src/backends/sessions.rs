@@ -1,0 +1,41 @@
+//! Exchanges the tokens that backends sign for access tokens. Nothing is stored for such a session.
+
+use std::net::IpAddr;
+
+use protocol::ErrorCode;
+use store::accounts::UserRecord;
+
+use super::{BackendCaller, UserChange};
+use crate::{auth::BackendAccess, context::Operations, error::Error, validate::Validator};
+
+impl Operations {
+    /// Signs in the user of a token, who is created if necessary, and gets the token's name and picture.
+    ///
+    /// # Errors
+    /// `unauthenticated` or `expired`; `invalid` for its picture; `disabled`, also if the user is erased.
+    pub async fn exchange_token(
+        &self,
+        address: IpAddr,
+        token: &str,
+    ) -> Result<(UserRecord, BackendAccess), Error> {
+        let token = self.auth.verify_backend_token(token).await?;
+        let caller = BackendCaller { backend: token.backend.clone().into(), address };
+        // Users choose their names, and one that is reserved here must not keep them out.
+        let is_allowed = |name: &String| {
+            Validator::check(|rules| rules.display_name(&Validator::label(Some(name), None))).is_ok()
+        };
+        let change = UserChange {
+            name: token.claims.name.clone().filter(is_allowed),
+            picture: token.claims.picture.clone(),
+            ..UserChange::default()
+        };
+        let disabled = || Error::new(ErrorCode::Disabled, "the account is disabled");
+        let account = self.create_user(&caller, &token.claims.subject, None).await?;
+        if account.is_none_or(|account| account.disabled) {
+            return Err(disabled());
+        }
+        let account = self.put_user(&caller, &token.claims.subject, change).await?.account;
+        self.usage.note_active(account.user, self.clock.now());
+        Ok((account, self.auth.access_token_for(&token).await?))
+    }
+}

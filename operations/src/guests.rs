@@ -1,0 +1,122 @@
+//! Restricted users: guests, and the users of backends. They know only their own rooms, and the people who are or were in them.
+
+use std::collections::BTreeSet;
+
+use actors::users::SignOutScope;
+use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::{CloseCode, ErrorCode, RoomId, UserId};
+use store::{accounts::UserRecord, backends::BackendId, members::MemberState, paging::joined_rooms};
+
+use crate::{
+    audit::Action,
+    context::Operations,
+    error::Error,
+    principal::{Principal, SignedIn},
+};
+
+/// Rooms of another user that are read. Beyond them, the caller's rooms are asked for that user.
+const THEIR_ROOMS: usize = 200;
+/// Users who are looked up at the same time.
+const CONCURRENT: usize = 8;
+
+/// The rooms that a user has joined.
+struct OwnRooms {
+    user: UserId,
+    some: BTreeSet<RoomId>,
+    are_all: bool,
+}
+
+impl Operations {
+    /// Makes an account a guest, or an ordinary one again. A guest stays in their rooms, and loses their links and the tokens of their bots.
+    ///
+    /// # Errors
+    /// `conflict` for an administrator, for the user of a backend, and while a server of the previous release is in the cluster.
+    pub async fn set_guest(&self, by: Principal, user: UserId, is_guest: bool) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.person(user).await?;
+        require_own(user)?;
+        if is_guest {
+            self.rooms.require_updated_cluster()?;
+            if self.permissions(user).await?.administration.is_some() {
+                return Err(Error::new(ErrorCode::Conflict, "an administrator can't be a guest"));
+            }
+        }
+        self.store.set_restricted(user, is_guest).await?;
+        self.users.profile_changed(user);
+        if is_guest {
+            self.revoke_all_invites_of(user).await?;
+            for bot in self.bots_of(user).await? {
+                self.revoke_sessions(bot, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
+            }
+        }
+        let action = if is_guest { Action::AccountRestricted } else { Action::AccountUnrestricted };
+        self.try_audit(by.action(action, user)).await
+    }
+
+    /// Refuses a restricted user a room that they are not in, as if it did not exist. Those who are invited or banned pass.
+    pub async fn require_own_room(
+        &self,
+        user: UserId,
+        room: RoomId,
+        may_have_left: bool,
+    ) -> Result<(), Error> {
+        match self.store.member(room, user).await?.map(|member| member.state) {
+            None => Err(Error::new(ErrorCode::NotFound, "no such room")),
+            Some(MemberState::Left | MemberState::Kicked) if !may_have_left => {
+                Err(Error::new(ErrorCode::NotAMember, "you are not a member of this room"))
+            }
+            Some(_) => Ok(()),
+        }
+    }
+
+    /// Those of these users whose profiles the caller may see. The users of backends are known only in their rooms, and to administrators.
+    pub async fn known_among(&self, caller: SignedIn, users: Vec<UserId>) -> Result<Vec<UserId>, Error> {
+        let is_restricted = caller.rights.is_restricted();
+        let is_open =
+            |user: UserId| user == caller.user || (!is_restricted && BackendId::of_user(user).is_none());
+        if users.iter().copied().all(is_open)
+            || (!is_restricted && self.admin_role(caller.into()).await?.is_some())
+        {
+            return Ok(users);
+        }
+        let joined = joined_rooms(&*self.store, caller.user, |_| true).await?;
+        let some = joined.items.iter().map(|one| one.room.room).collect();
+        let own = &OwnRooms { user: caller.user, some, are_all: joined.next.is_none() };
+        let known = stream::iter(users)
+            .map(|user| async move { Ok((is_open(user) || self.has_met(own, user).await?).then_some(user)) });
+        known.buffered(CONCURRENT).try_filter_map(async |user| Ok(user)).try_collect().await
+    }
+
+    /// The account of a user whom the caller may see, or `not_found`.
+    pub async fn known_user(&self, caller: SignedIn, user: UserId) -> Result<UserRecord, Error> {
+        let known = self.known_among(caller, vec![user]).await?.pop();
+        self.existing_user(known.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such user"))?).await
+    }
+
+    async fn has_met(&self, own: &OwnRooms, other: UserId) -> Result<bool, Error> {
+        let theirs = self.store.rooms_ever_of(other, None, THEIR_ROOMS).await?;
+        if theirs.items.iter().any(|room| own.some.contains(room)) {
+            return Ok(true);
+        }
+        // One of the two may be in very many rooms, such as an agent who answers all customers.
+        for room in own.some.iter().filter(|_| theirs.next.is_some()) {
+            if self.store.member(*room, other).await?.is_some() {
+                return Ok(true);
+            }
+        }
+        for room in theirs.items.iter().filter(|_| !own.are_all) {
+            if self.store.member(*room, own.user).await?.is_some_and(|member| member.is_joined()) {
+                return Ok(true);
+            }
+        }
+        Ok(false)
+    }
+}
+
+/// Refuses the user of a backend, whose rooms and credentials only that backend decides on.
+pub fn require_own(user: UserId) -> Result<(), Error> {
+    match BackendId::of_user(user) {
+        Some(_) => Err(Error::new(ErrorCode::Conflict, "this user belongs to a backend")),
+        None => Ok(()),
+    }
+}
