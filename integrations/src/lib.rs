@@ -4,6 +4,7 @@
 //!
 //! * [`receivers`]: programs that get signed requests; [`signature`]: how they are signed;
 //! * [`outgoing`]: delivers the entries of rooms to webhooks, from the log;
+//! * [`feed`]: the entries of all rooms of a backend, for its requests and its webhook;
 //! * [`commands`]: passes a command to its program;
 //! * [`previews`]: fetches pages and pictures that messages name;
 //! * [`counters`]: for metrics.
@@ -16,6 +17,7 @@
 
 pub mod commands;
 pub mod counters;
+pub mod feed;
 pub mod outgoing;
 pub mod previews;
 pub mod receivers;
@@ -24,6 +26,7 @@ pub mod signature;
 use std::sync::Arc;
 
 pub use counters::HookCounters;
+pub use feed::Feeds;
 pub use outgoing::{OutgoingHooks, OutgoingParts, RetryPolicy};
 pub use previews::{PreviewParts, Previews};
 pub use receivers::Receivers;
@@ -35,6 +38,8 @@ pub struct Integrations {
     pub receivers: Receivers,
     /// Delivers to outgoing webhooks.
     pub outgoing: Arc<OutgoingHooks>,
+    /// Keeps the feeds of backends.
+    pub feeds: Feeds,
     /// `None` if this server fetches no pages.
     pub previews: Option<Arc<Previews>>,
     /// For metrics.

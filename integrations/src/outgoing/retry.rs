@@ -30,7 +30,7 @@ impl Default for RetryPolicy {
 
 impl RetryPolicy {
     /// The pause after so many failures, if the receiver has asked for `asked`.
-    pub(super) fn pause(&self, failures: u32, asked: Duration) -> Duration {
+    pub(crate) fn pause(&self, failures: u32, asked: Duration) -> Duration {
         let doubled = self.first_pause.saturating_mul(1 << failures.saturating_sub(1).min(20));
         doubled.max(asked).min(self.longest_pause)
     }

@@ -1,0 +1,209 @@
+//! Reads the entries that a journal names, and turns them into events with the product's own ids.
+
+use std::collections::HashMap;
+
+use protocol::{
+    Body, Entry, Kind, Millis, RoomId, Seq, UserId,
+    entry::{Mask, MembershipChange},
+};
+use serde::Serialize;
+use store::{
+    Store, StoreError,
+    backends::Backend,
+    feed::{FeedCursor, FeedItem, Journal},
+    readable::Readable,
+};
+
+/// A batch ends after so many events or items of the journal.
+const BATCH_EVENTS: usize = 100;
+/// Or after the event that passes so many bytes. Web frameworks often accept only 100 kB.
+const BATCH_BYTES: usize = 64 * 1024;
+/// An estimate of an event's bytes without its ids and body.
+const EVENT_BYTES: usize = 256;
+
+/// An entry of a room, or the news that a user has not read it. The REST API describes the fields.
+#[derive(Debug, Clone, Serialize)]
+pub struct FeedEvent {
+    id: String,
+    #[serde(rename = "type")]
+    kind: String,
+    room: String,
+    seq: Seq,
+    at: Millis,
+    from: Option<String>,
+    from_id: UserId,
+    system: bool,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    target: Option<Seq>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    body: Option<Body>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    masked: Option<Mask>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    user: Option<String>,
+}
+
+impl FeedEvent {
+    fn bytes(&self) -> usize {
+        let ids = [Some(&self.room), self.from.as_ref(), self.user.as_ref()].into_iter().flatten();
+        EVENT_BYTES
+            + ids.map(String::len).sum::<usize>()
+            + self.body.as_ref().map_or(0, |body| body.as_json().len())
+    }
+}
+
+/// Some events of a feed.
+#[derive(Debug, Serialize)]
+pub struct FeedBatch {
+    /// In order.
+    pub events: Vec<FeedEvent>,
+    /// The place after them.
+    #[serde(serialize_with = "as_text")]
+    pub cursor: FeedCursor,
+    /// Whether events before these are missing.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub gap: bool,
+    /// Whether the journal had nothing to read.
+    #[serde(skip)]
+    pub is_at_end: bool,
+}
+
+fn as_text<S: serde::Serializer>(cursor: &FeedCursor, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(cursor)
+}
+
+/// The next events from a place on; without one, from the oldest that is kept.
+///
+/// # Errors
+/// When the store fails.
+pub async fn read_events(
+    store: &dyn Store,
+    backend: &Backend,
+    cursor: Option<FeedCursor>,
+) -> Result<FeedBatch, StoreError> {
+    let part = Journal::of(store, backend.id).read(cursor).await?;
+    let (mut reader, mut cursor) = (EventReader::new(store, backend), part.from);
+    'pages: for page in &part.pages {
+        for item in page.items.iter().skip(cursor.item) {
+            if let Some(last) = reader.read_item(item, item.after.saturating_add(cursor.skipped)).await? {
+                cursor.skipped = last - item.after;
+                break 'pages;
+            }
+            (cursor.item, cursor.skipped) = (cursor.item + 1, 0);
+        }
+        cursor = cursor.at_page(page.number + 1);
+    }
+    Ok(FeedBatch { events: reader.events, cursor, gap: part.has_gap, is_at_end: part.pages.is_empty() })
+}
+
+/// The first `limit` entries after `after` of the room that the product calls `id`.
+///
+/// # Errors
+/// When the store fails.
+pub async fn read_room(
+    store: &dyn Store,
+    backend: &Backend,
+    id: &str,
+    after: Seq,
+    limit: usize,
+) -> Result<Vec<FeedEvent>, StoreError> {
+    let mut reader = EventReader::new(store, backend);
+    let item = FeedItem { room: backend.room(id), id: id.to_owned(), after, upto: Seq::MAX, unread_by: None };
+    for entry in reader.entries(&item, after, limit).await? {
+        reader.add(&item, entry).await?;
+    }
+    Ok(reader.events)
+}
+
+/// Collects a batch. It looks up each room and each user once.
+struct EventReader<'a> {
+    store: &'a dyn Store,
+    backend: &'a Backend,
+    logs: HashMap<RoomId, Option<Readable<'a>>>,
+    subjects: HashMap<UserId, Option<String>>,
+    events: Vec<FeedEvent>,
+    items: usize,
+    bytes: usize,
+}
+
+impl<'a> EventReader<'a> {
+    fn new(store: &'a dyn Store, backend: &'a Backend) -> Self {
+        Self {
+            store,
+            backend,
+            logs: HashMap::new(),
+            subjects: HashMap::new(),
+            events: Vec::new(),
+            items: 0,
+            bytes: 0,
+        }
+    }
+
+    fn is_full(&self) -> bool {
+        self.events.len().max(self.items) >= BATCH_EVENTS || self.bytes >= BATCH_BYTES
+    }
+
+    /// Adds the entries of an item after `after`. If the batch is full before the item's end, returns the last entry that was read.
+    async fn read_item(&mut self, item: &FeedItem, mut after: Seq) -> Result<Option<Seq>, StoreError> {
+        while after < item.upto {
+            if self.is_full() {
+                return Ok(Some(after));
+            }
+            let entries = self.entries(item, after, BATCH_EVENTS - self.events.len()).await?;
+            // Retention has removed the rest.
+            if entries.is_empty() {
+                break;
+            }
+            for entry in entries {
+                after = entry.seq;
+                self.add(item, entry).await?;
+                if self.is_full() {
+                    break;
+                }
+            }
+        }
+        self.items += 1;
+        Ok(None)
+    }
+
+    async fn entries(&mut self, item: &FeedItem, after: Seq, limit: usize) -> Result<Vec<Entry>, StoreError> {
+        if !self.logs.contains_key(&item.room) {
+            self.logs.insert(item.room, Readable::unrestricted(self.store, item.room).await?);
+        }
+        match self.logs[&item.room] {
+            Some(log) => log.range(after, item.upto, limit).await,
+            None => Ok(Vec::new()),
+        }
+    }
+
+    async fn add(&mut self, item: &FeedItem, entry: Entry) -> Result<(), StoreError> {
+        let Entry { seq, at, from, kind, target, body, masked, .. } = entry;
+        let membership =
+            body.as_ref().filter(|_| kind == Kind::Membership).and_then(|body| body.parse().ok());
+        let user = match item.unread_by.or(membership.map(|change: MembershipChange| change.user)) {
+            Some(user) => self.subject(user).await?,
+            None => None,
+        };
+        // With the time: after a backup was restored, a sequence number may belong to another entry.
+        let id = format!("{}_{seq}_{at}", item.room);
+        let (id, kind) = match item.unread_by {
+            // The message was deleted since, or the user was erased.
+            Some(_) if body.is_none() || user.is_none() => return Ok(()),
+            Some(reader) => (format!("{id}_{reader}"), "unread".to_owned()),
+            None => (id, kind.as_str().to_owned()),
+        };
+        let (room, from_id, system) = (item.id.clone(), from, from == self.backend.id.system_user());
+        let from = self.subject(from_id).await?;
+        let event = FeedEvent { id, kind, room, seq, at, from, from_id, system, target, body, masked, user };
+        self.bytes += event.bytes();
+        self.events.push(event);
+        Ok(())
+    }
+
+    async fn subject(&mut self, user: UserId) -> Result<Option<String>, StoreError> {
+        if !self.subjects.contains_key(&user) {
+            self.subjects.insert(user, self.backend.subject_of(self.store, user).await?);
+        }
+        Ok(self.subjects[&user].clone())
+    }
+}
