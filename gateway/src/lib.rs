@@ -33,6 +33,7 @@ pub mod gateway;
 mod heartbeat;
 pub mod limits;
 pub mod listener;
+mod origins;
 pub mod outbox;
 mod request;
 pub mod rest;

@@ -5,7 +5,7 @@
 //! * [`routes`]: how a route is declared, with who may use it; `guard`, `rates` and `compression`: middleware around every request; `senders`: the
 //!   same for webhooks;
 //! * `context`: what handlers share; `extract`: their input; `views`, `server_views`, `file_descriptor`, `schema` and `problem`: their output;
-//! * the handlers: `accounts`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `administration` and `server`;
+//! * the handlers: `accounts`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `backends`, `administration` and `server`;
 //! * [`settings`], [`health`] and [`advice`]: what the node provides.
 //!
 //! ```text
@@ -24,7 +24,7 @@ use axum::{
 };
 use http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use protocol::{ErrorCode, limits};
-use tower_http::cors::CorsLayer;
+use tower_http::cors::{AllowOrigin, CorsLayer};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -36,11 +36,15 @@ use self::{
     routes::Route,
     server::{documents::Api, openapi},
 };
-use crate::web::{self, Sources};
+use crate::{
+    origins::is_listed,
+    web::{self, Sources},
+};
 
 mod accounts;
 mod administration;
 pub mod advice;
+mod backends;
 mod compression;
 mod context;
 mod encryption;
@@ -118,6 +122,7 @@ fn all_routes() -> Routes {
         .merge(files::routes())
         .merge(encryption::routes())
         .merge(integrations::routes())
+        .merge(backends::routes())
         .merge(administration::routes())
 }
 
@@ -135,7 +140,7 @@ fn cors(parts: &RestParts) -> Option<CorsLayer> {
     // This server's own pages are of another origin than its files.
     let own = settings.files_url.is_some().then(|| split_url(&settings.public_url).0);
     let origins = settings.allowed_origins.iter().map(String::as_str).chain(own);
-    let origins: Vec<_> = origins.filter_map(|origin| HeaderValue::from_str(origin).ok()).collect();
+    let origins: Vec<String> = origins.map(str::to_owned).collect();
     let methods = [Method::GET, Method::HEAD, Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
     let headers = [
         header::AUTHORIZATION,
@@ -146,8 +151,11 @@ fn cors(parts: &RestParts) -> Option<CorsLayer> {
     ];
     let shown = [header::RETRY_AFTER, header::CONTENT_RANGE];
     (!origins.is_empty()).then(|| {
+        let is_allowed = move |origin: &HeaderValue, _: &_| {
+            origin.to_str().is_ok_and(|origin| is_listed(origin, &origins))
+        };
         CorsLayer::new()
-            .allow_origin(origins)
+            .allow_origin(AllowOrigin::predicate(is_allowed))
             .allow_methods(methods)
             .allow_headers(headers.into_iter().chain(uploads::REQUEST_HEADERS).collect::<Vec<_>>())
             .expose_headers(shown.into_iter().chain(uploads::RESPONSE_HEADERS).collect::<Vec<_>>())

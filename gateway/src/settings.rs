@@ -15,7 +15,7 @@ pub struct SocketSettings {
     pub path_prefix: String,
     /// Certificate and key for TLS. Default none: plain HTTP.
     pub tls: Option<TlsFiles>,
-    /// Origins whose pages may open a socket, besides those of this host: exact, like `https://chat.example`. Default
+    /// Origins whose pages may open a socket, besides those of this host: like `https://chat.example` or `https://*.shop.example`. Default
     /// none.
     pub origins: Vec<String>,
     /// Host names under which this machine calls the server without TLS, besides private ones. Default none.

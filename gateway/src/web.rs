@@ -24,6 +24,8 @@ const CONNECT: &str = "connect-src 'self'";
 /// Sockets in the policy, at most: some 3 KB of a header, which proxies still accept. A page that is sent to another
 /// one fails to connect and tries again.
 const SOCKETS: usize = 64;
+/// The files of `<rookery-chat>`. Any page may load them, so that the element can tell its developer what else is missing.
+const EMBEDDED: &str = "/embed/";
 /// For files with a hash in their name, which never change.
 const FOREVER: &str = "public, max-age=31536000, immutable";
 /// For other files: browsers ask each time, and mostly get 304.
@@ -102,6 +104,9 @@ pub(crate) fn serve(path: &str, headers: &HeaderMap, sources: Sources<'_>) -> Op
     answer.insert(header::CONTENT_SECURITY_POLICY, policy(sources));
     answer.insert(header::ETAG, content.tag.clone());
     answer.insert(header::VARY, HeaderValue::from_static("accept-encoding"));
+    if path.starts_with(EMBEDDED) {
+        answer.insert(header::ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*"));
+    }
     if compressed.is_some() && status == StatusCode::OK {
         answer.insert(header::CONTENT_ENCODING, HeaderValue::from_static("gzip"));
     }

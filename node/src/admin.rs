@@ -4,8 +4,8 @@
 //!
 //! * `request`: the commands of `rookery admin`;
 //! * `service`: carries them out, on a running server or on the database of a stopped one;
-//! * `invites`, `files`, `nodes`, `user_sockets`, `activity`, `profile` and `support`: the commands about links to create accounts
-//!   with, uploaded files, the cluster, a user's sockets, the activity log, CPU time, and help from afar; `times`: makes their
+//! * `invites`, `keys`, `files`, `nodes`, `user_sockets`, `activity`, `profile` and `support`: the commands about links to create accounts
+//!   with, API keys, uploaded files, the cluster, a user's sockets, the activity log, CPU time, and help from afar; `times`: makes their
 //!   output readable;
 //! * `server`: HTTP over a Unix socket, and over TCP for health checks, metrics and the status page in `page.html`;
 //! * `caller`: the client, `rookery admin`; `flame_graph`: draws what `profile` has sampled;
@@ -24,6 +24,7 @@ mod copying;
 mod files;
 mod flame_graph;
 mod invites;
+mod keys;
 mod nodes;
 mod profile;
 pub(crate) mod request;

@@ -5,7 +5,8 @@ use std::sync::Arc;
 use actors::Rooms;
 use anyhow::{Context, Result};
 use integrations::{
-    HookCounters, Integrations, OutgoingHooks, OutgoingParts, PreviewParts, Previews, Receivers, RetryPolicy,
+    Feeds, HookCounters, Integrations, OutgoingHooks, OutgoingParts, PreviewParts, Previews, Receivers,
+    RetryPolicy,
 };
 use outbound::GuardedClient;
 
@@ -23,14 +24,15 @@ pub(crate) fn start(node: &NodeContext, rooms: &Rooms) -> Result<Integrations> {
         .context("outbound.ca_file")?;
     let receivers = Receivers::new(client.clone(), clock.clone());
     let counters = Arc::<HookCounters>::default();
-    let outgoing = OutgoingHooks::new(OutgoingParts {
+    let parts = OutgoingParts {
         store: store.clone(),
         rooms: rooms.clone(),
         receivers: receivers.clone(),
         clock: clock.clone(),
         counters: counters.clone(),
         retries: RetryPolicy::default(),
-    });
+    };
+    let (outgoing, feeds) = (OutgoingHooks::new(parts.clone()), Feeds(parts));
     let previews = if config.previews.enabled {
         let (client, blocked) =
             (client.with_settings(&Previews::client_settings(shared)), config.previews.blocked()?);
@@ -38,5 +40,5 @@ pub(crate) fn start(node: &NodeContext, rooms: &Rooms) -> Result<Integrations> {
     } else {
         None
     };
-    Ok(Integrations { receivers, outgoing, previews, counters })
+    Ok(Integrations { receivers, outgoing, feeds, previews, counters })
 }

@@ -214,9 +214,10 @@ impl Server {
         }
     }
 
-    /// Starts the outgoing webhooks. Before the cluster is joined, all rooms would count as those of this server.
+    /// Starts the outgoing webhooks and the feeds. Before the cluster is joined, all rooms would count as those of this server.
     fn start_deliveries(&self) {
         self.node.tasks.spawn(self.integrations.outgoing.clone().run(self.node.stop.clone()));
+        self.node.tasks.spawn(self.integrations.feeds.clone().run(self.node.stop.clone()));
     }
 
     /// Collects the sources of metrics, and exports them if a collector is configured.

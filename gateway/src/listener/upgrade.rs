@@ -5,7 +5,7 @@ use http::{HeaderMap, HeaderValue, Request, Response, StatusCode, header};
 use protocol::Encoding;
 use tokio_tungstenite::tungstenite::handshake::server::create_response;
 
-use crate::SocketSettings;
+use crate::{SocketSettings, origins::is_listed};
 
 /// An accepted upgrade.
 #[derive(Debug)]
@@ -72,7 +72,7 @@ pub(super) fn is_allowed_origin(headers: &HeaderMap, settings: &SocketSettings) 
     if origins.next().is_some() {
         return false;
     }
-    settings.origins.iter().any(|allowed| allowed == origin) || is_same_origin(origin, headers, settings)
+    is_listed(origin, &settings.origins) || is_same_origin(origin, headers, settings)
 }
 
 /// Whether the page comes from the host that it connects to. Without TLS here, a proxy may have terminated it: then the

@@ -1,6 +1,7 @@
 //! What the administrators of the server do, and the reports of messages that they review. `views` has what these files share.
 
 mod activity;
+mod backends;
 mod health;
 mod integrations;
 mod invites;
@@ -28,4 +29,5 @@ pub(super) fn routes() -> Routes {
         .merge(usage::routes())
         .merge(activity::routes())
         .merge(integrations::routes())
+        .merge(backends::routes())
 }

@@ -7,7 +7,7 @@ use axum::{
     extract::{DefaultBodyLimit, FromRequest, FromRequestParts, Request, rejection::BytesRejection},
 };
 use http::{HeaderMap, StatusCode, Uri, header, request::Parts};
-use operations::{SignedIn, auth::Identity, rate_limits::network_of};
+use operations::{SignedIn, auth::Identity, backends::BackendCaller, rate_limits::network_of};
 use protocol::{ErrorCode, input, limits};
 use serde::{
     Deserializer,
@@ -144,6 +144,18 @@ impl FromRequestParts<Rest> for SignedIn {
         let missing = || Problem::new(ErrorCode::Unauthenticated, "sign in first");
         let &Identity { user, device, rights, .. } = parts.extensions.get().ok_or_else(missing)?;
         Ok(Self { user, device, rights, address: address(&parts.extensions) })
+    }
+}
+
+/// [`crate::rest::guard`] provides the backend for every route that needs one.
+impl FromRequestParts<Rest> for BackendCaller {
+    type Rejection = Problem;
+
+    async fn from_request_parts(parts: &mut Parts, _: &Rest) -> Result<Self, Problem> {
+        parts
+            .extensions
+            .remove()
+            .ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the API key is missing"))
     }
 }
 

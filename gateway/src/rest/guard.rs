@@ -1,20 +1,21 @@
 //! Middleware around every route: authentication, rate limits, deadlines and tracing.
 
-use std::{borrow::Cow, time::Duration};
+use std::{borrow::Cow, net::IpAddr, time::Duration};
 
 use axum::{
     extract::{MatchedPath, Request, State},
     middleware::Next,
     response::{IntoResponse, Response},
 };
-use http::{HeaderValue, Method, header};
+use http::{HeaderMap, HeaderValue, Method, header};
 use operations::{
     AdminRole, Principal,
-    auth::{Credential, refusals::refusal_text},
+    auth::{Credential, Identity, api_keys::is_api_key, refusals::refusal_text},
+    backends::BackendCaller,
     rate_limits::network_of,
 };
 use protocol::ErrorCode;
-use store::bots::is_bot;
+use store::{backends::KeyScope, bots::is_bot};
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument;
@@ -24,7 +25,7 @@ use crate::rest::{
     extract::{address, bearer},
     problem::Problem,
     routes,
-    routes::Permission,
+    routes::{Permission, Route},
     senders,
 };
 
@@ -39,24 +40,73 @@ pub(crate) async fn authenticate(
         tracing::error!(path = matched.as_str(), "this route has no access rule: its requests are refused");
         return Err(Problem::new(ErrorCode::Internal, "the server has no access rule for this route"));
     };
-    let permission = route.access.permission;
-    if !matches!(permission, Permission::Anyone | Permission::Proof) {
-        let token = bearer(request.headers())
-            .ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the access token is missing"))?;
-        let identity = rest.auth.identify(Credential::Token(token)).await.map_err(not_identified)?;
-        rest.rates.users.take(&identity.user)?;
-        if is_bot(identity.user) {
-            route.admit_bot(identity.rights, request.uri().path())?;
+    match route.access.permission {
+        Permission::Anyone | Permission::Proof => {}
+        Permission::Backend(scope) => {
+            let caller =
+                admit_backend(&rest, scope, request.headers(), address(request.extensions())).await?;
+            request.extensions_mut().insert(caller);
         }
-        let caller = Principal::User(identity.user, address(request.extensions()));
-        if permission == Permission::Administrator {
-            rest.require_administrator(caller).await?;
-        } else if permission == Permission::LimitedAdministrator {
-            rest.require_role(caller, AdminRole::Limited).await?;
+        _ => {
+            let (path, address) = (request.uri().path(), address(request.extensions()));
+            let identity = admit_user(&rest, route, path, request.headers(), address).await?;
+            request.extensions_mut().insert(identity);
         }
-        request.extensions_mut().insert(identity);
     }
     Ok(next.run(request).await)
+}
+
+async fn admit_user(
+    rest: &Rest,
+    route: &Route,
+    path: &str,
+    headers: &HeaderMap,
+    address: IpAddr,
+) -> Result<Identity, Problem> {
+    let token = bearer(headers)
+        .ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the access token is missing"))?;
+    if is_api_key(token) {
+        return Err(Problem::new(ErrorCode::Unauthenticated, "an API key works only under /v1/backend"));
+    }
+    let identity = rest.auth.identify(Credential::Token(token)).await.map_err(not_identified)?;
+    let (user, permission) = (identity.user, route.access.permission);
+    rest.rates.users.take(&user)?;
+    if is_bot(user) {
+        route.admit_bot(identity.rights, path)?;
+    }
+    if identity.rights.is_restricted() {
+        route.admit_restricted(user)?;
+        if let Some(room) = route.room_in(path) {
+            let room =
+                room.parse().map_err(|_| Problem::new(ErrorCode::Invalid, "this is no id of a room"))?;
+            rest.require_own_room(user, room, permission == Permission::Leave).await?;
+        }
+    }
+    if permission == Permission::Administrator {
+        rest.require_administrator(Principal::User(user, address)).await?;
+    } else if permission == Permission::LimitedAdministrator {
+        rest.require_role(Principal::User(user, address), AdminRole::Limited).await?;
+    }
+    Ok(identity)
+}
+
+/// A backend speaks for all its users, so only the limit for its address applies.
+async fn admit_backend(
+    rest: &Rest,
+    scope: KeyScope,
+    headers: &HeaderMap,
+    address: IpAddr,
+) -> Result<BackendCaller, Problem> {
+    let text =
+        bearer(headers).ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the API key is missing"))?;
+    let (backend, key) = rest.auth.identify_backend(text).await?;
+    if !key.scopes.contains(&scope) {
+        return Err(Problem::new(
+            ErrorCode::Forbidden,
+            format!("this key lacks the scope `{}`", scope.name()),
+        ));
+    }
+    Ok(BackendCaller { backend: backend.into(), address })
 }
 
 fn not_identified(code: ErrorCode) -> Problem {

@@ -5,6 +5,8 @@ use std::sync::{
     atomic::{AtomicBool, Ordering},
 };
 
+use tokio::sync::watch;
+
 /// Set by the node, read by the health checks. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct Health(Arc<Flags>);
@@ -12,7 +14,7 @@ pub struct Health(Arc<Flags>);
 #[derive(Debug, Default)]
 struct Flags {
     started: AtomicBool,
-    ready: AtomicBool,
+    ready: watch::Sender<bool>,
 }
 
 impl Health {
@@ -23,7 +25,7 @@ impl Health {
 
     /// Whether the server takes clients and requests: not while it starts, stops or can't reach its database.
     pub fn set_ready(&self, ready: bool) {
-        self.0.ready.store(ready, Ordering::Relaxed);
+        self.0.ready.send_if_modified(|old| std::mem::replace(old, ready) != ready);
     }
 
     /// Whether the server has finished its start.
@@ -33,6 +35,12 @@ impl Health {
 
     /// Whether the server takes clients and requests.
     pub fn is_ready(&self) -> bool {
-        self.0.ready.load(Ordering::Relaxed)
+        *self.0.ready.borrow()
+    }
+
+    /// Returns when that changes.
+    pub(crate) async fn readiness_changed(&self) {
+        // The sender is a part of `self`, so this can't fail.
+        let _ = self.0.ready.subscribe().changed().await;
     }
 }

@@ -4,7 +4,7 @@ mod bans;
 mod groups;
 pub(super) mod invites;
 mod listed;
-mod management;
+pub(super) mod management;
 mod members;
 mod strangers;
 

@@ -4,8 +4,11 @@
 use actors::session::Refusal;
 use http::Method;
 use operations::auth::Rights;
-use protocol::ErrorCode;
-use store::bots::Scope;
+use protocol::{ErrorCode, UserId};
+use store::{
+    backends::{BackendId, KeyScope},
+    bots::Scope,
+};
 use utoipa_axum::router::{OpenApiRouter, UtoipaMethodRouter};
 
 /// Who may use a route. From [`Permission::See`] on, each one includes fewer users than the one before.
@@ -21,6 +24,8 @@ pub enum Permission {
     LimitedAdministrator,
     /// Administrators of the server.
     Administrator,
+    /// A backend whose API key has this scope.
+    Backend(KeyScope),
     /// Invited users; in a public room everybody who is not banned.
     Enter,
     /// Everybody who is not banned from the room. Without a membership it does nothing.
@@ -41,11 +46,24 @@ pub enum Permission {
     Owner,
 }
 
+/// Which restricted users may use a route.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Restricted {
+    /// None.
+    Refused,
+    /// Guests, who have accounts of their own.
+    Guests,
+    /// Also the users of backends.
+    All,
+}
+
 /// The access rule of a route.
 #[derive(Debug, Clone, Copy)]
 pub struct Access {
     /// Who may use the route. The guard checks the access token and the roles on the server; the handler checks the rest.
     pub permission: Permission,
+    /// Under `/v1/rooms/{room}`, the guard also refuses them other rooms than their own. Elsewhere the handler keeps strangers from them.
+    pub restricted: Restricted,
     /// The scopes that a bot's token needs; `None` if the route is for people only.
     scopes: Option<&'static [Scope]>,
     in_all_rooms: bool,
@@ -54,15 +72,35 @@ pub struct Access {
 }
 
 impl Access {
-    /// A route for people only.
+    /// A route for people only. Restricted users may do what any member of a room may, and nothing else.
     pub(crate) const fn of(permission: Permission) -> Self {
-        Self { permission, scopes: None, in_all_rooms: false, is_transfer: false, is_compressed: false }
+        use Permission::{Enter, Leave, Member, Read, See, Send};
+        let is_for_members = matches!(permission, Enter | Leave | See | Read | Member | Send);
+        let restricted = if is_for_members { Restricted::All } else { Restricted::Refused };
+        Self {
+            permission,
+            restricted,
+            scopes: None,
+            in_all_rooms: false,
+            is_transfer: false,
+            is_compressed: false,
+        }
     }
 
     /// Also admits bots whose token has these scopes. A token that is limited to one room is refused for other rooms under
     /// `/v1/rooms/{room}`; elsewhere the handler must keep to the token's room.
     pub(crate) const fn for_bots(self, scopes: &'static [Scope]) -> Self {
         Self { scopes: Some(scopes), ..self }
+    }
+
+    /// Also admits all restricted users.
+    pub(crate) const fn for_restricted(self) -> Self {
+        Self { restricted: Restricted::All, ..self }
+    }
+
+    /// Also admits guests.
+    pub(crate) const fn for_guests(self) -> Self {
+        Self { restricted: Restricted::Guests, ..self }
     }
 
     /// The route can reach any room of the account, so it refuses tokens that are limited to one room.
@@ -100,11 +138,25 @@ impl Route {
         scopes.iter().try_for_each(|scope| rights.require(*scope))?;
         if self.access.in_all_rooms {
             rights.require_room(None)
-        } else if self.path.starts_with("/v1/rooms/{room}") {
-            rights.require_room(path.split('/').nth(3).and_then(|room| room.parse().ok()))
+        } else if let Some(room) = self.room_in(path) {
+            rights.require_room(room.parse().ok())
         } else {
             Ok(())
         }
+    }
+
+    /// Checks that a restricted user may use this route.
+    pub(crate) fn admit_restricted(&self, user: UserId) -> Result<(), Refusal> {
+        match (self.access.restricted, BackendId::of_user(user)) {
+            (Restricted::All, _) | (Restricted::Guests, None) => Ok(()),
+            (_, None) => Err(Refusal::new(ErrorCode::Forbidden, "guests can't do this")),
+            (_, Some(_)) => Err(Refusal::new(ErrorCode::Forbidden, "the users of a backend can't do this")),
+        }
+    }
+
+    /// The part of `path` that names the room, if this route is one of a room.
+    pub(crate) fn room_in<'a>(&self, path: &'a str) -> Option<&'a str> {
+        path.split('/').nth(3).filter(|_| self.path.starts_with("/v1/rooms/{room}"))
     }
 }
 

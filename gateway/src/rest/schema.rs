@@ -235,3 +235,48 @@ pub(crate) enum IntegrationKind {
     Command,
     OutgoingWebhook,
 }
+
+/// What an API key allows. `tokens`: signing the tokens of users. `users`: reading, creating and changing users. `erase`: erasing them.
+/// `rooms`: rooms, members and bans. `write`: sending, editing and deleting messages. `read`: entries, the feed and unread counts.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum KeyScope {
+    Tokens,
+    Users,
+    Erase,
+    Rooms,
+    Write,
+    Read,
+}
+
+/// An entry of a backend's room, or the news that a user has not read a message.
+#[derive(ToSchema)]
+pub(crate) struct FeedEvent {
+    /// The same each time that this event comes.
+    id: String,
+    /// The kind of the entry, such as `message`, `reply`, `edit`, `deletion`, `reaction`, `membership` or `room`; or `unread`, with the
+    /// newest message that `user` has not read. Ignore others.
+    r#type: String,
+    /// The product's id for the room.
+    room: String,
+    /// The entry's sequence number in its room.
+    seq: u64,
+    /// When it was stored, in milliseconds since 1970.
+    at: u64,
+    /// The product's id for its author; null for the system, for erased users, and for accounts that are not this backend's.
+    #[schema(required)]
+    from: Option<String>,
+    /// The author's id on this server.
+    from_id: String,
+    /// Whether the backend has written it as the system.
+    system: bool,
+    /// The entry that it answers, edits, deletes or reacts to.
+    target: Option<u64>,
+    /// Its content. Absent if it is deleted or erased.
+    #[schema(value_type = Option<Object>)]
+    body: Option<()>,
+    /// `deleted` or `erased`, if so.
+    masked: Option<String>,
+    /// The product's id for the user whom a `membership` or `unread` event is about.
+    user: Option<String>,
+}

@@ -10,8 +10,8 @@ pub struct RestSettings {
     /// The public URL of this server, without a slash at the end. Invitation links begin with it, and its pages may use
     /// cookies. It has a path where a proxy serves this server under a prefix. Default `http://127.0.0.1:8080`.
     pub public_url: String,
-    /// Other origins whose pages may use cookies and read responses (CORS): exact, like `https://chat.example`. Default
-    /// none.
+    /// Other origins whose pages may read responses (CORS), like `https://chat.example` or `https://*.shop.example`. Those without a
+    /// wildcard may also use cookies. Default none.
     pub allowed_origins: Vec<String>,
     /// The URL with which addresses of files begin, without a slash at the end. Default none: they are paths on this server.
     pub files_url: Option<String>,

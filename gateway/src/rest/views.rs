@@ -1,5 +1,6 @@
 //! The JSON of users, rooms and members in responses.
 
+use futures_util::future::try_join_all;
 use operations::{Permissions, SignedIn};
 use protocol::{
     DeviceId, ErrorCode, FileId, InviteId, Millis, RoomId, Seq, UserId,
@@ -9,6 +10,7 @@ use protocol::{
 use serde::{Deserialize, Serialize};
 use store::{
     accounts::{SignIn, UserRecord},
+    backends::{BackendId, DataObject, UserDetails, is_system_user},
     bots::{Bot, Scope, is_bot},
     members::{InviteRecord, MemberState, RoomRecord},
 };
@@ -88,16 +90,39 @@ pub(crate) struct Profile {
     /// What the user wants others to know now. Only in answers about a few users.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) status: Option<StatusView>,
+    /// Whether it is a guest, who knows only their own rooms and the people in them. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) guest: bool,
+    /// Whether it is the user of a backend, who has the same limits. Its `name` is generated, and not meant to be shown. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) external: bool,
+    /// Whether it is the bot that writes the system messages of a backend. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) system: bool,
+    /// The URL of the picture of a backend's user. Only in answers about a few users.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) picture: Option<String>,
+    /// The product's data about a backend's user, who can write it too. Only in answers about a few users.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    pub(crate) data: Option<DataObject>,
+    /// The same, but only the backend can write it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    pub(crate) trusted: Option<DataObject>,
 }
 
 impl From<UserRecord> for Profile {
     fn from(user: UserRecord) -> Self {
-        let UserRecord { user: id, name, display_name, colour, avatar, disabled, .. } = user;
+        let UserRecord { user: id, name, display_name, colour, avatar, disabled, restricted, .. } = user;
         // Earlier releases accepted names of invisible characters.
         let display_name =
             if protocol::markup::is_blank(&display_name) { name.clone() } else { display_name };
         // The bots of webhooks and commands work although their accounts are disabled.
-        let bot = is_bot(id);
+        let (bot, external) = (is_bot(id), BackendId::of_user(id).is_some());
         Self {
             id,
             name,
@@ -109,6 +134,12 @@ impl From<UserRecord> for Profile {
             owner: None,
             room_bot: false,
             status: None,
+            guest: restricted && !external,
+            external,
+            system: is_system_user(id),
+            picture: None,
+            data: None,
+            trusted: None,
         }
     }
 }
@@ -141,7 +172,15 @@ impl RestContext {
             profile.room_bot = bot.as_ref().is_some_and(|bot| bot.room.is_some());
             profile.owner = bot.filter(|bot| bot.room.is_none()).map(|bot| bot.owner);
         }
+        let external = profiles.iter_mut().filter(|profile| profile.external);
+        try_join_all(external.map(|profile| self.add_details(profile))).await?;
         Ok(profiles)
+    }
+
+    async fn add_details(&self, profile: &mut Profile) -> Result<(), Problem> {
+        let UserDetails { picture, own, .. } = self.user_details(profile.id).await?;
+        (profile.picture, profile.data, profile.trusted) = (picture, own.data, own.trusted);
+        Ok(())
     }
 
     /// The same for one user.
@@ -173,7 +212,8 @@ pub(crate) struct OwnProfile {
 impl OwnProfile {
     pub(crate) fn new(mut user: UserRecord, permissions: Permissions) -> Self {
         let (full_name, email) = (user.full_name.take(), user.email.take());
-        let created_at = user.created_at;
+        let (created_at, permissions) =
+            (user.created_at, if user.restricted { Permissions::NONE } else { permissions });
         Self { profile: user.into(), full_name, email, created_at, permissions: permissions.into() }
     }
 }
@@ -319,6 +359,17 @@ pub(crate) struct MyRoom {
     /// Who has invited you; only while you are invited.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(crate) invited_by: Option<Profile>,
+    /// The product's id for the room. Only the rooms of backends have one, and only in them does a message's `trusted` mean anything.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(crate) external_id: Option<String>,
+    /// The product's data about such a room, which its administrators can write too.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    pub(crate) data: Option<DataObject>,
+    /// The same, but only the backend can write it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(value_type = Option<Object>)]
+    pub(crate) trusted: Option<DataObject>,
 }
 
 impl MyRoom {

@@ -12,7 +12,8 @@ use crate::support::{
 };
 
 /// The routes that ask for the caller's password.
-const GRAVE: [&str; 7] = [
+const GRAVE: [&str; 8] = [
+    "POST /v1/admin/backends/{name}/keys",
     "POST /v1/admin/users/{user}/erase",
     "POST /v1/admin/users/{user}/hand-over",
     "POST /v1/admin/users/{user}/reset-link",
@@ -42,7 +43,7 @@ fn for_administrators() -> impl Iterator<Item = &'static Route> {
 fn every_route_under_admin_needs_an_appointed_administrator() {
     for route in ROUTES.iter() {
         assert_eq!(
-            route.path.starts_with("/v1/admin/"),
+            route.path.starts_with("/v1/admin/") || route.path == "/v1/reports/{room}/{seq}/files",
             route.access.permission == Permission::Administrator,
             "{route:?}"
         );

@@ -1,7 +1,7 @@
 //! Every route for everybody: nobody, a stranger, somebody whom the owner has written to, a member, a muted, a blocked and
 //! a banned one, an administrator, a removed one, an owner, and somebody whose account is disabled; in a private and in a
 //! public room. Strangers get the same answer for a private room as for one that never existed. The list of routes says what to expect; a
-//! route without a request here fails the test.
+//! route without a request here fails the test. `guests` does the same for restricted users, and `backend_keys` for each scope of a key.
 
 mod encryption;
 mod integrations;
@@ -33,7 +33,7 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
     match (permission, caller) {
         (Permission::Anyone, _) => return Ok(()),
         (Permission::Proof, _) => unreachable!("expected by route"),
-        (_, Caller::Anonymous) => return Err(&["unauthenticated"]),
+        (_, Caller::Anonymous) | (Permission::Backend(_), _) => return Err(&["unauthenticated"]),
         (_, Caller::Disabled) => return Err(&["disabled"]),
         // Nobody here has a role on the server: `admin_rights` has those who do.
         (Permission::Administrator | Permission::LimitedAdministrator, _) => return Err(&["forbidden"]),
@@ -68,6 +68,7 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
             | Permission::SignedIn
             | Permission::Administrator
             | Permission::LimitedAdministrator
+            | Permission::Backend(_)
             | Permission::Own,
             _,
         ) => {
@@ -95,7 +96,7 @@ fn expected_of_proof(route: &Route, caller: Caller) -> Outcome {
             Err(&["no_service"])
         }
         ("/v1/command-responses/{token}", _) => Err(&["expired_url"]),
-        (_, Caller::Anonymous) => Err(&["unauthenticated"]),
+        (_, Caller::Anonymous) | ("/v1/sessions/external", _) => Err(&["unauthenticated"]),
         ("/v1/sessions/current", Caller::Disabled) => Err(&["unauthenticated"]),
         (_, Caller::Disabled) => Err(&["disabled"]),
         _ => Ok(()),
@@ -249,6 +250,7 @@ impl Scene {
             .replace("{name}", "a.txt")
             .replace("{seq}", &self.message.to_string())
             .replace("{token}", "guessed")
+            .replace("{id}", "1")
             + match (route.method.as_str(), route.path.as_str()) {
                 ("GET", "/v1/rooms/{room}/threads") => "?from=1&to=9",
                 ("GET", "/v1/rooms/{room}/messages") => "?seqs=1,3",
@@ -316,9 +318,10 @@ impl Scene {
             ("PUT", "/v1/rooms/{room}/threads/{seq}") => json!({ "following": true }),
             ("PUT", "/v1/rooms/{room}/read") => json!({ "seq": 1 }),
             ("POST", "/v1/rooms/{room}/invites") => json!({}),
-            (_, path) if path.starts_with("/v1/admin/") => return None,
+            (_, path) if path.starts_with("/v1/admin/") || path.starts_with("/v1/backend/") => return None,
+            ("PUT", "/v1/me/data" | "/v1/rooms/{room}/data") => json!({ "data": {} }),
             ("POST", "/v1/invites") => return None,
-            ("POST", "/v1/setup/check") => json!({ "token": "guessed" }),
+            ("POST", "/v1/setup/check" | "/v1/sessions/external") => json!({ "token": "guessed" }),
             ("POST", "/v1/invites/preview" | "/v1/invites/check") => {
                 json!({ "room": self.room, "secret": self.secret })
             }
@@ -404,6 +407,13 @@ fn expected_of(route: &Route, caller: Caller, kind: Kind) -> Outcome {
             Err(&["blocked"])
         }
         Permission::Proof => expected_of_proof(route, caller),
+        // Only the users and rooms of backends have data.
+        _ if route.path == "/v1/me/data" => {
+            expected(Permission::SignedIn, caller, kind).and(Err(&["forbidden"]))
+        }
+        permission if route.path.ends_with("/data") => {
+            expected(permission, caller, kind).and(Err(&["forbidden"]))
+        }
         permission => expected(permission, caller, kind).and(encryption::expected(route, kind)),
     }
 }

@@ -14,10 +14,9 @@ use crate::support::rest::{PASSWORD, ROUTES, RestServer, SignedInUser, server, s
 /// The routes that refuse this token because of its rights, or those that don't.
 async fn routes(server: &RestServer, bot: &SignedInUser, room: RoomId, are_refused: bool) -> Vec<String> {
     let mut found = Vec::new();
-    for route in ROUTES
-        .iter()
-        .filter(|route| !matches!(route.access.permission, Permission::Anyone | Permission::Proof))
-    {
+    for route in ROUTES.iter().filter(|route| {
+        !matches!(route.access.permission, Permission::Anyone | Permission::Proof | Permission::Backend(_))
+    }) {
         let path = route.path.replace("{room}", &room.to_string()).replace(['{', '}'], "");
         // The body is invalid, so that nothing changes.
         let response = server.request(route.method.clone(), &path).by(bot).json(json!([])).send().await;
@@ -38,7 +37,7 @@ async fn each_scope_allows_its_routes_and_no_others() {
     let server = server().await;
     let (ann, room) = server.ann_and_room().await;
     let read = "GET /v1/users/{user}/rooms, GET /v1/rooms, GET ROOM, GET ROOM/members, GET ROOM/entries, GET ROOM/messages, \
-        PUT ROOM/read, GET ROOM/unread, GET /v1/search, GET /v1/threads, GET ROOM/threads, GET ROOM/threads/{seq}, \
+        GET ROOM/entries/{seq}/versions, PUT ROOM/read, GET ROOM/unread, GET /v1/search, GET /v1/threads, GET ROOM/threads, GET ROOM/threads/{seq}, \
         PUT ROOM/threads/{seq}, GET ROOM/pins, POST /v1/feed, GET ROOM/position, PUT ROOM/position, \
         GET /v1/me/keys, PUT /v1/me/keys, PUT /v1/me/keys/approvals, POST /v1/me/keys/packages, GET /v1/me/keys/rooms, \
         GET ROOM/group, GET ROOM/group/commits, POST ROOM/group/commits, GET ROOM/group/info, GET ROOM/group/recovery, GET ROOM/group/devices, \

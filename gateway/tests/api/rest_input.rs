@@ -11,6 +11,8 @@ struct Fixture {
     server: RestServer,
     api: Value,
     room: String,
+    /// The API key of a backend.
+    key: String,
 }
 
 impl Fixture {
@@ -20,7 +22,8 @@ impl Fixture {
         server.operations.appoint(Principal::Operator, ann.id).await.unwrap();
         let room = server.create_room(&ann, json!({ "name": "Birds", "visibility": "public" })).await;
         let api = server.get("/v1/openapi.json").send().await.expect(200).json();
-        Self { server, api, room: room.to_string() }
+        let key = server.backend("shop").await.key;
+        Self { server, api, room: room.to_string(), key }
     }
 
     /// Each operation with its method, and its path with values for the parameters.
@@ -105,7 +108,8 @@ impl Fixture {
     }
 
     async fn send(&self, user: &SignedInUser, method: &Method, path: &str, body: &Value) -> TestResponse {
-        self.server.request(method.clone(), path).by(user).json(body.clone()).send().await
+        let token = if path.starts_with("/v1/backend/") { &self.key } else { &user.token };
+        self.server.request(method.clone(), path).token(token).json(body.clone()).send().await
     }
 }
 
@@ -161,6 +165,8 @@ async fn null_and_empty_values_are_absent_in_every_optional_field() {
             for value in [Value::Null, empty] {
                 let mut body = least.clone();
                 body[name] = value;
+                // Wrong passwords are counted for each device.
+                let ann = fixture.server.sign_in("ann").await;
                 let complaint = complaint(fixture.send(&ann, &method, &path, &body).await);
                 assert_eq!(complaint, expected, "{method} {path} {body}");
             }

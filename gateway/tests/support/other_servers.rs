@@ -10,7 +10,7 @@ use actors::Rooms;
 use axum::{Router, body::Bytes, response::Response};
 use http::{HeaderMap, Uri};
 use integrations::{
-    Integrations, OutgoingHooks, OutgoingParts, PreviewParts, Previews, Receivers, RetryPolicy,
+    Feeds, Integrations, OutgoingHooks, OutgoingParts, PreviewParts, Previews, Receivers, RetryPolicy,
     previews::BlockedDomains,
 };
 use outbound::{GuardedClient, OutboundSettings};
@@ -44,14 +44,15 @@ pub fn integrations(
         CLIENT.with_settings(&Receivers::client_settings(allowed.clone(), OutboundSettings::default()));
     let (receivers, counters) = (Receivers::new(client, clock.clone()), Arc::default());
     let pause = Duration::from_millis(5);
-    let outgoing = OutgoingHooks::new(OutgoingParts {
+    let parts = OutgoingParts {
         store: store.clone(),
         rooms: rooms.clone(),
         receivers: receivers.clone(),
         clock: clock.clone(),
         counters: Arc::clone(&counters),
         retries: RetryPolicy { first_pause: pause, longest_pause: pause, most_failures: MOST_FAILURES },
-    });
+    };
+    let (outgoing, feeds) = (OutgoingHooks::new(parts.clone()), Feeds(parts));
     let previews = fetches_previews.then(|| {
         let settings = OutboundSettings {
             allowed,
@@ -68,7 +69,7 @@ pub fn integrations(
             random: random.clone(),
         })
     });
-    Integrations { receivers, outgoing, previews, counters }
+    Integrations { receivers, outgoing, feeds, previews, counters }
 }
 
 /// A request that another server has got.

@@ -263,6 +263,18 @@ pub struct SocketClient<S = TcpStream> {
     pub writer: u128,
 }
 
+impl SocketClient {
+    /// A client that the gateway has welcomed.
+    pub async fn identified(gateway: &Gateway, token: &str) -> Self {
+        let (address, url) = (gateway.local_addr(), format!("ws://{}/v1/socket", gateway.local_addr()));
+        let mut client =
+            Self::new(client_async(url, TcpStream::connect(address).await.unwrap()).await.unwrap().0, 1);
+        client.send_frame(json!({ "type": "identify", "token": token })).await;
+        client.receive("welcome").await;
+        client
+    }
+}
+
 impl<S: AsyncRead + AsyncWrite + Unpin> SocketClient<S> {
     pub fn new(socket: WebSocketStream<S>, writer: u128) -> Self {
         Self { socket, set_aside: Vec::new(), writer }

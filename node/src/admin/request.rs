@@ -2,10 +2,11 @@
 
 use std::{fmt, path::PathBuf};
 
-use clap::{Args, Subcommand, value_parser};
+use clap::{Args, Subcommand, builder::PossibleValuesParser, value_parser};
 use protocol::{InviteId, RoomId};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
+use store::backends::KeyScope;
 
 use super::activity_filter::ActivityFilter;
 
@@ -104,6 +105,37 @@ pub(crate) enum AdminRequest {
     RevokeInvite {
         /// Id of the link, from list-invites.
         invite: InviteId,
+    },
+    /// Make an account a guest, who knows only their own rooms and the people in them.
+    MakeGuest {
+        /// Name or id of the user.
+        user: String,
+        /// Make it an ordinary account again.
+        #[arg(long)]
+        undo: bool,
+    },
+    /// Create an API key for the backend of another product. The key is shown only now.
+    CreateKey {
+        /// Name of the backend, such as "shop": 3 to 32 characters of a to z, 0 to 9, `_`, `.` and `-`. It is created if it is new.
+        backend: String,
+        /// Name under which its system messages appear.
+        #[arg(long)]
+        display_name: Option<String>,
+        /// What the key allows, separated by commas. Default: what the replaced key allows, or everything.
+        #[arg(long, value_delimiter = ',', value_parser = PossibleValuesParser::new(KeyScope::ALL.map(KeyScope::name)))]
+        scopes: Option<Vec<String>>,
+        /// Id of a key that then works for 24 more hours.
+        #[arg(long, value_name = "KEY_ID")]
+        replaces: Option<String>,
+    },
+    /// List the API keys of all backends.
+    ListKeys,
+    /// End an API key now, with the tokens that it has signed.
+    RevokeKey {
+        /// Name of the backend.
+        backend: String,
+        /// Id of the key, from list-keys.
+        key: String,
     },
     /// List all rooms, including deleted ones.
     ListRooms,
@@ -280,7 +312,10 @@ impl AdminRequest {
 
     /// Whether the command makes sense before the first start of a server.
     pub(crate) fn may_create_database(&self) -> bool {
-        matches!(self, Self::SetupLink | Self::CreateUser { .. } | Self::CreateInvite { .. })
+        matches!(
+            self,
+            Self::SetupLink | Self::CreateUser { .. } | Self::CreateInvite { .. } | Self::CreateKey { .. }
+        )
     }
 
     /// How to draw a flame graph, if the command draws one.

@@ -129,6 +129,14 @@ impl AdminService {
             AdminRequest::RevokeInvite { invite } => {
                 Ok(self.revoke_any_invite(Operator, SERVER_INVITES, invite).await?)
             }
+            AdminRequest::MakeGuest { user, undo } => {
+                Ok(self.set_guest(Operator, self.find(&user).await?.user, !undo).await?)
+            }
+            AdminRequest::CreateKey { backend, display_name, scopes, replaces } => {
+                self.print_new_key(&backend, display_name, scopes, replaces.as_deref(), output).await
+            }
+            AdminRequest::ListKeys => self.list_keys(output).await,
+            AdminRequest::RevokeKey { backend, key } => self.end_key(&backend, &key).await,
             AdminRequest::ListRooms => self.list_rooms(output).await,
             AdminRequest::ExportRoom { room } => self.export(room, output).await,
             AdminRequest::SetOwner { room, user } => self.set_owner(room, &user, output).await,

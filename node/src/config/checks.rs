@@ -46,6 +46,21 @@ pub(super) fn origin(key: &str, text: &str) -> Result<()> {
     Ok(())
 }
 
+/// Checks the origin of another page, which may be that of an app, such as `capacitor://localhost`.
+pub(super) fn page_origin(key: &str, text: &str) -> Result<()> {
+    let is_scheme = |scheme: &str| {
+        scheme.starts_with(|first: char| first.is_ascii_alphabetic())
+            && scheme.bytes().all(|byte| byte.is_ascii_alphanumeric() || b"+-.".contains(&byte))
+            && !matches!(scheme, "ws" | "wss")
+    };
+    match text.split_once("://") {
+        Some((scheme, host)) if is_scheme(scheme) && origin(key, &format!("https://{host}")).is_ok() => {
+            Ok(())
+        }
+        Some(_) | None => origin(key, text),
+    }
+}
+
 /// The first parts of this server's own paths. A prefix that begins like one could not be told from it.
 const OWN_PATHS: [&str; 4] = ["v1", "healthz", ".well-known", "assets"];
 

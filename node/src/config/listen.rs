@@ -11,7 +11,7 @@ use serde::Deserialize;
 
 use super::{
     ProxyHeader,
-    checks::{address, at_least, host_name, origin, public_url},
+    checks::{address, at_least, host_name, page_origin, public_url},
 };
 
 #[derive(Debug, Clone, Deserialize)]
@@ -74,8 +74,8 @@ impl ListenConfig {
                  listen.trusted_proxies"
             );
         }
-        for (key, url) in self.origins.iter().map(|origin| ("listen.origins", origin)) {
-            origin(key, url)?;
+        for url in &self.origins {
+            page_origin("listen.origins", url)?;
         }
         for host in &self.hosts {
             host_name("listen.hosts", host)?;

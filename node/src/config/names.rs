@@ -66,3 +66,13 @@ pub(super) fn normal_url(url: &str) -> Option<String> {
     host.port = host.port.filter(|port| *port != default_port);
     Some(format!("{scheme}://{host}{path}"))
 }
+
+/// The same for the origin of another page, whose host may begin with `*.`.
+pub(super) fn normal_origin(origin: &str) -> Option<String> {
+    match origin.split_once("://*.") {
+        Some((scheme, domain)) => {
+            Some(normal_url(&format!("{scheme}://{domain}"))?.replacen("://", "://*.", 1))
+        }
+        None => normal_url(origin),
+    }
+}

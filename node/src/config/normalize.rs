@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 
 use super::{
     Config,
-    names::{HostName, normal_url},
+    names::{HostName, normal_origin, normal_url},
 };
 
 const NO_HOST: &str = "expected one host name, without a path or \"*\"";
@@ -24,7 +24,8 @@ impl Config {
                 }
             };
         let no_origin = "expected a scheme and one host name, without \"*\"";
-        list("listen.origins", &mut self.listen.origins, no_origin, &normal_url);
+        let no_page = "expected a scheme and one host name, which may begin with \"*.\"";
+        list("listen.origins", &mut self.listen.origins, no_page, &normal_origin);
         list("listen.public_url", std::slice::from_mut(&mut self.listen.public_url), no_origin, &normal_url);
         list("files.public_url", std::slice::from_mut(&mut self.files.public_url), no_origin, &normal_url);
         list("listen.hosts", &mut self.listen.hosts, NO_HOST, &|text| {

@@ -1,13 +1,18 @@
-//! Bots and webhooks on several nodes.
+//! Bots, webhooks and backends on several nodes.
+
+use std::collections::BTreeMap;
 
 use client::{net::Socket, rest::HttpMethod};
+use futures_util::future::join_all;
 use protocol::{ClientFrame, CloseCode, Encoding, ServerFrame, client::Identify};
+use serde_json::{Value, json};
 
 use crate::{
     nodes::Nodes,
     support::{
-        Server, TestRandom, end, frame, on,
-        programs::{ALLOW_LOOPBACK, Receiver, create_bot, say},
+        Server, TestRandom, end, frame, frame_that, on,
+        programs::{ALLOW_LOOPBACK, Receiver, ask_until_done, create_bot, create_key, say, sign_in_customer},
+        within,
     },
 };
 
@@ -47,4 +52,53 @@ async fn a_token_ends_on_all_nodes_and_a_webhook_goes_on_when_its_node_is_killed
     }
     assert!(receiver.assert_got(&sent).await > 0);
     nodes.servers.iter().for_each(|server| server.assert_quiet(std::slice::from_ref(&ann)));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn copies_of_a_backend_store_each_message_once_and_hear_all_when_a_node_is_killed() {
+    const ROOMS: u64 = 9;
+    let mut nodes = Nodes::three().await;
+    let key = create_key(&nodes.servers[0]);
+    let (mut socket, _) =
+        identify(&nodes.servers[0], &sign_in_customer(&nodes.servers[1], &key, "watcher").await).await;
+    let send = async |server: &Server, room: u64, id: u64| {
+        let path = format!("PUT /v1/backend/rooms/{room}");
+        ask_until_done(server, &key, &path, &json!({ "members": [room] })).await;
+        ask_until_done(
+            server,
+            &key,
+            &format!("{path}/messages/{id}"),
+            &json!({ "text": "Hello", "from": room }),
+        )
+        .await
+    };
+    for id in 0..4 {
+        let copies = [&nodes.servers[0], &nodes.servers[1]]
+            .map(|server| join_all((0..ROOMS).map(move |room| send(server, room, id))));
+        let answers = join_all(copies).await;
+        assert_eq!(answers[0], answers[1]);
+        if id == 1 {
+            // It has had no time to add the newest entries to the journal.
+            nodes.servers[2].kill();
+        }
+    }
+    let (mut cursor, mut heads) = (String::new(), BTreeMap::<String, u64>::new());
+    within("all entries in the feed", async {
+        // The room, two members and four messages.
+        while heads.values().sum::<u64>() < ROOMS * 7 {
+            let request = format!("GET /v1/backend/feed?wait=25&after={cursor}");
+            let batch = ask_until_done(&nodes.servers[1], &key, &request, &Value::Null).await;
+            batch["cursor"].as_str().unwrap().clone_into(&mut cursor);
+            for event in batch["events"].as_array().unwrap() {
+                let (head, seq) =
+                    (heads.entry(event["room"].to_string()).or_default(), event["seq"].as_u64().unwrap());
+                assert!(seq <= (*head + 1).min(7), "{event} after {head}");
+                *head = seq.max(*head);
+            }
+        }
+    })
+    .await;
+    // After a crash, servers close the sockets whose sign-ins they don't find.
+    socket.send(&serde_json::from_value(json!({ "type": "ping", "id": 1 })).unwrap()).await.unwrap();
+    frame_that(&mut socket, |frame| matches!(frame, ServerFrame::Pong(_)).then_some(())).await;
 }

@@ -1,13 +1,16 @@
-//! Programs that take part: bots, senders of webhooks, and a receiver that fails.
+//! Programs that take part: bots, backends, senders of webhooks, and a receiver that fails.
 
 use std::{
     collections::BTreeMap,
     net::Ipv4Addr,
     sync::{Arc, Mutex},
+    time::SystemTime,
 };
 
 use client::{Rest, rest::HttpMethod};
+use data_encoding::BASE64URL_NOPAD;
 use protocol::{RoomId, Seq};
+use ring::hmac;
 use serde_json::{Value, json};
 use tokio::{
     io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader},
@@ -15,7 +18,7 @@ use tokio::{
     task::JoinHandle,
 };
 
-use super::{CANARY, POLL, TestRandom, free_port, until, within};
+use super::{CANARY, POLL, Server, TestRandom, free_port, until, within};
 
 /// Lets a server call receivers on loopback.
 pub(crate) const ALLOW_LOOPBACK: (&str, &str) = ("WEBHOOKS__ALLOWED_NETWORKS", "127.0.0.1/32");
@@ -150,4 +153,58 @@ impl ReceivedRequest {
     pub(crate) fn header(&self, name: &str) -> &str {
         self.head.lines().find_map(|line| line.strip_prefix(name)?.strip_prefix(": ")).unwrap()
     }
+}
+
+/// Sends a request such as `PUT /v1/backend/…` with an API key or an access token. Without an answer, the status is 0.
+pub(crate) async fn ask_with(server: &Server, token: &str, request: &str, body: &Value) -> (u16, Value) {
+    let (method, path) = request.split_once(' ').unwrap();
+    let request = format!(
+        "{method} {path} HTTP/1.0\r\nhost: localhost\r\nauthorization: Bearer {token}\r\ncontent-type: application/json\r\n\
+         content-length: {}\r\n\r\n{body}",
+        body.to_string().len()
+    );
+    let exchange = async {
+        let (mut stream, mut answer) =
+            (TcpStream::connect(server.url().strip_prefix("http://")?).await.ok()?, String::new());
+        stream.write_all(request.as_bytes()).await.ok()?;
+        stream.read_to_string(&mut answer).await.ok()?;
+        Some((
+            answer.get(9..12)?.parse().ok()?,
+            serde_json::from_str(answer.split_once("\r\n\r\n")?.1).unwrap_or_default(),
+        ))
+    };
+    exchange.await.unwrap_or_default()
+}
+
+/// Repeats a backend's request until it succeeds, as its libraries do.
+pub(crate) async fn ask_until_done(server: &Server, key: &str, request: &str, body: &Value) -> Value {
+    within(request, async {
+        loop {
+            match ask_with(server, key, request, body).await {
+                (200..300, answer) => return answer,
+                (0 | 429 | 500.., _) => tokio::time::sleep(POLL).await,
+                refused => panic!("{request}: {refused:?}"),
+            }
+        }
+    })
+    .await
+}
+
+/// Creates the backend `shop`, and returns its key.
+pub(crate) fn create_key(server: &Server) -> String {
+    server.admin(&["create-key", "shop"], "")[0]["key"].as_str().unwrap().to_owned()
+}
+
+/// Signs in a user of that backend, and returns the access token.
+pub(crate) async fn sign_in_customer(server: &Server, key: &str, subject: &str) -> String {
+    let exp = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs() + 600;
+    let parts =
+        [json!({ "alg": "HS256" }), json!({ "iss": "shop", "aud": "rookery", "sub": subject, "exp": exp })];
+    let signed = parts.map(|part| BASE64URL_NOPAD.encode(part.to_string().as_bytes())).join(".");
+    let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes()), signed.as_bytes());
+    let token = json!({ "token": format!("{signed}.{}", BASE64URL_NOPAD.encode(signature.as_ref())) });
+    ask_until_done(server, "", "POST /v1/sessions/external", &token).await["access_token"]
+        .as_str()
+        .unwrap()
+        .to_owned()
 }

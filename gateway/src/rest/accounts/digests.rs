@@ -19,7 +19,7 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(choose), Access::of(Permission::SignedIn))
+        .add(routes!(choose), Access::of(Permission::SignedIn).for_guests())
         .add(routes!(show_end), Access::of(Permission::Proof))
         .add(routes!(end), Access::of(Permission::Proof))
 }

@@ -20,8 +20,8 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(email), Access::of(Permission::SignedIn))
-        .add(routes!(change_email), Access::of(Permission::SignedIn))
+        .add(routes!(email), Access::of(Permission::SignedIn).for_guests())
+        .add(routes!(change_email), Access::of(Permission::SignedIn).for_guests())
         .add(routes!(confirm), Access::of(Permission::Proof))
 }
 

@@ -32,13 +32,13 @@ const UTC_OFFSETS: std::ops::RangeInclusive<i16> = -12 * 60..=14 * 60;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show), Access::of(Permission::SignedIn))
-        .add(routes!(change), Access::of(Permission::SignedIn))
+        .add(routes!(show), Access::of(Permission::SignedIn).for_guests())
+        .add(routes!(change), Access::of(Permission::SignedIn).for_guests())
         .add(routes!(show_room), Access::of(Permission::Member))
         .add(routes!(change_room), Access::of(Permission::Member))
-        .add(routes!(subscriptions), Access::of(Permission::SignedIn))
-        .add(routes!(subscribe), Access::of(Permission::SignedIn))
-        .add(routes!(unsubscribe), Access::of(Permission::SignedIn))
+        .add(routes!(subscriptions), Access::of(Permission::SignedIn).for_guests())
+        .add(routes!(subscribe), Access::of(Permission::SignedIn).for_guests())
+        .add(routes!(unsubscribe), Access::of(Permission::SignedIn).for_guests())
 }
 
 /// Hours without notifications, every day.

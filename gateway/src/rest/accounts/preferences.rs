@@ -28,8 +28,8 @@ const VALUE_BYTES: usize = 1_024;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show_preferences), Access::of(Permission::SignedIn))
-        .add(routes!(change_preferences), Access::of(Permission::SignedIn))
+        .add(routes!(show_preferences), Access::of(Permission::SignedIn).for_restricted())
+        .add(routes!(change_preferences), Access::of(Permission::SignedIn).for_restricted())
 }
 
 /// Your preferences.

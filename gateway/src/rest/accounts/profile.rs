@@ -22,10 +22,13 @@ use crate::rest::{
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(create), Access::of(Permission::Proof))
-        .add(routes!(me), Access::of(Permission::SignedIn).for_bots(&[]))
-        .add(routes!(change), Access::of(Permission::SignedIn))
-        .add(routes!(change_password), Access::of(Permission::SignedIn))
-        .add(routes!(set_status), Access::of(Permission::SignedIn).for_bots(&[Scope::Write]).in_all_rooms())
+        .add(routes!(me), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]))
+        .add(routes!(change), Access::of(Permission::SignedIn).for_guests())
+        .add(routes!(change_password), Access::of(Permission::SignedIn).for_guests())
+        .add(
+            routes!(set_status),
+            Access::of(Permission::SignedIn).for_restricted().for_bots(&[Scope::Write]).in_all_rooms(),
+        )
 }
 
 /// A new account.

@@ -9,7 +9,7 @@ use http::{HeaderMap, StatusCode};
 use operations::{
     SignedIn,
     auth::{
-        Credential, Identity,
+        BackendAccess, Credential, Identity,
         resumption::{Resumable, SessionState},
         secret::RefreshToken,
         sign_ins::SignInTokens,
@@ -37,13 +37,14 @@ const WEB: &str = "web";
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(sign_in), Access::of(Permission::Proof))
-        .add(routes!(list), Access::of(Permission::SignedIn))
-        .add(routes!(sign_out_everywhere), Access::of(Permission::SignedIn))
+        .add(routes!(exchange), Access::of(Permission::Proof))
+        .add(routes!(list), Access::of(Permission::SignedIn).for_guests())
+        .add(routes!(sign_out_everywhere), Access::of(Permission::SignedIn).for_guests())
         .add(routes!(refresh), Access::of(Permission::Proof))
         .add(routes!(sign_out_current), Access::of(Permission::Proof))
-        .add(routes!(sign_out_device), Access::of(Permission::SignedIn))
+        .add(routes!(sign_out_device), Access::of(Permission::SignedIn).for_guests())
         .add(routes!(state), Access::of(Permission::Anyone))
-        .add(routes!(ticket), Access::of(Permission::SignedIn))
+        .add(routes!(ticket), Access::of(Permission::SignedIn).for_guests())
 }
 
 /// Name or e-mail address, and password.
@@ -64,6 +65,14 @@ struct SignInRequest {
     /// was ended by a restore, the response has that `device` again.
     #[schema(value_type = Option<Vec<String>>)]
     resume: Option<Vec<DeviceId>>,
+}
+
+/// A token that a backend has signed for one of its users.
+#[derive(Deserialize, ToSchema)]
+struct ExternalToken {
+    /// A JSON web token, signed with HS256 and the whole API key as the secret. Claims: `iss`, the backend's name; `aud`, `rookery`;
+    /// `sub`, the product's id for the user; `exp`, at most an hour away; optionally `name` and `picture`.
+    token: String,
 }
 
 /// The state of a session.
@@ -138,6 +147,29 @@ async fn sign_in(
         resumable: Resumable { devices: request.resume.as_deref().unwrap_or_default(), has_cookie: web },
     };
     Ok(sign_in_response(&rest, &headers, StatusCode::OK, rest.sign_in(address, request).await?, web).await)
+}
+
+/// Sign in as the user of a backend. There is no refresh token: before the access token expires, exchange another token.
+#[utoipa::path(post, path = "/v1/sessions/external", tag = "sessions", operation_id = "exchange_token",
+    request_body = ExternalToken, responses((status = 200, body = SignInResponse)), security(()))]
+async fn exchange(
+    State(rest): State<Rest>,
+    Address(address): Address,
+    Json(request): Json<ExternalToken>,
+) -> Result<Answer<SignInResponse>, Problem> {
+    let (account, BackendAccess { device, token, expires_at }) =
+        rest.exchange_token(address, &request.token).await?;
+    let server = ServerInfo::from(&rest.displayed_settings(account.user).await.0);
+    let user = rest.own_profile(account).await?;
+    Ok(Answer(SignInResponse {
+        user,
+        server,
+        device,
+        access_token: token,
+        expires_at,
+        refresh_token: None,
+        device_proof: None,
+    }))
 }
 
 /// Get new tokens for a refresh token.

@@ -30,12 +30,15 @@ const QUERY_IDS: usize = 100;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(find), Access::of(Permission::SignedIn).for_bots(&[]).compressed())
-        .add(routes!(query), Access::of(Permission::SignedIn).for_bots(&[]).compressed())
-        .add(routes!(show), Access::of(Permission::SignedIn).for_bots(&[]))
-        .add(routes!(shared), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms())
-        .add(routes!(blocks), Access::of(Permission::SignedIn))
-        .add(routes!(block), Access::of(Permission::SignedIn))
-        .add(routes!(unblock), Access::of(Permission::SignedIn))
+        .add(routes!(query), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]).compressed())
+        .add(routes!(show), Access::of(Permission::SignedIn).for_restricted().for_bots(&[]))
+        .add(
+            routes!(shared),
+            Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]).in_all_rooms(),
+        )
+        .add(routes!(blocks), Access::of(Permission::SignedIn).for_restricted())
+        .add(routes!(block), Access::of(Permission::SignedIn).for_restricted())
+        .add(routes!(unblock), Access::of(Permission::SignedIn).for_restricted())
 }
 
 /// Which users to list.
@@ -71,25 +74,30 @@ async fn find(
     Ok(Answer(Items { items: found.items.into_iter().map(Profile::from).collect(), next: found.next }))
 }
 
-/// Get many profiles at once. Users who don't exist are left out.
+/// Get many profiles at once. Users who don't exist are left out, and so are those whom you may not see.
 #[utoipa::path(post, path = "/v1/users/query", tag = "users", operation_id = "get_users",
     request_body = UserIds, responses((status = 200, body = All<Profile>)))]
 async fn query(
     State(rest): State<Rest>,
+    caller: SignedIn,
     Json(query): Json<UserIds>,
 ) -> Result<Answer<All<Profile>>, Problem> {
     if query.ids.len() > QUERY_IDS {
         return Err(Problem::field("ids", "at most 100 ids"));
     }
-    let users = rest.store.users(&query.ids).await?;
+    let users = rest.store.users(&rest.known_among(caller, query.ids).await?).await?;
     Ok(Answer(All { items: rest.profiles(users).await? }))
 }
 
 /// Get a user's profile.
 #[utoipa::path(get, path = "/v1/users/{user}", tag = "users", operation_id = "get_user",
     params(("user" = String, Path)), responses((status = 200, body = Profile)))]
-async fn show(State(rest): State<Rest>, Path(user): Path<UserId>) -> Result<Answer<Profile>, Problem> {
-    Ok(Answer(rest.profile(rest.existing_user(user).await?).await?))
+async fn show(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(user): Path<UserId>,
+) -> Result<Answer<Profile>, Problem> {
+    Ok(Answer(rest.profile(rest.known_user(caller, user).await?).await?))
 }
 
 /// List the rooms that both of you are members of, without direct rooms.
@@ -131,7 +139,7 @@ async fn block(
     if other == NOTICES_BOT {
         return Err(Problem::new(ErrorCode::Invalid, "the server's notices can't be blocked"));
     }
-    rest.existing_user(other).await?;
+    rest.known_user(caller, other).await?;
     let blocked = rest.store.blocked_by(caller.user).await?;
     if blocked.len() >= MAX_BLOCKS && !blocked.contains(&other) {
         return Err(Problem::new(ErrorCode::TooMany, format!("you can block at most {MAX_BLOCKS} users")));

@@ -41,8 +41,8 @@ const PER_REPORTER: usize = 50;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(report), Access::of(Permission::Read))
-        .add(routes!(of_room), Access::of(Permission::Admin))
-        .add(routes!(close_in_room), Access::of(Permission::Admin))
+        .add(routes!(of_room), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(close_in_room), Access::of(Permission::Admin).for_restricted())
         .add(routes!(of_server), Access::of(Permission::LimitedAdministrator))
         .add(routes!(close_on_server), Access::of(Permission::LimitedAdministrator))
         .add(routes!(delete_message), Access::of(Permission::Administrator))

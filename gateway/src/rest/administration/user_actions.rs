@@ -23,6 +23,8 @@ pub(super) fn routes() -> Routes {
         .add(routes!(sign_out), Access::of(Permission::Administrator))
         .add(routes!(erase), Access::of(Permission::Administrator))
         .add(routes!(set_role), Access::of(Permission::Administrator))
+        .add(routes!(restrict), Access::of(Permission::Administrator))
+        .add(routes!(unrestrict), Access::of(Permission::Administrator))
         .add(routes!(hand_over), Access::of(Permission::Administrator))
 }
 
@@ -125,6 +127,30 @@ async fn set_role(
     } else {
         rest.remove_administrator(by, user).await?;
     }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Make an account a guest, who knows only their own rooms and the people in them. Their links and the tokens of their bots are revoked.
+#[utoipa::path(put, path = "/v1/admin/users/{user}/guest", tag = "administration", operation_id = "restrict_account",
+    params(("user" = String, Path)), responses((status = 204)))]
+async fn restrict(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(user): Path<UserId>,
+) -> Result<StatusCode, Problem> {
+    rest.set_guest(caller.into(), user, true).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Make a guest an ordinary account.
+#[utoipa::path(delete, path = "/v1/admin/users/{user}/guest", tag = "administration", operation_id = "unrestrict_account",
+    params(("user" = String, Path)), responses((status = 204)))]
+async fn unrestrict(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(user): Path<UserId>,
+) -> Result<StatusCode, Problem> {
+    rest.set_guest(caller.into(), user, false).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 

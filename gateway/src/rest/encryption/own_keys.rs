@@ -22,11 +22,11 @@ const PACKAGE_BYTES: usize = 4 << 10;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
-        .add(routes!(replace), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
-        .add(routes!(put_approval), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
-        .add(routes!(add_packages), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
-        .add(routes!(encrypted_rooms), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]))
+        .add(routes!(show), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(routes!(replace), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(routes!(put_approval), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(routes!(add_packages), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
+        .add(routes!(encrypted_rooms), Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Read]))
 }
 
 /// Get your key box, and which of your devices ask for its keys.

@@ -41,12 +41,12 @@ const SMALL: u16 = 64;
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(set_own), Access::of(Permission::SignedIn).transfer())
-        .add(routes!(remove_own), Access::of(Permission::SignedIn))
+        .add(routes!(set_own), Access::of(Permission::SignedIn).for_guests().transfer())
+        .add(routes!(remove_own), Access::of(Permission::SignedIn).for_guests())
         .add(routes!(set_of_bot), Access::of(Permission::Own).transfer())
         .add(routes!(remove_of_bot), Access::of(Permission::Own))
-        .add(routes!(set_of_room), Access::of(Permission::Admin).transfer())
-        .add(routes!(remove_of_room), Access::of(Permission::Admin))
+        .add(routes!(set_of_room), Access::of(Permission::Admin).for_restricted().transfer())
+        .add(routes!(remove_of_room), Access::of(Permission::Admin).for_restricted())
         .add(routes!(set_logo), Access::of(Permission::Administrator).transfer())
         .add(routes!(remove_logo), Access::of(Permission::Administrator))
         .add(routes!(show), Access::of(Permission::Proof))

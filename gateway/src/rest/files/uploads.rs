@@ -59,10 +59,13 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(limits), Access::of(Permission::Send).for_bots(&[Scope::Files]))
         .add(routes!(create), Access::of(Permission::Send).for_bots(&[Scope::Files]))
-        .add(routes!(show), Access::of(Permission::Own).for_bots(&[Scope::Files]))
-        .add(routes!(offset), Access::of(Permission::Own).for_bots(&[Scope::Files]))
-        .add(routes!(append), Access::of(Permission::Own).for_bots(&[Scope::Files]).transfer())
-        .add(routes!(cancel), Access::of(Permission::Own).for_bots(&[Scope::Files]))
+        .add(routes!(show), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]))
+        .add(routes!(offset), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]))
+        .add(
+            routes!(append),
+            Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]).transfer(),
+        )
+        .add(routes!(cancel), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]))
 }
 
 /// Which files the rules are for.

@@ -36,7 +36,7 @@ const LIFETIME: Millis = 30 * 60_000;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(run), Access::of(Permission::Send))
-        .add(routes!(show), Access::of(Permission::Own))
+        .add(routes!(show), Access::of(Permission::Own).for_restricted())
         .add(routes!(respond), Access::of(Permission::Proof))
 }
 

@@ -26,8 +26,10 @@ const MAX_ROOMS: usize = 20;
 const MAX_BYTES: usize = 1024 * 1024;
 
 pub(super) fn routes() -> Routes {
-    Routes::default()
-        .add(routes!(feed), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).compressed())
+    Routes::default().add(
+        routes!(feed),
+        Access::of(Permission::SignedIn).for_restricted().for_bots(&[Scope::Read]).compressed(),
+    )
 }
 
 /// Where the feed continues.

@@ -42,7 +42,7 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(list), Access::of(Permission::Read))
         .add(routes!(settings), Access::of(Permission::Read))
-        .add(routes!(set_settings), Access::of(Permission::Admin))
+        .add(routes!(set_settings), Access::of(Permission::Admin).for_restricted())
         .add(routes!(picture), Access::of(Permission::Proof))
 }
 

@@ -35,7 +35,11 @@ const CONCURRENT: usize = 4;
 pub(super) fn routes() -> Routes {
     Routes::default().add(
         routes!(mine),
-        Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms().compressed(),
+        Access::of(Permission::SignedIn)
+            .for_restricted()
+            .for_bots(&[Scope::Read])
+            .in_all_rooms()
+            .compressed(),
     )
 }
 

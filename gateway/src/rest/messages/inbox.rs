@@ -18,7 +18,7 @@ use crate::rest::{
 };
 
 pub(super) fn routes() -> Routes {
-    Routes::default().add(routes!(list), Access::of(Permission::SignedIn).compressed())
+    Routes::default().add(routes!(list), Access::of(Permission::SignedIn).for_restricted().compressed())
 }
 
 /// Why an entry is in your inbox. A reply that also mentions you is a `reply`.

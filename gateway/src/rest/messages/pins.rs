@@ -32,8 +32,8 @@ const ATTEMPTS: usize = 5;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(pin), Access::of(Permission::Admin))
-        .add(routes!(unpin), Access::of(Permission::Admin))
+        .add(routes!(pin), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(unpin), Access::of(Permission::Admin).for_restricted())
 }
 
 /// The pinned messages of a room.

@@ -30,7 +30,11 @@ const RETRY_MS: u64 = 5_000;
 pub(super) fn routes() -> Routes {
     Routes::default().add(
         routes!(find),
-        Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).in_all_rooms().compressed(),
+        Access::of(Permission::SignedIn)
+            .for_restricted()
+            .for_bots(&[Scope::Read])
+            .in_all_rooms()
+            .compressed(),
     )
 }
 
@@ -147,7 +151,7 @@ async fn find(
         limit: page_size(request.limit),
         ..IndexQuery::default()
     };
-    rest.resolve_names(caller.user, &asked.names, &mut query).await?;
+    rest.resolve_names(caller, &asked.names, &mut query).await?;
     let sort = match request.sort {
         None | Some(Order::Newest) => Sort::Newest,
         Some(Order::Best) => Sort::Best,

@@ -18,10 +18,7 @@ const CONCURRENT: usize = 8;
 
 impl From<ListError> for Problem {
     fn from(error: ListError) -> Self {
-        match error {
-            ListError::Store(error) => error.into(),
-            ListError::Room(refusal) => refusal.into(),
-        }
+        operations::Error::from(error).into()
     }
 }
 
@@ -52,6 +49,8 @@ impl RestContext {
     ) -> Result<MyRoom, Problem> {
         let others: Vec<Profile> = others(&listed).filter_map(|other| people.get(&other).cloned()).collect();
         let invited_by = self.inviter(&listed.mine).await?;
+        let details = self.room_details(listed.mine.room.room).await?;
+        let (external_id, own) = details.map(|details| (Some(details.id), details.own)).unwrap_or_default();
         let ListedRoom { mine: UserRoom { room, member }, position, last, .. } = listed;
         Ok(MyRoom {
             role: member.is_joined().then_some(member.role),
@@ -64,6 +63,9 @@ impl RestContext {
             peer: others.first().filter(|_| room.visibility == Visibility::Direct).cloned(),
             people: is_group(room.room).then_some(others),
             invited_by,
+            external_id,
+            data: own.data,
+            trusted: own.trusted,
             room: room.into(),
         })
     }

@@ -12,6 +12,7 @@ use protocol::{
 use serde::Deserialize;
 use store::{
     Listing,
+    backends::BackendId,
     bots::Scope,
     members::{MemberState, UserRoom},
 };
@@ -29,16 +30,22 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::SignedIn).for_bots(&[Scope::Read]).compressed())
+        .add(
+            routes!(list),
+            Access::of(Permission::SignedIn).for_restricted().for_bots(&[Scope::Read]).compressed(),
+        )
         .add(routes!(create), Access::of(Permission::SignedIn))
         .add(
             routes!(public),
             Access::of(Permission::SignedIn).for_bots(&[Scope::Join]).in_all_rooms().compressed(),
         )
-        .add(routes!(direct), Access::of(Permission::SignedIn).for_bots(&[Scope::Write]).in_all_rooms())
+        .add(
+            routes!(direct),
+            Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Write]).in_all_rooms(),
+        )
         .add(routes!(show), Access::of(Permission::See).for_bots(&[Scope::Read]))
-        .add(routes!(update), Access::of(Permission::Admin))
-        .add(routes!(delete), Access::of(Permission::Owner))
+        .add(routes!(update), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(delete), Access::of(Permission::Owner).for_guests())
 }
 
 /// A new room.
@@ -141,7 +148,7 @@ async fn direct(
 ) -> Result<Answer<MyRoom>, Problem> {
     let id = direct_room(caller.user, peer);
     if rest.store.room(id).await?.is_none() {
-        create_direct(&rest, caller.user, peer).await?;
+        create_direct(&rest, caller, peer).await?;
     }
     if !rest.store.member(id, caller.user).await?.is_some_and(|member| member.has_accepted()) {
         rest.rooms.command(id, caller.user, RoomCommand::Join { invite: None }).await?;
@@ -149,9 +156,10 @@ async fn direct(
     show_room(&rest, id, caller).await.map(Answer)
 }
 
-async fn create_direct(rest: &Rest, by: UserId, peer: UserId) -> Result<(), Problem> {
+async fn create_direct(rest: &Rest, caller: SignedIn, peer: UserId) -> Result<(), Problem> {
+    let by = caller.user;
     if peer != by {
-        if rest.existing_user(peer).await?.disabled {
+        if rest.known_user(caller, peer).await?.disabled {
             return Err(Problem::new(ErrorCode::NotFound, "no such user"));
         }
         rest.require_not_blocked(peer, by).await?;
@@ -243,6 +251,10 @@ async fn update(
     not_direct(&mut rules, request.visibility);
     rules.slow_mode(request.slow_mode_s.unwrap_or(0));
     rules.finish()?;
+    let must_be_private = caller.rights.is_restricted() || BackendId::of_room(room).is_some();
+    if must_be_private && request.visibility == Some(Visibility::Public) {
+        return Err(Problem::new(ErrorCode::Forbidden, "you can't make this room public"));
+    }
     let (visibility, history, slow_mode_s) = (request.visibility, request.history, request.slow_mode_s);
     let command = RoomCommand::Update { name, topic, visibility, history, slow_mode_s };
     let mut changed = rest.rooms.command(room, caller.user, command).await?;

@@ -36,12 +36,12 @@ pub(super) fn routes() -> Routes {
         .add(routes!(leave), Access::of(Permission::Leave).for_bots(&[Scope::Join]))
         .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
         .add(routes!(invite), Access::of(Permission::Admin))
-        .add(routes!(kick), Access::of(Permission::Admin))
-        .add(routes!(ban), Access::of(Permission::Admin))
-        .add(routes!(unban), Access::of(Permission::Admin))
-        .add(routes!(mute), Access::of(Permission::Admin))
-        .add(routes!(unmute), Access::of(Permission::Admin))
-        .add(routes!(set_role), Access::of(Permission::Owner))
+        .add(routes!(kick), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(ban), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(unban), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(mute), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(unmute), Access::of(Permission::Admin).for_restricted())
+        .add(routes!(set_role), Access::of(Permission::Owner).for_guests())
 }
 
 /// How to join a room.
@@ -236,7 +236,7 @@ async fn ban(
     MaybeJson(request): MaybeJson<BanRequest>,
 ) -> Result<StatusCode, Problem> {
     let reason = Validator::check(|rules| rules.reason(request.reason.as_deref().unwrap_or_default()))?;
-    rest.existing_user(user).await?;
+    rest.known_user(caller, user).await?;
     let banned_from = rest.rooms.command(room, caller.user, RoomCommand::Ban(user)).await?;
     // An ephemeral room stores no messages, and so no reasons.
     if !reason.is_empty() && banned_from.durability == Durability::Durable {

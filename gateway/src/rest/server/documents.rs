@@ -57,6 +57,7 @@ pub(super) fn routes() -> Routes {
         (name = "webhooks", description = "Messages from other programs, and entries for them"),
         (name = "commands", description = "Commands such as /deploy, which other programs answer"),
         (name = "previews", description = "Previews of links"),
+        (name = "backends", description = "Users, rooms, messages and the feed of another product, for its backend. Ids in these paths are the product's own"),
         (name = "administration", description = "Users, invitations, rooms, settings and health, for administrators of this server"),
         (name = "activity", description = "The activity log, for administrators of this server"),
         (name = "gateway", description = "Where to open a WebSocket"),
@@ -73,6 +74,11 @@ impl Modify for Schemes {
         let components = api.components.get_or_insert_default();
         let token = HttpBuilder::new().scheme(HttpAuthScheme::Bearer).bearer_format("JWT").build();
         components.add_security_scheme("access_token", SecurityScheme::Http(token));
+        let key = HttpBuilder::new()
+            .scheme(HttpAuthScheme::Bearer)
+            .description(Some("The API key of a backend"))
+            .build();
+        components.add_security_scheme("api_key", SecurityScheme::Http(key));
         let cookie = SecurityScheme::ApiKey(ApiKey::Cookie(ApiKeyValue::new(cookies::REFRESH)));
         components.add_security_scheme("refresh_cookie", cookie);
     }

@@ -34,6 +34,7 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         | "/v1/invites"
         | "/v1/setup/check"
         | "/v1/sessions"
+        | "/v1/sessions/external"
         | "/v1/sessions/refresh"
         | "/v1/sessions/current"
         | "/v1/sessions/{device}"
@@ -67,6 +68,12 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
             "is about keys, and reads no message"
         }
         path if path.starts_with("/v1/admin/") => "refuses all viewers before it reads anything of a room",
+        path if path.starts_with("/v1/backend/")
+            || path.starts_with("/v1/external-rooms/")
+            || path.ends_with("/data") =>
+        {
+            "is about the users and rooms of backends, which no world has"
+        }
         path if path.starts_with("/v1/bots") => "is about the caller's own bots",
         path if path.contains("hooks") || path.contains("command") => {
             "passes between administrators and other servers, and reads no entry"

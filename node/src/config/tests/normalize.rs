@@ -48,7 +48,7 @@ fn values_get_the_form_in_which_they_are_compared() {
 #[test]
 fn a_value_that_can_never_match_gets_a_warning() {
     for (key, written) in [
-        ("listen.origins", "https://*.example.com"),
+        ("listen.origins", "https://app-*.example.com"),
         ("listen.origins", "https://app.example:port"),
         ("listen.hosts", "*.example.com"),
         ("admin.hosts", "*"),

@@ -10,7 +10,7 @@ use crate::{
         administrators::{ask, done},
         browser::get,
         on,
-        programs::create_hook,
+        programs::{ask_until_done, ask_with, create_hook, create_key, sign_in_customer},
         within,
     },
 };
@@ -22,7 +22,12 @@ pub(super) async fn restrict_after_the_update_and_go_back() {
     let (room, ann_id) = (ann.create_room("ovens").await.unwrap(), ann.session().user.id);
     create_hook(&ann, room).await;
     let hook = get(&boss, "/v1/admin/integrations").await["items"][0]["id"].take();
+    let (guest, key) = (nodes.servers[0].user("guest").await, create_key(&nodes.servers[0]));
+    let customer = sign_in_customer(&nodes.servers[0], &key, "42").await;
+    ask_until_done(&nodes.servers[0], &key, "PUT /v1/backend/rooms/order", &json!({ "members": [42] })).await;
     let restrictions = [
+        (format!("PUT /v1/admin/users/{}/guest", guest.session().user.id), json!({})),
+        ("POST /v1/admin/backends/other/keys".to_owned(), json!({})),
         (format!("PUT /v1/admin/rooms/{room}/archived"), json!({ "archived": true })),
         (format!("PUT /v1/admin/integrations/{}", hook.as_str().unwrap()), json!({ "switched_off": true })),
         ("PATCH /v1/admin/settings".to_owned(), json!({ "room_creators": "administrators" })),
@@ -43,6 +48,12 @@ pub(super) async fn restrict_after_the_update_and_go_back() {
     for (request, body) in &restrictions {
         assert_eq!(ask(&boss, request, body.clone()).await.body["code"], "conflict", "{request}");
     }
+    for token in [&key, &customer, &guest.session().access_token] {
+        let (status, answer) = ask_with(&nodes.servers[2], token, "GET /v1/users", &Value::Null).await;
+        assert!(matches!(status, 401 | 403), "{answer}");
+    }
+    let signed_in = ask(&on(&nodes.servers[2], &ann), "POST /v1/sessions", json!({ "name": "guest" })).await;
+    assert!(matches!(signed_in.status, 401 | 403), "{}", signed_in.body);
     // What concerns only an account works, and holds there.
     done(&boss, &format!("PATCH /v1/admin/users/{ann_id}"), json!({ "name": "anna" })).await;
     done(&boss, &format!("POST /v1/admin/users/{ann_id}/reset-link"), json!({})).await;

@@ -1,10 +1,11 @@
 //! The people and rooms that a search names.
 //!
-//! Profiles and public rooms are open to everybody who is signed in. No answer depends on any other room than the user's own.
+//! Profiles and public rooms are open to everybody who is signed in, apart from restricted users. No answer depends on any other room than the user's own.
 
 use std::collections::{BTreeSet, HashSet};
 
 use actors::rooms::direct_room;
+use operations::SignedIn;
 use protocol::{
     RoomId, UserId,
     entry::{Durability, HistoryAccess},
@@ -14,7 +15,7 @@ use search::{
     query::{Name, Term},
     words::words,
 };
-use store::{accounts::UserRecord, members::UserRoom, paging::Pager};
+use store::{members::UserRoom, paging::Pager};
 
 use crate::rest::{context::RestContext, problem::Problem};
 
@@ -31,20 +32,20 @@ impl RestContext {
     /// Adds to a query the authors and rooms that it names, or the user's rooms, and the words that are no part of a name.
     pub(super) async fn resolve_names(
         &self,
-        user: UserId,
+        caller: SignedIn,
         names: &[Name],
         query: &mut IndexQuery,
     ) -> Result<(), Problem> {
-        let joined = self.searchable_rooms(user).await?;
+        let joined = self.searchable_rooms(caller.user).await?;
         let (mut rooms, mut not_in) = (BTreeSet::<RoomId>::new(), BTreeSet::<RoomId>::new());
         for name in names {
             let taken = if name.is_room {
-                let (taken, named) = self.rooms_named(user, name, &joined).await?;
+                let (taken, named) = self.rooms_named(caller, name, &joined).await?;
                 let list = if name.is_excluded { &mut not_in } else { &mut rooms };
                 list.extend(named);
                 taken
             } else {
-                let (taken, named) = self.people_named(user, name).await?;
+                let (taken, named) = self.people_named(caller, name).await?;
                 let list = if name.is_excluded { &mut query.not_from } else { &mut query.from };
                 list.extend(named);
                 taken
@@ -81,7 +82,7 @@ impl RestContext {
     /// The rooms that `in:` means, and how many further words their name has. The user's own come before public ones.
     async fn rooms_named(
         &self,
-        user: UserId,
+        caller: SignedIn,
         name: &Name,
         joined: &[UserRoom],
     ) -> Result<(usize, Vec<RoomId>), Problem> {
@@ -89,8 +90,8 @@ impl RestContext {
             return Ok((0, vec![room]));
         }
         if name.text.starts_with('@') {
-            let (taken, people) = self.people_named(user, name).await?;
-            return Ok((taken, people.into_iter().map(|other| direct_room(user, other)).collect()));
+            let (taken, people) = self.people_named(caller, name).await?;
+            return Ok((taken, people.into_iter().map(|other| direct_room(caller.user, other)).collect()));
         }
         let readings = name.readings();
         let own: Vec<(RoomId, String)> =
@@ -98,7 +99,10 @@ impl RestContext {
         if let Some(found) = longest_match(&readings, &own) {
             return Ok(found);
         }
-        let public = self.public_rooms_with(name.text.trim_start_matches('#')).await?;
+        let public = match caller.rights.is_restricted() {
+            true => Vec::new(),
+            false => self.public_rooms_with(name.text.trim_start_matches('#')).await?,
+        };
         longest_match(&readings, &public)
             .ok_or_else(|| Problem::field("q", format!("in: there is no room {}", name.text)))
     }
@@ -118,19 +122,21 @@ impl RestContext {
 
     /// The people that a name means, and how many further words it has: `me`, an id, `@` and a user name; else the most words
     /// that some display name has. A single word is a user name if there is one.
-    async fn people_named(&self, caller: UserId, name: &Name) -> Result<(usize, Vec<UserId>), Problem> {
+    async fn people_named(&self, caller: SignedIn, name: &Name) -> Result<(usize, Vec<UserId>), Problem> {
         if name.text.eq_ignore_ascii_case("me") {
-            return Ok((0, vec![caller]));
+            return Ok((0, vec![caller.user]));
         }
         if let Ok(id) = name.text.parse::<UserId>() {
             return Ok((0, vec![id]));
         }
-        let account: Option<UserRecord> = self.store.user_by_name(name.text.trim_start_matches('@')).await?;
+        let account = self.store.user_by_name(name.text.trim_start_matches('@')).await?;
+        let account =
+            self.known_among(caller, Vec::from_iter(account.map(|account| account.user))).await?.pop();
         for (taken, reading) in name.readings() {
             let people = match &account {
-                Some(account) if taken == 0 => vec![account.user],
+                Some(account) if taken == 0 => vec![*account],
                 Some(_) if name.text.starts_with('@') => continue,
-                Some(_) | None => self.people_called(&reading).await?,
+                Some(_) | None => self.known_among(caller, self.people_called(&reading).await?).await?,
             };
             if !people.is_empty() {
                 return Ok((taken, people));

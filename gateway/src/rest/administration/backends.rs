@@ -1,0 +1,154 @@
+//! Backends and their API keys.
+
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use integrations::receivers::host_of;
+use operations::{
+    SignedIn,
+    backends::{KeyWish, NewKey},
+};
+use protocol::{ErrorCode, Millis};
+use serde::{Deserialize, Serialize};
+use store::{
+    backends::{ApiKey, Backend, KeyId, KeyScope},
+    feed::FeedWebhook,
+};
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::{Json, Path},
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
+    views::All,
+};
+
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Administrator))
+        .add(routes!(create_key), Access::of(Permission::Administrator))
+        .add(routes!(revoke_key), Access::of(Permission::Administrator))
+}
+
+/// Another product that has its own users and rooms here.
+#[derive(Serialize, ToSchema)]
+#[schema(as = Backend)]
+struct BackendView {
+    /// Its name, which is the issuer of its tokens.
+    name: String,
+    /// The name under which its system messages appear.
+    display_name: String,
+    /// When it got its first key, in milliseconds since 1970.
+    created_at: Millis,
+    /// Its valid keys, oldest first.
+    keys: Vec<KeyView>,
+    /// Its webhook, if it has one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    webhook: Option<WebhookState>,
+}
+
+/// An API key.
+#[derive(Serialize, ToSchema)]
+#[schema(as = ApiKey)]
+struct KeyView {
+    /// The key's id, which is no secret.
+    id: String,
+    /// What it allows.
+    #[schema(value_type = Vec<schema::KeyScope>)]
+    scopes: Vec<KeyScope>,
+    /// When it was created, in milliseconds since 1970.
+    created_at: Millis,
+    /// When it ends, if another key has replaced it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    expires_at: Option<Millis>,
+    /// The key itself. Only in the answer that creates it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    key: Option<String>,
+}
+
+impl From<ApiKey> for KeyView {
+    fn from(ApiKey { id, scopes, created_at, expires_at }: ApiKey) -> Self {
+        Self { id: id.to_string(), scopes, created_at, expires_at, key: None }
+    }
+}
+
+/// How the webhook of a backend is doing.
+#[derive(Serialize, ToSchema)]
+struct WebhookState {
+    /// Where its requests go.
+    host: String,
+    /// Failed attempts since the last success.
+    failures: u32,
+    /// Why the last of them has failed.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    last_error: Option<String>,
+}
+
+/// A new API key.
+#[derive(Deserialize, ToSchema)]
+struct KeyRequest {
+    /// Your own password.
+    password: String,
+    /// What it allows. Default: what the replaced key allows, or everything.
+    #[schema(value_type = Option<Vec<schema::KeyScope>>)]
+    scopes: Option<Vec<KeyScope>>,
+    /// The name under which the backend's system messages appear.
+    display_name: Option<String>,
+    /// The id of a key that then works for 24 more hours.
+    replaces: Option<String>,
+}
+
+/// List the backends with their keys.
+#[utoipa::path(get, path = "/v1/admin/backends", tag = "administration", operation_id = "list_backends",
+    responses((status = 200, body = All<BackendView>)))]
+async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<BackendView>>, Problem> {
+    let hooks = rest.records::<FeedWebhook>().list(0).await?;
+    let shown = |(Backend { id, name, created_at, keys, .. }, display_name)| {
+        let webhook = hooks.iter().find(|hook| hook.backend == id).map(|hook| WebhookState {
+            host: host_of(&hook.receiver),
+            failures: hook.failures,
+            last_error: hook.last_error.clone(),
+        });
+        BackendView {
+            name,
+            display_name,
+            created_at,
+            keys: keys.into_iter().map(KeyView::from).collect(),
+            webhook,
+        }
+    };
+    Ok(Answer(All { items: rest.backends(caller.into()).await?.into_iter().map(shown).collect() }))
+}
+
+/// Create an API key, and the backend if it is new. Its name follows the rules for user names.
+#[utoipa::path(post, path = "/v1/admin/backends/{name}/keys", tag = "administration", operation_id = "create_api_key",
+    params(("name" = String, Path)), request_body = KeyRequest, responses((status = 201, body = KeyView)))]
+async fn create_key(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(name): Path<String>,
+    Json(KeyRequest { password, scopes, display_name, replaces }): Json<KeyRequest>,
+) -> Result<(StatusCode, Answer<KeyView>), Problem> {
+    let by = rest.confirm_password(caller, &password).await?;
+    let replaces = replaces.as_deref().map(key_id).transpose()?;
+    let NewKey { key, text } = rest.create_key(by, &name, KeyWish { scopes, display_name, replaces }).await?;
+    Ok((StatusCode::CREATED, Answer(KeyView { key: Some(text), ..key.into() })))
+}
+
+/// End an API key now, with the tokens that it has signed.
+#[utoipa::path(delete, path = "/v1/admin/backends/{name}/keys/{id}", tag = "administration", operation_id = "revoke_api_key",
+    params(("name" = String, Path), ("id" = String, Path)), responses((status = 204)))]
+async fn revoke_key(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((name, id)): Path<(String, String)>,
+) -> Result<StatusCode, Problem> {
+    rest.revoke_key(caller.into(), &name, key_id(&id)?).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+fn key_id(text: &str) -> Result<KeyId, Problem> {
+    KeyId::parse(text).ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such key"))
+}

@@ -1,0 +1,22 @@
+//! The API of backends, and the few routes that only their users have. `ids` reads the product's own ids.
+
+mod feed;
+mod ids;
+mod members;
+mod messages;
+mod own_data;
+mod rooms;
+mod users;
+mod webhook;
+
+use super::context::Routes;
+
+pub(super) fn routes() -> Routes {
+    users::routes()
+        .merge(rooms::routes())
+        .merge(members::routes())
+        .merge(messages::routes())
+        .merge(feed::routes())
+        .merge(webhook::routes())
+        .merge(own_data::routes())
+}

@@ -1,0 +1,156 @@
+//! A backend's feed, for a loop that asks for it, and the cursors that the server keeps for such loops.
+
+use std::time::Duration;
+
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use integrations::feed::{FeedBatch, FeedWatch, read_events};
+use operations::backends::BackendCaller;
+use protocol::ErrorCode;
+use serde::{Deserialize, Serialize};
+use store::{
+    backends::{Backend, KeyScope},
+    feed::{FeedCursor, Journal, StoredCursors},
+};
+use tokio::time::sleep;
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::ids::PathId;
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::{Json, Path, Query},
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
+};
+
+/// The longest wait of a request. Proxies often end one after 30 s.
+const MAX_WAIT_S: u64 = 25;
+/// Most cursors that are kept for a backend.
+const MAX_CURSORS: usize = 20;
+
+pub(super) fn routes() -> Routes {
+    let access = Access::of(Permission::Backend(KeyScope::Read));
+    Routes::default()
+        .add(routes!(read), access.compressed())
+        .add(routes!(show_cursor), access)
+        .add(routes!(advance_cursor), access)
+        .add(routes!(put_settings), access)
+}
+
+/// Where the feed continues.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct FeedQuery {
+    /// `cursor` of the previous answer. Default: before the oldest event that is kept.
+    after: Option<String>,
+    /// For how many seconds to wait if there are no events, at most 25. Default: 0.
+    wait: Option<u64>,
+}
+
+/// Some events of a backend's rooms.
+#[derive(ToSchema)]
+#[expect(dead_code, reason = "this type only describes `FeedBatch`")]
+struct BackendFeed {
+    /// In order for each room. There may be none although the feed has more: ask again.
+    events: Vec<schema::FeedEvent>,
+    /// The place after them.
+    cursor: String,
+    /// Whether events before these are missing: they were older than 30 days, or a backup was restored. Absent otherwise.
+    gap: Option<bool>,
+}
+
+/// A cursor that the server keeps.
+#[derive(Serialize, Deserialize, ToSchema)]
+struct KeptCursor {
+    /// Null if none is stored under this name.
+    #[schema(required)]
+    cursor: Option<String>,
+}
+
+/// The settings of a backend.
+#[derive(Deserialize, ToSchema)]
+struct BackendSettings {
+    /// After how many seconds an `unread` event says that a user has not read a message: 1 to 86,400. At first it is 60.
+    unread_after_s: u32,
+}
+
+/// Read the events of all your rooms. Scope `read`. None is skipped. After a server has crashed, some may come again.
+#[utoipa::path(get, path = "/v1/backend/feed", tag = "backends", operation_id = "read_backend_feed", security(("api_key" = [])),
+    params(FeedQuery), responses((status = 200, body = BackendFeed)))]
+async fn read(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Query(query): Query<FeedQuery>,
+) -> Result<Answer<FeedBatch>, Problem> {
+    let after = query.after.map(|text| parse_cursor("after", &text)).transpose()?;
+    let wait = Duration::from_secs(query.wait.unwrap_or(0).min(MAX_WAIT_S))
+        .min(rest.settings.request_timeout * 5 / 6);
+    let mut watch = FeedWatch::new(caller.id, rest.rooms.servers().feed_versions());
+    let batch = read_events(&*rest.store, &caller, after).await?;
+    if !batch.is_at_end || batch.gap {
+        return Ok(Answer(batch));
+    }
+    tokio::select! {
+        () = watch.changed() => Ok(Answer(read_events(&*rest.store, &caller, Some(batch.cursor)).await?)),
+        () = sleep(wait) => Ok(Answer(batch)),
+        // A server that stops waits for its requests.
+        () = rest.health.readiness_changed() => Ok(Answer(batch)),
+    }
+}
+
+/// Get a cursor that you have stored. Scope `read`.
+#[utoipa::path(get, path = "/v1/backend/cursors/{name}", tag = "backends", operation_id = "get_backend_cursor",
+    security(("api_key" = [])), params(("name" = String, Path)), responses((status = 200, body = KeptCursor)))]
+async fn show_cursor(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Path(PathId(name)): Path<PathId>,
+) -> Result<Answer<KeptCursor>, Problem> {
+    let stored = rest.records::<StoredCursors>().get(Backend::key_of(caller.id)).await?;
+    Ok(Answer(KeptCursor { cursor: stored.and_then(|stored| Some(stored.cursors.get(&*name)?.to_string())) }))
+}
+
+/// Store a cursor under one of at most 20 names. Scope `read`. It never moves back.
+#[utoipa::path(put, path = "/v1/backend/cursors/{name}", tag = "backends", operation_id = "advance_backend_cursor",
+    security(("api_key" = [])), params(("name" = String, Path)), request_body = KeptCursor, responses((status = 204)))]
+async fn advance_cursor(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Path(PathId(name)): Path<PathId>,
+    Json(request): Json<KeptCursor>,
+) -> Result<StatusCode, Problem> {
+    let cursor = parse_cursor("cursor", &request.cursor.unwrap_or_default())?;
+    // It could never be corrected.
+    if cursor > Journal::of(&*rest.store, caller.id).end().await? {
+        return Err(Problem::field("cursor", "is after the end of the feed"));
+    }
+    let mut has_room = true;
+    let advance = |stored: Option<StoredCursors>| {
+        let mut cursors = stored.map(|stored| stored.cursors).unwrap_or_default();
+        let before = cursors.insert(name.to_string(), cursor);
+        has_room = cursors.len() <= MAX_CURSORS;
+        (has_room && before < Some(cursor)).then_some(StoredCursors { backend: caller.id, cursors })
+    };
+    rest.records().change(Backend::key_of(caller.id), advance).await?;
+    let too_many =
+        || Problem::new(ErrorCode::TooMany, format!("a backend has at most {MAX_CURSORS} cursors"));
+    has_room.then_some(StatusCode::NO_CONTENT).ok_or_else(too_many)
+}
+
+/// Change the settings of your feed. Scope `read`.
+#[utoipa::path(put, path = "/v1/backend/settings", tag = "backends", operation_id = "put_backend_settings",
+    security(("api_key" = [])), request_body = BackendSettings, responses((status = 204)))]
+async fn put_settings(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Json(request): Json<BackendSettings>,
+) -> Result<StatusCode, Problem> {
+    rest.set_unread_delay(&caller, request.unread_after_s).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+pub(super) fn parse_cursor(field: &'static str, text: &str) -> Result<FeedCursor, Problem> {
+    text.parse().map_err(|()| Problem::field(field, "is no cursor of the feed"))
+}

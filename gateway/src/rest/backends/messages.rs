@@ -1,0 +1,156 @@
+//! The messages of a backend's rooms.
+
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use integrations::feed::{FeedEvent, read_room};
+use operations::backends::{BackendCaller, MessageChange, NewMessage};
+use protocol::Seq;
+use serde::{Deserialize, Serialize};
+use store::backends::{DataObject, KeyScope, OwnData};
+use utoipa::{IntoParams, ToSchema};
+use utoipa_axum::routes;
+
+use super::ids::{self, JsonId, PathId};
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::{Json, Path, Query},
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
+};
+
+/// Most entries of one page.
+const PAGE: usize = 100;
+
+pub(super) fn routes() -> Routes {
+    let write = Access::of(Permission::Backend(KeyScope::Write));
+    Routes::default()
+        .add(routes!(list), Access::of(Permission::Backend(KeyScope::Read)).compressed())
+        .add(routes!(send), write)
+        .add(routes!(edit), write)
+        .add(routes!(delete), write)
+}
+
+/// A new message. Its body has at most 16 KiB.
+#[derive(Deserialize, ToSchema)]
+struct BackendMessage {
+    /// Its text, with Markdown. It may be left out if there is `data` or `trusted`.
+    text: Option<String>,
+    /// The member in whose name it is sent. Default: the system.
+    #[schema(value_type = Option<String>)]
+    from: Option<JsonId>,
+    /// The sequence number of the message that it answers.
+    reply_to: Option<Seq>,
+    /// Whether it goes into the thread of that message.
+    thread: Option<bool>,
+    /// The users whom it mentions.
+    #[schema(value_type = Option<Vec<String>>)]
+    mentions: Option<Vec<JsonId>>,
+    /// Your data.
+    #[schema(value_type = Option<Object>)]
+    data: Option<DataObject>,
+    /// Your data that only the backend can write.
+    #[schema(value_type = Option<Object>)]
+    trusted: Option<DataObject>,
+}
+
+/// The message with this id is stored: this one, or an earlier one.
+#[derive(Serialize, ToSchema)]
+struct StoredMessage {
+    /// Its sequence number.
+    seq: Seq,
+}
+
+/// Changes to a message. A field that is left out keeps its value.
+#[derive(Deserialize, ToSchema)]
+struct BackendEdit {
+    /// Its text.
+    text: Option<String>,
+    /// Your data.
+    #[schema(value_type = Option<Object>)]
+    data: Option<DataObject>,
+    /// Your data that only the backend can write. Only in system messages.
+    #[schema(value_type = Option<Object>)]
+    trusted: Option<DataObject>,
+}
+
+/// Which entries to list.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct EntriesQuery {
+    /// The last sequence number that you have. Default: 0.
+    after: Option<u64>,
+    /// The maximum number of items, 1 to 100. Default: 100.
+    limit: Option<usize>,
+}
+
+/// Entries of a room.
+#[derive(Serialize, ToSchema)]
+struct BackendEntries {
+    /// In order; none at the end of the log.
+    #[schema(value_type = Vec<schema::FeedEvent>)]
+    items: Vec<FeedEvent>,
+}
+
+/// Read the log of a room. Scope `read`.
+#[utoipa::path(get, path = "/v1/backend/rooms/{room}/entries", tag = "backends", operation_id = "list_backend_entries",
+    security(("api_key" = [])), params(("room" = String, Path), EntriesQuery), responses((status = 200, body = BackendEntries)))]
+async fn list(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Path(PathId(room)): Path<PathId>,
+    Query(query): Query<EntriesQuery>,
+) -> Result<Answer<BackendEntries>, Problem> {
+    rest.named_room(caller.room(&room)).await?;
+    let (after, limit) = (query.after.unwrap_or(0), query.limit.unwrap_or(PAGE).clamp(1, PAGE));
+    Ok(Answer(BackendEntries { items: read_room(&*rest.store, &caller, &room, after, limit).await? }))
+}
+
+/// Send a message, once. Scope `write`. The first request with an `id` in a room is stored. Later ones store nothing, whatever their
+/// content, and get the same `seq`.
+#[utoipa::path(put, path = "/v1/backend/rooms/{room}/messages/{id}", tag = "backends", operation_id = "send_backend_message",
+    security(("api_key" = [])), params(("room" = String, Path), ("id" = String, Path)), request_body = BackendMessage,
+    responses((status = 200, body = StoredMessage)))]
+async fn send(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Path((PathId(room), PathId(id))): Path<(PathId, PathId)>,
+    Json(request): Json<BackendMessage>,
+) -> Result<Answer<StoredMessage>, Problem> {
+    let message = NewMessage {
+        text: request.text.unwrap_or_default(),
+        from: request.from.map(|JsonId(id)| id),
+        reply_to: request.reply_to,
+        thread: request.thread.unwrap_or(false),
+        mentions: ids::all(request.mentions),
+        own: OwnData { data: request.data, trusted: request.trusted },
+    };
+    Ok(Answer(StoredMessage { seq: rest.send_for_backend(&caller, &room, &id, message).await? }))
+}
+
+/// Edit a message of the system or of one of your users. Scope `write`.
+#[utoipa::path(patch, path = "/v1/backend/rooms/{room}/entries/{seq}", tag = "backends", operation_id = "edit_backend_message",
+    security(("api_key" = [])), params(("room" = String, Path), ("seq" = u64, Path)), request_body = BackendEdit,
+    responses((status = 204)))]
+async fn edit(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Path((PathId(room), seq)): Path<(PathId, Seq)>,
+    Json(BackendEdit { text, data, trusted }): Json<BackendEdit>,
+) -> Result<StatusCode, Problem> {
+    rest.edit_for_backend(&caller, &room, seq, MessageChange { text, own: OwnData { data, trusted } })
+        .await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Delete a message of anybody. Scope `write`.
+#[utoipa::path(delete, path = "/v1/backend/rooms/{room}/entries/{seq}", tag = "backends", operation_id = "delete_backend_message",
+    security(("api_key" = [])), params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
+async fn delete(
+    State(rest): State<Rest>,
+    caller: BackendCaller,
+    Path((PathId(room), seq)): Path<(PathId, Seq)>,
+) -> Result<StatusCode, Problem> {
+    rest.delete_for_backend(&caller, &room, seq).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,71 @@
+//! What the users of a backend do with the product's ids and data.
+
+use axum::{Json as Answer, extract::State};
+use http::StatusCode;
+use operations::SignedIn;
+use protocol::RoomId;
+use serde::Deserialize;
+use store::backends::DataObject;
+use utoipa::ToSchema;
+use utoipa_axum::routes;
+
+use super::ids::PathId;
+use crate::rest::{
+    context::{Rest, Routes},
+    extract::{Json, Path},
+    problem::Problem,
+    rooms::management::show_room,
+    routes::{Access, Permission},
+    views::MyRoom,
+};
+
+pub(super) fn routes() -> Routes {
+    Routes::default()
+        .add(routes!(find_room), Access::of(Permission::Own).for_restricted())
+        .add(routes!(set_of_user), Access::of(Permission::Own).for_restricted())
+        .add(routes!(set_of_room), Access::of(Permission::Admin).for_restricted())
+}
+
+/// The product's data.
+#[derive(Deserialize, ToSchema)]
+struct DataRequest {
+    /// At most 4 KiB. It replaces the present object.
+    #[schema(value_type = Object)]
+    data: DataObject,
+}
+
+/// Get one of your rooms by the id that your backend has given it.
+#[utoipa::path(get, path = "/v1/external-rooms/{id}", tag = "rooms", operation_id = "get_external_room",
+    params(("id" = String, Path)), responses((status = 200, body = MyRoom)))]
+async fn find_room(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(PathId(id)): Path<PathId>,
+) -> Result<Answer<MyRoom>, Problem> {
+    show_room(&rest, rest.room_of_own_backend(caller.user, &id).await?, caller).await.map(Answer)
+}
+
+/// Replace your `data`. Only for the users of a backend.
+#[utoipa::path(put, path = "/v1/me/data", tag = "accounts", operation_id = "set_own_data",
+    request_body = DataRequest, responses((status = 204)))]
+async fn set_of_user(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Json(request): Json<DataRequest>,
+) -> Result<StatusCode, Problem> {
+    rest.set_own_data(caller, request.data).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Replace the `data` of a backend's room.
+#[utoipa::path(put, path = "/v1/rooms/{room}/data", tag = "rooms", operation_id = "set_room_data",
+    params(("room" = String, Path)), request_body = DataRequest, responses((status = 204)))]
+async fn set_of_room(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Json(request): Json<DataRequest>,
+) -> Result<StatusCode, Problem> {
+    rest.set_room_data(caller, room, request.data).await?;
+    Ok(StatusCode::NO_CONTENT)
+}

@@ -1,0 +1,155 @@
+//! The feed of a backend, by request and by webhook. `node/tests` kills servers.
+
+use std::{
+    collections::BTreeMap,
+    sync::{
+        Arc,
+        atomic::{AtomicU16, Ordering::SeqCst},
+    },
+};
+
+use axum::response::IntoResponse;
+use http::StatusCode;
+use integrations::signature;
+use serde_json::{Value, json};
+use tokio::time::timeout;
+use tokio_util::{sync::CancellationToken, task::AbortOnDropHandle};
+
+use crate::support::{
+    PATIENCE,
+    backends::TestBackend,
+    eventually,
+    fakes::START,
+    other_servers::{MOST_FAILURES, OtherServer, Received},
+    rest::{RestServer, server},
+};
+
+fn run_feeds(server: &RestServer) -> AbortOnDropHandle<()> {
+    AbortOnDropHandle::new(tokio::spawn(server.integrations.feeds.clone().run(CancellationToken::new())))
+}
+
+/// Reads until so many events of this type have come, and returns all events.
+async fn read(shop: &TestBackend<'_>, cursor: &mut String, (count, kind): (usize, &str)) -> Vec<Value> {
+    let mut events: Vec<Value> = Vec::new();
+    let read = async {
+        while events.iter().filter(|event| event["type"] == kind).count() < count {
+            let batch = shop.get(&format!("feed?wait=25&after={cursor}")).await;
+            assert!(batch["gap"].is_null() && batch.to_string().len() < 100_000);
+            batch["cursor"].as_str().unwrap().clone_into(cursor);
+            events.extend(batch["events"].as_array().unwrap().iter().cloned());
+        }
+    };
+    timeout(PATIENCE, read).await.unwrap_or_else(|_| panic!("{count} events {kind} come"));
+    events
+}
+
+#[tokio::test]
+async fn one_cursor_covers_all_rooms_in_order_also_those_that_changed_while_nothing_kept_the_journal() {
+    let server = server().await;
+    let (shop, other) = (server.backend("shop").await, server.backend("other").await);
+    let send = async |backend: &TestBackend<'_>, room: usize, id: usize, bytes: usize| {
+        backend.room(&room.to_string(), &[]).await;
+        backend.done(&format!("PUT rooms/{room}/messages/{id}"), json!({ "text": "x".repeat(bytes) })).await;
+    };
+    for number in 0..130 {
+        send(&shop, 0, number, 1_500).await;
+    }
+    let _feeds = run_feeds(&server);
+    for number in 0..120 {
+        send(&shop, number % 60, 1_000 + number, 1).await;
+    }
+    send(&other, 99, 0, 1).await;
+    let mut cursor = String::new();
+    let events = read(&shop, &mut cursor, (250, "message")).await;
+    let mut heads = BTreeMap::new();
+    for event in &events {
+        let head = heads.entry(event["room"].as_str().unwrap()).or_insert(0);
+        *head += 1;
+        assert_eq!(event["seq"], *head, "{event}");
+    }
+    assert!(heads.len() == 60 && !heads.contains_key("99"));
+
+    let (waited, ()) = tokio::join!(read(&shop, &mut cursor, (1, "message")), send(&shop, 7, 0, 3));
+    assert_eq!(
+        (waited.len(), &waited[0]["body"]["text"], &waited[0]["system"]),
+        (1, &json!("xxx"), &json!(true))
+    );
+    assert_eq!(
+        read(&shop, &mut String::new(), (251, "message")).await[..events.len()],
+        events,
+        "it can be read again"
+    );
+
+    for stored in [cursor.as_str(), "0-0-0-0"] {
+        shop.done("PUT cursors/mail", json!({ "cursor": stored })).await;
+    }
+    assert_eq!(
+        (shop.get("cursors/mail").await, other.get("cursors/mail").await),
+        (json!({ "cursor": cursor }), json!({ "cursor": null }))
+    );
+    shop.ask("PUT cursors/mail", json!({ "cursor": "0-99999-0-0" })).await.refused("invalid");
+    shop.ask("GET feed?after=yesterday", Value::Null).await.refused("invalid");
+}
+
+#[tokio::test]
+async fn one_event_says_who_has_not_read_the_newest_message_also_after_a_restart() {
+    let server = server().await;
+    let shop = server.backend("shop").await;
+    let room = shop.room("order", &["author", "reader", "away"]).await;
+    let (author, reader) = (shop.sign_in("author").await, shop.sign_in("reader").await);
+    let (feeds, mut cursor) = (run_feeds(&server), String::new());
+    server.send_message(&author, room, "Hello").await;
+    let seq = server.send_message(&author, room, "Anybody there?").await;
+    server
+        .put(&format!("/v1/rooms/{room}/read"))
+        .by(&reader)
+        .json(json!({ "seq": seq }))
+        .send()
+        .await
+        .expect(204);
+    assert!(read(&shop, &mut cursor, (2, "message")).await.iter().all(|event| event["type"] != "unread"));
+    drop(feeds);
+    shop.done("PUT settings", json!({ "unread_after_s": 1 })).await;
+    server.clock.advance(1_000);
+    let _feeds = run_feeds(&server);
+    let events = read(&shop, &mut cursor, (1, "unread")).await;
+    let unread = Vec::from_iter(events.iter().filter(|event| event["type"] == "unread"));
+    let shown = Vec::from_iter(
+        unread.iter().map(|event| json!([event["user"], event["from"], event["seq"], event["body"]["text"]])),
+    );
+    assert_eq!(shown, [json!(["away", "author", seq, "Anybody there?"])]);
+}
+
+#[tokio::test]
+async fn a_webhook_gets_signed_batches_and_never_gives_up() {
+    let server = server().await;
+    let (shop, _feeds, status) =
+        (server.backend("shop").await, run_feeds(&server), Arc::new(AtomicU16::new(410)));
+    let answered = Arc::clone(&status);
+    let receiver =
+        OtherServer::start(move |_| StatusCode::from_u16(answered.load(SeqCst)).unwrap().into_response())
+            .await;
+    shop.ask("PUT webhook", json!({ "url": "http://127.0.0.2/" })).await.refused("invalid");
+    let hook = shop.done("PUT webhook", json!({ "url": receiver.url })).await;
+    assert_eq!(shop.done("PUT webhook", json!({ "url": receiver.url })).await, hook);
+    shop.room("order", &["42"]).await;
+    receiver.wait_for(MOST_FAILURES as usize + 2).await;
+    assert_eq!(shop.get("webhook").await["last_error"], "the receiver has answered 410 Gone");
+
+    status.store(204, SeqCst);
+    shop.done("PUT rooms/order/messages/1", json!({ "text": "The last word" })).await;
+    let has_message = |request: &Received| request.body.contains("The last word");
+    eventually("the message is delivered", || receiver.received().iter().any(has_message)).await;
+    let mut seqs = Vec::new();
+    for Received { headers, body, .. } in receiver.received() {
+        let (secret, id) = (hook["secret"].as_str().unwrap(), headers["webhook-id"].to_str().unwrap());
+        assert_eq!(
+            headers["webhook-signature"],
+            signature::headers(secret, id, START / 1_000, body.as_bytes())[2].1
+        );
+        for event in serde_json::from_str::<Value>(&body).unwrap()["events"].as_array().unwrap() {
+            seqs.extend(event["seq"].as_u64().filter(|seq| !seqs.contains(seq)));
+        }
+    }
+    assert_eq!(seqs, [1, 2, 3, 4]);
+}
