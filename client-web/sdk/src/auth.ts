@@ -2,6 +2,7 @@
  * Signs in and refreshes the access token. The access token is in memory, shared between tabs. The refresh token is in a
  * cookie that scripts can't read, if the page and the server belong to the same site; otherwise, and in Node, it is in this
  * object. Only one tab refreshes at a time. A bot's token is never replaced: to refresh it only checks that it is still valid.
+ * A user of an embedding product has no refresh token: each access token is exchanged for a new token from the product.
  */
 import { socketUrl } from "./address.js";
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "./deadline.js";
@@ -10,6 +11,7 @@ import { Emitter } from "./emitter.js";
 import { timeOfDay, type Channel, type Platform } from "./platform.js";
 import { hasStatus, Refusal, readAnswer } from "./refusal.js";
 import type { OwnProfile, ServerInfo } from "./resources.js";
+import { fetchToken, tokenFailed, type TokenSource } from "./tokens.js";
 import type { Id, Millis } from "./wire.js";
 
 /** An access token is refreshed when less than this share of its lifetime is left. */
@@ -59,6 +61,8 @@ export interface AuthEvents {
   /** A new session, or the same with a new access token. */
   session: LiveSession;
   signed_out: { reason: SignedOutReason };
+  /** A `TokenSource` has failed, or its token could not be exchanged. */
+  refresh_failed: Refusal;
 }
 
 /** A new account. */
@@ -106,8 +110,8 @@ export interface AuthOptions {
   refreshToken?: string | undefined;
   /** Without a cookie: the `device_proof` of an earlier session. */
   deviceProof?: string | undefined;
-  /** The token of a bot, instead of a sign-in. */
-  token?: string | undefined;
+  /** Instead of a sign-in: the token of a bot, or the source of a user's tokens. */
+  token?: string | TokenSource | undefined;
   /** Earlier sessions whose encryption keys are stored here. */
   resumable?(): Promise<Id[]> | undefined;
 }
@@ -134,14 +138,15 @@ export class Auth extends Emitter<AuthEvents> {
   #deviceProof: string | undefined;
   /** Whether the user signs out or has done so, and nobody has signed in since. */
   #leaving = false;
-  /** The user of the last session, also after it has ended. Only `signIn` and `register` change the user. */
+  /** The user of the last session, also after it has ended. Only `signIn`, `register` and a `TokenSource` change the user. */
   #user: Id | undefined;
   /** Whether the session has ended because the cookie now belongs to another user. */
   #isDisplaced = false;
   #refreshing: Promise<LiveSession> | null = null;
   /** Interrupts the present step of a refresh, if it has taken too long. */
   #hurry: (() => void) | null = null;
-  #channel: Channel;
+  /** Null while the client is closed, and with a `TokenSource`. */
+  #channel: Channel | null = null;
   /** Tells this server from others that pages of this origin use. */
   #server: string;
 
@@ -150,11 +155,14 @@ export class Auth extends Emitter<AuthEvents> {
     this.#server = socketUrl(options.server);
     this.#refreshToken = options.refreshToken;
     this.#deviceProof = options.deviceProof;
-    const isForeign = options.client === WEB && platform.sharesCookies?.(options.server) === false;
+    const isForeign = options.client === WEB && (this.isExternal || platform.sharesCookies?.(options.server) === false);
     this.#client = isForeign ? FOREIGN : options.client;
-    // A bot in a page has nothing to do with the user of the other tabs.
-    this.#channel = platform.channel(options.token ?? "rookery-session");
-    this.#channel.onmessage = (message) => this.#heard(message as TabMessage);
+    this.open();
+  }
+
+  /** Whether the tokens come from a `TokenSource`. */
+  get isExternal(): boolean {
+    return typeof this.options.token === "function";
   }
 
   get session(): LiveSession | null {
@@ -246,11 +254,24 @@ export class Auth extends Emitter<AuthEvents> {
 
   /** Refreshes the access token. `stale` is the one to replace: if another tab has done so already, its new token is used. */
   refresh(stale: string | undefined = this.#session?.access_token): Promise<LiveSession> {
-    this.#refreshing ??= this.#inTurn(() => this.#refreshInTurn(stale)).finally(() => {
+    const { token } = this.options;
+    this.#refreshing ??= (typeof token === "function" ? this.#exchange(token) : this.#inTurn(() => this.#refreshInTurn(stale))).finally(() => {
       this.#refreshing = null;
       this.#hurry = null;
     });
     return this.#refreshing;
+  }
+
+  /** As `refresh`, but does not accept the result of a refresh that has begun before this call. */
+  async refreshAgain(): Promise<LiveSession> {
+    await this.#refreshing?.catch(() => {});
+    return this.refresh();
+  }
+
+  /** Stops using the access token: the next request gets a new one, also after `signOut`. */
+  expire(): void {
+    this.#renewAt = this.#endsAt = 0;
+    this.#leaving = false;
   }
 
   /** The network or the window is back: continues a refresh that was interrupted, without waiting for its deadline. */
@@ -265,7 +286,7 @@ export class Auth extends Emitter<AuthEvents> {
     try {
       const body = { refresh_token: this.#refreshToken || undefined };
       // With the cookie of another user, the request would sign that user out.
-      if (!this.#isDisplaced) await this.#call("DELETE", "/v1/sessions/current", body, this.#session?.access_token);
+      if (!this.#isDisplaced && !this.isExternal) await this.#call("DELETE", "/v1/sessions/current", body, this.#session?.access_token);
     } catch (error) {
       if (!hasStatus(error, 401)) {
         this.#leaving = false;
@@ -290,8 +311,18 @@ export class Auth extends Emitter<AuthEvents> {
     if (this.#session) this.#adopt({ ...this.#session, server }, true);
   }
 
+  /** Shares the session with other tabs again after `close`. */
+  open(): void {
+    const { token = "rookery-session" } = this.options;
+    if (this.#channel || typeof token === "function") return;
+    // A bot in a page has nothing to do with the user of the other tabs.
+    this.#channel = this.platform.channel(token);
+    this.#channel.onmessage = (message) => this.#heard(message as TabMessage);
+  }
+
   close(): void {
-    this.#channel.close();
+    this.#channel?.close();
+    this.#channel = null;
   }
 
   /** Sends a request and returns the JSON of the answer. Throws a {@link Refusal}. A `Blob` is sent as it is. */
@@ -305,7 +336,7 @@ export class Auth extends Emitter<AuthEvents> {
     // Neither the request nor its response is for a user who signs in meanwhile.
     const checked = <V>(value: V): V => {
       const now = this.#session?.user.id;
-      if (now && now !== (user ??= now)) throw otherUser();
+      if (now ? now !== (user ??= now) : this.isExternal) throw otherUser();
       return value;
     };
     const call = (token: string) => this.#call<T>(method, path, body, checked(token), options).then(checked);
@@ -320,6 +351,7 @@ export class Auth extends Emitter<AuthEvents> {
 
   async #enter(path: string, body: object): Promise<LiveSession> {
     const { deviceLabel } = this.options;
+    this.open();
     const answer = await this.#call<Session>("POST", path, {
       ...body, client: this.#client, ...(deviceLabel && { device_label: deviceLabel }),
     });
@@ -355,7 +387,7 @@ export class Auth extends Emitter<AuthEvents> {
   /** Asks for new tokens. Begins anew when `wake` interrupts it. */
   async #askForTokens(): Promise<LiveSession> {
     const access_token = this.options.token;
-    if (access_token !== undefined) {
+    if (typeof access_token === "string") {
       const user = await this.#call<OwnProfile>("GET", "/v1/me", undefined, access_token);
       return { user, device: "", access_token, expires_at: NEVER, renewAt: NEVER, endsAt: NEVER };
     }
@@ -368,6 +400,33 @@ export class Auth extends Emitter<AuthEvents> {
       if (!interrupt.signal.aborted) throw error;
       return this.#askForTokens();
     }
+  }
+
+  /** Exchanges a token from the product for a session, which may be that of another user. Begins anew when `wake` interrupts it. */
+  async #exchange(source: TokenSource): Promise<LiveSession> {
+    const interrupt = new AbortController();
+    const { signal } = interrupt;
+    this.#onStalled(() => interrupt.abort());
+    let session: Session;
+    try {
+      const token = await fetchToken(source, this.platform.clock, signal);
+      session = await this.#call("POST", "/v1/sessions/external", { token }, undefined, { ms: REFRESH_MS, interrupt: signal });
+    } catch (error) {
+      if (signal.aborted) return this.#exchange(source);
+      throw this.#exchangeFailed(error as Refusal);
+    }
+    if (this.#leaving) throw new Refusal("unauthenticated", "nobody is signed in", 401);
+    return this.#adopt(this.#timed(session), false);
+  }
+
+  /** Ends the session if the product or the server says that its user is gone. Returns the error to throw. */
+  #exchangeFailed(error: Refusal): Refusal {
+    this.emit("refresh_failed", error);
+    if (!this.#session) return error;
+    if (error.code === "signed_out" || error.code === "disabled") this.ended();
+    // The product's next token may be valid again, for example while its key is being replaced.
+    else if (hasStatus(error, 401, 403)) return tokenFailed(error.message);
+    return error;
   }
 
   async #refreshInTurn(stale: string | undefined): Promise<LiveSession> {
@@ -428,7 +487,7 @@ export class Auth extends Emitter<AuthEvents> {
   }
 
   #tell(message: TabMessage): void {
-    this.#channel.post({ ...message, server: this.#server });
+    this.#channel?.post({ ...message, server: this.#server });
   }
 
   #heard(message: TabMessage): void {

@@ -8,7 +8,7 @@ import { defined } from "./defined.js";
 import { Emitter } from "./emitter.js";
 import { Pacer, ratesOf } from "./pacer.js";
 import { timeOfDay, type Platform, type Socket } from "./platform.js";
-import { hasStatus } from "./refusal.js";
+import { hasStatus, Refusal } from "./refusal.js";
 import { SUBPROTOCOL, type ClientFrame, type Goodbye, type Id, type Resume, type ServerFrame, type Welcome } from "./wire.js";
 
 /** Longest time from connecting to `welcome`. */
@@ -49,6 +49,8 @@ export interface ConnectionOptions {
   url: string;
   /** Asks which server to connect to instead; null if there is no answer. */
   ask?: ((signal: AbortSignal) => Promise<string | null>) | undefined;
+  /** Work that has to succeed before an attempt to connect, if there is any. */
+  prepare?(): Promise<void> | undefined;
   /** Name and version, which operators see. */
   client: string;
   /** The position in each room, for every `identify`. */
@@ -159,11 +161,14 @@ export class Connection extends Emitter<ConnectionEvents> {
     const begun = ++this.#begun;
     let token: string;
     try {
+      const prepared = this.options.prepare?.();
+      if (prepared) await prepared;
       token = await this.auth.token();
     } catch (error) {
       if (this.#state !== "connecting" || begun !== this.#begun) return;
       const signedOut = hasStatus(error, 401, 403);
-      return signedOut ? this.#halt("offline") : this.#retry(this.#backoff());
+      const reason = error instanceof Refusal && ["token_failed", "origin_refused"].includes(error.code) ? error.code : undefined;
+      return signedOut ? this.#halt("offline") : this.#retry(this.#backoff(), reason);
     }
     const url = await this.#where();
     if (this.#state === "connecting" && begun === this.#begun) this.#dial(token, url);
@@ -283,7 +288,8 @@ export class Connection extends Emitter<ConnectionEvents> {
     if (stood) this.emit("down", undefined);
     const way = this.#goodbye?.reconnect === false && comeBack(code) === "resume" ? "no" : comeBack(code);
     if (way === "no") return this.#halt("stopped", reason || this.#goodbye?.reason);
-    if (code === SIGNED_OUT || code === DISABLED) this.auth.ended(device);
+    // Only the product can sign its users out.
+    if ((code === SIGNED_OUT && !this.auth.isExternal) || code === DISABLED) this.auth.ended(device);
     if (this.#state === "offline") return;
     if (way === "reauthenticate") return void this.#reauthenticate(wait);
     this.#retry(wait);
@@ -305,10 +311,10 @@ export class Connection extends Emitter<ConnectionEvents> {
     return backoff(this.#attempt++, this.platform.random);
   }
 
-  #retry(wait: number): void {
+  #retry(wait: number, reason?: string): void {
     // First, so that a listener that stops the client ends the timer.
     this.#after(wait, () => void this.#connect());
-    this.#become("waiting", { retryAt: timeOfDay(this.platform.clock) + wait });
+    this.#become("waiting", defined({ retryAt: timeOfDay(this.platform.clock) + wait, reason }));
   }
 
   #halt(state: "offline" | "stopped", reason?: string): void {

@@ -5,6 +5,7 @@
  * side effects: entries that were received, messages that are to be sent) · `timelines` and `sender` (connect these to the
  * server and to storage) · `fold` (applies edits, reactions and deletions) · `messages` (what people see of all that) ·
  * `files`, `uploads`, `links` and `download` (pictures and other files) · `connection` and `auth` (stay connected, stay signed in) ·
+ * `tokens`, `externaluser` and `externalrooms` (users and rooms of a product that embeds the chat) ·
  * `rest`, `resources` and `integrations` (the REST API and its types) ·
  * `rooms` (their list) · `entries` (the loop for bots) · `client` and `rookery` (put all together) · `node` (the entry in Node) ·
  * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`).
@@ -17,6 +18,7 @@ export type { PendingMessage } from "./pendinglist.js";
 export {
   Auth, type AccountOptions, type CheckedInvite, type Session, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason,
 } from "./auth.js";
+export type { TokenSource } from "./tokens.js";
 export { Connection, type ConnectionState } from "./connection.js";
 export { People } from "./people.js";
 export { bodyOf, editedBody, isMessage, reactionKey, textOf, type Bodies, type Mentions, type ReactionBody, type TextBody } from "./bodies.js";

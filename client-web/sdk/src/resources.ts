@@ -85,6 +85,8 @@ export interface Room {
   encrypted?: boolean;
   /** The room is read-only. Missing or false otherwise. */
   archived?: boolean;
+  /** The product's own id, if a backend has created the room. */
+  external_id?: string;
 }
 /** A room, with the user's membership. `role` is null without one. */
 export interface MyRoom extends Room {

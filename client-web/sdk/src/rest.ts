@@ -92,6 +92,8 @@ export class Rest {
 
   rooms = (cursor?: string | null, limit = 100) => this.ask<List<MyRoom>>("GET", `/v1/rooms${query({ limit, cursor })}`);
   room = (room: Id) => this.ask<MyRoom>("GET", `/v1/rooms/${room}`);
+  /** A room by the id that the product's backend has given it. Refused with `not_found` unless the user is a member. */
+  externalRoom = (id: string) => this.ask<MyRoom>("GET", `/v1/external-rooms/${encodeURIComponent(id)}`);
   createRoom = (room: {
     name: string; topic?: string; visibility: "public" | "private"; durability?: Durability; history?: HistoryAccess;
   }) => this.ask<Room>("POST", "/v1/rooms", room);

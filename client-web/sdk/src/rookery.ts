@@ -11,6 +11,8 @@ import type { Encryption } from "./encryption/encryption.js";
 import type { EncryptionHooks } from "./encryption/hooks.js";
 import type { KeyStorage } from "./encryption/storage.js";
 import { readEntries, type EntriesOptions } from "./entries.js";
+import { ExternalRooms } from "./externalrooms.js";
+import { ExternalUser } from "./externaluser.js";
 import { Files } from "./files.js";
 import type { Message, Person } from "./messages.js";
 import { People } from "./people.js";
@@ -28,6 +30,7 @@ import { Sender } from "./sender.js";
 import type { Timeline } from "./timeline.js";
 import { inThread } from "./threads.js";
 import { Timelines } from "./timelines.js";
+import type { TokenSource } from "./tokens.js";
 import type { Body, Entry, ErrorCode, Id, Kind, Millis, PresenceStatus, Seq, ServerFrame, Welcome } from "./wire.js";
 
 /** Interval between `typing` frames. Other clients stop showing it after five seconds. */
@@ -53,8 +56,11 @@ export interface RookeryOptions {
   refreshToken?: string | undefined;
   /** Without a cookie: the `device_proof` of an earlier session, for signing in again. */
   deviceProof?: string | undefined;
-  /** The token of a bot, instead of a sign-in. When it is withdrawn or expires, the client ends with `signed_out`. */
-  token?: string | undefined;
+  /**
+   * Instead of a sign-in. A function fetches a token from your backend, and is called again whenever the client needs one. A string is
+   * the token of a bot: when it is withdrawn or expires, the client ends with `signed_out`.
+   */
+  token?: string | TokenSource | undefined;
   /**
    * Asks before each connection which server of a cluster to use. The page's `connect-src` has to allow all of them.
    */
@@ -105,6 +111,9 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   #isRestored = false;
   #rooms: Rooms;
   #plainRooms: PlainRooms;
+  /** Only with a `TokenSource`. */
+  #externalUser: ExternalUser | undefined;
+  #externalRooms = new ExternalRooms(this, (room) => this.open(room));
   #pending = new PendingList((room) => this.#sender?.outbox.pending(room) ?? []);
   /** The rooms that the application has opened, unlike those that only `entries` reads. */
   #opened = new Set<Id>();
@@ -132,7 +141,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     const url = socketUrl(server);
     this.connection = new Connection(this.#platform, this.auth, {
       url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
-      latest: true,
+      latest: true, prepare: () => this.#externalUser?.prepare?.(),
       receive: (frame, pass) => this.#hooks(showsEncryption(frame))?.then((hooks) => hooks.receive(frame, pass), () => pass(frame)) ?? pass(frame),
       ask: options.spread ? (signal) => askWhere(this.#platform, server, url, signal) : undefined,
     });
@@ -150,6 +159,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       tell: (room) => { if (this.hasListeners("messages")) this.emit("messages", { room, messages: this.messages(room) }); },
     });
     this.#plainRooms = new PlainRooms(this, !!options.encryption);
+    if (this.auth.isExternal) this.#externalUser = new ExternalUser(this.#platform, this.auth, this.connection, (error) => this.#tokenFailed(error));
     this.#wire();
     // Last, so that it hears of frames when the timelines have them.
     this.#rooms = new Rooms(this.#platform, this, this.#requests, (name, event) => this.emit(name, event));
@@ -165,12 +175,19 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   /** Asks the server who may create an account. */
   registration = (): Promise<RegistrationPolicy> => this.auth.registration();
 
-  /** Loads the rooms and the unsent messages, and connects. Needs a sign-in, a refresh token or cookie of an earlier one, or a `token`. */
+  /**
+   * Loads the rooms and the unsent messages, and connects. Needs a sign-in, a refresh token or cookie of an earlier one, or a `token`.
+   * If `token` is a function, this waits through temporary failures, and rejects only if the token is null or the server refuses it.
+   */
   start(): Promise<void> {
     if (this.#started) return this.#started;
     this.#end();
+    this.auth.open();
     const isCurrent = () => this.#started === started;
-    const started: Promise<void> = this.#start(isCurrent).catch((error) => {
+    const load = () => this.#load(isCurrent);
+    const started: Promise<void> = (this.#externalUser?.start(load) ?? load().then(() => this.#connect(isCurrent))).catch((error) => {
+      // The client was stopped and started again, as by React's strict mode, or has another user now.
+      if (this.#started && !isCurrent()) return this.#started;
       if (isCurrent() && !this.#isRestored) this.#halt();
       if (isCurrent()) this.#started = null;
       throw error;
@@ -196,12 +213,14 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
 
   /** Disconnects until the next `start`, and ends all waits with the code `stopped`. Unsent messages stay in storage. */
   stop(): void {
+    this.#externalUser?.stop();
     this.#halt();
     this.#interrupt("stopped");
   }
 
-  /** Disconnects and releases everything. All waits, also later ones, end with the code `closed`. */
+  /** Disconnects and releases everything. All waits, also later ones, end with the code `closed`, until the next `start`. */
   close(): void {
+    this.#externalUser?.stop();
     this.#halt();
     this.auth.close();
     this.#end("closed");
@@ -217,6 +236,15 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       if (connected) this.connection.start();
       throw error;
     }
+    this.#externalUser?.stop();
+  }
+
+  /**
+   * Calls the function `token` now, and continues with the user of that token. Only a page that signs users in or out without a reload
+   * needs this: the client checks by itself when the page becomes visible, and when another tab finds another user.
+   */
+  async checkUser(): Promise<void> {
+    if (this.#externalUser?.isActive) await this.#externalUser.check();
   }
 
   /** The keys of this device, and of encrypted rooms. Needs the option `encryption`. */
@@ -269,7 +297,26 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.timelines.open(room);
   }
 
+  /** A room of the list, by the id that the product's backend has given it. */
+  externalRoom(id: string): ListedRoom | undefined {
+    return this.#externalRooms.find(id);
+  }
+
+  /**
+   * Opens a room by the id that the product's backend has given it. Rejects with `not_found` unless the user is a member. Even then, and
+   * after the user has changed, the room is opened whenever it enters the list, until `closeExternal` or `closeRoom`.
+   */
+  openExternal(id: string): Promise<ListedRoom> {
+    return this.#externalRooms.open(id, this.#started);
+  }
+
+  closeExternal(id: string): void {
+    const room = this.#externalRooms.close(id);
+    if (room) this.closeRoom(room);
+  }
+
   closeRoom(room: Id): void {
+    this.#externalRooms.close(this.room(room)?.external_id ?? "");
     this.#opened.delete(room);
     this.timelines.close(room);
   }
@@ -430,15 +477,21 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     return local;
   }
 
-  async #start(isCurrent: () => boolean): Promise<void> {
+  async #load(isCurrent: () => boolean): Promise<void> {
     for (const step of [() => this.auth.token(), () => this.#startSender(this.me), () => this.loadRooms()]) {
       await step();
       if (!isCurrent()) throw ending("stopped");
     }
+  }
+
+  #connect(isCurrent: () => boolean): void {
+    if (!isCurrent()) throw ending("stopped");
     this.connection.start();
   }
 
   #halt(): void {
+    // A caller that does not wait for `start` has no use for the error that says that it was stopped.
+    this.#started?.catch(() => {});
     this.connection.stop();
     this.#sender?.stop();
     this.#sender = this.#started = null;
@@ -495,6 +548,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       if (this.#user && this.#user !== this.me) this.#status = "online";
       if (this.#signedIn && this.#signedIn !== this.me) this.#changeUser();
       this.#signedIn = this.me;
+      if (this.#externalUser?.isActive && !this.#started) this.#restart();
       this.#conversations.peopleChanged();
       this.emit("session", session);
     });
@@ -615,9 +669,16 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
 
   /** Stops, and forgets what is in memory. Unsent messages stay in storage, under their user. */
   #forgetAll(): void {
+    const opened = [...this.#opened];
     this.#halt();
     this.#signedIn = "";
     for (const part of [this.timelines, this.#conversations, this.people, this.#rooms, this.#pending, this.#opened]) part.clear();
+    if (!this.#externalUser) return;
+    // The page has not asked for this change, and may only draw what the events say.
+    for (const room of opened) {
+      this.emit("timeline", { room, timeline: this.timeline(room) });
+      this.#pendingChanged(room);
+    }
   }
 
   /** Another user has signed in, without a sign-out. */
@@ -626,14 +687,24 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.#forgetAll();
     this.#interrupt("signed_out");
     this.emit("rooms", this.rooms);
-    if (!wasStarted) return;
+    if (wasStarted) this.#restart();
+  }
+
+  #restart(): void {
     // The sender at once, so that `send` works as soon as `signIn` has returned.
     Promise.all([this.restore(this.me), this.start()]).catch((detail: unknown) => this.emit("fault", { what: "start", detail }));
+  }
+
+  /** The client retries, so without a listener the developer would never learn what is wrong. */
+  #tokenFailed(error: Refusal): void {
+    if (this.hasListeners("fault")) this.emit("fault", { what: "token", detail: error });
+    else console.error(error);
   }
 
   async #signedOut(reason: SignedOutReason): Promise<void> {
     const user = this.#user;
     this.#forgetAll();
+    if (this.#externalUser) this.emit("rooms", this.rooms);
     this.#keysKept = this.#hooks(this.#platform.hasKeys?.())?.then((hooks) => hooks.signedOut(reason)).catch(() => false) ?? Promise.resolve(false);
     // Signing out deletes everything. After an expired sign-in the user may come back, and finds unsent messages.
     if (reason === "asked" && user) await this.forgetUser(user);

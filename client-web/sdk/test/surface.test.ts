@@ -9,6 +9,7 @@ const RELEASED = here("../../../tests/surface/released/sdk.txt");
 
 /** Released signatures that now accept more, and therefore have another text. A `Rookery` implements the unexported interface `Client`. */
 const WIDENED: Record<string, string> = {
+  "RookeryOptions.token?: string | undefined": "RookeryOptions.token?: string | TokenSource | undefined",
   "new Encryption(Rookery, () => _, (report: (error: unknown) => void) => void) => Encryption":
     "new Encryption(_, () => _, (report: (error: unknown) => void) => void) => Encryption",
 };
