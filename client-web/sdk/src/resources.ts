@@ -23,6 +23,14 @@ export interface Profile {
   owner?: Id;
   /** The bot of a webhook or command: only the server writes its messages. Only `rest.user` and `rest.users` return this field. */
   room_bot?: boolean;
+  /** The account knows only its own rooms, and the people in them. */
+  guest?: true;
+  /** The user of a backend. Their `name` is generated, and not meant to be shown. */
+  external?: true;
+  /** The URL of the picture that a backend has named for its user. */
+  picture?: string;
+  /** The account of a backend itself, which writes its system messages. */
+  system?: true;
   /** Null for none. Some responses omit this field, such as lists of members. */
   status?: StatusText | null;
 }
