@@ -9,6 +9,23 @@ export function parseUrl(text: string, base?: string): URL | null {
   }
 }
 
+/**
+ * The server's HTTP URL without a slash at the end. Accepts the URL of its WebSocket, too. Without a scheme it is `https`, and `http` on
+ * this machine. Nothing and a path mean the page's own origin, and stay as they are.
+ */
+export function serverUrl(server: string): string {
+  const text = server.trim().replace(/(\/v1\/socket)?\/*$/, "");
+  if (/^(\/[^/]|$)/.test(text)) return text;
+  const [, scheme, rest = ""] = /^(?:(?:([\w+.-]+):)?\/\/)?(.*)/.exec(text)!;
+  const isLocal = /^(([\w.-]+\.)?localhost|127\.[\d.]+|\[::1\])([:/]|$)/.test(rest);
+  const url = `${scheme?.toLowerCase().replace(/^ws/, "http") ?? (isLocal ? "http" : "https")}://${rest}`;
+  // Without the value, which may contain a password.
+  if (!/^https?:/.test(url)) throw new TypeError(`the server's URL must begin with https://, http://, wss:// or ws://, not ${scheme}://`);
+  if (/[?#]|^[^/]*@/.test(rest)) throw new TypeError("the server's URL must not have a query, a fragment or a user name");
+  if (!parseUrl(url) || /^[^/]*:(\/|$)/.test(rest)) throw new TypeError(`"${server}" is not a server's URL, such as https://chat.example.org`);
+  return url;
+}
+
 /** The WebSocket URL of the server at this origin; without one, of the page's own server. */
 export function socketUrl(server: string): string {
   const base = server || globalThis.location?.origin || "";

@@ -527,7 +527,7 @@ export class Auth extends Emitter<AuthEvents> {
       if (error instanceof Refusal) throw error;
       // With a session, the server has allowed this page.
       if (globalThis.location && !this.#session && error instanceof TypeError) await checkOrigin(this.platform, this.options.server);
-      throw new Refusal("unreachable", "the server cannot be reached", 0);
+      throw new Refusal("unreachable", `the server cannot be reached${this.options.server && ` at ${this.options.server}`}`, 0);
     }
   }
 }

@@ -36,6 +36,11 @@ export class Emitter<Events extends object> {
     if (error) for (const finish of emitter.#waits) finish(error);
   }
 
+  /** Vue wraps only plain objects in proxies, through which private fields can't be read. It recognises them by this tag. */
+  protected get [Symbol.toStringTag](): string {
+    return "Emitter";
+  }
+
   protected hasListeners(name: keyof Events): boolean {
     return !!this.#listeners.get(name)?.size;
   }

@@ -1,5 +1,5 @@
 /** The client that applications use. It connects the other parts. */
-import { socketUrl } from "./address.js";
+import { serverUrl, socketUrl } from "./address.js";
 import { askWhere } from "./advice.js";
 import { Auth, otherUser, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
 import type { Client, RookeryEvents } from "./client.js";
@@ -42,7 +42,7 @@ const UNKNOWN_COLOUR = "#7a7f85";
 export interface RookeryOptions {
   /**
    * Address of the server: its origin, such as `https://chat.example.org`, and its path if a proxy serves it under one.
-   * Default: the origin of the page.
+   * `wss://` works, too, and so does a host without a scheme. Default: the origin of the page.
    */
   server?: string;
   /**
@@ -130,7 +130,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
 
   constructor(options: RookeryOptions = {}) {
     super();
-    const server = (options.server ?? "").replace(/\/$/, "");
+    const server = serverUrl(options.server ?? "");
     this.#server = server;
     this.#options = { ...options, server };
     this.#platform = detectPlatform(options.platform, server);
