@@ -8,7 +8,8 @@
  * `tokens`, `externaluser` and `externalrooms` (users and rooms of a product that embeds the chat) ·
  * `rest`, `resources` and `integrations` (the REST API and its types) ·
  * `rooms` (their list) · `entries` (the loop for bots) · `client` and `rookery` (put all together) · `node` (the entry in Node) ·
- * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`).
+ * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`) ·
+ * `backend/` (the entry `@rookery/sdk/backend`).
  */
 export * from "./wire.js";
 export { decodeServer, decodeClient, DecodeError } from "./decode.js";
@@ -33,6 +34,7 @@ export { noticeOf, NOTICES_BOT, OPERATOR, type Notice } from "./notices.js";
 export { inThread, isOnlyInThread, threadOf } from "./threads.js";
 export { applyChange, isChange, maskDeleted, MessageFold, type FoldedMessage, type FoldedReaction } from "./fold.js";
 export type { Message, Person, Quote, Reaction } from "./messages.js";
+export type { DataOf, OwnData, WithOwnData } from "./owndata.js";
 export { Timelines } from "./timelines.js";
 export { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type Hole } from "./timeline.js";
 export { Refusal } from "./refusal.js";

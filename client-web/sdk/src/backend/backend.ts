@@ -1,0 +1,189 @@
+/** The API of a product's backend, with one method for each route. */
+import { serverUrl } from "../address.js";
+import type { List } from "../resources.js";
+import { threadOf } from "../threads.js";
+import type { Seq } from "../wire.js";
+import { withText, withTexts } from "./events.js";
+import { idText, path } from "./ids.js";
+import { Listener, type EventHandler, type ListenOptions } from "./listener.js";
+import { backendOf, signToken } from "./signatures.js";
+import { Transport, type Abortable, type BackendPlatform } from "./transport.js";
+import type {
+  Answer, BackendEvent, BackendMember, BackendRoom, BackendRoomChange, BackendUser, EventBatch, ExternalId, MessageChange, SendOptions, TokenOptions,
+  UnreadRoom, UserChange, Webhook,
+} from "./types.js";
+
+const DEFAULT_TIMEOUT_MS = 30_000;
+
+export interface BackendOptions {
+  /** For how long a call is retried, and for how long each attempt may take. Default: 30,000. */
+  timeoutMs?: number;
+  /** Replaces parts of the environment, such as `fetch`. */
+  platform?: Partial<BackendPlatform>;
+}
+
+/**
+ * The client of an API key. Never use it in a page: the key can act as every user. Each call is idempotent, and is retried after a broken
+ * connection, 429 and 5xx. If it then rejects with `unreachable` or 5xx, it may still have taken effect.
+ */
+export class Backend {
+  /** The backend's name, which is the issuer of its tokens. */
+  readonly name: string;
+  #key: string;
+  #platform: BackendPlatform;
+  #transport: Transport;
+
+  constructor(server: string, key: string, options: BackendOptions = {}) {
+    const url = serverUrl(server ?? "");
+    if (!url.startsWith("http")) throw new TypeError("expected the server's URL, such as https://chat.example.org");
+    // Files with secrets often end with a line break.
+    this.#key = String(key).trim();
+    this.name = backendOf(this.#key);
+    this.#platform = {
+      clock: { now: () => performance.now(), setTimeout: (run, ms) => setTimeout(run, ms), clearTimeout: (timer) => clearTimeout(timer as number) },
+      random: () => Math.random(),
+      fetch: (url, init) => fetch(url, init),
+      crypto: globalThis.crypto,
+      ...options.platform,
+    };
+    this.#transport = new Transport(this.#platform, url, this.#key, options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
+  }
+
+  /** Signs a token with which this user's page signs in. Makes no request. */
+  token(user: ExternalId, options: TokenOptions = {}): Promise<string> {
+    return signToken(this.#platform.crypto, this.#key, user, options);
+  }
+
+  /** Creates or changes a user. */
+  async putUser(user: ExternalId, change: UserChange = {}): Promise<BackendUser> {
+    return this.#transport.call("PUT", path`users/${user}`, { body: change });
+  }
+
+  async getUser(user: ExternalId): Promise<BackendUser> {
+    return this.#transport.call("GET", path`users/${user}`);
+  }
+
+  /** Erases a user and their messages. The id can't be used again. */
+  async eraseUser(user: ExternalId): Promise<void> {
+    await this.#transport.call("DELETE", path`users/${user}`);
+  }
+
+  /** The rooms in which a user has unread messages. */
+  async unread(user: ExternalId): Promise<UnreadRoom[]> {
+    return this.#allPages(path`users/${user}/unread`);
+  }
+
+  /** Creates or changes a room. */
+  async putRoom(room: ExternalId, change: BackendRoomChange = {}): Promise<BackendRoom> {
+    return this.#transport.call("PUT", path`rooms/${room}`, { body: { ...change, members: change.members?.map(idText) } });
+  }
+
+  async getRoom(room: ExternalId): Promise<BackendRoom> {
+    return this.#transport.call("GET", path`rooms/${room}`);
+  }
+
+  /** Deletes a room and its messages. The id can't be used again. */
+  async deleteRoom(room: ExternalId): Promise<void> {
+    await this.#transport.call("DELETE", path`rooms/${room}`);
+  }
+
+  async members(room: ExternalId): Promise<BackendMember[]> {
+    return this.#allPages(path`rooms/${room}/members`);
+  }
+
+  async putMember(room: ExternalId, user: ExternalId, change: { role?: "member" | "admin" } = {}): Promise<void> {
+    await this.#transport.call("PUT", path`rooms/${room}/members/${user}`, { body: change });
+  }
+
+  async removeMember(room: ExternalId, user: ExternalId): Promise<void> {
+    await this.#transport.call("DELETE", path`rooms/${room}/members/${user}`);
+  }
+
+  async ban(room: ExternalId, user: ExternalId): Promise<void> {
+    await this.#transport.call("PUT", path`rooms/${room}/bans/${user}`);
+  }
+
+  async unban(room: ExternalId, user: ExternalId): Promise<void> {
+    await this.#transport.call("DELETE", path`rooms/${room}/bans/${user}`);
+  }
+
+  /** Sends a message as the system, or as the user `from`, and returns its position. */
+  async send(room: ExternalId, text: string, options: SendOptions & Abortable = {}): Promise<Seq> {
+    const { id = this.#platform.crypto.randomUUID(), from, mentions, signal, ...fields } = options;
+    const body = { ...fields, text, from: from === undefined ? undefined : idText(from), mentions: mentions?.map(idText) };
+    return (await this.#transport.call<{ seq: Seq }>("PUT", path`rooms/${room}/messages/${id}`, { body, signal })).seq;
+  }
+
+  /** Answers an event: a message with a reply, in its thread if it has one. Only the first answer to an event is stored, from any process. */
+  async answer(event: BackendEvent, answer: Answer, { signal }: Abortable = {}): Promise<Seq> {
+    const { text, ...options } = typeof answer === "string" ? { text: answer } : answer;
+    const root = threadOf({ ...event, kind: event.type });
+    const place = root ? { reply_to: root, thread: true } : ["message", "reply"].includes(event.type) && { reply_to: event.seq };
+    return this.send(event.room, text, { ...options, ...place, id: `answer-${event.id}`, signal });
+  }
+
+  /** A page of a room's log, beginning after the position `after`. */
+  async entries(room: ExternalId, query: { after?: Seq; limit?: number } = {}): Promise<BackendEvent[]> {
+    return (await this.#transport.call<List<BackendEvent>>("GET", path`rooms/${room}/entries`, { query })).items.map(withText);
+  }
+
+  async edit(room: ExternalId, seq: Seq, change: MessageChange): Promise<void> {
+    await this.#transport.call("PATCH", path`rooms/${room}/entries/${seq}`, { body: change });
+  }
+
+  async deleteMessage(room: ExternalId, seq: Seq): Promise<void> {
+    await this.#transport.call("DELETE", path`rooms/${room}/entries/${seq}`);
+  }
+
+  /**
+   * Calls `handler` for each event of all rooms, one at a time, and sends what it returns as the event's answer. It leaves out the system's
+   * own entries. No event is missed and each gets at most one answer, however many copies run and whenever they are killed. The handler
+   * may run twice. Waits for a server that is down; rejects if the key is revoked or lacks a scope.
+   */
+  listen(handler: EventHandler, options: ListenOptions = {}): Promise<void> {
+    return new Listener(this.#platform, this, handler, options).run();
+  }
+
+  /** The events after a cursor, or from the oldest one that is kept. Waits up to `wait` seconds, at most 25, for the first. */
+  async readFeed(after?: string | null, { wait = 0, signal }: { wait?: number } & Abortable = {}): Promise<EventBatch> {
+    return withTexts(await this.#transport.call("GET", "feed", { query: { after, wait }, waitMs: wait * 1000, signal }));
+  }
+
+  async getCursor(name: string, { signal }: Abortable = {}): Promise<string | null> {
+    return (await this.#transport.call<{ cursor: string | null }>("GET", path`cursors/${name}`, { signal })).cursor;
+  }
+
+  /** Stores a cursor on the server, under one of at most 20 names. It never moves back. */
+  async putCursor(name: string, cursor: string, { signal }: Abortable = {}): Promise<void> {
+    await this.#transport.call("PUT", path`cursors/${name}`, { body: { cursor }, signal });
+  }
+
+  /** `unread_after_s`: for how long a message stays unread before an `unread` event reports it. */
+  async putSettings(settings: { unread_after_s: number }): Promise<void> {
+    await this.#transport.call("PUT", "settings", { body: settings });
+  }
+
+  /** Lets the server post all events to this URL: from now on, or after a cursor. Check its requests with `verifyWebhook`. */
+  putWebhook(url: string, options: { secret?: string; after?: string } = {}): Promise<Webhook> {
+    return this.#transport.call("PUT", "webhook", { body: { ...options, url } });
+  }
+
+  getWebhook(): Promise<Webhook> {
+    return this.#transport.call("GET", "webhook");
+  }
+
+  async deleteWebhook(): Promise<void> {
+    await this.#transport.call("DELETE", "webhook");
+  }
+
+  async #allPages<T>(route: string): Promise<T[]> {
+    const items: T[] = [];
+    let cursor: string | null | undefined;
+    do {
+      const page: List<T> = await this.#transport.call("GET", route, { query: { cursor } });
+      items.push(...page.items);
+      cursor = page.next;
+    } while (cursor);
+    return items;
+  }
+}

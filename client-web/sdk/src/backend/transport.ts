@@ -1,0 +1,77 @@
+/** Sends the backend's requests, and repeats them after temporary failures. The server makes all of them idempotent. */
+import { backoff } from "../backoff.js";
+import { within } from "../deadline.js";
+import type { Clock, Platform } from "../platform.js";
+import { readAnswer, Refusal } from "../refusal.js";
+
+/** Keeps waits below 3.2 seconds, because a user of the product may be waiting for the call. */
+const MAX_DOUBLINGS = 3;
+
+/** What the backend needs from its environment. */
+export interface BackendPlatform extends Pick<Platform, "clock" | "random" | "fetch"> {
+  crypto: Crypto;
+}
+
+export interface Abortable {
+  signal?: AbortSignal | undefined;
+}
+
+interface CallOptions extends Abortable {
+  body?: object;
+  query?: Record<string, string | number | null | undefined>;
+  /** For how long the server may hold the request. */
+  waitMs?: number;
+}
+
+/** Whether the same request may succeed later. */
+export const isTemporary = (error: unknown): error is Refusal =>
+  error instanceof Refusal && (error.code === "unreachable" || [408, 429].includes(error.status) || (error.status >= 500 && error.status !== 501));
+
+/** Waits for `ms`, or throws as soon as `signal` is aborted. */
+export async function pause(clock: Clock, ms: number, signal?: AbortSignal): Promise<void> {
+  signal?.throwIfAborted();
+  await within(clock, ms, () => new Promise<never>(() => {}), signal).catch(() => {});
+  signal?.throwIfAborted();
+}
+
+/** See the top of this file. */
+export class Transport {
+  #key: string;
+
+  constructor(private readonly platform: BackendPlatform, private readonly server: string, key: string, private readonly timeoutMs: number) {
+    this.#key = key;
+  }
+
+  /** Throws the last {@link Refusal} if the next attempt would begin after the timeout. */
+  async call<T>(method: string, path: string, options: CallOptions = {}): Promise<T> {
+    const { clock, random } = this.platform;
+    const deadline = clock.now() + this.timeoutMs;
+    for (let attempt = 0; ; attempt++) {
+      try {
+        return await this.#attempt(method, path, options);
+      } catch (error) {
+        if (!isTemporary(error)) throw error;
+        const wait = (error.retryAfterMs ?? 0) + backoff(Math.min(attempt, MAX_DOUBLINGS), random);
+        if (clock.now() + wait >= deadline) throw error;
+        await pause(clock, wait, options.signal);
+      }
+    }
+  }
+
+  async #attempt<T>(method: string, path: string, { body, query = {}, waitMs = 0, signal }: CallOptions): Promise<T> {
+    signal?.throwIfAborted();
+    const { clock, fetch } = this.platform;
+    const search = String(new URLSearchParams(Object.entries(query).flatMap(([name, value]) => (value == null ? [] : [[name, String(value)]]))));
+    const url = `${this.server}/v1/backend/${path}${search && "?"}${search}`;
+    const headers = { authorization: `Bearer ${this.#key}`, ...(body && { "content-type": "application/json" }) };
+    // After a redirect, the request would lack the key, and fail as if that were wrong.
+    const init: RequestInit = { method, headers, redirect: "manual", ...(body && { body: JSON.stringify(body) }) };
+    try {
+      return await within(clock, this.timeoutMs + waitMs, async (signal) => readAnswer<T>(await fetch(url, { ...init, signal })), signal);
+    } catch (cause) {
+      signal?.throwIfAborted();
+      if (cause instanceof Refusal) throw cause;
+      throw Object.assign(new Refusal("unreachable", `the server cannot be reached at ${this.server}`, 0), { cause });
+    }
+  }
+}
