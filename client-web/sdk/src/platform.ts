@@ -135,7 +135,8 @@ function onBrowserWake(wake: () => void): () => void {
   const control = new AbortController();
   const { signal } = control;
   addEventListener("online", wake, { signal });
-  addEventListener("pageshow", wake, { signal });
+  // Only from the back-forward cache: the first load has missed nothing.
+  addEventListener("pageshow", ({ persisted }) => persisted && wake(), { signal });
   // After the browser has frozen a tab in the background.
   document.addEventListener("resume", wake, { signal });
   document.addEventListener("visibilitychange", visible, { signal });
