@@ -1,6 +1,7 @@
 /** What the entries of each kind contain. Applications may add fields, and anybody may send anything: so bodies are checked. */
 import { defined } from "./defined.js";
 import type { FileInfo } from "./fileinfo.js";
+import type { WithOwnData } from "./owndata.js";
 import type { Body, Entry, Id, MembershipChange, RoomChange } from "./wire.js";
 
 /** The users that a message mentions. */
@@ -11,7 +12,8 @@ export interface Mentions {
   room: boolean;
 }
 
-export interface TextBody {
+/** In rooms without `external_id`, anybody can write `trusted`. */
+export interface TextBody extends WithOwnData<"message"> {
   /** May be empty if there are files. */
   text: string;
   /** `filesOf` checks them. An edit repeats those that the message keeps. */
@@ -57,10 +59,10 @@ export function bodyOf<K extends keyof Bodies>(entry: Pick<Entry, "kind" | "body
   return isComplete ? (body as unknown as Bodies[K]) : null;
 }
 
-/** The body of a message after an edit: whom it mentions and where it is shown stay as they were. */
+/** The body of a message after an edit: whom it mentions and where it is shown stay as they were, and so does `trusted` if the edit has none. */
 export function editedBody(original: Body | undefined, edit: Body): Body {
-  const { mentions, thread, also_in_room } = original ?? {};
-  return defined({ ...edit, mentions, thread, also_in_room });
+  const { mentions, thread, also_in_room, trusted } = original ?? {};
+  return defined({ trusted, ...edit, mentions, thread, also_in_room });
 }
 
 /** Reactions with the same key are one. Keyboards differ in whether they add the selector that asks for colour, as in ❤ and ❤️. */

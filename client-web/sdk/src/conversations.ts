@@ -9,6 +9,8 @@ import type { Entry, Id, Seq } from "./wire.js";
 export interface ConversationsSources extends QuoteSources {
   timelines: Timelines;
   me(): Id;
+  /** The author of system messages, if the room belongs to a backend. */
+  system(room: Id): Id | undefined;
   pending(room: Id): PendingMessage[];
   person(user: Id): Person;
   tell(room: Id): void;
@@ -17,6 +19,8 @@ export interface ConversationsSources extends QuoteSources {
 interface Conversation {
   messages: readonly Message[];
   isCurrent: boolean;
+  /** The author of system messages with which `messages` were built. */
+  system?: Id | undefined;
   /** Entries outside the timeline that replies are about; null if they can't be read. */
   quoted: Map<Seq, Entry | null>;
   /** Where the messages that were sent from here are in the log, by their `local` id. */
@@ -42,8 +46,9 @@ export class Conversations {
     const conversation = this.#of(room);
     if (conversation.isCurrent) return conversation.messages;
     const { timelines, me, pending, person } = this.sources;
+    conversation.system = this.sources.system(room);
     const { messages, missing } = buildMessages({
-      me: me(), timeline: timelines.get(room), pending: pending(room), quoted: conversation.quoted, person,
+      me: me(), system: conversation.system, timeline: timelines.get(room), pending: pending(room), quoted: conversation.quoted, person,
       keys: new Map([...conversation.sent].map(([local, seq]) => [seq, local])),
     });
     conversation.messages = keepSame(conversation.messages, messages);
@@ -63,6 +68,11 @@ export class Conversations {
   /** Somebody has another name. */
   peopleChanged(): void {
     for (const room of this.#conversations.keys()) this.changed(room);
+  }
+
+  /** The list of rooms has changed. It may learn that a room belongs to a backend after the room's messages have arrived. */
+  roomsChanged(): void {
+    for (const [room, { system }] of this.#conversations) if (system !== this.sources.system(room)) this.changed(room);
   }
 
   /** A message from here has this position, and keeps its key there. */

@@ -21,7 +21,7 @@ export interface FoldedReaction {
 export interface FoldedMessage {
   text: string;
   files: FileInfo[];
-  /** That of the last edit, if there is one. */
+  /** That of the last edit, if there is one. An edit without `trusted` keeps that of the message. */
   body: Body;
   edited: boolean;
   masked: "deleted" | "erased" | null;
@@ -53,7 +53,9 @@ export class MessageFold {
     const changes = [...stored.filter(counts), ...unsent];
     const masked = message.masked ?? (changes.some(({ kind }) => kind === "deletion") ? "deleted" : null);
     const versions = masked ? [] : [message, ...changes.filter(({ kind, body }) => kind === "edit" && body)];
-    const body = versions.pop()?.body ?? {};
+    const last = versions.pop()?.body ?? {};
+    const trusted = versions[0]?.body?.["trusted"];
+    const body = trusted ? { trusted, ...last } : last;
     const edited = !masked && (versions.length > 0 || message.edited_at !== undefined);
     return { text: textOf({ body }), files: filesOf({ body }), body, edited, masked, versions, reactions: masked === "deleted" ? [] : reactionsIn(changes) };
   }

@@ -3,9 +3,11 @@
  * answer. Made from the log and from what is being sent. Functions without side effects.
  */
 import { bodyOf, isMessage, type Mentions } from "./bodies.js";
+import { isObject } from "./decode.js";
 import type { FileInfo } from "./fileinfo.js";
 import { MessageFold, type Said } from "./fold.js";
 import { mentionsOf } from "./mentions.js";
+import type { WithOwnData } from "./owndata.js";
 import { isFailed } from "./pending.js";
 import type { PendingMessage } from "./pendinglist.js";
 import { isEqual } from "./snapshots.js";
@@ -20,6 +22,8 @@ export interface Person {
   name: string;
   colour: string;
   avatar?: string;
+  /** The URL of the picture of a backend's user. */
+  picture?: string;
 }
 
 export interface Reaction {
@@ -37,14 +41,16 @@ export interface Quote {
   masked: "deleted" | "erased" | null;
 }
 
-/** See the top of this file. */
-export interface Message {
+/** See the top of this file. It has `trusted` only in a backend's room, and only as the server has accepted it. */
+export interface Message extends WithOwnData<"message"> {
   /** Identifies it in a list, from the moment when it is sent. */
   key: string;
   /** Its position in the room; null until it is stored. */
   seq: Seq | null;
   at: Millis;
   from: Person;
+  /** The room's backend has sent it as the system, which no user can imitate. Missing otherwise. */
+  system?: true;
   text: string;
   /** Those that are being uploaded are in `pending`, too, with their progress. */
   files: FileInfo[];
@@ -73,6 +79,8 @@ export interface Message {
 
 export interface MessageSources {
   me: Id;
+  /** The author of system messages, if the room belongs to a backend. */
+  system?: Id | undefined;
   timeline: Timeline;
   pending: readonly PendingMessage[];
   /** Entries that are not in the timeline, for quotes; null if they can't be read. */
@@ -83,7 +91,8 @@ export interface MessageSources {
 }
 
 /** The messages of a room, oldest first, and the entries that are missing for their quotes. */
-export function buildMessages({ me, timeline, pending, quoted, keys, person }: MessageSources): { messages: Message[]; missing: Seq[] } {
+export function buildMessages(sources: MessageSources): { messages: Message[]; missing: Seq[] } {
+  const { me, system, timeline, pending, quoted, keys, person } = sources;
   const fold = new MessageFold();
   for (const entry of timeline.entries.filter(isReadable)) fold.add(entry);
   const missing = new Set<Seq>();
@@ -104,7 +113,12 @@ export function buildMessages({ me, timeline, pending, quoted, keys, person }: M
   };
   const message = (said: Said, key: string, state: Message["state"], local: string | null): Message => {
     const { versions: _, reactions, ...content } = folded(said);
+    const { data } = content.body;
+    // Without unsent changes, which the server has not checked yet.
+    const trusted = system && said.seq && !content.masked && fold.of(said).body["trusted"];
     return {
+      ...({ ...(isObject(data) && { data }), ...(isObject(trusted) && { trusted }) } as WithOwnData<"message">),
+      ...(said.from === system && { system: true }),
       key, seq: said.seq ?? null, state, local, at: said.at, from: person(said.from), ...content, mentions: mentionsOf(said),
       reactions: reactions.map(({ emoji, users }) => ({ emoji, people: [...users].map(person) })),
       replyTo: said.kind === "reply" && said.target !== undefined ? quote(said.target) : null,

@@ -27,8 +27,9 @@ export interface PeopleEvents {
   typing: { room: Id; users: Id[] };
 }
 
-/** Lists of members don't say whether a bot belongs to a user or to a room, so its profile still has to be requested. */
-const isBotOfUnknownKind = ({ bot, owner, room_bot }: Profile): boolean => !!bot && !owner && !room_bot;
+/** Lists of members omit whether a bot belongs to a user or to a room, and own data, so such a profile still has to be requested. */
+const isIncomplete = ({ bot, owner, room_bot, system, external, status }: Profile): boolean =>
+  (external || system ? status === undefined : !!bot && !owner && !room_bot);
 
 /** See the top of this file. */
 export class People extends Emitter<PeopleEvents> {
@@ -73,7 +74,7 @@ export class People extends Emitter<PeopleEvents> {
     const profiles = told.map((profile) => this.#complete(profile));
     const news = profiles.filter((profile) => !isEqual(this.#profiles.get(profile.id), profile));
     for (const profile of news) this.#profiles.set(profile.id, profile);
-    for (const profile of profiles) if (!isBotOfUnknownKind(profile)) this.#askedAt.set(profile.id, this.platform.clock.now());
+    for (const profile of profiles) if (!isIncomplete(profile)) this.#askedAt.set(profile.id, this.platform.clock.now());
     if (news.length) this.emit("profiles", news);
   }
 
@@ -88,8 +89,9 @@ export class People extends Emitter<PeopleEvents> {
 
   /** With the known values of the fields that some responses omit. */
   #complete(profile: Profile): Profile {
-    const { status, owner, room_bot } = this.#profiles.get(profile.id) ?? {};
-    return { ...defined({ status, owner, room_bot }), ...profile };
+    const { status, owner, room_bot, data, trusted } = this.#profiles.get(profile.id) ?? {};
+    // A response with `status` is complete: own data that it lacks was removed.
+    return { ...defined({ status, owner, room_bot }), ...(profile.status === undefined && defined({ data, trusted })), ...profile };
   }
 
   presence(user: Id): UserPresence | undefined {

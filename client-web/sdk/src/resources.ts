@@ -1,4 +1,5 @@
 /** The JSON objects of the REST API for users, rooms and messages. */
+import type { WithOwnData } from "./owndata.js";
 import type { Durability, Entry, HistoryAccess, Id, Millis, Role, Seq, Visibility } from "./wire.js";
 
 /** A user's status text. */
@@ -7,8 +8,8 @@ export interface StatusText {
   /** When it expires. Missing: it stays until the user changes it. */
   until?: Millis;
 }
-/** The public profile of a user. */
-export interface Profile {
+/** The public profile of a user. Only a backend's users have own data, and lists of members omit it. */
+export interface Profile extends WithOwnData<"user"> {
   id: Id;
   name: string;
   display_name: string;
@@ -76,7 +77,8 @@ export interface Device {
   last_used_at: Millis;
   current: boolean;
 }
-export interface Room {
+/** Only a backend's rooms have own data. */
+export interface Room extends WithOwnData<"room"> {
   id: Id;
   name?: string | null;
   topic?: string | null;

@@ -3,6 +3,7 @@ import { dayOffsets } from "./days.js";
 import { checkPage } from "./decode.js";
 import type { FileInfo, FileLinkList, FilePlace, UploadLimits } from "./fileinfo.js";
 import { botRequests, botTokenRequests, commandRequests, incomingHookRequests, outgoingHookRequests } from "./integrations.js";
+import type { DataOf } from "./owndata.js";
 import type {
   Ask, Device, DigestChoice, EmailState, FollowedThread, FoundMessages, InboxItem, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,
   NewServerInvite, NotificationSettings, OwnProfile, Preferences, Profile, PushTarget, QuietHours, Room, RoomNotifications, StatusText, ThreadPage,
@@ -39,6 +40,8 @@ export class Rest {
   me = () => this.ask<OwnProfile>("GET", "/v1/me");
   changeMe = (change: { display_name?: string; full_name?: string; colour?: string }) =>
     this.ask<OwnProfile>("PATCH", "/v1/me", change);
+  /** Replaces the own data of a backend's user. */
+  setMyData = (data: DataOf<"user">) => this.ask<void>("PUT", "/v1/me/data", { data });
   changePassword = (old_password: string, new_password: string) =>
     this.ask<void>("PUT", "/v1/me/password", { old_password, new_password });
   /** An empty text clears the status. */
@@ -105,6 +108,8 @@ export class Rest {
   changeRoom = (room: Id, change: {
     name?: string; topic?: string; visibility?: "public" | "private"; history?: HistoryAccess; slow_mode_s?: number;
   }) => this.ask<Room>("PATCH", `/v1/rooms/${room}`, change);
+  /** Replaces the own data of a backend's room, for its administrators. */
+  setRoomData = (room: Id, data: DataOf<"room">) => this.ask<void>("PUT", `/v1/rooms/${room}/data`, { data });
   setRoomAvatar = (room: Id, picture: Blob) => this.ask<{ avatar: string }>("PUT", `/v1/rooms/${room}/avatar`, picture);
   removeRoomAvatar = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}/avatar`);
   deleteRoom = (room: Id) => this.ask<void>("DELETE", `/v1/rooms/${room}`);

@@ -15,6 +15,7 @@ import { ExternalRooms } from "./externalrooms.js";
 import { ExternalUser } from "./externaluser.js";
 import { Files } from "./files.js";
 import type { Message, Person } from "./messages.js";
+import type { DataOf } from "./owndata.js";
 import { People } from "./people.js";
 import { copyOf, isFailed, type Draft, type Pending } from "./pending.js";
 import { PendingList, type PendingMessage } from "./pendinglist.js";
@@ -154,7 +155,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     this.people = new People(this.#platform, this.connection, this.rest);
     this.#conversations = new Conversations({
       timelines: this.timelines, requests: this.#requests, rest: this.rest, me: () => this.me, pending: (room) => this.pending(room),
-      person: (user) => this.#person(user),
+      person: (user) => this.#person(user), system: (room) => (this.room(room)?.external_id ? this.room(room)!.created_by : undefined),
       // Nothing is made of messages that nobody looks at.
       tell: (room) => { if (this.hasListeners("messages")) this.emit("messages", { room, messages: this.messages(room) }); },
     });
@@ -350,8 +351,11 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   }
 
   /** Queues a message: it is sent as soon as possible, and stored once. Returns its `local` id in `pending`. */
-  send(room: Id, body: Body | string, options: { kind?: Kind; target?: Seq; traceparent?: string } = {}): string {
-    return this.#enqueue(room, body, options);
+  send(room: Id, body: Body | string, options?: { kind?: Kind; target?: Seq; traceparent?: string }): string;
+  /** The same with own data. With a `target`, it is a reply. */
+  send(room: Id, text: string, options: { data?: DataOf<"message"> | undefined; target?: Seq; traceparent?: string }): string;
+  send(room: Id, body: Body | string, { data, ...options }: Partial<Draft> & { data?: unknown } = {}): string {
+    return this.#enqueue(room, typeof body === "string" ? defined({ text: body, data }) : body, options);
   }
 
   /** The address of the picture of a user or room, for `width` pixels. */
@@ -376,10 +380,13 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     return this.send(room, inThread({ text }, alsoInRoom), { kind: "reply", target: root });
   }
 
-  /** Replaces the text of one of the user's messages. It keeps its files, if it is loaded. */
-  edit(room: Id, message: Seq, text: string): string {
-    const files = this.messages(room).find(({ seq }) => seq === message)?.body["files"];
-    return this.send(room, defined({ text, files }), { kind: "edit", target: message });
+  /** Replaces the text of one of the user's messages. It keeps its files and own data, if it is loaded. */
+  edit(room: Id, message: Seq, text: string): string;
+  /** Replaces the own data, too. */
+  edit(room: Id, message: Seq, text: string, options: { data: DataOf<"message"> }): string;
+  edit(room: Id, message: Seq, text: string, options?: { data: unknown }): string {
+    const { files, data } = this.messages(room).find(({ seq }) => seq === message)?.body ?? {};
+    return this.send(room, defined({ text, files, data: options?.data ?? data }), { kind: "edit", target: message });
   }
 
   /** Adds a reaction to a message, or removes it. */
@@ -575,6 +582,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       if (live) this.#recognise(room, entries);
       this.#sender?.seen(room, entries);
     });
+    this.on("rooms", () => this.#conversations.roomsChanged());
     this.people.on("profiles", () => this.#conversations.peopleChanged());
     this.timelines.on("closed", (event) => this.#closed(event.room, event.code));
     this.timelines.on("reset", (event) => this.emit("reset", event));
@@ -664,7 +672,8 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   #person(id: Id): Person {
     const own = this.auth.session?.user;
     const profile = own?.id === id ? own : this.people.profile(id);
-    return { id, name: profile?.display_name ?? "", colour: profile?.colour ?? UNKNOWN_COLOUR, ...(profile?.avatar && { avatar: profile.avatar }) };
+    const { display_name: name = "", colour = UNKNOWN_COLOUR, avatar, picture } = profile ?? {};
+    return { id, name, colour, ...(avatar && { avatar }), ...(picture && { picture }) };
   }
 
   /** Stops, and forgets what is in memory. Unsent messages stay in storage, under their user. */

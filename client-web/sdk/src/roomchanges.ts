@@ -9,6 +9,8 @@ interface Position {
   seq: Seq;
   /** The newest changes up to `seq`. */
   changes: Entry[];
+  /** The head of the newest description. */
+  describedAt?: Seq;
 }
 
 /** See the top of this file. A *change* is an entry about a room's settings, or about the user's own membership. */
@@ -25,11 +27,16 @@ export class RoomChanges {
     if (!this.#positions.has(room)) this.#positions.set(room, { seq, changes: [] });
   }
 
+  /** Whether a description as of `head` is older than one that has arrived before. */
+  isOutdated(room: Id, head: Seq): boolean {
+    return head < (this.#positions.get(room)?.describedAt ?? 0);
+  }
+
   /** The server has described a room as of `head`. Returns the changes that are newer than that description. */
   described(room: Id, head: Seq): Entry[] {
     const known = this.#positions.get(room);
     const changes = known?.changes.filter(({ seq }) => seq > head) ?? [];
-    this.#positions.set(room, { seq: Math.max(head, known?.seq ?? 0), changes });
+    this.#positions.set(room, { seq: Math.max(head, known?.seq ?? 0), changes, describedAt: Math.max(head, known?.describedAt ?? 0) });
     return changes;
   }
 
@@ -39,7 +46,7 @@ export class RoomChanges {
     const fresh = known ? entries.filter(({ seq }) => seq > known.seq) : [];
     if (!known || !fresh.length) return { fresh, hasGap: false };
     const changes = fresh.filter((entry) => entry.kind === "room" || bodyOf(entry, "membership")?.user === me);
-    this.#positions.set(room, { seq: fresh.at(-1)!.seq, changes: [...known.changes, ...changes].slice(-KEPT_CHANGES) });
+    this.#positions.set(room, { ...known, seq: fresh.at(-1)!.seq, changes: [...known.changes, ...changes].slice(-KEPT_CHANGES) });
     return { fresh, hasGap: fresh[0]!.seq > known.seq + 1 };
   }
 

@@ -161,6 +161,9 @@ export function applySettings(rooms: RoomMap, id: Id, entries: readonly Entry[],
   return Object.keys(settings).length ? change(rooms, id, () => settings) : rooms;
 }
 
+/** Whether entries may have changed a room's own data, which they don't contain. */
+export const mayChangeData = ({ external_id }: Room, entries: readonly Entry[]): boolean => !!external_id && entries.some(({ kind }) => kind === "room");
+
 /** Whether another user has joined, left, or was invited or removed. */
 export function changesMembers(entry: Entry, me: Id): boolean {
   const body = bodyOf(entry, "membership");

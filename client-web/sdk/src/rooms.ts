@@ -1,6 +1,7 @@
 /** Keeps the list of rooms up to date: loads it, follows frames and entries, requests last messages, and sends read marks. */
 import { bodyOf } from "./bodies.js";
 import type { Client, RookeryEvents } from "./client.js";
+import { defined } from "./defined.js";
 import { LATEST_ENTRIES, LatestEntries } from "./latest.js";
 import { News } from "./news.js";
 import type { Pending } from "./pending.js";
@@ -13,8 +14,8 @@ import { withStatus } from "./rest.js";
 import { RoomChanges } from "./roomchanges.js";
 import {
   applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applyReset, applySettings, changesMembers, deletesUnread, dropRoom,
-  hasNoMessage, inOrder, isLineBefore, isSaid, listRoom, mayHaveRestarted, mayUndoEdit, settingsIn, unreadIn, unseenIn, withoutLine,
-  withRole, type ListedRoom, type RoomMap, type Unread,
+  hasNoMessage, inOrder, isLineBefore, isSaid, listRoom, mayChangeData, mayHaveRestarted, mayUndoEdit, settingsIn, unreadIn, unseenIn,
+  withoutLine, withRole, type ListedRoom, type RoomMap, type Unread,
 } from "./roomlist.js";
 import { isEqual } from "./snapshots.js";
 import type { TimelinesEvents } from "./timelines.js";
@@ -230,7 +231,11 @@ export class Rooms {
 
   /** Applies again the changes that arrived while a response was in flight. */
   #withNewerSettings(told: MyRoom): MyRoom {
-    return told.role ? { ...told, ...settingsIn(this.#changes.described(told.id, told.head ?? 0), this.client.me) } : told;
+    if (!told.role) return told;
+    const { id, head = 0 } = told;
+    // Own data is not in entries, so the newest response counts.
+    const { data, trusted } = (this.#changes.isOutdated(id, head) && this.#rooms.get(id)) || told;
+    return { ...told, ...defined({ data, trusted }), ...settingsIn(this.#changes.described(id, head), this.client.me) };
   }
 
   #awake(): void {
@@ -323,7 +328,7 @@ export class Rooms {
     if (hasNewMembers) this.#uncounted.add(room);
     // The people of a group conversation are its title.
     const showsMembers = listed.people || (timelines.isOpen(room) && (listed.member_count ?? Infinity) <= SMALL_ROOM);
-    if (hasGap || (hasNewMembers && showsMembers) || mayUndoEdit(listed, fresh)) this.#learnAgain(room);
+    if (hasGap || (hasNewMembers && showsMembers) || mayUndoEdit(listed, fresh) || mayChangeData(listed, fresh)) this.#learnAgain(room);
   }
 
   #retryReads(): void {
