@@ -9,7 +9,7 @@
  * `rest`, `resources` and `integrations` (the REST API and its types) ·
  * `rooms` (their list) · `entries` (the loop for bots) · `client` and `rookery` (put all together) · `node` (the entry in Node) ·
  * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`) ·
- * `backend/` (the entry `@rookery/sdk/backend`).
+ * `backend/` (the entry `@rookery/sdk/backend`) · `react/` (the entry `@rookery/sdk/react`).
  */
 export * from "./wire.js";
 export { decodeServer, decodeClient, DecodeError } from "./decode.js";

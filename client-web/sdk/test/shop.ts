@@ -29,13 +29,18 @@ export class Shop extends World {
     return room;
   }
 
-  /** A client that is not started. */
-  client(token = this.token): Rookery {
+  /** The environment of a page. */
+  browser(): Partial<Platform> {
     const onWake: Platform["onWake"] = (wake) => {
       this.#wakes.add(wake);
       return () => void this.#wakes.delete(wake);
     };
-    const rookery = new Rookery({ server: "http://test", client: "web", token, platform: this.platform({ fetch: this.#fetch, onWake }) });
+    return this.platform({ fetch: this.#fetch, onWake });
+  }
+
+  /** A client that is not started. */
+  client(token = this.token): Rookery {
+    const rookery = new Rookery({ server: "http://test", client: "web", token, platform: this.browser() });
     rookery.on("fault", ({ detail }) => this.faults.push(detail));
     return rookery;
   }

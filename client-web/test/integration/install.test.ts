@@ -1,10 +1,11 @@
 /** The SDK in a new project, as npm installs it from an archive, from a folder and from a git URL. */
 import { execFile } from "node:child_process";
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { cpSync, existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
+import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
 import { build, transformWithEsbuild, type Rollup } from "vite";
 import { afterAll, beforeAll, expect, test } from "vitest";
@@ -50,6 +51,35 @@ test("Node finds the entry for bots", async () => {
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
 });
 
+test("the entry for backends signs tokens, in Node without a global `crypto` and where there is nothing of Node", async () => {
+  const sign = `console.log((await new Backend("localhost", "rkk_shop_${"k".repeat(48)}").token(42)).split(".").length);`;
+  const script = ways.map((way) => `{ const { Backend } = await import("${way}/backend"); ${sign} }`);
+  expect(await run(project, "node", "--input-type=module", "--eval", `delete globalThis.crypto; ${script.join("\n")}`)).toBe("3\n".repeat(ways.length));
+
+  writeFileSync(join(project, "edge.js"), 'export * from "packed/backend";');
+  const [library] = await build({
+    root: project, configFile: false, logLevel: "error", build: { write: false, lib: { entry: "edge.js", formats: ["iife"], name: "sdk" } },
+  }) as Rollup.RollupOutput[];
+  const printed: unknown[] = [];
+  const edge = { crypto, TextEncoder, URL, btoa, console: { log: (line: unknown) => printed.push(line) } };
+  await runInNewContext(`${library!.output[0].code}; const { Backend } = sdk; (async () => { ${sign} })()`, edge);
+  expect(printed).toEqual([3]);
+});
+
+test("React is not installed with the SDK, and a project's own React and types work with the hooks and the backend", async () => {
+  expect(existsSync(join(project, "node_modules/react"))).toBe(false);
+  for (const name of ["react", "@types/react"]) {
+    mkdirSync(dirname(join(project, "node_modules", name)), { recursive: true });
+    symlinkSync(join(root, "client-web/node_modules", name), join(project, "node_modules", name));
+  }
+  const script = ways.map((way) => `import * as ${way} from "${way}/react"; console.log(typeof ${way}.useMessages);`);
+  expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
+  cpSync(new URL("owntypes.tsx.txt", import.meta.url), join(project, "owntypes.tsx"));
+  const options = ["--noEmit", "--strict", "--module", "nodenext", "--target", "es2022", "--jsx", "react-jsx", "--skipDefaultLibCheck"];
+  const errors = await run(project, join(root, "client-web/node_modules/.bin/tsc"), ...options, "owntypes.tsx").catch(({ stdout }: { stdout: string }) => stdout);
+  expect(errors).toBe("");
+});
+
 test("Node finds the entry for encrypted rooms, and the archive has its library", async () => {
   const script = ways.map((way) => `import * as ${way} from "${way}/encryption"; console.log(typeof ${way}.attach);`);
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
@@ -84,6 +114,7 @@ test("the packages have types, source maps with their sources, a licence and a m
 
 test("the manifest for git URLs describes the same package", () => {
   const read = (path: string) => JSON.parse(readFileSync(join(root, path), "utf8")) as Record<string, unknown>;
-  const facts = ({ name, version, license, engines }: Record<string, unknown>) => ({ name, version, license, engines });
+  const facts = ({ name, version, license, engines, peerDependencies, peerDependenciesMeta, exports }: Record<string, unknown>) =>
+    ({ name, version, license, engines, peerDependencies, peerDependenciesMeta, exports: JSON.stringify(exports).replaceAll("client-web/sdk/", "") });
   expect(facts(read("package.json"))).toEqual(facts(read("client-web/sdk/package.json")));
 });
