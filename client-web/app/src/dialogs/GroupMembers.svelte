@@ -5,7 +5,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
-  import BotBadge from "../parts/BotBadge.svelte";
+  import AccountBadge from "../parts/AccountBadge.svelte";
   import Failure from "../parts/Failure.svelte";
   import WithoutOwner from "../parts/WithoutOwner.svelte";
   import ConfirmDialog from "./ConfirmDialog.svelte";
@@ -46,8 +46,8 @@
     <li class="line">
       <Avatar size="small" name={one.display_name} colour={one.colour} avatar={one.avatar} />
       <span class="cut" dir="auto">{one.display_name}{one.id === chat.me?.id ? t.isYou : ""}</span><span class="soft tiny">@{one.name}</span>
+      <AccountBadge profile={one} />
       {#if one.bot}
-        <BotBadge />
         {#if withoutOwner.includes(one.id)}<WithoutOwner />{/if}
         <button class="button small danger" type="button" aria-label={t.removeBot(one.display_name)} onclick={() => (removing = one)}>{t.remove}</button>
       {/if}

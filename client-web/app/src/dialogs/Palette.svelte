@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { ListedRoom, Profile, RestRoom } from "@rookery/sdk";
+  import { badgeOf } from "../lib/author.js";
   import { chat } from "../lib/chat.svelte.js";
   import { iconOf } from "../lib/conversations.js";
   import { fold } from "../lib/fold.js";
@@ -11,7 +12,7 @@
   import { isSearchPrivate, searchPanel } from "../lib/search.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import AvatarImage from "../parts/AvatarImage.svelte";
-  import BotBadge from "../parts/BotBadge.svelte";
+  import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import { searchTexts as words } from "../texts/search.js";
 
@@ -152,11 +153,11 @@
         {#each group.choices as choice (choice.key)}
           {@const at = choices.indexOf(choice)}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_interactive_supports_focus -->
-          <div class="item" role="option" id="{id}-{at}" aria-label={[choice.label, choice.face?.bot && t.bot, choice.more, choice.unread ? t.newCount(choice.unread) : ""].filter(Boolean).join(" ")}
+          <div class="item" role="option" id="{id}-{at}" aria-label={[choice.label, badgeOf(choice.face), choice.more, choice.unread ? t.newCount(choice.unread) : ""].filter(Boolean).join(" ")}
             aria-selected={highlighted.is(choice)} {@attach highlighted.is(choice) && inSight} onpointermove={() => highlighted.goTo(choice)} onclick={() => run(choice)}>
             {#if choice.face}<Avatar size="small" name={choice.face.display_name} colour={choice.face.colour} avatar={choice.face.avatar} />{:else}<span class="sign"><Icon name={choice.icon ?? "hash"} size={16} /><AvatarImage avatar={choice.avatar} width={22} /></span>{/if}
             <span class="name cut" class:unread={!!choice.unread} dir="auto">{choice.text}</span>
-            {#if choice.face?.bot}<BotBadge />{/if}
+            <AccountBadge profile={choice.face} />
             <span class="grow soft tiny cut" dir="auto">{choice.more}</span>
             {#if choice.unread}<span class="soft tiny">{t.newCount(choice.unread)}</span>{/if}
           </div>

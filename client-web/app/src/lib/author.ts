@@ -2,7 +2,14 @@
 import type { Profile } from "@rookery/sdk";
 import { isolated } from "./direction.js";
 import { t } from "./language.svelte.js";
+import { kindOf } from "./profiles.js";
+
+/** "Bot", "Guest" or "System"; empty for other accounts. */
+export function badgeOf(profile: Profile | undefined): string {
+  const kind = kindOf(profile);
+  return kind ? t[kind] : "";
+}
 
 /** A bot is named as one, because it can have a person's name. */
 export const authorName = (profile: Profile | undefined): string =>
-  profile?.bot ? `${isolated(profile.display_name)} (${t.bot})` : (profile?.display_name ?? "…");
+  profile?.bot ? `${isolated(profile.display_name)} (${badgeOf(profile)})` : (profile?.display_name ?? "…");

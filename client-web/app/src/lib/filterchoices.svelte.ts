@@ -4,6 +4,7 @@ import { chat } from "./chat.svelte.js";
 import { dayOf, FIXED_VALUES, type OpenFilter } from "./filters.js";
 import { fold } from "./fold.js";
 import { t } from "./language.svelte.js";
+import { hasUserName } from "./profiles.js";
 import { searchIn } from "./search.svelte.js";
 
 export interface FilterChoice {
@@ -62,7 +63,7 @@ function known({ name, value }: OpenFilter): FilterChoice[] {
   if (name === "from") {
     const people = new Map<string, Profile>(chat.profiles);
     if (chat.me) people.set(chat.me.id, chat.me);
-    const choices = [...people.values()].filter((person) => person.name && !person.disabled).map(author).sort((one, other) => one.label.localeCompare(other.label));
+    const choices = [...people.values()].filter((person) => person.name && hasUserName(person) && !person.disabled).map(author).sort((one, other) => one.label.localeCompare(other.label));
     return fitting(choices, ({ label, person }) => [label, person!.name, ...(person!.id === chat.me?.id ? ["me"] : [])]);
   }
   if (name === "in") {

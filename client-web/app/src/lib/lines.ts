@@ -107,6 +107,8 @@ export interface LineOptions {
   direct: boolean;
   /** In a group conversation, who is in it before the first message is not shown: its beginning names everybody. */
   group?: boolean;
+  /** A backend manages the room. How it was set up is not shown, nor changes of its data. */
+  isManaged?: boolean;
   /** Shows the thread that begins with this message: its entries without those of the room. They are not consecutive. */
   thread?: Seq | undefined;
   /** What there is to say about an entry of an encrypted room. */
@@ -264,7 +266,8 @@ export class Lines {
       this.#threads.delete(entry.target!);
     }
     const what = happening(entry);
-    const { direct, group } = this.#options;
+    const { direct, group, isManaged } = this.#options;
+    if (isManaged && what && !isByAdministrator(what) && (what.type === "settings" || this.#places.size === 0)) return;
     const isExpected = direct ? what && isSetUp(what) : group && this.#places.size === 0 && what && (isSetUp(what) || isInvitation(what));
     if (what && (!isExpected || isByAdministrator(what))) this.#happen({ seq: entry.seq, at: entry.at, from: entry.from, what });
   }
@@ -341,7 +344,8 @@ function shownReactions(reactions: FoldedReaction[]): Reaction[] {
 }
 
 const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
-  a.me === b.me && a.direct === b.direct && a.group === b.group && a.remarkOn === b.remarkOn && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
+  a.me === b.me && a.direct === b.direct && a.group === b.group && a.isManaged === b.isManaged && a.remarkOn === b.remarkOn
+  && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
 
 /** The group that a message belongs to: the one before, or a new one. */
 function join(group: Group | null, next: Pick<Entry, "from" | "at" | "body">): Group {

@@ -3,6 +3,7 @@ import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@
 import { chat } from "./chat.svelte.js";
 import { fold } from "./fold.js";
 import { isSmallRoom, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "./mentions.js";
+import { hasUserName } from "./profiles.js";
 
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
 const RECENT_ENTRIES = 200;
@@ -31,11 +32,11 @@ export class RoomPeople {
     return visibility !== "direct" && (role !== "member" || isSmallRoom(member_count ?? Infinity, this.#all()));
   }
 
-  /** Whose name, or a word of it, begins like `text`. */
+  /** Whose name, or a word of it, begins like `text`. Those without a user name are mentioned only by a reply. */
   find(text: string, most: number): Profile[] {
     const wanted = fold(text);
     const fits = ({ name, display_name }: Profile) => name.startsWith(wanted) || fold(display_name).split(/[\s._-]+/).some((word) => word.startsWith(wanted));
-    return this.#all().filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
+    return this.#all().filter(hasUserName).filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
   }
 
   /** Whom a text names, also if the user may not mention everybody. A reply mentions the author of its target, unless that is a bot. */

@@ -31,6 +31,7 @@
   import History from "lucide/dist/esm/icons/rotate-ccw-clock.mjs";
   import Image from "lucide/dist/esm/icons/image.mjs";
   import Inbox from "lucide/dist/esm/icons/inbox.mjs";
+  import Info from "lucide/dist/esm/icons/info.mjs";
   import Keyboard from "lucide/dist/esm/icons/keyboard.mjs";
   import Link from "lucide/dist/esm/icons/link.mjs";
   import ListFilter from "lucide/dist/esm/icons/list-filter.mjs";
@@ -62,7 +63,7 @@
   import ZoomOut from "lucide/dist/esm/icons/zoom-out.mjs";
 
   const ICONS = {
-    filter: ListFilter, inbox: Inbox, keys: Keyboard, section: Folder, up: ArrowUp,
+    filter: ListFilter, inbox: Inbox, info: Info, keys: Keyboard, section: Folder, up: ArrowUp,
     admin: Shield, archive: Archive, attach: Paperclip, back: ArrowLeft, bell: Bell, bookmark: Bookmark, bookmarked: BookmarkCheck, browse: Compass, camera: Camera, check: Check, clock: Clock, close: X, copy: Copy,
     door: DoorClosed, down: ArrowDown, download: Download, edit: Pencil, error: CircleAlert, file: File, flag: Flag, forward: Forward, hash: Hash, history: History, invite: UserPlus, leave: LogOut, left: ChevronLeft,
     link: Link, lock: Lock, mention: AtSign, message: MessageCircle, more: Ellipsis, muted: BellOff, pause: Pause, people: Users, picture: Image, pin: Pin, play: Play, plus: Plus, react: SmilePlus, reply: CornerUpLeft,

@@ -7,6 +7,7 @@
   import { t } from "../lib/language.svelte.js";
   import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup.js";
   import { NAMES_OF_EVERYBODY, personIn } from "../lib/mentions.js";
+  import { hasUserName } from "../lib/profiles.js";
   import { roomLinks } from "../lib/roomlinks.svelte.js";
   import { splitAtTags } from "../lib/roomtags.js";
   import { roomHref } from "../lib/route.svelte.js";
@@ -23,11 +24,11 @@
   const large = $derived(isEmojiOnly(shortcodes.replace(text)));
   /** What to say about each name, and whether it is the user's. */
   const people = $derived.by(() => {
-    const all = new Map<string, { title: string; me: boolean }>();
+    const all = new Map<string, { title: string; me: boolean; shown?: string }>();
     if (mentions?.room) for (const name of NAMES_OF_EVERYBODY) all.set(name, { title: t.everybodyHere, me: true });
     for (const user of mentions?.users ?? []) {
       const profile = chat.profile(user);
-      if (profile) all.set(profile.name, { title: profile.display_name, me: user === chat.me?.id });
+      if (profile) all.set(profile.name, { title: profile.display_name, me: user === chat.me?.id, ...(!hasUserName(profile) && { shown: `@${profile.display_name}` }) });
     }
     return all;
   });
@@ -63,7 +64,7 @@
   <li dir={directionOf(blocks)} class:marked={marker}>{#if marker}<p><span class="marker">{`${marker} `}</span>{@render run(first?.children ?? [])}{@render end(first)}</p>{/if}{@render all(first ? blocks.slice(1) : blocks)}</li>
 {/snippet}
 
-{#snippet name(text: string)}{@const found = personIn(text, (name) => people.get(name))}{#if found}<span class="mention" dir="ltr" class:me={found.person.me} title={found.person.title}>{text.slice(0, found.length)}</span>{text.slice(found.length)}{:else}<span dir="ltr">{text}</span>{/if}{/snippet}
+{#snippet name(text: string)}{@const found = personIn(text, (name) => people.get(name))}{#if found}<span class="mention" dir="ltr" class:me={found.person.me} title={found.person.title}>{found.person.shown ?? text.slice(0, found.length)}</span>{text.slice(found.length)}{:else}<span dir="ltr">{text}</span>{/if}{/snippet}
 
 {#snippet all(blocks: Block[])}
   {#each blocks as block}

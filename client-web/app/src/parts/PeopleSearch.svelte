@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Id, Profile } from "@rookery/sdk";
   import { untrack } from "svelte";
+  import { badgeOf } from "../lib/author.js";
   import { chat } from "../lib/chat.svelte.js";
   import { Directory } from "../lib/directory.svelte.js";
   import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
@@ -8,7 +9,7 @@
   import { watchUsers } from "../lib/watch.svelte.js";
   import { directoryTexts as words } from "../texts/directory.js";
   import Avatar from "./Avatar.svelte";
-  import BotBadge from "./BotBadge.svelte";
+  import AccountBadge from "./AccountBadge.svelte";
   import Failure from "./Failure.svelte";
 
   /**
@@ -103,10 +104,10 @@
     <li>
       <button class="item" type="button" data-highlighted={highlighted.is(profile)} {@attach highlighted.is(profile) && inSight}
         onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)}
-        aria-label={[`${act} ${name}`, `@${profile.name}`, about, profile.bot && t.bot, status && t.status[status]].filter(Boolean).join(", ")}>
+        aria-label={[`${act} ${name}`, `@${profile.name}`, about, badgeOf(profile), status && t.status[status]].filter(Boolean).join(", ")}>
         <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} {status} />
         <span class="grow"><span class="cut name" dir="auto">{name}</span> <span class="soft tiny cut">@{profile.name}{#if about}{" · "}<bdi>{about}</bdi>{/if}</span></span>
-        {#if profile.bot}<BotBadge />{/if}
+        <AccountBadge profile={profile} />
         <span class="act soft tiny" data-text={act}></span>
       </button>
     </li>

@@ -4,10 +4,11 @@
   import { iconOf } from "../lib/conversations.js";
   import { isolated } from "../lib/direction.js";
   import { shortMoment, t } from "../lib/language.svelte.js";
+  import { handleOf, hasUserName } from "../lib/profiles.js";
   import { roomHref } from "../lib/route.svelte.js";
   import { directoryTexts as words } from "../texts/directory.js";
   import Avatar from "./Avatar.svelte";
-  import BotBadge from "./BotBadge.svelte";
+  import AccountBadge from "./AccountBadge.svelte";
   import Icon from "./Icon.svelte";
   import Popover from "./Popover.svelte";
 
@@ -44,17 +45,19 @@
       {@const status = me ? chat.status : (chat.presence.get(user) ?? "offline")}
       <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} size="large" {status} />
       <div>
-        <h2><bdi>{profile.display_name}</bdi>{me ? t.isYou : ""} {#if profile.bot}<BotBadge />{/if}</h2>
-        <p class="soft">@{profile.name}{profile.bot && status === "offline" ? "" : ` · ${t.status[status]}`}</p>
+        <h2><bdi>{profile.display_name}</bdi>{me ? t.isYou : ""} <AccountBadge profile={profile} /></h2>
+        <p class="soft">{[handleOf(profile), !(profile.bot && status === "offline") && t.status[status]].filter(Boolean).join(" · ")}</p>
         {#if owner}<p>{t.ownedBy(isolated(chat.name(owner)))}</p>{/if}
         {#if doing}<p dir="auto">{doing.text}{#if doing.until}<span class="soft tiny"> · {t.untilWhen(shortMoment(doing.until))}</span>{/if}</p>{/if}
         {#if profile.disabled}<p class="soft">{t.isDisabled}</p>{/if}
       </div>
-      <div class="line">
-        <!-- The bots of webhooks and commands have no owner, and read nothing. -->
-        {#if !profile.bot || owner}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{me ? words.notes : t.message}</button>{/if}
-        <button class="button small" type="button" onclick={() => { void chat.copy(`@${profile.name}`); onclose(); }}><Icon name="copy" size={16} />{t.copyName}</button>
-      </div>
+      {#if hasUserName(profile)}
+        <div class="line">
+          <!-- The bots of webhooks and commands have no owner, and read nothing. -->
+          {#if !profile.bot || owner}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{me ? words.notes : t.message}</button>{/if}
+          <button class="button small" type="button" onclick={() => { void chat.copy(`@${profile.name}`); onclose(); }}><Icon name="copy" size={16} />{t.copyName}</button>
+        </div>
+      {/if}
       {#if shared.length}
         <div class="shared">
           <h3>{t.sharedRooms}</h3>

@@ -6,7 +6,7 @@
   import { roomHref } from "../lib/route.svelte.js";
   import type { Unfurl } from "../lib/unfurls.js";
   import Avatar from "../parts/Avatar.svelte";
-  import BotBadge from "../parts/BotBadge.svelte";
+  import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";
 
   /** `onhide` is missing in messages of others. */
@@ -36,7 +36,7 @@
             <span class="grow">
               <span class="line">
                 <Avatar size="small" name={chat.name(from)} colour={chat.colour(from)} avatar={chat.profile(from)?.avatar} />
-                <strong class="cut" dir="auto">{chat.name(from)}</strong>{#if chat.profile(from)?.bot}<BotBadge />{/if}
+                <strong class="cut" dir="auto">{chat.name(from)}</strong><AccountBadge profile={chat.profile(from)} />
                 <span class="soft tiny cut"><bdi>{listed ? chat.title(listed) : roomName || t.unnamedRoom}</bdi> · {shortMoment(at)}</span>
               </span>
               <span class="few said" dir="auto">{text || t.showInRoom}</span>

@@ -12,7 +12,7 @@
   import { Scroller } from "../lib/scroller.svelte.js";
   import { watchUsers } from "../lib/watch.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
-  import BotBadge from "../parts/BotBadge.svelte";
+  import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import WithoutOwner from "../parts/WithoutOwner.svelte";
@@ -139,7 +139,7 @@
             <button class="who" type="button" onclick={(event) => chat.showProfile(member.user.id, event.currentTarget)}>
               <Avatar size="small" name={member.user.display_name} colour={member.user.colour} avatar={member.user.avatar} status={member.state === "banned" ? undefined : me ? chat.status : (chat.presence.get(member.user.id) ?? "offline")} />
               <span class="cut" dir="auto">{member.user.display_name}{me ? t.isYou : ""}</span>
-              {#if member.user.bot}<BotBadge />{/if}
+              <AccountBadge profile={member.user} />
               {#if member.without_owner}<WithoutOwner />{/if}
               {#if member.role !== "member" && member.state !== "banned"}<span class="role">{t.roles[member.role]}</span>{/if}
               {#if isMuted(member)}<span class="soft tiny" title={t.mutedUntil(moment(member.muted_until!))}>{t.muted}</span>{/if}

@@ -19,6 +19,7 @@
 <script lang="ts">
   import { noticeOf, NOTICES_BOT } from "@rookery/sdk";
   import Files from "../files/Files.svelte";
+  import { badgeOf } from "../lib/author.js";
   import { foreignPictures, leadOf } from "../lib/cards.js";
   import { chat } from "../lib/chat.svelte.js";
   import { claimsOf } from "../lib/claims.js";
@@ -30,11 +31,12 @@
   import type { Quotation } from "../lib/log.svelte.js";
   import { whileOnScreen } from "../lib/onscreen.js";
   import { longPress } from "../lib/press.js";
+  import { isSystemIn } from "../lib/profiles.js";
   import { linkedRooms } from "../lib/roomtags.js";
   import { adminHref, roomHref } from "../lib/route.svelte.js";
   import { hasLinks, hidesPreviews, NOTHING } from "../lib/unfurls.js";
   import Avatar from "../parts/Avatar.svelte";
-  import BotBadge from "../parts/BotBadge.svelte";
+  import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";
   import Logo from "../parts/Logo.svelte";
   import Markup from "../parts/Markup.svelte";
@@ -55,6 +57,7 @@
   const me = $derived(chat.me?.id ?? "");
   const answers = $derived(Math.max(replies, line.thread?.replies ?? 0));
   const author = $derived(chat.profile(line.from));
+  const isSystem = $derived(isSystemIn(chat.room(room), line.from));
   const { cards, sender, account, command } = $derived(claimsOf(author, line.entry.body, line.body));
   const name = $derived(sender?.name || chat.name(line.from));
   const via = $derived(account && t.via(isolated(account)));
@@ -92,15 +95,20 @@
   }
 </script>
 
-<article class:heading={line.heading} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label={[name, author?.bot && t.bot, via, clockTime(line.at)].filter(Boolean).join(", ")}
+{#snippet time()}<time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time>{/snippet}
+
+<article class:heading={line.heading} class:system={isSystem} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label={[name, badgeOf(author), via, clockTime(line.at)].filter(Boolean).join(", ")}
   bind:this={article} {@attach watched} {@attach showsActions}>
   <div class="gutter">
-    {#if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if line.from === NOTICES_BOT}<Logo size={36} />{:else if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} />{/if}</button>
+    {#if isSystem}<Icon name="info" size={16} />
+    {:else if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if line.from === NOTICES_BOT}<Logo size={36} />{:else if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} />{/if}</button>
     {:else}<time class="soft" datetime={new Date(line.at).toISOString()}>{bareTime(line.at)}</time>{/if}
   </div>
   <div class="content clipped">
-    {#if line.heading}
-      <p class="head"><button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><strong class="name" dir="auto">{name}</strong></button> {#if author?.bot}<BotBadge />{/if}{#if via}{" "}<span class="via soft tiny">{via}</span>{/if} <time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time></p>
+    {#if isSystem}
+      <p class="head soft tiny"><strong class="name" dir="auto">{name}</strong> {@render time()}</p>
+    {:else if line.heading}
+      <p class="head"><button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><strong class="name" dir="auto">{name}</strong></button> <AccountBadge profile={author} />{#if via}{" "}<span class="via soft tiny">{via}</span>{/if} {@render time()}</p>
     {/if}
     {#if command && !line.masked}<p class="used soft">{t.usedCommand(isolated(chat.name(command.user)), command.name)}</p>{/if}
     {#if line.replyTo !== null}
@@ -154,6 +162,12 @@
   .active { position: relative; background: var(--hover); }
   .for-me { position: relative; }
   .for-me::before { content: ""; position: absolute; inset: 3px auto 3px 0; width: 3px; border-radius: 2px; background: var(--away); }
+  /* The frame reaches into the column of the pictures, where nothing that a user writes can be. The transparent border is its margin. */
+  article.system {
+    grid-template-columns: auto minmax(0, 1fr); column-gap: var(--s2); padding: var(--s2) var(--s3); border: solid transparent; border-width: var(--s1) var(--s4);
+    border-radius: calc(var(--radius-l) + var(--s4)) / calc(var(--radius-l) + var(--s1)); background: var(--accent-wash) padding-box;
+  }
+  .system .gutter { color: var(--accent); }
   .found { animation: found 2.2s ease-in; }
   @keyframes found { 0%, 60% { background: var(--found); } }
   .gutter { --avatar: var(--author); display: flex; justify-content: flex-end; }
@@ -188,7 +202,7 @@
   .gutter, .reactions, .thread, .tools { -webkit-user-select: none; user-select: none; -webkit-touch-callout: none; }
   .head .who { -webkit-user-select: text; user-select: text; }
   .quick { font: var(--text-l) / 1 var(--emoji), var(--font); }
-  @media (forced-colors: active) { .for-me::before { background: Highlight; } .found { outline: 2px solid Highlight; outline-offset: -2px; } }
+  @media (forced-colors: active) { .system { outline: 1px solid; outline-offset: -3px; } .for-me::before { background: Highlight; } .found { outline: 2px solid Highlight; outline-offset: -2px; } }
   @media (max-width: 45em) { article { padding-right: var(--s2); } }
   /* A long press opens the actions, among them "Copy text". */
   @media (pointer: coarse) { article, .head .who { -webkit-user-select: none; user-select: none; -webkit-touch-callout: none; } }

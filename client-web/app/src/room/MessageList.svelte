@@ -77,7 +77,9 @@
 
   /** Entries behind the line "New messages". */
   let unread = $state.raw(untrack(() => source.takeUnread()));
-  const options = (): LineOptions => ({ me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, remarkOn: chat.encryption?.remarkOn });
+  const options = (): LineOptions => ({
+    me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, isManaged: room.external_id !== undefined, remarkOn: chat.encryption?.remarkOn,
+  });
   const lines = new Lines(untrack(options));
   const scroller = new Scroller<Line>({ home: "end", isTopAligned: root !== undefined, estimate: estimateHeight, steady: (line) => line.type === "message" || line.type === "events", moved });
   const shown = $derived(source.shown);

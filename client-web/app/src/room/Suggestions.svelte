@@ -5,7 +5,7 @@
   import { t } from "../lib/language.svelte.js";
   import type { Suggestion } from "../lib/suggestions.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
-  import BotBadge from "../parts/BotBadge.svelte";
+  import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";
 
   /** The keyboard stays in the field: it names the chosen one by its `id`. */
@@ -25,7 +25,7 @@
         <span class="emoji">{likes.toned(emoji)}</span><span class="grow cut">{emoji.name}</span>{#if emoji.codes[0]}<span class="soft tiny">:{emoji.codes[0]}:</span>{/if}
       {:else if suggestion.type === "person"}
         {@const { person } = suggestion}
-        <Avatar size="small" name={person.display_name} colour={person.colour} avatar={person.avatar} /><span class="grow cut" dir="auto">{person.display_name}</span>{#if person.bot}<BotBadge />{/if}<span class="soft tiny">@{person.name}</span>
+        <Avatar size="small" name={person.display_name} colour={person.colour} avatar={person.avatar} /><span class="grow cut" dir="auto">{person.display_name}</span><AccountBadge profile={person} /><span class="soft tiny">@{person.name}</span>
       {:else if suggestion.type === "link"}
         <span class="sign"><Icon name={iconOf(suggestion.room)} size={16} /></span><span class="grow cut" dir="auto">{suggestion.room.name}</span>
       {:else if suggestion.type === "command"}

@@ -202,6 +202,8 @@ export const de: Texts = {
   leftTogether: (names, others) => `${people(names, others)} ${are(names, others)} gegangen`,
 
   bot: "Bot",
+  guest: "Gast",
+  system: "System",
   bots: "Bots",
   withoutOwner: "ohne Besitzer",
   withoutOwnerHelp: "Die Person, der dieser Bot gehört, ist hier nicht Mitglied.",

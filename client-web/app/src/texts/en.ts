@@ -210,6 +210,8 @@ export const en = {
 
   // Bots and link previews
   bot: "Bot",
+  guest: "Guest",
+  system: "System",
   bots: "Bots",
   withoutOwner: "without owner",
   withoutOwnerHelp: "This bot's owner is not a member here.",

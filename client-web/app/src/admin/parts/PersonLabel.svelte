@@ -3,7 +3,7 @@
   import type { Snippet } from "svelte";
   import { adminHref } from "../../lib/route.svelte.js";
   import Avatar from "../../parts/Avatar.svelte";
-  import BotBadge from "../../parts/BotBadge.svelte";
+  import AccountBadge from "../../parts/AccountBadge.svelte";
   import { nameOf } from "../format.js";
 
   /** A user's picture and names. `isLink`: to their page, which bots don't have. `children`: tags after the name. */
@@ -16,7 +16,7 @@
     <span class="line wrap">
       {#if isLink && !user.bot}<a class="title cut" dir="auto" href={adminHref("people", user.id)}>{nameOf(user)}</a>
       {:else}<span class="title cut" dir="auto">{nameOf(user)}</span>{/if}
-      {#if user.bot}<BotBadge />{/if}
+      <AccountBadge profile={user} />
       {@render children?.()}
     </span>
     <span class="cut soft tiny">@{user.name}{more ? ` · ${more}` : ""}</span>
