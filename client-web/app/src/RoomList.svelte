@@ -33,7 +33,7 @@
   <header>
     <p class="server"><Logo size={26} /><span class="cut" dir="auto">{chat.serverName}</span></p>
     {#if chat.permissions.invite}<button class="icon-button" type="button" aria-label={t.inviteColleagues} title={t.inviteColleagues} onclick={() => onopen("invite")}><Icon name="invite" /></button>{/if}
-    <button class="icon-button" type="button" aria-label={t.browseRooms} title={t.browseRooms} onclick={() => onopen("browse")}><Icon name="browse" /></button>
+    {#if !chat.isRestricted}<button class="icon-button" type="button" aria-label={t.browseRooms} title={t.browseRooms} onclick={() => onopen("browse")}><Icon name="browse" /></button>{/if}
   </header>
   <button class="find" type="button" onclick={() => onopen("find")}><Icon name="search" size={16} /><span class="grow cut">{t.find}</span><kbd>{isMac ? "⌘K" : `${t.controlKey} K`}</kbd></button>
   <ConnectionNote />
@@ -54,7 +54,7 @@
       <Avatar name={chat.me?.display_name ?? ""} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} size="small" status={chat.link.state === "ready" ? chat.status : "offline"} />
       <span class="grow cut"><bdi>{chat.me?.display_name}</bdi>{#if doing}<span class="doing">{` · ${isolated(doing.text)}`}</span>{/if}<span class="unseen">{t.profileAndSettings}</span></span>
     </button>
-    <button class="icon-button" type="button" aria-label={directoryTexts.directory} title={directoryTexts.directory} onclick={() => onopen("people")}><Icon name="people" /></button>
+    {#if !chat.isRestricted}<button class="icon-button" type="button" aria-label={directoryTexts.directory} title={directoryTexts.directory} onclick={() => onopen("people")}><Icon name="people" /></button>{/if}
     {#if chat.permissions.administration}<a class="icon-button" href={adminHref()} aria-label={t.administration} title={t.administration}><Icon name="admin" /></a>{/if}
     <StatusMenu bind:anchor={statusMenu} onsettings={() => onopen("profile")} />
   </footer>

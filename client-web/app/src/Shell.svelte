@@ -92,10 +92,12 @@
   const commands = $derived<Command[]>([
     ...(chat.permissions.create_rooms ? [{ name: t.createRoom, icon: "plus", run: () => (dialog = "new") } satisfies Command] : []),
     ...(chat.permissions.invite ? [{ name: t.inviteColleagues, icon: "invite", run: () => (dialog = "invite") } satisfies Command] : []),
-    { name: t.newMessage, icon: "message", run: () => (dialog = "direct") },
-    { name: directoryTexts.directory, icon: "people", run: () => (dialog = "people") },
+    ...(chat.isRestricted ? [] : [
+      { name: t.newMessage, icon: "message", run: () => (dialog = "direct") },
+      { name: directoryTexts.directory, icon: "people", run: () => (dialog = "people") },
+    ] satisfies Command[]),
     { name: directoryTexts.notes, icon: "edit", run: () => chat.writeTo(chat.me!).catch(chat.tellError) },
-    { name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") },
+    ...(chat.isRestricted ? [] : [{ name: t.browseRooms, icon: "browse", run: () => (dialog = "browse") } satisfies Command]),
     { name: attention.inbox, icon: "inbox", run: () => (dialog = "inbox") },
     ...(chat.threads.followed ? [{ name: t.threads, icon: "thread", run: () => (dialog = "threads") } satisfies Command] : []),
     { name: t.searchMessages, icon: "search", run: () => (searchPanel.text = "") },
@@ -157,12 +159,14 @@
       <WelcomeSlot />
       <Logo size={56} />
       <h1>{chat.rooms.length ? t.chooseRoom : t.noConversations}</h1>
-      <p class="soft">{chat.rooms.length ? t.conversationsLeft : chat.permissions.create_rooms ? t.beginHere : t.beginWithoutCreating}</p>
-      <div class="line">
-        <button class="button primary" type="button" onclick={() => (dialog = "browse")}><Icon name="browse" size={16} />{t.browseRooms}</button>
-        {#if chat.permissions.create_rooms}<button class="button" type="button" onclick={() => (dialog = "new")}><Icon name="plus" size={16} />{t.createRoom}</button>{/if}
-        <button class="button" type="button" onclick={() => (dialog = "direct")}><Icon name="message" size={16} />{t.newMessage}</button>
-      </div>
+      <p class="soft">{chat.rooms.length ? t.conversationsLeft : chat.isRestricted ? t.beginAsGuest : chat.permissions.create_rooms ? t.beginHere : t.beginWithoutCreating}</p>
+      {#if !chat.isRestricted}
+        <div class="line">
+          <button class="button primary" type="button" onclick={() => (dialog = "browse")}><Icon name="browse" size={16} />{t.browseRooms}</button>
+          {#if chat.permissions.create_rooms}<button class="button" type="button" onclick={() => (dialog = "new")}><Icon name="plus" size={16} />{t.createRoom}</button>{/if}
+          <button class="button" type="button" onclick={() => (dialog = "direct")}><Icon name="message" size={16} />{t.newMessage}</button>
+        </div>
+      {/if}
       <p class="soft tiny keys"><kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>K</kbd> {t.keyFind} · <kbd>{isMac ? "⌥" : "Alt"}</kbd> <kbd>↑</kbd> <kbd>↓</kbd> {t.keyStep} · <kbd>{isMac ? "⌘" : t.controlKey}</kbd> <kbd>/</kbd> {words.keys}</p>
     </main>
   {/if}

@@ -50,7 +50,7 @@
         <div class="line end"><button class="button" type="button" onclick={() => (added = null)}>{t.cancel}</button></div>
       </div>
     {:else if adding}<PeopleSearch act={t.add} without={people.map(({ id }) => id)} onchoose={(profile) => (added = profile)} />
-    {:else if people.length < MOST_OTHERS}
+    {:else if people.length < MOST_OTHERS && !chat.isRestricted}
       <div><button class="button" type="button" onclick={() => (adding = true)}><Icon name="invite" size={16} />{t.addSomebody}</button></div>
     {/if}
   </section>

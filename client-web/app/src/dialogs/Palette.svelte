@@ -104,6 +104,7 @@
   });
 
   async function search(wanted: string) {
+    if (chat.isRestricted) return void (searched = wanted);
     const { rest } = chat.rookery;
     const name = wanted.replace(/^@/, "").toLowerCase();
     const [users, found] = await Promise.allSettled([rest.findUsers(name, MOST), rest.publicRooms(wanted, null, MOST * 2)]);

@@ -40,7 +40,7 @@
       {#if previews?.on_server === false}<small>{t.noPagePreviews}</small>{/if}
     </div>
     <Failure error={attempt.failure} />
-    {#if !isConversation(room)}<div><button class="button" type="button" onclick={() => (isOpen = true)}>{t.webhooksAndCommands}</button></div>{/if}
+    {#if !isConversation(room) && !chat.isRestricted}<div><button class="button" type="button" onclick={() => (isOpen = true)}>{t.webhooksAndCommands}</button></div>{/if}
     {#if isOpen}
       {#await import("../integrations/IntegrationsDialog.svelte") then { default: IntegrationsDialog }}<IntegrationsDialog {room} onclose={() => (isOpen = false)} />
       {:catch}<p class="note danger" role="alert">{t.reasons["unreachable"]}</p>{/await}

@@ -17,7 +17,7 @@
     { name: words.appearance, icon: "theme", content: AppearanceSettings },
     { name: t.notifications, icon: "bell", content: NotificationPreferences },
     { name: words.account, icon: "lock", content: AccountSettings },
-    { name: t.bots, icon: "settings", content: OwnBots },
+    ...(chat.isRestricted ? [] : [{ name: t.bots, icon: "settings", content: OwnBots } as const]),
   ] as const);
   let chosen = $state(0);
   const Content = $derived(sections[chosen]!.content);

@@ -72,6 +72,8 @@ class Chat {
   startError = $state.raw<unknown>(null);
   me = $state.raw<OwnProfile | null>(null);
   readonly permissions: Permissions = $derived(this.me?.permissions ?? UNRESTRICTED);
+  /** A guest, or the user of a backend: knows only their own rooms and the people in them. */
+  readonly isRestricted: boolean = $derived(!!(this.me?.guest || this.me?.external));
   /** The server's name and look. Change it with `setServer`. */
   server = $state.raw<ServerInfo>({ ...(browser.get(SERVER_INFO) as ServerInfo | null) });
   readonly serverName: string = $derived(this.server.name ?? "Rookery");

@@ -30,8 +30,9 @@ export class FilterChoices {
 
   /** Returns what ends the offer. `mayAsk`: the server may receive the name, with the words that follow it. */
   offer(filter: OpenFilter | null, mayAsk: boolean): () => void {
-    [this.all, this.at, this.isAsking] = [filter ? known(filter).slice(0, MOST) : [], 0, mayAsk && filter?.name === "from"];
-    if (!mayAsk || filter?.name !== "from") return () => {};
+    const asks = mayAsk && filter?.name === "from" && !chat.isRestricted;
+    [this.all, this.at, this.isAsking] = [filter ? known(filter).slice(0, MOST) : [], 0, asks];
+    if (!asks) return () => {};
     let isCurrent = true;
     const pause = setTimeout(async () => {
       const found = await chat.rookery.rest.findUsers(filter.value.replace(/^@/, ""), MOST).catch(() => null);

@@ -50,8 +50,8 @@ export class RoomPeople {
   /** The people whom a text names, and who are not in the room. */
   async outsidersIn(text: string): Promise<Profile[]> {
     const names = namesIn(text);
-    // The server would learn the names.
-    if (!names.length || (await chat.rookery.isEncrypted(this.room().id))) return [];
+    // Guests can't look people up. In an encrypted room, the server would learn the names.
+    if (!names.length || chat.isRestricted || (await chat.rookery.isEncrypted(this.room().id))) return [];
     await this.load();
     while (this.#next) await this.#next;
     const inside = new Set([...NAMES_OF_EVERYBODY, chat.me?.name, ...this.#all().map(({ name }) => name)]);

@@ -92,7 +92,7 @@ export class Suggester {
     // Enter sends "#12" as it is.
     const isName = /\p{L}/u.test(name);
     this.chosen = isName && own.length ? 0 : -1;
-    if (!isName || own.length >= MOST || this.room().encrypted) return;
+    if (!isName || own.length >= MOST || chat.isRestricted || this.room().encrypted) return;
     const others = await roomLinks.publicMatching(name);
     if (this.word !== word) return;
     show([...own, ...others]);
@@ -108,7 +108,7 @@ export class Suggester {
 }
 
 async function findAnybody(prefix: string): Promise<Suggestion[]> {
-  const found = prefix ? await chat.rookery.rest.findUsers(prefix.toLowerCase(), MOST).catch(() => null) : null;
+  const found = prefix && !chat.isRestricted ? await chat.rookery.rest.findUsers(prefix.toLowerCase(), MOST).catch(() => null) : null;
   const others = found?.items.filter(({ id }) => id !== chat.me?.id) ?? [];
   // Nothing is left to complete in a whole name, and Enter runs the command.
   return others.some(({ name }) => name === prefix.toLowerCase()) ? [] : others.map((person) => ({ type: "person", person }));

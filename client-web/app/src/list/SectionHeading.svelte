@@ -34,7 +34,7 @@
     </button>
   </h2>
   {#if section.id === "rooms" && chat.permissions.create_rooms}{@render add(t.createRoom, "new")}
-  {:else if section.id === "directMessages"}{@render add(t.newMessage, "direct")}
+  {:else if section.id === "directMessages" && !chat.isRestricted}{@render add(t.newMessage, "direct")}
   {:else if place >= 0}
     <button class="icon-button small" type="button" aria-label={words.optionsFor(name)} aria-haspopup="menu" aria-expanded={!!anchor}
       onclick={(event) => (anchor = anchor ? null : event.currentTarget)}><Icon name="more" size={16} /></button>

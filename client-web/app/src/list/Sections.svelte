@@ -153,7 +153,7 @@
         {#if section.name !== undefined && !section.rooms.length && !layout.isFolded(section.id)}<p class="hint soft tiny">{words.emptySection}</p>{/if}
       </div>
     {/each}
-    {#if chat.rooms.length === 0}<p class="empty soft">{t.noRooms} <button type="button" class="link" onclick={() => onopen("browse")}>{t.findOne}</button></p>
+    {#if chat.rooms.length === 0}<p class="empty soft">{t.noRooms} {#if !chat.isRestricted}<button type="button" class="link" onclick={() => onopen("browse")}>{t.findOne}</button>{/if}</p>
     {:else if layout.isUnreadOnly && !chat.rooms.some(isUnread)}
       <p class="empty soft">{words.allRead} <button type="button" class="link" onclick={() => layout.toggleFilter()}>{words.showAll}</button></p>
     {/if}

@@ -119,7 +119,7 @@
 <aside aria-label={t.memberList}>
   <header>
     <h2 class="grow">{t.memberList} <span class="soft">{(complete ? members.length : (room.member_count ?? members.length)).toLocaleString(language.locale)}</span></h2>
-    {#if admin}<button class="icon-button" type="button" aria-label={t.invitePeople} title={t.invitePeople} onclick={oninvite}><Icon name="invite" /></button>{/if}
+    {#if admin && !chat.isRestricted}<button class="icon-button" type="button" aria-label={t.invitePeople} title={t.invitePeople} onclick={oninvite}><Icon name="invite" /></button>{/if}
     <button class="icon-button" type="button" aria-label={t.closeMembers} title={t.close} onclick={onclose}><Icon name="close" /></button>
   </header>
   <div class="search"><input class="input" type="search" aria-label={t.searchMembers} placeholder={t.searchMembers} bind:value={text} autocomplete="off" spellcheck="false" /></div>

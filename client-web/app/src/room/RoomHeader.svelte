@@ -25,7 +25,7 @@
     { label: isFavourite ? t.removeFavourite : t.addFavourite, icon: "star", isPressed: isFavourite, run: () => settings.toggleFavourite(room.id) },
     !!chat.pins.of(room.id)?.length && { label: t.pinnedMessages, icon: "pin", run: () => onopen("pins") },
     isStored && !isNotices(room) && { label: words.files, icon: "file", run: () => onopen("files") },
-    !conversation && room.role !== "member" && { label: t.invitePeople, icon: "invite", run: () => onopen("invite") },
+    !conversation && room.role !== "member" && !chat.isRestricted && { label: t.invitePeople, icon: "invite", run: () => onopen("invite") },
     !conversation && { label: t.memberList, icon: "people", isExpanded: showsMembers, run: () => onopen("members") },
     { label: conversation ? t.aboutConversation : t.aboutRoom, icon: "settings", run: () => onopen("room") },
   ] satisfies (Action | false)[] as (Action | false)[]).filter((action) => action !== false));

@@ -21,10 +21,10 @@
     <p class="soft">{isNotices(room) ? t.aboutNotices : isOwnNotes(room, chat.me?.id) ? words.aboutNotes : t.startDirect(isolated(title))}</p>
   {:else}
     <h2>{t.startRoom(isolated(title))}</h2>
-    <p class="soft" dir="auto">{room.topic || (admin ? t.startHelp : t.beginningOf(isolated(title)))}</p>
+    <p class="soft" dir="auto">{room.topic || (admin && !chat.isRestricted ? t.startHelp : t.beginningOf(isolated(title)))}</p>
     {#if admin}
       <div class="line">
-        <button class="button" type="button" onclick={oninvite}><Icon name="invite" size={16} />{t.invitePeople}</button>
+        {#if !chat.isRestricted}<button class="button" type="button" onclick={oninvite}><Icon name="invite" size={16} />{t.invitePeople}</button>{/if}
         {#if !room.topic}<button class="button" type="button" onclick={onsettings}><Icon name="edit" size={16} />{t.setTopic}</button>{/if}
       </div>
     {/if}

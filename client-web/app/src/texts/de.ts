@@ -29,6 +29,7 @@ export const de: Texts = {
   administration: "Verwaltung",
   onlyAdministrators: "Diese Seite ist nur für die Admins dieses Servers.",
   administratorsCreateRooms: "Auf diesem Server legen nur Admins Räume an.",
+  beginAsGuest: "Du bist hier zu Gast. Räume erscheinen, wenn dich jemand einlädt.",
   beginWithoutCreating: "Tritt einem Raum bei oder schreib jemandem. Auf diesem Server legen nur Admins Räume an.",
   operator: "Serverbetreiber",
   archived: "Archiviert",

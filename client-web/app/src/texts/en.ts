@@ -30,6 +30,7 @@ export const en = {
   administration: "Administration",
   onlyAdministrators: "That page is only for the administrators of this server.",
   administratorsCreateRooms: "On this server, only administrators create rooms.",
+  beginAsGuest: "You are a guest here. Rooms appear when somebody invites you.",
   beginWithoutCreating: "Join a room, or write to somebody. On this server, only administrators create rooms.",
   operator: "Server operator",
   archived: "Archived",

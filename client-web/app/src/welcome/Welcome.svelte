@@ -46,7 +46,7 @@
   </div>
   <ul>
     {#if attachments.areAllowed}{@render step("camera", words.picture, hasPicture, picture)}{/if}
-    {@render step("people", words.colleagues, hasWritten, colleagues)}
+    {#if !chat.isRestricted}{@render step("people", words.colleagues, hasWritten, colleagues)}{/if}
     {@render step("bell", words.notifications, notifications.on, alerts)}
   </ul>
 </section>

@@ -5,7 +5,7 @@ import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
 import { isConversation } from "../conversations.js";
 import { steadyNow } from "../steady.js";
-import { BUILT_IN, isBuiltIn, type BuiltIn } from "./syntax.js";
+import { BUILT_IN, isBuiltIn, NOT_FOR_GUESTS, type BuiltIn } from "./syntax.js";
 
 /** A built-in command has no `bot` and no `host`. */
 export type Command = Pick<RoomCommand, "name"> & Partial<RoomCommand>;
@@ -15,6 +15,7 @@ const FRESH_MS = 30_000;
 
 /** Whether a built-in command can do anything in a room. */
 function fits(name: BuiltIn, room: ListedRoom): boolean {
+  if (chat.isRestricted && NOT_FOR_GUESTS.includes(name)) return false;
   if (name === "topic") return !isConversation(room);
   return name !== "invite" || (!isConversation(room) && room.role !== "member");
 }

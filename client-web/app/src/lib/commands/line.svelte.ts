@@ -8,7 +8,7 @@ import { fieldsOf, reason } from "../reasons.js";
 import { answers } from "./answers.svelte.js";
 import { BUILT_INS, Misuse } from "./builtin.js";
 import { catalogue } from "./catalogue.svelte.js";
-import { isBuiltIn, type TypedCommand } from "./syntax.js";
+import { isBuiltIn, NOT_FOR_GUESTS, type TypedCommand } from "./syntax.js";
 
 /** What is said above the field. */
 export interface Remark {
@@ -33,6 +33,7 @@ export class CommandLine {
     const written = drafts.get(place).text;
     this.remark = null;
     if (isBuiltIn(name)) {
+      if (chat.isRestricted && NOT_FOR_GUESTS.includes(name)) return void (this.remark = { text: words.notForGuests(name) });
       const run = () => void this.#run(place, name, written, () => BUILT_INS[name]({ room, place, text }));
       if (name !== "leave" || text || room.visibility !== "private") return run();
       return void (this.remark = { text: room.people ? t.askLeaveGroup : t.askLeave, offer: { label: t.leave, run } });

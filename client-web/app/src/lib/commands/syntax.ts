@@ -42,6 +42,8 @@ export function pauseOf(text: string): number | null {
 /** The names of the commands that the application carries out itself. A room's command with such a name is never run. */
 export const BUILT_IN = ["help", "topic", "invite", "mute", "unmute", "dm", "join", "create", "leave", "online", "away", "dnd", "invisible"] as const;
 export type BuiltIn = (typeof BUILT_IN)[number];
+/** Those that look for people or rooms, or create one. */
+export const NOT_FOR_GUESTS: readonly BuiltIn[] = ["invite", "dm", "join", "create"];
 export const isBuiltIn = (name: string): name is BuiltIn => (BUILT_IN as readonly string[]).includes(name);
 
 /** The pause before the next question for later answers to a command: it grows from 1 to 30 seconds. */
