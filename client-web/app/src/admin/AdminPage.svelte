@@ -8,6 +8,7 @@
   import "./admin.css";
   import { admin } from "./admin.svelte.js";
   import { api } from "./api.js";
+  import Backends from "./backends/Backends.svelte";
   import Health from "./health/Health.svelte";
   import Integrations from "./integrations/Integrations.svelte";
   import Invitations from "./invitations/Invitations.svelte";
@@ -43,6 +44,7 @@
   {:else if section === "settings"}<Settings />
   {:else if section === "health"}<Health />
   {:else if section === "activity"}<Activity />
+  {:else if section === "backends"}<Backends />
   {:else}<Integrations />{/if}
   {#if admin.question}<ActionDialog {...admin.question} onclose={() => (admin.question = null)} />{/if}
 </div>

@@ -3,8 +3,8 @@ import { filesOf, type Id, type List, type Millis, type Seq } from "@rookery/sdk
 import { chat } from "../lib/chat.svelte.js";
 import type { Cursor } from "./paged.js";
 import type {
-  Account, AccountDetails, ActivityEntry, ActivityFilter, AdminRoom, DailyUsage, HandOver, Health, Integration, Invitation, InvitationRequest,
-  Report, ReportedFile, ResetLink, Retention, RoomName, Settings, SettingsChange, StorageUse,
+  Account, AccountDetails, ActivityEntry, ActivityFilter, AdminRoom, Backend, DailyUsage, HandOver, Health, Integration, Invitation,
+  InvitationRequest, KeyRequest, Report, ReportedFile, ResetLink, Retention, RoomName, Settings, SettingsChange, StorageUse,
 } from "./resources.js";
 
 const PAGE_SIZE = 50;
@@ -27,6 +27,7 @@ export const api = {
   erase: (user: Id, password: string) => ask("POST", `admin/users/${user}/erase`, { password }),
   handOver: (user: Id, to: Id, password: string) => ask<HandOver>("POST", `admin/users/${user}/hand-over`, { to, password }),
   setRole: (user: Id, administrator: boolean, password: string) => ask("PUT", `admin/users/${user}/role`, { administrator, password }),
+  setGuest: (user: Id, isGuest: boolean) => ask(isGuest ? "PUT" : "DELETE", `admin/users/${user}/guest`),
 
   resetLinks: () => ask<List<ResetLink>>("GET", "admin/reset-links"),
   createResetLink: (user: Id, password: string) => ask<{ url: string; expires_at: Millis }>("POST", `admin/users/${user}/reset-link`, { password }),
@@ -70,4 +71,10 @@ export const api = {
 
   integrations: (cursor: Cursor) => page<Integration>("admin/integrations", cursor),
   switchIntegration: (id: Id, switched_off: boolean) => ask("PUT", `admin/integrations/${id}`, { switched_off }),
+
+  backends: () => ask<List<Backend>>("GET", "admin/backends"),
+  /** The first key creates its backend. */
+  createKey: (backend: string, request: KeyRequest, password: string) =>
+    ask<{ key: string }>("POST", `admin/backends/${encodeURIComponent(backend)}/keys`, { ...request, password }),
+  revokeKey: (backend: string, id: string) => ask("DELETE", `admin/backends/${backend}/keys/${id}`),
 };

@@ -3,6 +3,7 @@ import { Refusal, type Profile } from "@rookery/sdk";
 import { isolated } from "../lib/direction.js";
 import { sizeName } from "../lib/files.js";
 import { language, t } from "../lib/language.svelte.js";
+import { hasUserName } from "../lib/profiles.js";
 import { reason } from "../lib/reasons.js";
 import type { Retention } from "./resources.js";
 import { words } from "./texts/common.js";
@@ -10,7 +11,7 @@ import { words } from "./texts/common.js";
 /** An erased account has no display name. */
 export const nameOf = ({ display_name, name }: Profile): string => isolated(display_name || name);
 /** For questions: two people can have the same display name. */
-export const fullNameOf = (profile: Profile): string => `${nameOf(profile)} (@${profile.name})`;
+export const fullNameOf = (profile: Profile): string => (hasUserName(profile) ? `${nameOf(profile)} (@${profile.name})` : nameOf(profile));
 export const roomNameOf = ({ name }: { name?: string | null }): string => isolated(name || t.unnamedRoom);
 
 export const number = (value: number): string => value.toLocaleString(language.locale);

@@ -176,3 +176,26 @@ export interface ActivityFilter {
   since?: Millis;
   until?: Millis;
 }
+
+export const KEY_SCOPES = ["tokens", "users", "erase", "rooms", "write", "read"] as const;
+export type KeyScope = (typeof KEY_SCOPES)[number];
+export interface ApiKey {
+  id: string;
+  scopes: KeyScope[];
+  created_at: Millis;
+  /** Only a key that was replaced expires. */
+  expires_at?: Millis;
+}
+export interface Backend {
+  name: string;
+  display_name: string;
+  created_at: Millis;
+  keys: ApiKey[];
+  webhook?: { host: string; failures: number; last_error?: string };
+}
+export interface KeyRequest {
+  scopes: KeyScope[];
+  display_name?: string;
+  /** The id of a key, which then works for 24 more hours. */
+  replaces?: string;
+}

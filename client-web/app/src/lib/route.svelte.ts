@@ -7,7 +7,7 @@ export interface MailLinkRoute {
   secret: string;
 }
 
-export const ADMIN_SECTIONS = ["people", "invitations", "reports", "rooms", "settings", "health", "activity", "integrations"] as const;
+export const ADMIN_SECTIONS = ["people", "invitations", "reports", "rooms", "settings", "health", "activity", "integrations", "backends"] as const;
 export type AdminSection = (typeof ADMIN_SECTIONS)[number];
 
 /** The page for administrators. Without a section, the page chooses one. `id`: a user or room in that section. */

@@ -5,6 +5,7 @@
   import HeartPulse from "lucide/dist/esm/icons/heart-pulse.mjs";
   import KeyRound from "lucide/dist/esm/icons/key-round.mjs";
   import Mail from "lucide/dist/esm/icons/mail.mjs";
+  import Plug from "lucide/dist/esm/icons/plug.mjs";
   import ScrollText from "lucide/dist/esm/icons/scroll-text.mjs";
   import Settings from "lucide/dist/esm/icons/settings.mjs";
   import SquareSlash from "lucide/dist/esm/icons/square-slash.mjs";
@@ -15,7 +16,7 @@
   /** Apart from those of `Icon`, which every user loads. */
   const ICONS = {
     people: Users, invitations: UserPlus, reports: Flag, rooms: Hash, settings: Settings, health: HeartPulse, activity: ScrollText, integrations: Bot,
-    bot: Bot, incoming_webhook: Webhook, outgoing_webhook: Webhook, command: SquareSlash, key: KeyRound, mail: Mail,
+    backends: Plug, bot: Bot, incoming_webhook: Webhook, outgoing_webhook: Webhook, command: SquareSlash, key: KeyRound, mail: Mail,
   };
 </script>
 

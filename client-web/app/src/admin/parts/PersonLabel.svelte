@@ -2,9 +2,11 @@
   import type { Profile } from "@rookery/sdk";
   import type { Snippet } from "svelte";
   import { adminHref } from "../../lib/route.svelte.js";
+  import { handleOf } from "../../lib/profiles.js";
   import Avatar from "../../parts/Avatar.svelte";
   import AccountBadge from "../../parts/AccountBadge.svelte";
   import { nameOf } from "../format.js";
+  import { words } from "../texts/people.js";
 
   /** A user's picture and names. `isLink`: to their page, which bots don't have. `children`: tags after the name. */
   let { user, isLink = false, more = "", children }: { user: Profile; isLink?: boolean; more?: string | undefined; children?: Snippet } = $props();
@@ -19,7 +21,7 @@
       <AccountBadge profile={user} />
       {@render children?.()}
     </span>
-    <span class="cut soft tiny">@{user.name}{more ? ` · ${more}` : ""}</span>
+    <span class="cut soft tiny">{handleOf(user) || words.ofBackend}{more ? ` · ${more}` : ""}</span>
   </span>
 </span>
 

@@ -2,6 +2,7 @@
   import type { Profile } from "@rookery/sdk";
   import { chat } from "../../lib/chat.svelte.js";
   import { moment, t } from "../../lib/language.svelte.js";
+  import { hasUserName } from "../../lib/profiles.js";
   import { admin, type Question } from "../admin.svelte.js";
   import { api } from "../api.js";
   import { fullNameOf, nameOf, roomNameOf } from "../format.js";
@@ -44,6 +45,14 @@
     title: words.askRemoveRole(name), effects: [isSelf ? words.removeOwnRoleEffect : words.removeRoleEffect], act: words.removeRole, isDangerous: true, needsPassword: true,
     run: (password) => api.setRole(user.id, false, password).then(() => words.roleRemoved),
   });
+  const askRestrict = () => ask({
+    title: words.askRestrict(name), effects: words.restrictEffects, act: words.restrict,
+    run: () => api.setGuest(user.id, true).then(() => words.restricted),
+  });
+  const askUnrestrict = () => ask({
+    title: words.askUnrestrict(name), effects: [words.unrestrictEffect], act: words.unrestrict,
+    run: () => api.setGuest(user.id, false).then(() => words.unrestricted),
+  });
   const askHandOver = (to: Profile) => ask({
     title: words.askHandOver(name, fullNameOf(to)), effects: words.handOverEffects(nameOf(to)), act: words.handOver, needsPassword: true,
     async run(password) {
@@ -66,21 +75,25 @@
   });
 </script>
 
-<Group title={common.manage}>
-  <ul class="card rows">
-    <ActionRow {...words.rows.names} act={words.rename} onclick={() => (dialog = "rename")} />
-    {#if !user.disabled}
-      {#if !isSelf}
-        <ActionRow {...words.rows.password} act={words.createResetLink} onclick={askResetLink} />
-        <ActionRow {...words.rows.devices} act={t.signOutEverywhere} onclick={askSignOut} />
+<!-- A backend names its users, and signs them in. -->
+{#if hasUserName(user)}
+  <Group title={common.manage}>
+    <ul class="card rows">
+      <ActionRow {...words.rows.names} act={words.rename} onclick={() => (dialog = "rename")} />
+      {#if !user.disabled}
+        {#if !isSelf}
+          <ActionRow {...words.rows.password} act={words.createResetLink} onclick={askResetLink} />
+          <ActionRow {...words.rows.devices} act={t.signOutEverywhere} onclick={askSignOut} />
+        {/if}
+        {#if !user.guest}<ActionRow {...words.rows.role} act={isAdministrator ? words.removeRole : words.appoint} onclick={isAdministrator ? askRemoveRole : askAppoint} />{/if}
+        {#if !account.administration}<ActionRow {...words.rows.guest} act={user.guest ? words.unrestrict : words.restrict} onclick={user.guest ? askUnrestrict : askRestrict} />{/if}
       {/if}
-      <ActionRow {...words.rows.role} act={isAdministrator ? words.removeRole : words.appoint} onclick={isAdministrator ? askRemoveRole : askAppoint} />
-    {/if}
-  </ul>
-</Group>
+    </ul>
+  </Group>
+{/if}
 <Group title={words.leaving}>
   <ul class="card rows">
-    <ActionRow {...words.rows.handOver} act={words.handOver} onclick={() => (dialog = "recipient")} />
+    {#if hasUserName(user)}<ActionRow {...words.rows.handOver} act={words.handOver} onclick={() => (dialog = "recipient")} />{/if}
     {#if !isSelf}
       <ActionRow {...words.rows.access} act={user.disabled ? words.enable : words.disable} isDangerous={!user.disabled} onclick={user.disabled ? askEnable : askDisable} />
       <ActionRow {...words.rows.erase} act={words.erase} isDangerous onclick={askErase} />

@@ -1,6 +1,7 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
   import { moment, t } from "../../lib/language.svelte.js";
+  import { handleOf } from "../../lib/profiles.js";
   import { adminHref } from "../../lib/route.svelte.js";
   import Avatar from "../../parts/Avatar.svelte";
   import { admin } from "../admin.svelte.js";
@@ -28,7 +29,7 @@
   }
 </script>
 
-<Page title={user ? nameOf(user) : words.person} help={user ? `@${user.name}` : ""} parent="people">
+<Page title={user ? nameOf(user) : words.person} help={user ? handleOf(user) || words.ofBackend : ""} parent="people">
   {#snippet sign()}{#if user}<Avatar size="large" name={user.display_name} colour={user.colour} avatar={user.avatar} />{/if}{/snippet}
   {#snippet actions()}
     {#if user}<a class="button" href={adminHref("activity")} onclick={() => (admin.activity = { person: { id, name: nameOf(user) } })}>{common.showActivity}</a>{/if}

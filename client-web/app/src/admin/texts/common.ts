@@ -5,7 +5,7 @@ import { inEnglish, inGerman } from "./plural.js";
 const en = {
   sections: {
     people: "People", invitations: "Invitations", reports: "Reports", rooms: "Rooms", settings: "Settings", health: "Health", activity: "Activity",
-    integrations: "Bots and webhooks",
+    integrations: "Bots and webhooks", backends: "Backends",
   },
   open: " open",
   manage: "Manage",
@@ -27,7 +27,7 @@ const en = {
 const de: typeof en = {
   sections: {
     people: "Personen", invitations: "Einladungen", reports: "Meldungen", rooms: "Räume", settings: "Einstellungen", health: "Zustand", activity: "Aktivität",
-    integrations: "Bots und Webhooks",
+    integrations: "Bots und Webhooks", backends: "Backends",
   },
   open: " offen",
   manage: "Verwalten",
