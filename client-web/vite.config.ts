@@ -1,21 +1,24 @@
 import { fileURLToPath } from "node:url";
 import lightDark from "@csstools/postcss-light-dark-function";
 import { svelte } from "@sveltejs/vite-plugin-svelte";
-import { defineConfig } from "vite";
+import { defineConfig, type UserConfig } from "vite";
 import { oldestBrowsers } from "./browsers.js";
+import { element, inShadowRoot } from "./embed.js";
 import { emoji } from "./emoji.js";
 import { worker } from "./worker.js";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
-export default defineConfig({
+const alias = { "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"), "@rookery/sdk": here("sdk/src/index.ts") };
+
+const application = (): UserConfig => ({
   root: here("app"),
   // The server may be under a path.
   base: "./",
   plugins: [emoji(), worker(["rook.svg", "app.webmanifest"]), svelte({ configFile: here("svelte.config.js") }), oldestBrowsers()],
   // Safari has `light-dark()` only from 17.5 on.
   css: { postcss: { plugins: [lightDark({ preserve: false })] } },
-  resolve: { alias: { "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"), "@rookery/sdk": here("sdk/src/index.ts") } },
+  resolve: { alias },
   build: {
     outDir: here("dist"),
     emptyOutDir: true,
@@ -28,3 +31,22 @@ export default defineConfig({
     proxy: { "/v1": { target: "http://127.0.0.1:8080", ws: true }, "/.well-known": "http://127.0.0.1:8080" },
   },
 });
+
+const embed = (): UserConfig => ({
+  root: here("app"),
+  publicDir: false,
+  // Without `innerHTML`, which a page's policy may forbid.
+  plugins: [emoji(), svelte({ configFile: here("svelte.config.js"), compilerOptions: { fragments: "tree", discloseVersion: false } }), element(), oldestBrowsers()],
+  css: { postcss: { plugins: [lightDark({ preserve: false }), inShadowRoot] } },
+  resolve: { alias },
+  build: {
+    outDir: here("dist/embed"),
+    emptyOutDir: true,
+    reportCompressedSize: false,
+    // The element never loads the shell, which would only take time to compile.
+    rollupOptions: { external: /Shell\.svelte$/ },
+    lib: { entry: { chat: here("app/src/embed/element.ts"), client: here("app/src/embed/client.ts") }, formats: ["es"] },
+  },
+});
+
+export default defineConfig(({ mode }) => (mode === "embed" ? embed() : application()));

@@ -70,16 +70,19 @@ export class Front {
     const body = await readFile(file).catch(() => null);
     const cache = path.startsWith("/assets/") ? "public, max-age=31536000, immutable" : "no-cache";
     if (!body) return { status: 404, headers: {}, body: Buffer.alloc(0) };
-    const headers = { ...this.#headers, "content-type": TYPES[extname(file)] ?? "application/octet-stream", "cache-control": cache, vary: "accept-encoding" };
+    const headers = {
+      ...this.#headers, "content-type": TYPES[extname(file)] ?? "application/octet-stream", "cache-control": cache, vary: "accept-encoding",
+      ...(path.startsWith("/embed/") && { "access-control-allow-origin": "*" }),
+    };
     if (!String(asked.headers["accept-encoding"]).includes("gzip")) return { status: 200, headers, body };
     const compressed = this.#compressed.get(file) ?? gzipSync(body, { level: 9 });
     this.#compressed.set(file, compressed);
     return { status: 200, headers: { ...headers, "content-encoding": "gzip" }, body: compressed };
   }
 
-  /** The headers as if the browser had asked the server itself. */
+  /** The headers as if the browser had asked the server itself. The origin of another site stays. */
   #own({ headers }: IncomingMessage): IncomingHttpHeaders {
     const { host } = this.target();
-    return { ...headers, host, ...(headers.origin && { origin: `http://${host}` }) };
+    return { ...headers, host, ...(headers.origin === `http://${headers.host}` && { origin: `http://${host}` }) };
   }
 }

@@ -223,3 +223,20 @@ test("what a user has written for an event is set apart from the sentence about 
   expect(split({ type: "reason", reason: "spam" })).toEqual(["Reason: ", "spam", ""]);
   expect(split({ type: "topic", topic: "" })).toEqual(["ada removed the topic", "", ""]);
 });
+
+describe("the lines of a backend's room", () => {
+  const joined = (seq: number) => entry(seq, bob, "", { kind: "membership", body: { user: ada, change: "joined" } });
+  const changed = (seq: number) => entry(seq, bob, "", { kind: "room", body: {} });
+
+  test("its setup and the changes of its data are not shown, but who joins later is", () => {
+    const entries = [joined(1), entry(2, ada, "hi"), changed(3), entry(4, ada, "anybody?"), joined(5)];
+    expect(types(build(entries, { isManaged: true }))).toEqual(["day", "message", "message", "events"]);
+    expect(types(build(entries))).toEqual(["day", "events", "message", "events", "message", "events"]);
+  });
+
+  test("a flat list has the replies of threads, with what they answer", () => {
+    const entries = [entry(1, ada, "hi"), entry(2, bob, "", { kind: "reply", target: 1, body: { text: "hello", thread: true } })];
+    expect(messages(build(entries, { isFlat: true })).map(({ replyTo }) => replyTo)).toEqual([null, 1]);
+    expect(messages(build(entries))).toHaveLength(1);
+  });
+});

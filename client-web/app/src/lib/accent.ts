@@ -2,7 +2,7 @@
 import { channelsOf, contrast, isColour } from "./colour.js";
 
 /** What WCAG asks of normal text. */
-const READABLE = 4.5;
+export const READABLE = 4.5;
 const STEPS = 100;
 
 /** From `app.css`: the page, and the surface with the least contrast to the accent. `goal`: the lightness that is always readable. */
@@ -19,9 +19,9 @@ export interface Accent {
   wash: string;
 }
 
-const hex = (channels: number[]): string => `#${channels.map((value) => Math.round(value * 255).toString(16).padStart(2, "0")).join("")}`;
+export const hex = (channels: number[]): string => `#${channels.map((value) => Math.round(value * 255).toString(16).padStart(2, "0")).join("")}`;
 
-function mix(base: string, colour: string, share: number): string {
+export function mix(base: string, colour: string, share: number): string {
   const added = channelsOf(colour);
   return hex(channelsOf(base).map((value, at) => value + (added[at]! - value) * share));
 }
@@ -35,9 +35,9 @@ function withLightness(colour: string, goal: number, share: number): string {
   return hex(channels.map((value) => to + (value - from) * scale));
 }
 
-/** The readable accent that is closest to `colour` (#rrggbb). */
-export function accentOf(colour: string, theme: Theme): Accent {
-  const { page, worst, goal, washShare } = THEMES[theme];
+/** The readable accent that is closest to `colour` (#rrggbb). `surfaces` replace those of the theme. */
+export function accentOf(colour: string, theme: Theme, surfaces?: { page: string; worst: string }): Accent {
+  const { page, worst, goal, washShare } = { ...THEMES[theme], ...surfaces };
   for (let step = 0; ; step++) {
     const accent = withLightness(colour, goal, step / STEPS);
     const wash = mix(page, accent, washShare);

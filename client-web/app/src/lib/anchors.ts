@@ -1,5 +1,6 @@
 /** Links that others have written: those to this application stay in its tab, and all others open a new one. */
 import type { HTMLAnchorAttributes } from "svelte/elements";
+import { isEmbedded } from "./host.js";
 import { parseRoute, router } from "./route.svelte.js";
 
 /** The hash of an address that leads to a room, a message or an invitation of this server. */
@@ -18,6 +19,6 @@ export function follow(event: MouseEvent, hash: string): void {
 
 /** The attributes of a link besides its `href`, which has been checked. */
 export function opening(href: string): HTMLAnchorAttributes {
-  const hash = ownHash(href);
+  const hash = !isEmbedded && ownHash(href);
   return { title: href, rel: "noopener noreferrer nofollow", ...(hash ? { onclick: (event) => follow(event, hash) } : { target: "_blank" }) };
 }

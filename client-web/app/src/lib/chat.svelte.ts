@@ -14,6 +14,7 @@ import { deleteDraftFiles } from "./draftfiles.js";
 import { clock } from "./clock.svelte.js";
 import { deleteCopy, readCopy, writeCopy, type Copy } from "./cache.js";
 import { chosenName, isConversation, isNotices, isOwnNotes } from "./conversations.js";
+import { host, isEmbedded } from "./host.js";
 import { t } from "./language.svelte.js";
 import type { MessageLine } from "./lines.js";
 import { RoomLog } from "./log.svelte.js";
@@ -61,7 +62,8 @@ interface Link {
 }
 
 class Chat {
-  readonly rookery = new Rookery({ server, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
+  readonly rookery = new Rookery(isEmbedded ? { server, token: () => host.token() }
+    : { server, deviceLabel: deviceLabel(), spread: true, encryption: async () => (await loadShell()).loadEncryption() });
   /** What the page shows of encryption. Loaded with the first encrypted room. */
   encryption = $state.raw<EncryptionParts>();
   phase = $state<"starting" | "signed_out" | "ready">("starting");
@@ -110,11 +112,8 @@ class Chat {
 
   constructor() {
     const { rookery } = this;
-    rookery.on("session", (session) => {
-      this.#showServer(session.server ?? {});
-      this.#signedIn(session.user);
-    });
-    rookery.on("signed_out", ({ reason }) => void this.#signedOut(reason));
+    // The element has `embed/session.svelte.ts` instead.
+    if (!isEmbedded) this.#followSession();
     rookery.on("state", ({ retryAt, ...link }) => {
       this.link = { ...link, ...(retryAt !== undefined && { retryAt: steadyNow() + retryAt - Date.now() }) };
       if (link.state !== "ready") return;
@@ -123,7 +122,6 @@ class Chat {
         log.unfurler.refresh();
       }
     });
-    preferences.begin(rookery, this.tellError);
     rookery.on("rooms", (rooms) => {
       if (!this.started) return;
       const show = () => (this.rooms = rooms);
@@ -146,7 +144,6 @@ class Chat {
     });
     rookery.on("sent", () => this.#batch.hurry());
     rookery.on("status", ({ status }) => (this.status = status));
-    rookery.on("closed", ({ room, code }) => this.#closed(room, code));
     rookery.on("skipped", ({ room }) => {
       this.tell(t.missedMany);
       this.#logs.get(room)?.present.refresh();
@@ -161,14 +158,25 @@ class Chat {
         if (isMessage(entry) && entry.from === this.me?.id && entry.seq > read_seq) rookery.markRead(room, entry.seq);
       }
     });
+    rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));
+    rookery.people.on("presence", (users) => users.forEach((user) => this.presence.set(user.user, user.status)));
+    rookery.people.on("typing", ({ room, users }) => this.typing.set(room, users));
+  }
+
+  #followSession(): void {
+    const { rookery } = this;
+    rookery.on("session", (session) => {
+      this.#showServer(session.server ?? {});
+      this.#signedIn(session.user);
+    });
+    rookery.on("signed_out", ({ reason }) => void this.#signedOut(reason));
+    rookery.on("closed", ({ room, code }) => this.#closed(room, code));
+    preferences.begin(rookery, this.tellError);
     // A tab that shows only the copy has no session whose end it could hear of.
     browser.onchange((name, value) => {
       if (name === SIGNED_IN && value === null && this.phase === "ready" && !rookery.auth.session) void this.#signedOut("ended", true);
     });
     addEventListener("online", () => void this.again());
-    rookery.people.on("profiles", (profiles) => profiles.forEach((profile) => this.profiles.set(profile.id, profile)));
-    rookery.people.on("presence", (users) => users.forEach((user) => this.presence.set(user.user, user.status)));
-    rookery.people.on("typing", ({ room, users }) => this.typing.set(room, users));
   }
 
   /** Whether somebody has signed in here before. */
@@ -286,8 +294,8 @@ class Chat {
   }
 
   /** Hides the link previews of one of the user's messages for everybody, or shows them again. */
-  hidePreviews(room: Id, { seq, text, files }: MessageLine, isHidden: boolean): void {
-    this.rookery.send(room, editOf(text, files, isHidden), { kind: "edit", target: seq });
+  hidePreviews(room: Id, { seq, text, files, body }: MessageLine, isHidden: boolean): void {
+    this.rookery.send(room, editOf(text, files, isHidden, body["data"]), { kind: "edit", target: seq });
   }
 
   room(id: Id): ListedRoom | undefined {
@@ -438,6 +446,7 @@ class Chat {
   }
 
   #copyLater(): void {
+    if (isEmbedded) return;
     this.#copyTimer ??= setTimeout(() => {
       this.#copyTimer = undefined;
       if (this.started && this.me) void writeCopy(this.#copy(this.me));

@@ -1,4 +1,5 @@
 /** Small tables in the browser, each in a database of its own. A browser may refuse storage: then everything here fails. */
+import { isEmbedded } from "./host.js";
 
 const TABLE = "copies";
 /** A later version with another shape does not read this one. */
@@ -12,6 +13,7 @@ const done = <T>(request: IDBRequest<T>): Promise<T> =>
 
 /** Returns what `work` asks of the table. */
 export async function within<T>(name: string, mode: IDBTransactionMode, work: (table: IDBObjectStore) => IDBRequest<T>): Promise<T> {
+  if (isEmbedded) throw new Error("the element keeps no copies");
   const opening = indexedDB.open(name, VERSION);
   opening.onupgradeneeded = () => {
     for (const old of opening.result.objectStoreNames) opening.result.deleteObjectStore(old);

@@ -15,6 +15,8 @@ export interface Edit {
   files: readonly FileInfo[];
   /** Its link previews are hidden, and stay so. */
   hidesPreviews?: boolean;
+  /** A product's own data, which stays. */
+  data?: unknown;
   before: { text: string; files: number; mentions: Mentions };
 }
 

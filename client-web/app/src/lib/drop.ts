@@ -3,16 +3,19 @@ import type { Attachment } from "svelte/attachments";
 import { messageTexts as words } from "../texts/messages.js";
 import { chat } from "./chat.svelte.js";
 import { readFolder } from "./folder.js";
+import { isEmbedded } from "./host.js";
 
 const hasFiles = (event: DragEvent): boolean => !!event.dataTransfer?.types.includes("Files");
 
 // Beside a place for them, the browser would leave the page and open the file.
-addEventListener("dragover", (event) => {
-  if (!hasFiles(event) || event.defaultPrevented) return;
-  event.preventDefault();
-  event.dataTransfer!.dropEffect = "none";
-});
-addEventListener("drop", (event) => hasFiles(event) && event.preventDefault());
+if (!isEmbedded) {
+  addEventListener("dragover", (event) => {
+    if (!hasFiles(event) || event.defaultPrevented) return;
+    event.preventDefault();
+    event.dataTransfer!.dropEffect = "none";
+  });
+  addEventListener("drop", (event) => hasFiles(event) && event.preventDefault());
+}
 
 /** A drop's items can be read only during its event, so all are taken before the first `await`. */
 async function filesIn({ items }: DataTransfer): Promise<File[]> {

@@ -1,4 +1,5 @@
 /** Leads what the user types to a message field, wherever the focus is. */
+import { isEmbedded } from "./host.js";
 import { isShortcut } from "./keys.js";
 
 /** Elements that use typed keys themselves. */
@@ -49,9 +50,11 @@ function onkeydown(event: KeyboardEvent): void {
   field.form?.requestSubmit();
 }
 
-addEventListener("pointerdown", (event) => {
-  isFocusIncidental = true;
-  used(event);
-}, { capture: true });
-addEventListener("focusin", used);
-addEventListener("keydown", onkeydown);
+if (!isEmbedded) {
+  addEventListener("pointerdown", (event) => {
+    isFocusIncidental = true;
+    used(event);
+  }, { capture: true });
+  addEventListener("focusin", used);
+  addEventListener("keydown", onkeydown);
+}

@@ -4,8 +4,8 @@
  * Hides the keys of an input method, such as the Enter that confirms a conversion, from the whole application. Safari ends the
  * composition before it reports that key, and marks it with the code 229 alone.
  */
-export function guardInputMethods(): void {
-  addEventListener("keydown", (event) => {
+export function guardInputMethods(root: Pick<Window, "addEventListener"> = window): void {
+  root.addEventListener("keydown", (event) => {
     if (!event.isComposing && event.keyCode !== 229) return;
     event.stopPropagation();
     // The browser itself would send a form, or close a dialog.

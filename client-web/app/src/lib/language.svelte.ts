@@ -1,6 +1,7 @@
 /** The texts of the application, and times, in the user's language. */
 import { en, type Texts } from "../texts/en.js";
 import { daysBefore, midnight } from "./calendar.js";
+import { isEmbedded } from "./host.js";
 import { ownName } from "./place.js";
 import { openCache } from "./storage.js";
 
@@ -31,6 +32,7 @@ class Language {
     this.code = code;
     this.texts = texts;
     this.locale = navigator.languages.find((locale) => locale.toLowerCase().startsWith(code)) ?? code;
+    if (isEmbedded) return;
     document.documentElement.lang = code;
     void openCache(FOR_WORKER).then((cache) => cache?.put("/language", new Response(code))).catch(() => {});
   }

@@ -1,4 +1,5 @@
 /** On a phone, Back closes what is open on top: each layer is an entry of the browser's history. What fills the window does so everywhere. */
+import { focusedElement, isEmbedded } from "./host.js";
 import { isNarrow } from "./platform.js";
 import { router } from "./route.svelte.js";
 
@@ -8,14 +9,14 @@ const open = new Set<number>();
 const topmost = (): number | undefined => (history.state as { layer?: number } | null)?.layer;
 
 // A layer that another one has replaced leaves its entry behind: Back passes it.
-addEventListener("popstate", () => {
+if (!isEmbedded) addEventListener("popstate", () => {
   const id = topmost();
   if (id !== undefined && !open.has(id)) router.back();
 });
 
 /** Adds an entry for something that has opened. Returns what has to be called when it has closed. `always`: in wide windows, too. */
 export function layer(onback: () => void, always = false): () => void {
-  if (!always && !isNarrow()) return () => {};
+  if (isEmbedded || (!always && !isNarrow())) return () => {};
   const id = ++last;
   const before = topmost();
   const state = { ...(history.state as object | null), layer: id };
@@ -38,7 +39,7 @@ export function layer(onback: () => void, always = false): () => void {
 
 /** Opens a dialog as a layer. Returns what has to be called when it has closed, which gives the keyboard back. */
 export function modal(dialog: HTMLDialogElement, onback: () => void, always = false): () => void {
-  const before = document.activeElement;
+  const before = focusedElement();
   dialog.showModal();
   const closed = layer(onback, always);
   return () => {

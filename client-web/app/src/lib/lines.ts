@@ -109,6 +109,8 @@ export interface LineOptions {
   group?: boolean;
   /** A backend manages the room. How it was set up is not shown, nor changes of its data. */
   isManaged?: boolean;
+  /** Replies in threads are shown among the other messages. */
+  isFlat?: boolean;
   /** Shows the thread that begins with this message: its entries without those of the room. They are not consecutive. */
   thread?: Seq | undefined;
   /** What there is to say about an entry of an encrypted room. */
@@ -274,7 +276,7 @@ export class Lines {
 
   /** Counts a reply in its thread. Returns whether the room does not show it. */
   #isElsewhere(entry: Entry): boolean {
-    if (this.#options.thread) return false;
+    if (this.#options.thread || this.#options.isFlat) return false;
     const root = threadOf(entry);
     // A deleted reply does not say where it was.
     if (root === null) return !!entry.masked && entry.kind === "reply" && !!this.message(entry.target!)?.thread;

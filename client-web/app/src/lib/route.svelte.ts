@@ -1,5 +1,6 @@
 /** The current page, from the hash of the address. */
 import type { Id, Seq } from "@rookery/sdk";
+import { isEmbedded } from "./host.js";
 
 /** The page behind a link in a mail. */
 export interface MailLinkRoute {
@@ -144,4 +145,14 @@ class Router {
   }
 }
 
-export const router = new Router();
+/** The element's router, which has no history. It shows one room, and its route only says which message to scroll to. */
+class MemoryRouter implements Pick<Router, keyof Router> {
+  current = $state.raw<Route>({ page: "rooms" });
+  go = (hash: string): void => void (this.current = parseRoute(hash));
+  replace = this.go;
+  back = (): void => {};
+  recall = (): undefined => undefined;
+  remember = (): void => {};
+}
+
+export const router: Pick<Router, keyof Router> = isEmbedded ? new MemoryRouter() : new Router();

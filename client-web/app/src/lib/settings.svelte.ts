@@ -1,5 +1,6 @@
 /** What the user has chosen, on all devices: colours, density, text size, language, favourite rooms, saved messages, where to continue reading. */
 import type { Id, Seq } from "@rookery/sdk";
+import { isEmbedded } from "./host.js";
 import { preferences } from "./preferences.svelte.js";
 
 export const THEMES = ["system", "light", "dark"] as const;
@@ -79,6 +80,6 @@ class Settings {
 
 export const settings = new Settings();
 
-$effect.root(() => {
+if (!isEmbedded) $effect.root(() => {
   $effect(() => void Object.assign(document.documentElement.dataset, { theme: settings.theme, density: settings.density, textSize: settings.textSize }));
 });

@@ -2,6 +2,7 @@
  * Small values in the browser. Nothing here fails: what a browser blocks, or has no room for, is kept until the page is closed. Only
  * this file uses `localStorage` and `sessionStorage`.
  */
+import { isEmbedded } from "./host.js";
 import { ownName } from "./place.js";
 
 const PREFIX = ownName("rookery.");
@@ -68,13 +69,14 @@ function parse(text: string | null): unknown {
   }
 }
 
-/** What this browser keeps, whoever uses it. What is about a person belongs into `account.ts`. */
-export const browser = new Values(() => localStorage);
+/** What this browser keeps, whoever uses it. What is about a person belongs into `account.ts`. Nobody signs out of the element, so its values end with the tab. */
+export const browser = new Values(() => (isEmbedded ? sessionStorage : localStorage));
 /** What outlasts a reload of this tab. */
 export const tab = new Values(() => sessionStorage);
 
-/** Undefined on pages without encryption, and where the browser blocks it. */
+/** Undefined on pages without encryption, where the browser blocks it, and in the element. */
 export async function openCache(name: string): Promise<Cache | undefined> {
+  if (isEmbedded) return undefined;
   try {
     return await caches.open(name);
   } catch {

@@ -4,6 +4,7 @@ import { chat } from "./chat.svelte.js";
 import { catalogue, type Command } from "./commands/catalogue.svelte.js";
 import { isMeant } from "./completion.js";
 import { emojiGroups, findEmoji, type Emoji } from "./emoji.svelte.js";
+import { isEmbedded } from "./host.js";
 import { NAMES_OF_EVERYBODY } from "./mentions.js";
 import type { RoomPeople } from "./people.js";
 import { roomLinks } from "./roomlinks.svelte.js";
@@ -31,7 +32,8 @@ export class Suggester {
    */
   async suggest(word: string, only: Mentions | "anybody" | undefined): Promise<void> {
     this.word = word;
-    if (!word) return this.close();
+    // The element has no commands, and no other rooms.
+    if (!word || (isEmbedded && /^[/#]/.test(word))) return this.close();
     if (word.startsWith("/")) return this.#suggestCommands(word);
     if (word.startsWith("#")) return this.#suggestRooms(word);
     // Enter must not take somebody who was found for an earlier word while the server is asked.

@@ -1,5 +1,6 @@
 /** The threads that the user follows. */
 import type { FollowedThread, Id, Rookery, Seq } from "@rookery/sdk";
+import { isEmbedded } from "./host.js";
 import { preferences } from "./preferences.svelte.js";
 
 /** Replies in short succession load the list once. */
@@ -20,6 +21,7 @@ export class Threads {
   #timer: ReturnType<typeof setTimeout> | undefined;
 
   constructor(private readonly rookery: Rookery) {
+    if (isEmbedded) return;
     rookery.on("state", ({ state }) => {
       // Perhaps the user is signing out. Otherwise the next connection loads them.
       clearTimeout(this.#timer);

@@ -4,6 +4,8 @@
  */
 import { Refusal, type Auth, type Entry, type Id, type List, type Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
+import { isEmbedded } from "./host.js";
+import { onServer } from "./place.js";
 import { steadyNow } from "./steady.js";
 import { NOTHING, unfurledOf, type Unfurled } from "./unfurls.js";
 
@@ -25,6 +27,12 @@ interface Wish {
   seq: Seq;
   subject: string;
 }
+
+/** In another product's page, pictures need whole URLs, and no link can lead to another room. */
+const forElement = ({ previews, pictures }: Unfurled): Unfurled => ({
+  previews: previews.flatMap((one) => (one.type === "page" ? { ...one, picture: one.picture && onServer(one.picture) } : [])),
+  pictures: new Map([...pictures].map(([url, path]) => [url, onServer(path)])),
+});
 
 /** See the top of this file. */
 export class Unfurler {
@@ -113,7 +121,7 @@ export class Unfurler {
   }
 
   #keep(seq: Seq, subject: string, item: unknown): void {
-    if (item) this.#known.set(seq, { ...unfurledOf(item), subject });
+    if (item) this.#known.set(seq, { ...(isEmbedded ? forElement(unfurledOf(item)) : unfurledOf(item)), subject });
     else this.#known.delete(seq);
     for (const kept of [this.#known, this.#asked]) if (kept.size > KEPT_MOST) kept.delete(kept.keys().next().value!);
     this.round += 1;

@@ -21,9 +21,9 @@ const ID = /^[0-9a-f]{32}$/;
 export const hasLinks = (text: string): boolean => /https?:\/\/|www\./i.test(text);
 export const hidesPreviews = (body: Body): boolean => body["previews"] === false;
 
-/** The body of an edit. It replaces the whole body, so it repeats the files and that the previews are hidden. */
-export const editOf = (text: string, files: readonly FileInfo[], isHidden: boolean): Body =>
-  ({ text, ...(files.length && { files }), ...(isHidden && { previews: false }) });
+/** The body of an edit. It replaces the whole body, so it repeats the files, that the previews are hidden, and a product's own data. */
+export const editOf = (text: string, files: readonly FileInfo[], isHidden: boolean, data?: unknown): Body =>
+  ({ text, ...(files.length && { files }), ...(isHidden && { previews: false }), ...(data !== undefined && { data }) });
 
 /** Empty unless it is a path on this server: `//host` and `/\host` lead elsewhere. */
 const pathOf = (value: unknown): string => (typeof value === "string" && /^\/(?!\/)[\w/.~%?=&-]+$/.test(value) ? value : "");

@@ -4,9 +4,9 @@
   import { t } from "../lib/language.svelte.js";
   import AvatarImage from "./AvatarImage.svelte";
 
-  /** `avatar`: the id of their picture. Without one, there are initials. */
-  let { name, colour, avatar, size = "normal", status }: {
-    name: string; colour: string; avatar: string | undefined; size?: "small" | "normal" | "large"; status?: PresenceStatus | undefined;
+  /** `avatar`: the id of their picture. `picture`: the URL of one that a backend has named. Without both, there are initials. */
+  let { name, colour, avatar, picture, size = "normal", status }: {
+    name: string; colour: string; avatar: string | undefined; picture?: string | undefined; size?: "small" | "normal" | "large"; status?: PresenceStatus | undefined;
   } = $props();
   const WIDTHS = { small: 22, normal: 36, large: 64 };
   /** One letter where two could not be read. */
@@ -16,7 +16,7 @@
 
 <span class="avatar {size}">
   <!-- No text: it would be part of what a button around it says. -->
-  <span class="face" data-letters={letters} {@attach painted(colour)}><AvatarImage {avatar} width={WIDTHS[size]} /></span>
+  <span class="face" data-letters={letters} {@attach painted(colour)}><AvatarImage {avatar} {picture} width={WIDTHS[size]} /></span>
   {#if present}<span class="dot {status}"></span>{/if}
   {#if status}<span class="unseen">({t.status[status]})</span>{/if}
 </span>

@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
+  import { focusedElement } from "../lib/host.js";
   import { t } from "../lib/language.svelte.js";
   import { closeOnBackdrop, modal } from "../lib/layers.js";
   import Icon from "./Icon.svelte";
@@ -10,7 +11,7 @@
   function show(dialog: HTMLDialogElement) {
     const closed = modal(dialog, onclose);
     // Without a field to begin with, the first stop would be the button that closes it.
-    if (document.activeElement?.closest("header")) dialog.querySelector<HTMLElement>(".inside")!.focus();
+    if (focusedElement()?.closest("header")) dialog.querySelector<HTMLElement>(".inside")!.focus();
     return closed;
   }
 </script>

@@ -1,5 +1,6 @@
 <script lang="ts">
   import { emojiGroups, findEmoji, likes, type Emoji } from "../lib/emoji.svelte.js";
+  import { focusedElement, isEmbedded } from "../lib/host.js";
   import { t } from "../lib/language.svelte.js";
   import { update } from "../lib/update.svelte.js";
   import Popover from "./Popover.svelte";
@@ -33,7 +34,7 @@
 
   function onkeydown(event: KeyboardEvent) {
     const buttons = [...(grid?.querySelectorAll("button") ?? [])];
-    const at = buttons.indexOf(document.activeElement as HTMLButtonElement);
+    const at = buttons.indexOf(focusedElement() as HTMLButtonElement);
     if (event.key === "Enter" && event.target instanceof HTMLInputElement && shown[0] && text.trim()) {
       event.preventDefault();
       return pick(likes.toned(shown[0]));
@@ -66,7 +67,7 @@
     {/if}
     <div class="grid" bind:this={grid} role="group" aria-label={text.trim() ? t.searchEmoji : t.emojiGroupNames[group]}>
       {#each shown as emoji, at (emoji.emoji)}{@render choice(likes.toned(emoji), emoji.name, at === 0)}{/each}
-      {#if failed}<p class="soft tiny">{update.ready ? t.newVersion : t.somethingWrong} <a href={location.href} onclick={reload}>{t.reload}</a></p>{:else if text.trim() && groups.length && !shown.length}<p class="soft tiny">{t.nothingFound}</p>{/if}
+      {#if failed}<p class="soft tiny">{update.ready ? t.newVersion : t.somethingWrong} {#if !isEmbedded}<a href={location.href} onclick={reload}>{t.reload}</a>{/if}</p>{:else if text.trim() && groups.length && !shown.length}<p class="soft tiny">{t.nothingFound}</p>{/if}
     </div>
     <div class="tones" role="group" aria-label={t.skinTone}>
       {#each ["✋", "✋🏻", "✋🏼", "✋🏽", "✋🏾", "✋🏿"] as hand, tone (hand)}<button type="button" aria-label="{t.skinTone} {tone + 1}" aria-pressed={likes.tone === tone} onclick={() => likes.choose(tone)}>{hand}</button>{/each}

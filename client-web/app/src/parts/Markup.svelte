@@ -4,6 +4,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { directionOf } from "../lib/direction.js";
   import { shortcodes } from "../lib/emoji.svelte.js";
+  import { isEmbedded } from "../lib/host.js";
   import { t } from "../lib/language.svelte.js";
   import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup.js";
   import { NAMES_OF_EVERYBODY, personIn } from "../lib/mentions.js";
@@ -54,7 +55,7 @@
 
 {#snippet link(href: string, children: Inline[])}<a {href} {...opening(href)} tabindex={stop}>{@render run(children, true)}</a>{/snippet}
 
-{#snippet words(written: string)}{#each splitAtTags(shortcodes.replace(written), (tag) => roomLinks.find(tag, rooms)) as { text, room }}{#if room}<a class="mention" href={roomHref(room)} dir="auto" tabindex={stop} onclick={(event) => follow(event, roomHref(room))}>{text}</a>{:else}{text}{/if}{/each}{/snippet}
+{#snippet words(written: string)}{#each splitAtTags(shortcodes.replace(written), (tag) => (isEmbedded ? undefined : roomLinks.find(tag, rooms))) as { text, room }}{#if room}<a class="mention" href={roomHref(room)} dir="auto" tabindex={stop} onclick={(event) => follow(event, roomHref(room))}>{text}</a>{:else}{text}{/if}{/each}{/snippet}
 
 {#snippet end(block: Block | null | undefined)}{#if remark && block === lastParagraph}{" "}<span class="remark soft tiny" dir="auto">{remark}</span>{/if}{/snippet}
 

@@ -1,5 +1,6 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
+  import { focusedElement } from "../lib/host.js";
   import { layer } from "../lib/layers.js";
 
   /** What opens at a button: a menu or a small panel. A press elsewhere and Escape close it; on a phone it stands at the lower edge. */
@@ -22,7 +23,7 @@
     return () => {
       closed();
       observer.disconnect();
-      if (element.contains(document.activeElement) || document.activeElement === document.body) anchor.focus({ preventScroll: true });
+      if (element.contains(focusedElement()) || document.activeElement === document.body) anchor.focus({ preventScroll: true });
     };
   }
 
@@ -37,7 +38,7 @@
   }
 
   function onpointerdown(event: PointerEvent) {
-    const target = event.target as Node;
+    const target = event.composedPath()[0] as Node;
     // A button closes what it has opened by itself.
     if (!popover.contains(target) && !(anchor.matches("button") && anchor.contains(target))) onclose();
   }
@@ -50,13 +51,13 @@
     } else if (role === "menu" && (event.key === "ArrowDown" || event.key === "ArrowUp")) {
       event.preventDefault();
       const items = [...popover.querySelectorAll<HTMLElement>("[role^=menuitem]")];
-      const at = items.indexOf(document.activeElement as HTMLElement) + (event.key === "ArrowDown" ? 1 : -1);
+      const at = items.indexOf(focusedElement() as HTMLElement) + (event.key === "ArrowDown" ? 1 : -1);
       items.at(at % items.length)?.focus();
     } else if (role === "menu" && event.key === "Tab") onclose();
   }
 </script>
 
-<svelte:window onpointerdowncapture={onpointerdown} onresize={place} />
+<svelte:window onpointerdowncapture={onpointerdown} onresize={place} onscroll={place} />
 
 <!-- The keys are for what is inside. -->
 <div class="popover" popover="manual" tabindex="-1" {role} aria-label={label} {onkeydown} {@attach show}>{@render children()}</div>

@@ -43,7 +43,7 @@
   <div class="card">
     {#if profile}
       {@const status = me ? chat.status : (chat.presence.get(user) ?? "offline")}
-      <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} size="large" {status} />
+      <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} picture={profile.picture} size="large" {status} />
       <div>
         <h2><bdi>{profile.display_name}</bdi>{me ? t.isYou : ""} <AccountBadge profile={profile} /></h2>
         <p class="soft">{[handleOf(profile), !(profile.bot && status === "offline") && t.status[status]].filter(Boolean).join(" · ")}</p>

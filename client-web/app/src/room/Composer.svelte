@@ -13,6 +13,7 @@
   import { likes } from "../lib/emoji.svelte.js";
   import { takesTyping } from "../lib/fields.js";
   import { gist } from "../lib/gist.js";
+  import { isEmbedded } from "../lib/host.js";
   import { isShortcut } from "../lib/keys.js";
   import { t } from "../lib/language.svelte.js";
   import type { Intent, MessageLine } from "../lib/lines.js";
@@ -48,7 +49,7 @@
   const id = $props.id();
   /** Drafts of threads have names of their own. */
   const place = $derived(thread === undefined ? room.id : `${room.id}.${thread}`);
-  const label = $derived(thread === undefined ? t.messageTo(chat.title(room)) : t.replyInThread);
+  const label = $derived(isEmbedded ? t.writeMessage : thread === undefined ? t.messageTo(chat.title(room)) : t.replyInThread);
   const { reply, edit } = $derived(drafts.get(place));
   const text = $derived(edit?.text ?? drafts.get(place).text);
   let alsoInRoom = $state(false);
@@ -59,8 +60,8 @@
   const commandLine = new CommandLine(() => room, () => place, () => thread);
   /** Indentation belongs to the text; empty lines around it do not. */
   const said = $derived(isBlank(text) ? "" : text.replace(/^(?:[ \t]*\n)+/, "").trimEnd());
-  /** A message that is being corrected is text, whatever it begins with. */
-  const typed = $derived(edit ? null : readTyped(said));
+  /** A message that is being corrected is text, whatever it begins with. The element has no commands. */
+  const typed = $derived(edit || isEmbedded ? null : readTyped(said));
   const hint = $derived(typed?.type === "command" && !suggester.list.length && !commandLine.remark ? catalogue.find(room, typed.name) : undefined);
   /** The message that is answered, as it was on the screen. After a reload, the server has it. */
   let answered = $state.raw<MessageLine | null>(null);
@@ -81,7 +82,7 @@
 
   onMount(() => {
     drafts.reload(place);
-    if (!touch) area.focus({ preventScroll: true });
+    if (!touch && !isEmbedded) area.focus({ preventScroll: true });
     return () => commandLine.close();
   });
   const isOnline = $derived(chat.link.state === "ready");
@@ -109,12 +110,12 @@
     if (intent.type === "edit") {
       const { seq, body, text, files, mentions } = intent.line;
       const before = { text, files: files.length, mentions };
-      if (edit?.seq !== seq || intent.text !== undefined) drafts.change(place, { edit: { seq, text: intent.text ?? text, files, hidesPreviews: hidesPreviews(body), before } });
+      if (edit?.seq !== seq || intent.text !== undefined) drafts.change(place, { edit: { seq, text: intent.text ?? text, files, hidesPreviews: hidesPreviews(body), data: body["data"], before } });
     } else {
       const written = drafts.get(place).text;
       answered = intent.type === "reply" ? intent.line : null;
       drafts.change(place, {
-        text: [escaped(intent.text ?? ""), written].filter((part) => part?.trim()).join("\n"), edit: undefined, reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
+        text: [isEmbedded ? intent.text : escaped(intent.text ?? ""), written].filter((part) => part?.trim()).join("\n"), edit: undefined, reply: answered ? { seq: answered.seq, from: answered.from } : undefined,
       });
     }
     if (intent.files?.length) void attach(intent.files);
@@ -153,8 +154,8 @@
     finish();
   }
 
-  function correct({ seq, files, hidesPreviews = false, before }: Edit, text: string) {
-    if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, editOf(text, files, hidesPreviews), { kind: "edit", target: seq });
+  function correct({ seq, files, hidesPreviews = false, data, before }: Edit, text: string) {
+    if (text !== before.text || files.length !== before.files) chat.rookery.send(room.id, editOf(text, files, hidesPreviews, data), { kind: "edit", target: seq });
     const mentions = addedTo(allowed(people.namedIn(text)), before.mentions, people.namedIn(before.text));
     missed = mentions && { why: "edit", seq, mentions };
   }

@@ -27,6 +27,7 @@
   import { isolated, isRightToLeft } from "../lib/direction.js";
   import { likes } from "../lib/emoji.svelte.js";
   import { gist } from "../lib/gist.js";
+  import { isEmbedded } from "../lib/host.js";
   import { bareTime, clockTime, shortMoment, t, wholeMoment } from "../lib/language.svelte.js";
   import type { Quotation } from "../lib/log.svelte.js";
   import { whileOnScreen } from "../lib/onscreen.js";
@@ -95,20 +96,27 @@
   }
 </script>
 
+{#snippet face()}
+  {#if line.from === NOTICES_BOT}<Logo size={36} />
+  {:else if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />
+  {:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} picture={author?.picture} />{/if}
+{/snippet}
+{#snippet named()}<strong class="name" dir="auto">{name}</strong>{/snippet}
 {#snippet time()}<time class="soft" datetime={new Date(line.at).toISOString()} title={wholeMoment(line.at)}>{clockTime(line.at)}</time>{/snippet}
 
-<article class:heading={line.heading} class:system={isSystem} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label={[name, badgeOf(author), via, clockTime(line.at)].filter(Boolean).join(", ")}
+<article class:heading={line.heading} class:own={line.from === me} class:system={isSystem} class:active class:found class:for-me={isForMe} data-seq={line.seq} tabindex="-1" aria-label={[name, badgeOf(author), via, clockTime(line.at)].filter(Boolean).join(", ")}
   bind:this={article} {@attach watched} {@attach showsActions}>
   <div class="gutter">
     {#if isSystem}<Icon name="info" size={16} />
-    {:else if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{#if line.from === NOTICES_BOT}<Logo size={36} />{:else if sender}<SenderAvatar user={line.from} {name} emoji={sender.emoji} picture={unfurled.pictures.get(sender.picture)} />{:else}<Avatar {name} colour={chat.colour(line.from)} avatar={author?.avatar} />{/if}</button>
+    {:else if line.heading && isEmbedded}{@render face()}
+    {:else if line.heading}<button class="who" type="button" tabindex={stop} aria-label={t.seeProfile(name)} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{@render face()}</button>
     {:else}<time class="soft" datetime={new Date(line.at).toISOString()}>{bareTime(line.at)}</time>{/if}
   </div>
   <div class="content clipped">
     {#if isSystem}
-      <p class="head soft tiny"><strong class="name" dir="auto">{name}</strong> {@render time()}</p>
+      <p class="head soft tiny">{@render named()} {@render time()}</p>
     {:else if line.heading}
-      <p class="head"><button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}><strong class="name" dir="auto">{name}</strong></button> <AccountBadge profile={author} />{#if via}{" "}<span class="via soft tiny">{via}</span>{/if} {@render time()}</p>
+      <p class="head">{#if isEmbedded}{@render named()}{:else}<button class="who" type="button" tabindex={stop} onclick={(event) => chat.showProfile(line.from, event.currentTarget)}>{@render named()}</button>{/if} <AccountBadge profile={author} />{#if via}{" "}<span class="via soft tiny">{via}</span>{/if} {@render time()}</p>
     {/if}
     {#if command && !line.masked}<p class="used soft">{t.usedCommand(isolated(chat.name(command.user)), command.name)}</p>{/if}
     {#if line.replyTo !== null}
@@ -164,8 +172,10 @@
   .for-me::before { content: ""; position: absolute; inset: 3px auto 3px 0; width: 3px; border-radius: 2px; background: var(--away); }
   /* The frame reaches into the column of the pictures, where nothing that a user writes can be. The transparent border is its margin. */
   article.system {
-    grid-template-columns: auto minmax(0, 1fr); column-gap: var(--s2); padding: var(--s2) var(--s3); border: solid transparent; border-width: var(--s1) var(--s4);
-    border-radius: calc(var(--radius-l) + var(--s4)) / calc(var(--radius-l) + var(--s1)); background: var(--accent-wash) padding-box;
+    --lower: calc(var(--radius-l) + var(--s1));
+    grid-template-columns: auto minmax(0, 1fr); column-gap: var(--s2); padding: var(--s2) var(--s3); border: solid transparent; border-width: var(--group-gap) var(--s4) var(--s1);
+    border-radius: calc(var(--radius-l) + var(--s4)) / calc(var(--radius-l) + var(--group-gap)) calc(var(--radius-l) + var(--group-gap)) var(--lower) var(--lower);
+    background: var(--accent-wash) padding-box;
   }
   .system .gutter { color: var(--accent); }
   .found { animation: found 2.2s ease-in; }

@@ -4,7 +4,8 @@
   import { chat } from "../lib/chat.svelte.js";
   import { gist } from "../lib/gist.js";
   import { estimateHeight } from "../lib/estimates.js";
-  import { t } from "../lib/language.svelte.js";
+  import { focusedElement, isEmbedded } from "../lib/host.js";
+  import { dayName, t } from "../lib/language.svelte.js";
   import { intentOf, Lines, type DayLine, type Intent, type Line, type LineOptions, type MessageLine } from "../lib/lines.js";
   import { AIMING_MS, ListPointer } from "../lib/listpointer.svelte.js";
   import type { Quotation } from "../lib/log.svelte.js";
@@ -78,7 +79,8 @@
   /** Entries behind the line "New messages". */
   let unread = $state.raw(untrack(() => source.takeUnread()));
   const options = (): LineOptions => ({
-    me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, isManaged: room.external_id !== undefined, remarkOn: chat.encryption?.remarkOn,
+    me, unread, thread: root, direct: room.visibility === "direct", group: !!room.people, isManaged: room.external_id !== undefined,
+    isFlat: isEmbedded, remarkOn: chat.encryption?.remarkOn,
   });
   const lines = new Lines(untrack(options));
   const scroller = new Scroller<Line>({ home: "end", isTopAligned: root !== undefined, estimate: estimateHeight, steady: (line) => line.type === "message" || line.type === "events", moved });
@@ -246,7 +248,7 @@
     const turn = ++turns;
     await source.open(seq);
     if (turn !== turns) return;
-    const entry = thread ? undefined : log.shown(chat.rookery.timeline(room.id)).entries.find((one) => one.seq === seq);
+    const entry = thread || isEmbedded ? undefined : log.shown(chat.rookery.timeline(room.id)).entries.find((one) => one.seq === seq);
     const root = entry && isOnlyInThread(entry) ? threadOf(entry) : null;
     if (root !== null) router.replace(threadHref(room.id, root, seq));
     await goTo(root ?? seq, { key: `e${root ?? seq}`, offset: box.clientHeight * ABOVE });
@@ -435,9 +437,10 @@
     if (seq !== null) current = seq;
   }
   function onfocusout(event: FocusEvent) {
-    if (!event.relatedTarget || box.contains(event.relatedTarget as Node)) return;
-    holder = null;
-    inside = false;
+    const leave = () => ([holder, inside] = [null, false]);
+    // A click on another product's page must keep the focus there. The same event comes for a line that is removed.
+    if (isEmbedded && !event.relatedTarget) setTimeout(() => holder?.isConnected && holder !== focusedElement() && leave());
+    if (event.relatedTarget && !box.contains(event.relatedTarget as Node)) leave();
   }
   /** Lines that leave the screen are removed. One that has the keyboard gives it to the list. */
   function keepFocus() {
@@ -449,7 +452,7 @@
 <svelte:document onvisibilitychange={() => (hasFocus = document.visibilityState === "visible" && document.hasFocus())} />
 
 <div class="frame">
-  {#if day}<div class="today"><DayButton at={day.at} stop={0} onopen={openDates} /></div>{/if}
+  {#if day && !isEmbedded}<div class="today"><DayButton at={day.at} stop={0} onopen={openDates} /></div>{/if}
   <!-- The list scrolls, so the keyboard must reach it. -->
   <!-- svelte-ignore a11y_no_noninteractive_tabindex, a11y_no_noninteractive_element_interactions, a11y_click_events_have_key_events, a11y_mouse_events_have_key_events -->
   <div class="box" role="log" aria-label={t.messages} aria-live="off" tabindex="0" bind:this={box}
@@ -461,11 +464,12 @@
           <Message line={asNow(line)} room={room.id} {threads} replies={longThreads.get(line.seq)} active={active === line.seq} found={found === line.seq} quotation={quote(line.replyTo)} {actions} />
         {:else if line.type === "pending"}<Pending {line} intent={thread || threadOf(line.pending) === null ? intentOf(line, (seq) => lines.message(seq)) : null} onrewrite={onbegin} />
         {:else if line.type === "events"}<Events {line} room={room.id} />
-        {:else if line.type === "day"}<div class="rule day"><h2 class:floats={line.key === day?.key}><DayButton at={line.at} stop={-1} onopen={openDates} /></h2></div>
+        {:else if line.type === "day"}<div class="rule day">{#if isEmbedded}<p>{dayName(line.at)}</p>{:else}<h2 class:floats={line.key === day?.key}><DayButton at={line.at} stop={-1} onopen={openDates} /></h2>{/if}</div>
         {:else if line.type === "replies"}<div class="rule replies">{#if thread?.size}<p>{t.replies(thread.size)}</p>{/if}</div>
         {:else if line.type === "new"}<div class="rule new"><p>{t.newMessages}</p></div>
         {:else if line.type === "hole"}<p class="mark soft" role="status">{t.loadingMissed(line.hole.upto - line.hole.after)}</p>
         {:else if thread}<div class="start"></div>
+        {:else if line.beginning && isEmbedded}<p class="mark soft">{t.beginningOfChat}</p>
         {:else if line.beginning}<StartCard {room} oninvite={() => oninvite?.()} onsettings={() => onsettings?.()} />
         {:else if source.failed}<p class="mark soft">{t.loadFailed} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>
         {:else}<p class="mark soft">{t.loadingOlder}</p>{/if}
@@ -481,8 +485,8 @@
 
 {#if thread?.failed}<p class="mark soft" role="alert">{reason(thread.failure)} <button class="link" type="button" onclick={retry}>{t.tryAgain}</button></p>{/if}
 
-{#if dates}{#await loadDateMenu() then loaded}{#if loaded && dates}<loaded.default {...dates} onjump={toTime} onclose={() => (dates = null)} />{/if}{/await}{/if}
-<MessageOptions bind:this={menus} bind:opened {room} {actions} {threads} onunread={markUnread} />
+{#if !isEmbedded && dates}{#await loadDateMenu() then loaded}{#if loaded && dates}<loaded.default {...dates} onjump={toTime} onclose={() => (dates = null)} />{/if}{/await}{/if}
+<MessageOptions bind:this={menus} bind:opened {room} {actions} {threads} onunread={isEmbedded ? undefined : markUnread} />
 
 <style>
   .frame { position: relative; flex: 1; min-height: 0; }

@@ -4,8 +4,10 @@
   import { chat } from "../lib/chat.svelte.js";
   import { isConversation, isNotices, isReadOnly } from "../lib/conversations.js";
   import { likes } from "../lib/emoji.svelte.js";
+  import { isEmbedded } from "../lib/host.js";
   import { t } from "../lib/language.svelte.js";
   import type { MessageLine } from "../lib/lines.js";
+  import { isSystemIn } from "../lib/profiles.js";
   import { roomHref } from "../lib/route.svelte.js";
   import { settings } from "../lib/settings.svelte.js";
   import { hasLinks, hidesPreviews } from "../lib/unfurls.js";
@@ -63,10 +65,12 @@
     {#if threads}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.thread)}><Icon name="thread" />{t.replyInThread}</button>{/if}
     {#if line.from === chat.me?.id}<button class="item" role="menuitem" type="button" onclick={() => begin(actions.edit)}><Icon name="edit" />{t.edit}</button>{/if}
   {/if}
-  <button class="item" role="menuitem" type="button" onclick={copy}><Icon name="link" />{t.copyLink}</button>
+  {#if !isEmbedded}<button class="item" role="menuitem" type="button" onclick={copy}><Icon name="link" />{t.copyLink}</button>{/if}
   {#if line.text}<button class="item" role="menuitem" type="button" onclick={() => { void chat.copy(line.text); onclose(); }}><Icon name="copy" />{t.copyText}</button>{/if}
-  <button class="item" role="menuitem" type="button" onclick={() => onopen("forward")}><Icon name="forward" />{t.forward}</button>
-  <button class="item" role="menuitem" type="button" onclick={save}><Icon name={saved ? "bookmarked" : "bookmark"} />{saved ? t.removeSaved : t.saveForLater}</button>
+  {#if !isEmbedded}
+    <button class="item" role="menuitem" type="button" onclick={() => onopen("forward")}><Icon name="forward" />{t.forward}</button>
+    <button class="item" role="menuitem" type="button" onclick={save}><Icon name={saved ? "bookmarked" : "bookmark"} />{saved ? t.removeSaved : t.saveForLater}</button>
+  {/if}
   {#if mayPin}<button class="item" role="menuitem" type="button" onclick={pin}><Icon name={pinned ? "unpin" : "pin"} />{pinned ? t.unpin : t.pin}</button>{/if}
   {#if line.reactions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("reactions")}><Icon name="smile" />{t.whoReacted}</button>{/if}
   {#if line.versions.length}<button class="item" role="menuitem" type="button" onclick={() => onopen("versions")}><Icon name="history" />{t.editHistory}</button>{/if}
@@ -75,7 +79,7 @@
     <button class="item" role="menuitem" type="button" onclick={() => { chat.hidePreviews(room.id, line, !isHidden); onclose(); }}><Icon name="picture" />{isHidden ? t.showPreviews : t.hidePreviews}</button>
   {/if}
   {#if onunread}<button class="item" role="menuitem" type="button" onclick={onunread}><Icon name="unread" />{t.markUnread}</button>{/if}
-  {#if line.from !== chat.me?.id && !isNotices(room)}<button class="item" role="menuitem" type="button" onclick={() => onopen("report")}><Icon name="flag" />{t.reportMessage}</button>{/if}
+  {#if line.from !== chat.me?.id && !isNotices(room) && !isSystemIn(room, line.from)}<button class="item" role="menuitem" type="button" onclick={() => onopen("report")}><Icon name="flag" />{t.reportMessage}</button>{/if}
   {#if !readOnly && (line.from === chat.me?.id || moderates)}<button class="item danger" role="menuitem" type="button" onclick={() => onopen("delete")}><Icon name="trash" />{t.delete}</button>{/if}
 </Popover>
 

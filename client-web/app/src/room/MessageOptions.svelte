@@ -24,7 +24,7 @@
 
   /** The menus and dialogs of one message. `onunread` is missing where messages can't be marked as unread. */
   let { opened = $bindable(), room, actions, threads = false, onunread }: {
-    opened: Opened | null; room: ListedRoom; actions: MessageActions; threads?: boolean; onunread?: (line: MessageLine) => void;
+    opened: Opened | null; room: ListedRoom; actions: MessageActions; threads?: boolean; onunread?: ((line: MessageLine) => void) | undefined;
   } = $props();
   const onclose = () => (opened = null);
 

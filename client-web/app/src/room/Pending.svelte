@@ -66,9 +66,9 @@
   }
 </script>
 
-<article class="{stage}" class:heading={line.heading} data-pending={stage} aria-label="{t.yourMessage}, {told}">
-  <div class="gutter">{#if line.heading}<Avatar {name} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} />{/if}</div>
-  <div class="clipped">
+<article class="own {stage}" class:heading={line.heading} data-pending={stage} aria-label="{t.yourMessage}, {told}">
+  <div class="gutter">{#if line.heading}<Avatar {name} colour={chat.me?.colour ?? ""} avatar={chat.me?.avatar} picture={chat.me?.picture} />{/if}</div>
+  <div class="content clipped">
     {#if line.heading}<p class="head"><strong dir="auto">{name}</strong></p>{/if}
     <div class="text" dir="auto">{#if line.pending.kind === "deletion"}<em>{t.deletingMessage}</em>{:else}<Markup text={line.text} mentions={mentionsOf(line.pending)} />{/if}</div>
     {#if files.length}

@@ -14,6 +14,7 @@
   import { t } from "../lib/language.svelte.js";
   import { fieldsOf, reason } from "../lib/reasons.js";
   import { roomHref, router } from "../lib/route.svelte.js";
+  import { typingIn } from "../lib/typing.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import DropNote from "../parts/DropNote.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
@@ -42,7 +43,6 @@
   const timeline = $derived(chat.timelines.get(id) ?? chat.rookery.timeline(id));
   const pending = $derived(chat.pending.get(id) ?? chat.rookery.pending(id));
   const conversation = $derived(!!listed && isConversation(listed));
-  const typing = $derived((chat.typing.get(id) ?? []).filter((user) => user !== chat.me?.id));
   const isMember = $derived(!!listed?.role);
   const readOnly = $derived(isReadOnly(listed));
 
@@ -93,7 +93,6 @@
     busy = false;
   }
 
-  const typingWords = (users: Id[]): string => (users.length ? t.typing(users.slice(0, 2).map((user) => isolated(chat.name(user))), users.length > 2) : "");
   const hasThreads = $derived(chat.threads.followed !== null && listed?.durability === "durable");
   const isLocked = $derived(!!listed && !!chat.encryption?.hidesMessages(listed));
   const narrow = new MediaQuery("max-width: 45em");
@@ -145,7 +144,7 @@
         {#if absent}<p class="note absent">{t.cantRead(absent)}</p>{/if}
         <Composer bind:this={composer} room={listed} disabled={!!absent} oneditlast={() => messages?.editLast() ?? false} />
       {/if}
-      <p class="typing soft cut" aria-live="polite">{typingWords(typing)}</p>
+      <p class="typing soft cut" aria-live="polite">{typingIn(id)}</p>
     </section>
     {#if thread !== null && !isLocked}{#key thread}<ThreadPanel room={listed} root={thread} {target} {timeline} {pending} onclose={closeThread} />{/key}
     {:else if panel && !conversation}<Members room={listed} onclose={() => (panel = false)} oninvite={() => (dialog = "invite")} />{/if}

@@ -155,6 +155,7 @@ export const de: Texts = {
   loadingOlder: "Ältere Nachrichten werden geladen …",
   loadingMissed: (count) => `${s(count, "verpasste Nachricht wird", "verpasste Nachrichten werden")} geladen …`,
   loadFailed: "Ältere Nachrichten konnten nicht geladen werden.",
+  beginningOfChat: "Hier beginnt die Unterhaltung.",
   beginningOf: (room) => `Hier beginnt ${room}.`,
   newMessages: "Neue Nachrichten",
   newCount: (count) => `${count.toLocaleString("de")} neu`,

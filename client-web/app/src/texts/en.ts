@@ -162,6 +162,7 @@ export const en = {
   loadingOlder: "Loading older messages…",
   loadingMissed: (count: number) => `Loading ${s(count, "missed message")}…`,
   loadFailed: "Older messages could not be loaded.",
+  beginningOfChat: "This is the beginning of the conversation.",
   beginningOf: (room: string) => `This is the beginning of ${room}.`,
   newMessages: "New messages",
   newCount: (count: number) => `${count.toLocaleString("en")} new`,

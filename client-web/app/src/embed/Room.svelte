@@ -1,0 +1,96 @@
+<script lang="ts">
+  import { isMessage, textOf, type ListedRoom } from "@rookery/sdk";
+  import { onMount, untrack } from "svelte";
+  import Viewer from "../files/Viewer.svelte";
+  import { chat } from "../lib/chat.svelte.js";
+  import { dropZone } from "../lib/drop.js";
+  import { whileOnScreen } from "../lib/onscreen.js";
+  import { isSystemIn } from "../lib/profiles.js";
+  import { router } from "../lib/route.svelte.js";
+  import { typingIn } from "../lib/typing.js";
+  import { viewer } from "../lib/viewer.svelte.js";
+  import ConnectionNote from "../parts/ConnectionNote.svelte";
+  import DropNote from "../parts/DropNote.svelte";
+  import Composer from "../room/Composer.svelte";
+  import MessageList from "../room/MessageList.svelte";
+  import { words } from "../texts/embed.js";
+  import type { Owner } from "./contract.js";
+  import { session } from "./session.svelte.js";
+
+  /** Another room needs another component. `name`: the backend's id of the room. */
+  let { room, name, owner, isHidden }: { room: ListedRoom; name: string; owner: Owner; isHidden: boolean } = $props();
+  const { id } = untrack(() => room);
+  let messages = $state<MessageList>();
+  let composer = $state<Composer>();
+  let isDropping = $state(false);
+  /** The lower edge, where new messages appear. */
+  let isOnScreen = $state(false);
+
+  const timeline = $derived(chat.timelines.get(id) ?? chat.rookery.timeline(id));
+  const pending = $derived(chat.pending.get(id) ?? chat.rookery.pending(id));
+  const target = $derived(router.current.page === "room" ? router.current.seq : undefined);
+  router.go("#/");
+
+  onMount(() => {
+    let newest = room.head;
+    const stop = chat.rookery.timelines.on("entries", (heard) => {
+      for (const entry of heard.room === id ? heard.entries : []) {
+        const { seq, at, from, body, masked } = entry;
+        if (seq <= newest || !isMessage(entry) || masked) continue;
+        newest = seq;
+        const own = from === chat.me?.id;
+        owner.emit("rookery-message", { room: name, seq, at, text: textOf(entry), own, system: isSystemIn(room, from), data: body?.["data"], trusted: body?.["trusted"] });
+      }
+    });
+    chat.rookery.open(id);
+    return () => {
+      stop();
+      viewer.close();
+      chat.rookery.closeRoom(id);
+    };
+  });
+
+  const count = $derived(chat.unreadOf(room));
+  $effect(() => {
+    const detail = { room: name, count };
+    untrack(() => owner.emit("rookery-unread", detail));
+  });
+
+  const seen = whileOnScreen(() => {
+    isOnScreen = true;
+    return () => (isOnScreen = false);
+  });
+</script>
+
+<div class="room" {@attach dropZone((files) => composer?.attach(files), (isOver) => (isDropping = isOver))}>
+  {#if isDropping && !room.archived}<DropNote />{/if}
+  {#if room.name}
+    <div class="header" part="header">
+      <p class="title cut"><bdi>{room.name}</bdi></p>
+      {#if room.topic}<p class="topic soft cut"><bdi>{room.topic}</bdi></p>{/if}
+    </div>
+  {/if}
+  <MessageList bind:this={messages} {room} {timeline} {pending} {target} isCovered={isHidden || !isOnScreen}
+    onbegin={(intent) => composer?.begin(intent)} onwrite={() => composer?.focus()} />
+  <p class="typing soft tiny cut" aria-live="polite" {@attach seen}>{typingIn(id)}</p>
+  {#if session.problem && session.problem.code !== "unreachable" && chat.link.state !== "ready"}<p class="note danger" role="alert">{words.problems[session.problem.code]}</p>{/if}
+  <ConnectionNote />
+  {#if room.archived}<p class="note closed" role="status">{words.closed}</p>
+  {:else}<Composer bind:this={composer} {room} oneditlast={() => messages?.editLast() ?? false} />{/if}
+  <div class="notice" role="status">{#if chat.notice}<p>{chat.notice}</p>{/if}</div>
+</div>
+{#if viewer.current}<Viewer item={viewer.current} />{/if}
+
+<style>
+  .room { --gutter: var(--author); position: relative; display: flex; flex: 1; flex-direction: column; min-height: 0; padding-bottom: var(--s3); }
+  .room > * { flex: none; }
+  .header { padding: var(--s3) var(--s4); border-bottom: 1px solid var(--line); line-height: 1.35; }
+  .title { font-size: var(--text-xl); font-weight: 650; }
+  .topic { font-size: var(--text-m); }
+  .typing { height: 1.375rem; padding: 0 var(--s4); line-height: 1.375rem; }
+  .note { margin: 0 var(--s3); }
+  .danger { margin-bottom: var(--s2); }
+  .closed { padding: var(--s3); background: var(--side); color: var(--soft); text-align: center; }
+  .notice { position: absolute; z-index: 3; inset: var(--s3) var(--s4) auto; display: grid; justify-items: center; pointer-events: none; }
+  .notice p { padding: var(--s2) var(--s4); border-radius: var(--radius-l); background: var(--ink); color: var(--page); font-size: var(--text-m); overflow-wrap: anywhere; }
+</style>

@@ -1,0 +1,37 @@
+/** The entry of `embed/client.js`: implements `Client` of `contract.ts`. */
+import { mount, unmount } from "svelte";
+import "../app.css";
+import Chat from "./Chat.svelte";
+import type { Client, Owner } from "./contract.js";
+import "./embed.css";
+import { session } from "./session.svelte.js";
+
+/** The build replaces this name with all styles. */
+declare const ROOKERY_STYLES: string;
+const styles = new CSSStyleSheet();
+styles.replaceSync(ROOKERY_STYLES);
+
+let owner: Owner;
+let shown: object | undefined;
+
+function hide(): void {
+  if (shown) void unmount(shown);
+  shown = undefined;
+}
+
+export const open: Client["open"] = (opener) => {
+  owner = opener;
+  owner.root.adoptedStyleSheets = [...owner.root.adoptedStyleSheets, styles];
+  session.open(owner);
+};
+
+export const show: Client["show"] = (room) => {
+  hide();
+  shown = mount(Chat, { target: owner.root, props: { name: room, owner } });
+};
+
+export const close: Client["close"] = (onfree) => {
+  hide();
+  owner.root.adoptedStyleSheets = owner.root.adoptedStyleSheets.filter((one) => one !== styles);
+  session.close(onfree);
+};
