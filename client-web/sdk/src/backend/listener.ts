@@ -46,7 +46,7 @@ const isAnswer = (result: HandlerResult): result is Answer => !!result && (typeo
 function isAboutAnswer(error: unknown): boolean {
   // The answer has an invalid id, or is not JSON.
   if (!(error instanceof Refusal)) return error instanceof TypeError;
-  if (error.code === "forbidden") return !error.message.includes("scope");
+  if (error.code === "forbidden") return !error.message.includes("lacks the scope");
   return error.status === 413 || (error.status !== 401 && error.code !== "other");
 }
 
