@@ -9,6 +9,8 @@ const RELEASED = here("../../../tests/surface/released/sdk.txt");
 
 /** Released signatures that now accept more, and therefore have another text. A `Rookery` implements the unexported interface `Client`. */
 const WIDENED: Record<string, string> = {
+  "Rookery.send: (string, string | Body, ?{ kind?: Kind; target?: number; traceparent?: string; }) => string":
+    "Rookery.send: (string, string | Body, ?{ kind?: Kind; target?: number; traceparent?: string; } | undefined) => string",
   "RookeryOptions.token?: string | undefined": "RookeryOptions.token?: string | TokenSource | undefined",
   "new Encryption(Rookery, () => _, (report: (error: unknown) => void) => void) => Encryption":
     "new Encryption(_, () => _, (report: (error: unknown) => void) => void) => Encryption",
