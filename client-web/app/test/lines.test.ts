@@ -234,6 +234,14 @@ describe("the lines of a backend's room", () => {
     expect(types(build(entries))).toEqual(["day", "events", "message", "events", "message", "events"]);
   });
 
+  test("a message with only data has no line until an edit gives it a text", () => {
+    const entries = [entry(1, ada, "hi"), entry(2, bob, "", { body: { data: { page: "/cart" } } })];
+    const lines = build(entries, { isManaged: true });
+    expect(messages(lines)).toHaveLength(1);
+    lines.update(show(null, timeline([...entries, entry(3, bob, "Look", { kind: "edit", target: 2 })])));
+    expect(messages(lines).map(({ text }) => text)).toEqual(["hi", "Look"]);
+  });
+
   test("a flat list has the replies of threads, with what they answer", () => {
     const entries = [entry(1, ada, "hi"), entry(2, bob, "", { kind: "reply", target: 1, body: { text: "hello", thread: true } })];
     expect(messages(build(entries, { isFlat: true })).map(({ replyTo }) => replyTo)).toEqual([null, 1]);

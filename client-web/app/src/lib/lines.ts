@@ -107,7 +107,7 @@ export interface LineOptions {
   direct: boolean;
   /** In a group conversation, who is in it before the first message is not shown: its beginning names everybody. */
   group?: boolean;
-  /** A backend manages the room. How it was set up is not shown, nor changes of its data. */
+  /** A backend manages the room. How it was set up is not shown, nor changes of its data, nor messages that have only data. */
   isManaged?: boolean;
   /** Replies in threads are shown among the other messages. */
   isFlat?: boolean;
@@ -213,7 +213,7 @@ export class Lines {
   }
 
   #addsOrRemovesEarlierLine(entry: Entry): boolean {
-    return entry.kind === "deletion" || this.#hidden.has(threadOf(entry));
+    return entry.kind === "deletion" || this.#hidden.has(threadOf(entry)) || (entry.kind === "edit" && this.#hidden.has(entry.target!));
   }
 
   #begin(beginning: boolean): void {
@@ -296,6 +296,8 @@ export class Lines {
     const content = this.#content(entry);
     const isRoot = this.#roots.has(entry.seq) || entry.seq === this.#options.thread;
     if (content.masked === "deleted" && this.#hidesDeleted && !isRoot) return void this.#hidden.add(entry.seq);
+    const hasOnlyData = !content.masked && !content.text && !content.files.length && !content.body["cards"];
+    if (this.#options.isManaged && hasOnlyData && !isRoot) return void this.#hidden.add(entry.seq);
     this.#date(entry.seq, entry.at);
     const { unread, me } = this.#options;
     if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && entry.seq !== this.#options.thread) {
