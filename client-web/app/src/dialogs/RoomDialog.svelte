@@ -49,7 +49,7 @@
       <div class="field"><label for="topic">{t.topic}</label><input class="input" id="topic" bind:value={topic} maxlength="256" autocomplete="off" /></div>
       <div class="field">
         <label for="visibility">{t.visibility}</label>
-        <select class="input" id="visibility" disabled={room.encrypted} bind:value={visibility}><option value="public">{t.public}</option><option value="private">{t.private}</option></select>
+        <select class="input" id="visibility" disabled={room.encrypted || (chat.isRestricted && room.visibility !== "public")} bind:value={visibility}><option value="public">{t.public}</option><option value="private">{t.private}</option></select>
       </div>
       <div class="field">
         <label for="slow">{t.slowMode}</label>

@@ -57,7 +57,7 @@
       <span class="sign"><Icon name="message" size={24} /></span>
       <div role="alert">
         <p>{words.problems[problem.code]}</p>
-        {#if problem.code !== "signed_out"}<p class="soft tiny" lang="en" dir="ltr">{problem.message}</p>{/if}
+        {#if problem.code !== "signed_out" && problem.code !== "disabled"}<p class="soft tiny" lang="en" dir="ltr">{problem.message}</p>{/if}
       </div>
       <button class="button" type="button" onclick={() => owner.restart()}>{t.tryAgain}</button>
     </div>
