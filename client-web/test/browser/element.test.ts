@@ -1,0 +1,211 @@
+/** `<rookery-chat>` in the page of another product. The tests share a server and a browser, and each has its own rooms. */
+import type { Locator, Page } from "playwright-core";
+import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { Server, until, WITHOUT_LIMITS } from "../server.js";
+import { HostPage } from "./hostpage.js";
+import { Person } from "./person.js";
+
+interface Chat extends HTMLElement {
+  room: string;
+  unread: number;
+  token: () => string;
+  restart(): void;
+}
+type Heard = { type: string } & Record<string, unknown>;
+
+const PNG = Buffer.from("iVBORw0KGgoAAAANSUhEUgAAAAEAAAABCAYAAAAfFcSJAAAADUlEQVR42mP8z8BQDwAEhQGAhKmMIQAAAABJRU5ErkJggg==", "base64");
+let shop: HostPage;
+let server: Server;
+let person: Person;
+let page: Page;
+
+beforeAll(async () => {
+  shop = await new HostPage().listen();
+  server = await (await new Server({ ...WITHOUT_LIMITS, ROOKERY__LISTEN__ORIGINS: shop.url }).start()).serveDist();
+  shop.use(server);
+  await shop.call("PUT", "users/sam", { name: "Sam", picture: `${shop.url}/picture.svg` });
+  for (const [user, name] of [["ada", "Ada"], ["bob", "Bob"]]) await shop.call("PUT", `users/${user}`, { name });
+  person = await Person.arrive("ada", shop.url);
+  page = person.page;
+  await page.addInitScript(() => {
+    const heard: object[] = [];
+    Object.assign(window, { heard });
+    for (const type of ["rookery-message", "rookery-unread", "rookery-error", "keydown"]) {
+      addEventListener(type, (event) => heard.push({ type, ...(event instanceof CustomEvent && event.detail) }));
+    }
+  });
+});
+
+afterEach(() => {
+  shop.user = "ada";
+  expect(person.complaints.splice(0)).toEqual([]);
+});
+
+afterAll(async () => {
+  await person.leave();
+  await server.stop();
+  shop.close();
+});
+
+const chat = (): Locator => page.locator("rookery-chat").first();
+const field = (within = chat()): Locator => within.getByRole("textbox");
+const heard = (type: string) => page.evaluate((type) => (window as unknown as { heard: Heard[] }).heard.filter((one) => one.type === type), type);
+const createRoom = (room: string, members = ["ada", "sam"]) => shop.call("PUT", `rooms/${room}`, { name: `Order ${room}`, members });
+
+async function visit(room: string): Promise<void> {
+  await page.goto(`${shop.url}/?room=${room}#details`);
+  await field().waitFor();
+}
+
+async function say(text: string, within = chat()): Promise<void> {
+  await field(within).fill(text);
+  await field(within).press("Enter");
+  await within.locator("article[data-seq]").filter({ hasText: text }).waitFor();
+}
+
+async function act(text: string, button: string): Promise<void> {
+  await person.stored(text).first().hover();
+  await chat().getByRole("button", { name: button, exact: true }).click();
+}
+
+test("a customer writes, replies, reacts, edits and sends a picture, and the page stays as it is", async () => {
+  await createRoom("1");
+  await shop.say("1", "Paid");
+  const own = await shop.say("1", "Where is it?", { from: "ada", data: { item: 7 } });
+  await shop.say("1", "On its way", { from: "sam" });
+  await visit("1");
+  const state = () => page.evaluate(async () => ({
+    href: location.href, title: document.title, history: [history.length, history.state], root: [...document.documentElement.attributes].map(({ name, value }) => name + value),
+    styles: document.styleSheets.length + document.adoptedStyleSheets.length, workers: (await navigator.serviceWorker.getRegistrations()).length, kept: localStorage.length,
+  }));
+  const before = await state();
+  expect(before).toMatchObject({ title: "Shop", root: ["langen"], styles: 1, workers: 0, kept: 0 });
+  await person.hears("On its way");
+  await page.keyboard.press("x");
+  expect(await page.evaluate(() => document.activeElement?.tagName)).toBe("BODY");
+  await chat().locator('img[src$="/picture.svg"]').waitFor();
+  expect(await chat().locator("article.system").allInnerTexts()).toEqual([expect.stringContaining("Paid")]);
+
+  await act("On its way", "Reply");
+  await field().pressSequentially("/ok @");
+  expect(await heard("keydown")).toHaveLength(1);
+  await chat().getByRole("option").first().waitFor();
+  expect(await chat().getByRole("listbox").innerText()).not.toContain("zz-");
+  await say("/thanks");
+  await chat().getByRole("link", { name: /On its way/ }).click();
+  await chat().locator("article.found").waitFor();
+
+  await act("On its way", "React");
+  await chat().getByRole("dialog").getByRole("button", { name: "🎉" }).click();
+  await chat().getByRole("button", { name: "🎉 1" }).waitFor();
+  await act("Where is it?", "Edit");
+  await say("Where is my lamp?");
+  const { items } = await shop.call<{ items: { type: string }[] }>("GET", "rooms/1/entries");
+  expect(items.find(({ type }) => type === "edit")).toMatchObject({ target: own, body: { text: "Where is my lamp?", data: { item: 7 } } });
+
+  await chat().locator("input[type=file]").setInputFiles({ name: "lamp.png", mimeType: "image/png", buffer: PNG });
+  await chat().locator("form").getByText("lamp.png").or(chat().locator("form img")).first().waitFor();
+  await say("This one");
+  await chat().getByRole("button", { name: /lamp.png/ }).click();
+  await until(() => chat().getByRole("dialog").locator("img").last().evaluate((image: HTMLImageElement) => image.naturalWidth), "the picture");
+  await page.keyboard.press("Escape");
+  await chat().getByRole("dialog").waitFor({ state: "detached" });
+  await person.isAccessible("the element");
+  expect(await state()).toEqual(before);
+});
+
+test("it follows the page's colours and language, and counts what arrives while it is hidden", async () => {
+  await createRoom("2");
+  await shop.say("2", "Hello", { from: "sam" });
+  await visit("2");
+  await person.hears("Hello");
+  const colour = () => person.stored("Hello").getByText("Hello").evaluate((text) => getComputedStyle(text).color);
+  expect(await colour()).toBe("rgb(43, 38, 32)");
+  await page.evaluate(() => {
+    document.body.className = "dark";
+    document.documentElement.lang = "de-CH";
+  });
+  await until(async () => (await colour()) === "rgb(232, 234, 240)", "the dark theme");
+  await chat().getByRole("textbox", { name: "Nachricht schreiben" }).waitFor();
+
+  const unread = async (count: number) => until(async () => (await heard("rookery-unread")).at(-1)?.["count"] === count, `${count} unread`);
+  await unread(0);
+  // The element notices in the next frame.
+  await chat().evaluate((element: Chat) => new Promise((resolve) => {
+    element.hidden = true;
+    new IntersectionObserver(resolve).observe(element);
+  }));
+  await shop.say("2", "Shipped", { trusted: { state: "shipped" } });
+  await unread(1);
+  await until(async () => (await heard("rookery-message")).length, "the event");
+  expect(await heard("rookery-message")).toMatchObject([{ room: "2", text: "Shipped", own: false, system: true, trusted: { state: "shipped" } }]);
+  expect(await chat().evaluate((element: Chat) => element.unread)).toBe(1);
+  await chat().evaluate((element: Chat) => (element.hidden = false));
+  await unread(0);
+});
+
+test("it survives a move, another room and its removal, and shows the next user nothing of the last", async () => {
+  await createRoom("3");
+  await createRoom("4", ["ada", "bob"]);
+  await visit("3");
+  await say("first");
+  await field().fill("a draft");
+  await chat().evaluate((element) => document.querySelector("#aside")!.append(element));
+  await person.hears("first");
+  expect(await field().inputValue()).toBe("a draft");
+
+  await chat().evaluate((element: Chat) => (element.room = "4"));
+  await chat().getByText("Order 4").waitFor();
+  await say("second");
+  await field().fill("Ada's secret");
+  const element = (await chat().elementHandle())!;
+  const addAgain = async () => {
+    await element.evaluate((one) => one.remove());
+    await element.evaluate((one) => document.querySelector("#aside")!.append(one));
+    await person.hears("second");
+  };
+  await addAgain();
+  expect(await field().inputValue()).toBe("Ada's secret");
+  shop.user = "bob";
+  await addAgain();
+  expect([await field().inputValue(), await chat().locator("article.own").count()]).toEqual(["", 0]);
+});
+
+test("two elements of two users talk to each other", async () => {
+  await createRoom("5");
+  await visit("5");
+  await page.evaluate((token) => {
+    document.querySelector("#aside")!.append(Object.assign(document.createElement("rookery-chat"), { room: "5", token: () => token }));
+  }, shop.token("sam"));
+  const other = page.locator("rookery-chat").last();
+  await say("Can I help?", other);
+  await chat().locator("article:not(.own)").filter({ hasText: "Can I help?" }).waitFor();
+  await field().fill("Yes");
+  await other.getByText("Ada is typing…").waitFor();
+});
+
+test("it says what is wrong, and opens a room that is created later", async () => {
+  const says = async (code: string, text: string | RegExp) => {
+    await chat().getByRole("alert").filter({ hasText: text }).waitFor();
+    expect((await heard("rookery-error")).at(-1)).toMatchObject({ code });
+  };
+  await page.goto(`${shop.url}/?room=6`);
+  await says("no_room", 'no room "6"');
+  await createRoom("6");
+  await field().waitFor();
+  await shop.call("DELETE", "rooms/6/members/ada");
+  await says("no_room", "you are not in it");
+
+  shop.user = null;
+  await chat().evaluate((element: Chat) => element.restart());
+  await says("signed_out", "Sign in to this site");
+  await chat().evaluate((element: Chat, token) => void (element.token = () => token), shop.token("ada", "another key"));
+  await says("token_refused", "has refused your sign-in");
+
+  shop.user = "ada";
+  await page.goto(`${shop.url.replace("localhost", "127.0.0.1")}/?room=6`);
+  await says("origin_refused", "listen.origins");
+  await page.goto("about:blank");
+  // The browser reports the refused requests, and the SDK the refused tokens.
+  expect(person.complaints.splice(0).filter((text) => !/status of 40[134]|CORS|Cross-Origin|ERR_FAILED|Refusal/.test(text))).toEqual([]);
+});
