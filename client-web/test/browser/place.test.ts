@@ -17,6 +17,9 @@ beforeAll(async () => {
   ada = await (await Person.arrive("ada", server.page)).register();
   await ada.createRoom("Desk");
   yard = await ada.createRoom("Yard");
+  // A room that is still opening would stop at the first unread message.
+  await ada.say("The yard is open.");
+  await ada.hears("The yard is open.");
   await bob.rest.join(yard);
   await fill(bob, yard, Array.from({ length: 250 }, (_, at) => `line ${at + 1}.`));
   await sees("line 250.");
