@@ -1,0 +1,130 @@
+"""What the server returns. `id`, `user`, `room` and `from_` are your own ids; names that end in `_id` are the server's."""
+
+from collections.abc import Mapping, Sequence
+from dataclasses import KW_ONLY, dataclass, field, fields
+from typing import Any, Literal, TypeAlias, TypeVar
+from uuid import UUID
+
+Id: TypeAlias = str | int | UUID
+"""Your own id of a user, a room or a message. `42` and `"42"` are the same, and the server returns `"42"`."""
+
+Json: TypeAlias = dict[str, Any]
+Role: TypeAlias = Literal["member", "admin"]
+
+Model = TypeVar("Model")
+
+
+def parse(model: type[Model], value: Mapping[str, Any]) -> Model:
+    """Ignores the fields that later servers add. `null` gives the default."""
+    names = (one.name for one in fields(model))  # type: ignore[arg-type]
+    return model(**{name: found for name in names if (found := value.get(name.removesuffix("_"))) is not None})
+
+
+def text_of(body: Json) -> str:
+    """Users may send any JSON as a body."""
+    text = body.get("text")
+    return text if isinstance(text, str) else ""
+
+
+@dataclass(frozen=True, kw_only=True)
+class User:
+    id: str
+    user_id: str
+    name: str = ""
+    picture: str | None = None
+    data: Json = field(default_factory=dict)
+    trusted: Json = field(default_factory=dict)
+    disabled: bool = False
+
+
+@dataclass(frozen=True, kw_only=True)
+class Room:
+    id: str
+    room_id: str
+    name: str = ""
+    topic: str = ""
+    archived: bool = False
+    created_at: int
+    """Milliseconds since the Unix epoch."""
+    data: Json = field(default_factory=dict)
+    trusted: Json = field(default_factory=dict)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Member:
+    user: str | None = None
+    """`None` for an account that is not this backend's."""
+    user_id: str
+    role: str
+
+
+@dataclass(frozen=True, kw_only=True)
+class Unread:
+    room: str
+    unread: int
+    mentions: int
+
+
+@dataclass(frozen=True, kw_only=True)
+class Webhook:
+    url: str
+    secret: str = field(repr=False)
+    failures: int = 0
+    last_error: str | None = None
+
+
+@dataclass(frozen=True, kw_only=True)
+class Event:
+    """An entry of a room, or the notice that a user has not read a message."""
+
+    id: str
+    """The same whenever this event is delivered. Give it to other systems as an idempotency key."""
+    type: str
+    """`message`, `reply`, `edit`, `deletion`, `reaction`, `membership`, `room` or `unread`. Ignore others."""
+    room: str
+    seq: int
+    at: int
+    """Milliseconds since the Unix epoch."""
+    from_: str | None = None
+    """`None` for the system, and for an account that is not this backend's."""
+    from_id: str
+    system: bool = False
+    target: int | None = None
+    """The `seq` of the entry that a reply, edit, deletion or reaction refers to."""
+    body: Json = field(default_factory=dict)
+    masked: str | None = None
+    """Why the body is empty: `deleted` or `erased`."""
+    user: str | None = None
+    """Whose membership has changed, or who has not read the message."""
+
+    @property
+    def text(self) -> str:
+        """The text of the body, or an empty string."""
+        return text_of(self.body)
+
+
+@dataclass(frozen=True, kw_only=True)
+class Batch:
+    """A response of the feed, or a request to the webhook."""
+
+    events: list[Event]
+    cursor: str
+    """Continues after these events."""
+    gap: bool = False
+    """Events before these have expired, or the server was restored from a backup."""
+
+    @classmethod
+    def from_json(cls, value: Json) -> "Batch":
+        return parse(cls, {**value, "events": [parse(Event, event) for event in value["events"]]})
+
+
+@dataclass(frozen=True)
+class Answer:
+    """An answer with more than a text. The fields are those of `Backend.send`."""
+
+    text: str
+    _: KW_ONLY
+    from_: Id | None = None
+    mentions: Sequence[Id] | None = None
+    data: Json | None = None
+    trusted: Json | None = None

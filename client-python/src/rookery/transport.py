@@ -1,0 +1,137 @@
+"""Requests to the server, with retries and a deadline. Every request that this package makes is idempotent."""
+
+import json
+import random
+import ssl
+import time
+from collections.abc import Iterator, Mapping
+from contextlib import closing
+from http.client import HTTPConnection, HTTPException, HTTPResponse, HTTPSConnection, IncompleteRead
+from typing import Any
+from urllib.parse import quote, urlencode, urlsplit
+from uuid import UUID
+
+from .errors import Refusal
+
+# Seconds. A connection that stays silent for this long is given up, so that the deadline leaves time for another one.
+SILENCE = 10.0
+# Seconds: the longest first wait, in which a server restarts, and the longest of all waits.
+BACKOFF_FIRST, BACKOFF_MAX = 0.4, 30.0
+# More than any valid request. A proxy may break the connection instead of refusing a large request, which would be repeated in vain.
+MAX_REQUEST_BYTES = 256 * 1024
+
+
+def backoff() -> Iterator[float]:
+    """Waits in seconds. They are random, so that clients which have failed together return spread out."""
+    ceiling = BACKOFF_FIRST
+    while True:
+        yield random.uniform(0, ceiling)
+        ceiling = min(2 * ceiling, BACKOFF_MAX)
+
+
+def text_of_id(id: object) -> str:
+    """An id as the server compares it. Refuses other types, because all callers that pass `None` would share the user "None"."""
+    if isinstance(id, bool) or not isinstance(id, str | int | UUID):
+        raise TypeError(f"an id must be a str, an int or a UUID, not {type(id).__name__}")
+    text = str(id)
+    if text in (".", "..") or not 1 <= len(text.encode()) <= 255:
+        raise ValueError('an id must have 1 to 255 bytes, and must not be "." or ".."')
+    return text
+
+
+def path(*segments: object) -> str:
+    """The path below `/v1` with these segments."""
+    return "".join(f"/{quote(text_of_id(segment), safe='')}" for segment in segments)
+
+
+def given(**fields: object) -> dict[str, Any]:
+    """The fields that are not `None`."""
+    return {name: value for name, value in fields.items() if value is not None}
+
+
+class Transport:
+    """Opens a connection for each request, so threads and forked processes can share it. Never follows a redirect."""
+
+    def __init__(self, server: str, credential: str, timeout: float, ssl_context: ssl.SSLContext | None) -> None:
+        url = urlsplit(server)
+        if url.scheme not in ("http", "https") or not url.hostname or url.username or url.query or url.fragment:
+            raise ValueError("the server must be an http or https URL, such as https://chat.example")
+        # `http.client` would put the credential into its error message.
+        if not (credential and credential.isascii() and credential.isprintable()) or " " in credential:
+            raise ValueError("the key or token is empty, or contains whitespace or other characters that none has")
+        self._tls = (ssl_context or ssl.create_default_context()) if url.scheme == "https" else None
+        self._host, self._port = url.hostname, url.port or (443 if self._tls else 80)
+        self._prefix = f"{url.path.rstrip('/')}/v1"
+        self._authorization = f"Bearer {credential}"
+        self._timeout = timeout
+
+    def request(
+        self, method: str, path: str, body: object = None, *, query: Mapping[str, object] | None = None, wait: float = 0, retry: bool = True
+    ) -> Any:
+        """Returns the JSON of the response. `wait`: the seconds for which the server may hold the request, beyond the deadline."""
+        target = self._prefix + path + (f"?{urlencode(query)}" if query else "")
+        content = None if body is None else _encode(body)
+        deadline = time.monotonic() + self._timeout + wait
+        pauses = backoff()
+        while True:
+            try:
+                return self._attempt(method, target, content, deadline, SILENCE + wait)
+            except Refusal as refusal:
+                pause = refusal.retry_after or next(pauses)
+                if not (retry and refusal.is_transient) or time.monotonic() + pause >= deadline:
+                    raise
+            time.sleep(pause)
+
+    def _attempt(self, method: str, target: str, content: bytes | None, deadline: float, silence: float) -> Any:
+        headers = {"Authorization": self._authorization} | ({"Content-Type": "application/json"} if content else {})
+        try:
+            with closing(self._connection(max(0.001, min(silence, deadline - time.monotonic())))) as connection:
+                connection.request(method, target, content, headers)
+                with connection.getresponse() as response:
+                    return _decode(response, _read(response, deadline))
+        except ssl.SSLCertVerificationError as error:
+            raise Refusal("untrusted", f"the certificate of {self._host} is not trusted: {error.verify_message}") from error
+        except (OSError, HTTPException) as error:
+            raise Refusal("unreachable", f"{self._host}:{self._port} has not responded: {error!r}") from error
+
+    def _connection(self, timeout: float) -> HTTPConnection:
+        if self._tls:
+            return HTTPSConnection(self._host, self._port, timeout=timeout, context=self._tls)
+        return HTTPConnection(self._host, self._port, timeout=timeout)
+
+
+def _encode(body: object) -> bytes:
+    content = json.dumps(body, ensure_ascii=False, allow_nan=False, separators=(",", ":")).encode(errors="replace")
+    if len(content) > MAX_REQUEST_BYTES:
+        raise Refusal("too_large", f"the request has {len(content)} bytes")
+    return content
+
+
+def _read(response: HTTPResponse, deadline: float) -> bytes:
+    """A socket's timeout starts again with each byte, so it does not limit a slow response."""
+    content = bytearray()
+    while chunk := response.read1():
+        content += chunk
+        if response.length != 0 and time.monotonic() > deadline:
+            raise TimeoutError("the response is too slow")
+    if response.length:
+        raise IncompleteRead(b"", response.length)
+    return bytes(content)
+
+
+def _decode(response: HTTPResponse, content: bytes) -> Any:
+    if response.status == 204:
+        return None
+    try:
+        value = json.loads(content)
+    except ValueError:
+        value = None
+    if isinstance(value, dict) and 200 <= response.status < 300:
+        return value
+    if isinstance(value, dict) and isinstance(value.get("code"), str):
+        retry_after = value.get("retry_after_ms", 0) / 1000 or None
+        fields = {problem["field"]: problem["message"] for problem in value.get("fields", [])}
+        raise Refusal(value["code"], value.get("detail", ""), response.status, retry_after, fields)
+    seconds = response.getheader("Retry-After", "")
+    detail = f"the response with HTTP status {response.status} is not Rookery's: check the server's URL and its proxy"
+    raise Refusal("other", detail, response.status, float(seconds) if seconds.isdecimal() else None)

@@ -1,0 +1,161 @@
+"""`Backend` against a real server."""
+
+import time
+from uuid import UUID
+
+import jwt
+import pytest
+
+from rookery import Answer, Backend, Refusal, Unread
+from servers import PATIENCE, running, until
+
+
+def refusal_of(call, *arguments, **options):
+    with pytest.raises(Refusal) as raised:
+        call(*arguments, **options)
+    return raised.value.code
+
+
+def messages(chat, room):
+    return [event for event in chat.entries(room) if event.type in ("message", "reply")]
+
+
+@pytest.mark.parametrize("id", [42, UUID(int=7), "zoë/+%@shop.example"])
+def test_a_token_signs_in_the_user_that_the_api_knows_by_this_id(server, key, chat, id):
+    token = chat.token(id, name="Zoë", picture="https://shop.example/zoe.png", lifetime=60)
+    assert jwt.decode(token, key, ["HS256"], audience="rookery")["exp"] <= time.time() + 60
+    me = server.sign_in(token)["user"]
+    user = chat.get_user(id)
+    assert (user.id, user.user_id, user.name, user.picture) == (str(id), me["id"], "Zoë", "https://shop.example/zoe.png")
+
+
+def test_a_user_is_changed_field_by_field_and_erased_for_good(chat):
+    chat.put_user(42, name="Ada", data={"size": 38}, trusted={"plan": "gold"}, disabled=True)
+    user = chat.put_user("42", disabled=False)
+    assert (user.name, user.data, user.trusted, user.disabled) == ("Ada", {"size": 38}, {"plan": "gold"}, False)
+    chat.erase_user(42)
+    assert (refusal_of(chat.get_user, 42), refusal_of(chat.put_user, 42)) == ("not_found", "conflict")
+
+
+def test_a_room_is_changed_field_by_field_and_deleted_for_good(chat):
+    created = chat.put_room("order/17", name="Order 17", topic="Boots", data={"a": 1}, trusted={"paid": True})
+    chat.put_room("order/17", archived=True)
+    room = chat.get_room("order/17")
+    assert (room.id, room.room_id, room.name, room.topic) == ("order/17", created.room_id, "Order 17", "Boots")
+    assert (room.data, room.trusted, room.archived) == ({"a": 1}, {"paid": True}, True)
+    chat.delete_room("order/17")
+    assert refusal_of(chat.put_room, "order/17") == "conflict"
+
+
+def test_members_are_added_removed_and_banned(chat):
+    def roles():
+        return {member.user: member.role for member in chat.members("order-17") if member.user}
+
+    chat.put_room("order-17", name="Order 17", members=[1, 2, 3])
+    chat.put_member("order-17", 1, role="admin")
+    chat.remove_member("order-17", 2)
+    chat.ban("order-17", 3)
+    assert roles() == {"1": "admin"}
+    chat.unban("order-17", 3)
+    chat.put_member("order-17", 3)
+    assert roles() == {"1": "admin", "3": "member"}
+
+
+def test_a_list_has_all_its_pages(chat):
+    for first in (0, 60):
+        chat.put_room("all", name="All", members=range(first, first + 60))
+    assert sorted(int(member.user) for member in chat.members("all") if member.user) == list(range(120))
+
+
+def test_a_message_is_stored_once_and_can_be_edited_and_deleted(chat):
+    chat.put_room("order-17", name="Order 17", members=[42, 43])
+    paid = chat.send("order-17", "Paid", id="paid", trusted={"paid": True})
+    assert chat.send("order-17", "Paid again", id="paid") == paid
+    thanks = chat.send("order-17", "Thanks", from_=42, reply_to=paid, thread=True, mentions=[43], data={"stars": 5})
+    first, second = messages(chat, "order-17")
+    assert (first.text, first.system, first.from_, first.body["trusted"]) == ("Paid", True, None, {"paid": True})
+    assert (second.from_, second.target, second.body["thread"], second.body["data"]) == ("42", paid, True, {"stars": 5})
+
+    chat.edit("order-17", paid, text="Refunded", trusted={"paid": False})
+    chat.delete_message("order-17", thanks)
+    edit, deletion = chat.entries("order-17", after=thanks)
+    assert (edit.type, edit.target, edit.text, edit.body["trusted"]) == ("edit", paid, "Refunded", {"paid": False})
+    assert (deletion.type, deletion.target) == ("deletion", thanks)
+
+
+def texts_until(chat, last, after=None):
+    """The texts of the feed up to this one, and the cursor after them."""
+    texts, deadline = [], time.monotonic() + PATIENCE
+    for batch in chat.feed(after, wait=1):
+        texts += [event.text for event in batch.events if event.type == "message"]
+        if last in texts or time.monotonic() > deadline:
+            return texts, batch.cursor
+
+
+def test_the_feed_continues_after_a_cursor(chat):
+    chat.put_room("order-17", name="Order 17")
+    chat.send("order-17", "one")
+    texts, cursor = texts_until(chat, "one")
+    chat.send("order-17", "two")
+    assert texts + texts_until(chat, "two", cursor)[0] == ["one", "two"]
+
+
+def test_two_listeners_answer_once_and_the_next_one_continues_after_them(chat):
+    chat.put_room("order-17", name="Order 17", members=[42, "agent"])
+    heard = []
+
+    def handler(event):
+        if event.type == "message":
+            heard.append(event.text)
+            return Answer(f"Heard {event.text}", data={"seq": event.seq})
+
+    with running(chat.listen, handler, name="one", wait=1), running(chat.listen, handler, name="two", wait=1):
+        first = chat.send("order-17", "first", from_=42)
+        until(lambda: heard == ["first"] * 2)
+        until(lambda: (cursor := chat.get_cursor("one")) and all(event.seq > first for event in chat.read_feed(cursor).events))
+    second = chat.send("order-17", "second", from_=42)
+    with running(chat.listen, handler, name="one", wait=1):
+        until(lambda: len(messages(chat, "order-17")) >= 4)
+    assert heard == ["first", "first", "second"]
+    answers = [(event.text, event.body["data"]["seq"]) for event in messages(chat, "order-17") if event.system]
+    assert answers == [("Heard first", first), ("Heard second", second)]
+
+
+def test_an_answer_stays_in_the_thread_of_its_message(chat):
+    chat.put_room("order-17", name="Order 17", members=[42])
+    root = chat.send("order-17", "Paid")
+    chat.send("order-17", "When?", from_=42, reply_to=root, thread=True)
+    chat.answer(messages(chat, "order-17")[-1], "Today")
+    answer = messages(chat, "order-17")[-1]
+    assert (answer.text, answer.target, answer.body["thread"]) == ("Today", root, True)
+
+
+def test_an_archived_room_does_not_stop_a_listener_but_a_missing_scope_does(server, chat):
+    for room in ("closed", "open"):
+        chat.put_room(room, name=room, members=[42])
+        chat.send(room, "Hello", from_=42)
+    chat.put_room("closed", archived=True)
+    heard = set()
+
+    def handler(event):
+        if event.type == "message":
+            heard.add(event.room)
+            return "Thanks"
+
+    reader = Backend(server.url, server.create_key(chat.name, "--scopes", "read")["key"])
+    with pytest.raises(Refusal, match="scope"), running(reader.listen, handler, name="reader", wait=1) as outcome:
+        outcome.result(PATIENCE)
+    heard.clear()
+    with running(chat.listen, handler, wait=1):
+        until(lambda: len(heard) == 2 and len(messages(chat, "open")) == 2)
+
+
+def test_an_unread_message_is_counted_and_reported(chat):
+    chat.put_settings(unread_after_s=1)
+    chat.put_room("order-17", name="Order 17", members=[42])
+    seq = chat.send("order-17", "Shipped", mentions=[42])
+    events = []
+    with running(chat.listen, events.append, wait=1):
+        event = until(lambda: next((event for event in events if event.type == "unread"), None))
+    assert (event.user, event.room, event.seq, event.text) == ("42", "order-17", seq, "Shipped")
+    until(lambda: chat.unread(42) == [Unread(room="order-17", unread=1, mentions=1)])

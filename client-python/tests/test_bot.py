@@ -1,0 +1,111 @@
+"""`Bot` against a real server."""
+
+import subprocess
+import sys
+from itertools import count
+
+import pytest
+
+from rookery import Bot, Refusal
+from servers import PATIENCE, ROOT, running, until
+
+_numbers = count(1)
+
+
+class Owner:
+    """A user with a bot."""
+
+    def __init__(self, server):
+        self.url, self._server = server.url, server
+        self._access = server.request("POST", "/accounts", {"name": "ada", "password": "correct horse battery"})["access_token"]
+
+    def request(self, method, path, body=None):
+        return self._server.request(method, path, body, self._access)
+
+    def create_bot(self):
+        id = self.request("POST", "/bots", {"name": f"bot-{next(_numbers)}"})["id"]
+        return id, self.request("POST", f"/bots/{id}/tokens", {"scopes": ["read", "write"]})["token"]
+
+    def create_room(self, *bots):
+        room = self.request("POST", "/rooms", {"name": f"Room {next(_numbers)}", "visibility": "public"})["id"]
+        self.say(room, "before the bot")
+        for bot in bots:
+            self.request("PUT", f"/bots/{bot}/rooms/{room}")
+        return room
+
+    def say(self, room, text, thread=None):
+        entry = {"kind": "reply", "target": thread, "body": {"text": text, "thread": True}}
+        return self.request("POST", f"/rooms/{room}/entries", entry if thread else {"kind": "message", "body": {"text": text}})["seq"]
+
+    def answers(self, room, bot):
+        return [entry for entry in self.request("GET", f"/rooms/{room}/entries")["entries"] if entry["from"] == bot and "target" in entry]
+
+    def wait_until_handled(self, room, token, seq):
+        until(lambda: self._server.request("GET", f"/rooms/{room}/position", token=token)["after"] >= seq)
+
+
+@pytest.fixture(scope="module")
+def ada(server):
+    return Owner(server)
+
+
+def test_a_bot_answers_what_users_have_written_since_it_joined_also_in_threads_and_new_rooms(ada):
+    (id, token), (other, other_token) = ada.create_bot(), ada.create_bot()
+    room = ada.create_room(id, other)
+    root = ada.say(room, "one")
+    assert Bot(ada.url, other_token).send(room, "from a bot") == root + 1
+    with running(Bot(ada.url, token).listen, lambda message: message.text.upper(), interval=0.2):
+        ada.wait_until_handled(room, token, ada.say(room, "two", thread=root))
+        later = ada.create_room(id)
+        ada.wait_until_handled(later, token, ada.say(later, "three"))
+    answers = [(entry["target"], entry["body"]) for entry in ada.answers(room, id)]
+    assert answers == [(root, {"text": "ONE"}), (root, {"text": "TWO", "thread": True})]
+    assert [entry["body"]["text"] for entry in ada.answers(later, id)] == ["THREE"]
+
+
+def test_a_failing_handler_holds_up_only_its_room_until_the_message_is_deleted(ada):
+    id, token = ada.create_bot()
+    stuck, other = ada.create_room(id), ada.create_room(id)
+    poison, _, last = (ada.say(stuck, text) for text in ("poison", "long", "after"))
+    heard = []
+
+    def handler(message):
+        heard.append(message.text)
+        return {"long": "x" * 20_000, "after": "Done", "elsewhere": "Done"}[message.text]
+
+    with running(Bot(ada.url, token).listen, handler, interval=0.2):
+        until(lambda: heard.count("poison") >= 2)
+        ada.wait_until_handled(other, token, ada.say(other, "elsewhere"))
+        assert set(heard) == {"poison", "elsewhere"}
+        ada.request("POST", f"/rooms/{stuck}/entries", {"kind": "deletion", "target": poison, "body": {}})
+        ada.wait_until_handled(stuck, token, last)
+    assert [entry["target"] for entry in ada.answers(stuck, id)] == [last]
+
+
+def test_a_message_gets_one_answer_from_the_example_and_a_slower_copy(ada):
+    id, token = ada.create_bot()
+    room = ada.create_room(id)
+    seq = ada.say(room, "Hello")
+    printed = []
+
+    def slower(message):
+        env = {"PYTHONPATH": ROOT / "client-python/src", "ROOKERY_TOKEN": token}
+        command = [sys.executable, "-Bu", ROOT / "examples/echo_bot.py", ada.url]
+        with subprocess.Popen(command, env=env, stdout=subprocess.PIPE, text=True) as example:
+            try:
+                until(lambda: ada.answers(room, id))
+            finally:
+                example.kill()
+            printed.append((example.stdout.read(), f"handling {message.key}\n"))
+        return "Too late"
+
+    with running(Bot(ada.url, token).listen, slower):
+        until(lambda: printed)
+    assert printed[0][0] == printed[0][1]
+    (answer,) = ada.answers(room, id)
+    assert (answer["target"], answer["body"]["text"].split(": ")[1]) == (seq, "Hello")
+
+
+def test_a_wrong_token_ends_the_bot(server):
+    with pytest.raises(Refusal, match="unauthenticated"), running(Bot(server.url, "rkb_wrong").listen, print) as outcome:
+        outcome.result(PATIENCE)
