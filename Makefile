@@ -4,7 +4,7 @@
 # make lint         checks formatting, lints and types
 # make test-fast    lints and unit tests; needs no browser, Java or Prometheus
 # make check        lints, documentation, dependencies, and compatibility with all releases
-# make test         the tests that need only Rust, Node.js, Chromium and Cassandra; of one folder with ONLY=store, of one subject with NAME=webhook
+# make test         the tests that need only Rust, Node.js, Python, Chromium and Cassandra; of one folder with ONLY=store, of one subject with NAME=webhook
 # make test-services the tests with OpenSearch, an S3 store, ClamAV, Prometheus, libfaketime and OpenAPI generators; also with ONLY and NAME
 # make test-long    tests that take minutes: updates from older releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
 # make test-return  of these, 20,000 people with 60 rooms each return to three servers at once; fewer with PEOPLE=2000
@@ -51,9 +51,9 @@ BUILD := cargo build --workspace --locked --example bot
 BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(PROFILE) --locked --package rookery --package rookery-test-cassandra)
 
 .PHONY: program run demo screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
-.PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint check check-sources
+.PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
 .PHONY: test-encryption image-test package-test install-test readme-test surface bench bench-peers clean
-.PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools
+.PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
 
 program: rust web
 	$(BUILD_PROGRAM) --bin rookery
@@ -113,7 +113,7 @@ BUILD_TESTS := $(BUILD) --bin rookery-test-runner $(if $(filter-out client-web%,
 RUN_TESTS := $(BUILT)/rookery-test-runner $(if $(CI),--repeat) $(ONLY:%=--only %) $(NAME:%=--name %)
 
 # Other crates need neither the web client nor a browser.
-test: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools)
+test: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
 	$(BUILD_TESTS)
 	$(RUN_TESTS)
 
@@ -243,12 +243,15 @@ simulation: rust
 simulation-bugs: rust
 	$(SIMULATION) scripts/with-bugs $(SIMULATE) --include-ignored deliberate_bugs_are_found a_failing_run_is_shortened
 
-lint: rust web shellcheck
+lint: rust web shellcheck lint-python
 	cargo fmt --all -- --check
 	shellcheck $(shell grep -l '^#!/bin/sh' .ci/* scripts/* deploy/make-secrets deploy/debian/*)
 	patch --dry-run --silent --strip 1 <tests/chaos/bugs.patch
 	cargo clippy --workspace --all-targets --locked -- -D warnings
 	cd client-web && npm run check
+
+lint-python: python-tools
+	PATH="$$(scripts/python-tools)/bin:$$PATH" && ruff check && ruff format --check && cd client-python && mypy
 
 check: check-sources
 	$(SURFACE)
@@ -281,7 +284,7 @@ clean:
 
 # What the targets above need.
 
-tools: rust web chromium prometheus cassandra opensearch s3 clamd faults strace shellcheck openapi-tools
+tools: rust web chromium prometheus cassandra opensearch s3 clamd faults strace shellcheck openapi-tools python-tools
 
 rust:
 	@scripts/need cargo "the Rust toolchain: https://rustup.rs"
@@ -327,6 +330,9 @@ clamd:
 
 openapi-tools: node
 	@scripts/openapi-tools >/dev/null
+
+python-tools:
+	@scripts/python-tools >/dev/null
 
 faketime:
 	@scripts/need faketime faketime

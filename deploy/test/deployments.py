@@ -50,7 +50,7 @@ RENDERED_OPTIONS = {
     "scylla": render(DEPLOY / "k8s/scylla"),
     "scylla-racks": render(DEPLOY / "k8s/scylla-racks"),
 }
-OPTIONS = sum(RENDERED_OPTIONS.values(), [])
+OPTIONS = [resource for resources in RENDERED_OPTIONS.values() for resource in resources]
 
 
 def of_kind(overlay, kind, name=None):
@@ -167,9 +167,7 @@ class Manifests(unittest.TestCase):
     def test_selectors_find_the_pods(self):
         for overlay, resources in RENDERED.items():
             labels = [
-                resource["spec"]["template"]["metadata"]["labels"]
-                for resource in resources
-                if resource["kind"] in ("StatefulSet", "Job")
+                resource["spec"]["template"]["metadata"]["labels"] for resource in resources if resource["kind"] in ("StatefulSet", "Job")
             ]
             for resource in resources:
                 selector = {
@@ -202,7 +200,7 @@ class Manifests(unittest.TestCase):
         config = {"name": "rookery", "namespace": "rookery", "behavior": "merge", "literals": ["rookery.toml=# changed"]}
         changes = [{}, {"configMapGenerator": [config]}, {"images": [{"name": "rookery", "newTag": "next"}]}]
         for overlay in ("dev", "production", "autoscale"):
-            rendered = sum((render_with(f"overlays/{overlay}", **change) for change in changes), [])
+            rendered = [resource for change in changes for resource in render_with(f"overlays/{overlay}", **change)]
             jobs = {resource["metadata"]["name"] for resource in rendered if resource["kind"] == "Job"}
             self.assertEqual(len(jobs), len(changes), overlay)
 
@@ -274,7 +272,7 @@ class Scylla(unittest.TestCase):
             self.assertNotIn("keyspace", repair)
             weekdays = re.fullmatch(r"\d+ \d+ \* \* ([0-6,]+)", repair["cron"])[1].split(",")
             days = sorted(7 * week + int(day) for week in range(3) for day in weekdays)
-            self.assertLess(max(later - day for day, later in zip(days, days[2:])), 10)
+            self.assertLess(max(later - day for day, later in zip(days, days[2:], strict=False)), 10)
 
     def test_a_new_cluster_has_each_replica_in_a_rack_on_machines_of_its_own(self):
         racks = self.NEW["spec"]["datacenter"]["racks"]
@@ -381,8 +379,9 @@ def running_server(text):
             "ROOKERY__AUTH__SEAL_SECRET_FILE": str(token),
             "ROOKERY__STORE__FOLDER": folder,
         }
-        with subprocess.Popen([PROGRAM, "serve", "--config", config], env=environment, stdout=subprocess.PIPE,
-                              stderr=subprocess.DEVNULL, text=True) as process:
+        with subprocess.Popen(
+            [PROGRAM, "serve", "--config", config], env=environment, stdout=subprocess.PIPE, stderr=subprocess.DEVNULL, text=True
+        ) as process:
             try:
                 assert "Rookery is at" in process.stdout.readline(), "the server did not start"
                 yield port
