@@ -124,7 +124,7 @@ test-services: rust web cassandra opensearch prometheus s3 clamd faketime openap
 test-programs: rust web
 	cargo test --workspace --locked --no-run --tests
 
-test-long: rust web chromium cassandra s3
+test-long: rust web chromium cassandra s3 python-tools
 	cargo test --workspace --locked --test store --test cluster -- --ignored --test-threads 1 scylla_ rivals:: pauses:: upgrade:: many_people::
 	cargo test --workspace --locked --test api many_stories -- --ignored
 	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --lib --test protocol
@@ -134,6 +134,8 @@ test-long: rust web chromium cassandra s3
 	$(BUILD_CHAOS)
 	cargo test --workspace --locked --test black_box bots:: -- --ignored --nocapture
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" BOT_KILLS=1000 npm run test:integration -- bot-kills
+	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 SHOP_KILLS=100 \
+		&& npm run test:integration -- embedding && npm run test:browser -- embedding
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
 	$(MAKE) simulation-bugs test-encryption test-return firefox-test image-test package-test install-test readme-test
 

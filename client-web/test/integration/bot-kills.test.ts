@@ -12,6 +12,7 @@ import { fileURLToPath } from "node:url";
 import { build } from "vite";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { textOf, type Entry, type Id, type Rookery } from "@rookery/sdk";
+import { seeded } from "../seeded.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, fill } from "../users.js";
 import { createBot } from "./botaccounts.js";
@@ -26,11 +27,6 @@ const LIFE_MESSAGES = 40;
 const BACKLOG = 50;
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
-
-/** Whole numbers below a bound, by the generator of Park and Miller. */
-function seeded(seed: number): (bound: number) => number {
-  return (bound) => (seed = (seed * 48_271) % (2 ** 31 - 1)) % bound;
-}
 
 let server: Server;
 const running = new Set<ChildProcess>();

@@ -9,11 +9,10 @@ import { runInNewContext } from "node:vm";
 import { gzipSync } from "node:zlib";
 import { build, transformWithEsbuild, type Rollup } from "vite";
 import { afterAll, beforeAll, expect, test } from "vitest";
+import { createRepository } from "../shop/installs.js";
 
 /** Most bytes that the SDK adds to a page, minified and compressed. */
 const BUDGET_BYTES = 40_000;
-/** What a git URL has to bring for the SDK, from the root of the repository. */
-const NEEDED = ["package.json", "README.md", "LICENSE", ".gitignore", "client-web/tsconfig.json", "client-web/sdk"];
 
 const root = fileURLToPath(new URL("../../..", import.meta.url));
 const folder = mkdtempSync(join(tmpdir(), "rookery-install-"));
@@ -26,12 +25,7 @@ async function run(where: string, command: string, ...args: string[]): Promise<s
 }
 
 beforeAll(async () => {
-  const isBuilt = (path: string) => /\/(dist|node_modules)$/.test(path);
-  for (const path of NEEDED) cpSync(join(root, path), join(repository, path), { recursive: true, filter: (from) => !isBuilt(from) });
-  const git = (...args: string[]) => run(repository, "git", "-c", "user.name=test", "-c", "user.email=test@localhost", ...args);
-  await git("init", "--quiet");
-  await git("add", "--all");
-  await git("commit", "--quiet", "--message", "The SDK");
+  await createRepository(repository);
 
   mkdirSync(project);
   writeFileSync(join(project, "package.json"), '{ "private": true, "type": "module" }');

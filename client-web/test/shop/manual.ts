@@ -1,0 +1,66 @@
+/** The code blocks of `docs/embedding.md`, and the processes that a reader makes of them. */
+import { execFileSync, spawn, type ChildProcess } from "node:child_process";
+import { once } from "node:events";
+import { copyFileSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import { delimiter, join } from "node:path";
+import { python } from "../python.js";
+import { ADDRESS, blocksOf, root } from "../readmes.js";
+import { binary, until, type Server } from "../server.js";
+
+export type Language = "TypeScript" | "Python";
+
+export const printed = blocksOf("docs/embedding.md", readFileSync(join(root, "docs/embedding.md"), "utf8"));
+const find = (language: string, text: string): string => printed.find((block) => block.language === language && block.code.includes(text))!.code;
+
+export const manual = {
+  createKey: find("sh", "create-key"),
+  backend: { TypeScript: find("ts", "new Backend"), Python: find("python", "Backend(") },
+  page: find("html", "<rookery-chat"),
+  token: { TypeScript: find("ts", "SignJWT"), Python: find("python", "jwt.encode") },
+  receiver: find("ts", "verifyWebhook"),
+};
+
+/** Runs the manual's command, and returns the key. */
+export function createKey({ folder }: Server): string {
+  symlinkSync(binary, join(folder, "rookery"));
+  const env = { PATH: folder + delimiter + process.env["PATH"], ROOKERY__STORE__FOLDER: join(folder, "data") };
+  return execFileSync("sh", ["-ec", `${manual.createKey}printenv ROOKERY_KEY`], { env, encoding: "utf8" }).trim();
+}
+
+/** Writes `backend` and `shop` into a project. Only the server's address is replaced. */
+export function writeBackend(project: string, language: Language, server: Server, code = manual.backend[language]): void {
+  const ending = language === "Python" ? "py" : "ts";
+  writeFileSync(join(project, `backend.${ending}`), code.replace(ADDRESS, server.url));
+  copyFileSync(join(root, `client-web/test/shop/shop.${ending}`), join(project, `shop.${ending}`));
+}
+
+/** A process of the shop. One in TypeScript has to be compiled to `backend.js` first. */
+export class Shop {
+  output = "";
+  readonly #child: ChildProcess;
+  readonly #closed: Promise<unknown[]>;
+
+  constructor(project: string, language: Language, env: Record<string, string>) {
+    // Optimising the HTTP parser would take most of the CPU of a short life.
+    const [command, ...args] = language === "Python"
+      ? [python(), "-u", "-m", "flask", "--app", "backend", "run", "--port", "0"]
+      : [process.execPath, "--liftoff-only", "backend.js"];
+    this.#child = spawn(command!, args, { cwd: project, env, stdio: ["ignore", "pipe", "pipe"] });
+    this.#closed = once(this.#child, "close");
+    for (const stream of [this.#child.stdout!, this.#child.stderr!]) stream.on("data", (chunk: Buffer) => void (this.output += chunk.toString()));
+  }
+
+  /** Waits until it listens. */
+  url(): Promise<string> {
+    return until(() => {
+      if (this.#child.exitCode !== null) throw new Error(`the shop has exited:\n${this.output}`);
+      return /Running on (http:\S+)\s/.exec(this.output)?.[1];
+    }, "the shop's URL");
+  }
+
+  /** Returns whether it was still running. */
+  async kill(): Promise<boolean> {
+    this.#child.kill("SIGKILL");
+    return (await this.#closed)[1] === "SIGKILL";
+  }
+}
