@@ -109,7 +109,7 @@ test("a room is encrypted after its limits were shown, and an invited person rea
   await ada.say("secret plan for @secretary at https://secret.invalid/");
   await ada.hears("secret plan");
   await invite(ada, "grace");
-  await sees(ada, "Can't read here before setting up encryption");
+  await sees(ada, "Not set up for encryption yet");
   const adasPage = ada.page.url();
   await ada.page.goto("about:blank");
   await openRoom(grace, room, true);

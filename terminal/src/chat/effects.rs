@@ -279,7 +279,9 @@ async fn public_room(session: &Session, name: &str) -> Result<RoomId> {
     let rooms: Vec<_> = found.items.iter().filter(|room| room.name.to_lowercase() == name).collect();
     match *rooms {
         [room] => Ok(room.id),
-        [] => bail!("there is no public room {name:?}"),
+        [] => {
+            bail!("there is no public room {name:?}; to accept an invitation, open its room and enter /join")
+        }
         _ => bail!("{name:?} is the name of several rooms: use the id"),
     }
 }

@@ -33,7 +33,7 @@ const en = {
   ],
   askForward: {
     title: "Forward without encryption?",
-    text: "That room is not encrypted, so the server can read this message there.",
+    text: "That room is not encrypted, so the server and everybody who may read that room can read this message and its files there.",
     act: "Forward",
   },
 
@@ -131,7 +131,7 @@ const en = {
 
   // In a room
   cantStart: "Encrypted messages can't be shown right now.",
-  waitsForMember: (names: string) => `You are waiting for ${names} to open Rookery and let you in. Then the room opens here by itself. There is nothing else to do, and you can close this page.`,
+  waitsForMember: (names: string) => `You are waiting for ${names} to open Rookery and let you in. Then the room opens here by itself. They may first ask you whether it is really you. You can close this page.`,
   anotherMember: "another member",
   nobodyIsLeft: "Nobody is left who could let you in. You can restart the encryption to write here again.",
   nobodyCan: "Nobody can let me in",
@@ -148,7 +148,7 @@ const en = {
     beforeNewCode: "Messages from before you were let in again are hidden. A member can share them after you have compared safety numbers under “Encrypted”.",
     beforeJoining: "Messages from before you were let in are not shared with you. Ask a member if you need to know what they say.",
   },
-  withoutKeys: (names: string) => `Can't read here before setting up encryption: ${names}. This room asks them to do that. After that, a member who has Rookery open can let them in.`,
+  withoutKeys: (names: string) => `Not set up for encryption yet: ${names}. They are asked to do that when they open this room. After that, a member who has Rookery open can let them in.`,
   unlisted: (names: string) => `Can read this room, but is not in its list of members: ${names}. Write nothing confidential until you know why.`,
   notJoined: (names: string) => `Can read this room, but has not joined it: ${names}. An administrator can see who is invited.`,
   waits: (name: string) => `${name} waits to be let in.`,
@@ -229,7 +229,7 @@ const de: typeof en = {
   ],
   askForward: {
     title: "Unverschlüsselt weiterleiten?",
-    text: "Jener Raum ist nicht verschlüsselt. Der Server kann diese Nachricht dort lesen.",
+    text: "Jener Raum ist nicht verschlüsselt. Der Server und alle, die ihn lesen dürfen, können diese Nachricht und ihre Dateien dort lesen.",
     act: "Weiterleiten",
   },
 
@@ -322,7 +322,7 @@ const de: typeof en = {
   ifStolen: "Wurde das Gerät gestohlen? Mit Hilfe des Serverbetreibers käme der Dieb wieder herein. Ein neuer Wiederherstellungscode verhindert das.",
 
   cantStart: "Verschlüsselte Nachrichten lassen sich gerade nicht anzeigen.",
-  waitsForMember: (names) => `Du wartest darauf, dass ${names} Rookery öffnet und dich hereinlässt. Dann öffnet sich der Raum hier von selbst. Du musst nichts weiter tun und kannst diese Seite schließen.`,
+  waitsForMember: (names) => `Du wartest darauf, dass ${names} Rookery öffnet und dich hereinlässt. Dann öffnet sich der Raum hier von selbst. Vielleicht wirst du vorher gefragt, ob du es wirklich bist. Du kannst diese Seite schließen.`,
   anotherMember: "ein anderes Mitglied",
   nobodyIsLeft: "Es ist niemand mehr da, der dich hereinlassen könnte. Du kannst die Verschlüsselung neu starten, um hier wieder zu schreiben.",
   nobodyCan: "Niemand kann mich hereinlassen",
@@ -339,7 +339,7 @@ const de: typeof en = {
     beforeNewCode: "Nachrichten aus der Zeit, bevor du wieder hereingelassen wurdest, sind verborgen. Ein Mitglied kann sie teilen, nachdem ihr unter „Verschlüsselt“ die Sicherheitsnummer verglichen habt.",
     beforeJoining: "Nachrichten aus der Zeit, bevor du hereingelassen wurdest, werden nicht mit dir geteilt. Frage ein Mitglied, wenn du ihren Inhalt brauchst.",
   },
-  withoutKeys: (names) => `Kann hier erst nach dem Einrichten der Verschlüsselung lesen: ${names}. Der Raum fordert dazu auf. Danach kann ein Mitglied, das Rookery geöffnet hat, die Person hereinlassen.`,
+  withoutKeys: (names) => `Verschlüsselung noch nicht eingerichtet: ${names}. Die Aufforderung dazu erscheint beim Öffnen dieses Raums. Danach kann ein Mitglied, das Rookery geöffnet hat, die Person hereinlassen.`,
   unlisted: (names) => `Kann diesen Raum lesen, steht aber nicht in der Mitgliederliste: ${names}. Schreibe nichts Vertrauliches, bis du den Grund kennst.`,
   notJoined: (names) => `Kann diesen Raum lesen, ist aber nicht beigetreten: ${names}. Wer den Raum verwaltet, sieht die Einladungen.`,
   waits: (name) => `${name} wartet darauf, hereingelassen zu werden.`,
