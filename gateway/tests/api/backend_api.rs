@@ -35,6 +35,32 @@ async fn copies_of_a_backend_make_one_user_one_room_and_one_message() {
 }
 
 #[tokio::test]
+async fn simultaneous_edits_of_different_fields_keep_all_changes() {
+    let server = server().await;
+    let shop = server.backend("shop").await;
+    let (room, customer) = (shop.room("order", &["42"]).await, shop.sign_in("42").await);
+    let seq = shop
+        .done("PUT rooms/order/messages/1", json!({ "text": "Old", "trusted": { "paid": false } }))
+        .await["seq"]
+        .take();
+    let (request, all) = (
+        format!("PATCH rooms/order/entries/{seq}"),
+        json!({ "text": "New", "data": { "a": 1 }, "trusted": { "paid": true } }),
+    );
+    join_all(
+        all.as_object().unwrap().iter().map(|(field, value)| shop.done(&request, json!({ field: value }))),
+    )
+    .await;
+    let now = server.get(&format!("/v1/rooms/{room}/messages?seqs={seq}")).by(&customer).send().await.json();
+    assert_eq!(now["items"][0]["body"], all);
+    assert!(
+        !json!(server.entries_of_kind(&customer, room, "membership").await)
+            .to_string()
+            .contains("by_administrator")
+    );
+}
+
+#[tokio::test]
 async fn a_key_reaches_nothing_of_other_backends_or_of_the_server() {
     let server = server().await;
     let (shop, other, (ann, lobby)) =

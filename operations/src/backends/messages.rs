@@ -20,6 +20,9 @@ use telemetry::TraceContext;
 
 use crate::{context::Operations, error::Error};
 
+/// How often an edit is made again because another one came first.
+const EDIT_TRIES: usize = 10;
+
 /// A message of a backend.
 #[derive(Debug)]
 pub struct NewMessage {
@@ -38,7 +41,7 @@ pub struct NewMessage {
 }
 
 /// Changes to a message. What is absent stays.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub struct MessageChange {
     /// Its text.
     pub text: Option<String>,
@@ -92,26 +95,19 @@ impl Operations {
         change: MessageChange,
     ) -> Result<(), Error> {
         let room = backend.room(room);
-        let newest = self.backend_log(room).await?.versions(seq).await?.pop().ok_or_else(no_message)?;
-        if newest.from != backend.id.system_user() {
-            if BackendId::of_user(newest.from) != Some(backend.id) {
-                return Err(Error::new(ErrorCode::Forbidden, "its author is no user of this backend"));
-            }
-            // The author's next edit would bring back the first value.
-            if change.own.trusted.is_some() {
-                return Err(Error::field("trusted", "can be changed only in system messages"));
+        // Only one edit follows each version, because it has that version's writer. So simultaneous edits don't undo each other.
+        let mut previous = 0;
+        for _ in 0..EDIT_TRIES {
+            let newest = self.backend_log(room).await?.versions(seq).await?.pop().ok_or_else(no_message)?;
+            let Some(body) = edited(backend, &newest, change.clone())? else { return Ok(()) };
+            let writer = backend.derive("edit", &[&room.to_bytes(), &newest.seq.max(previous).to_be_bytes()]);
+            previous =
+                self.post_once(room, writer, newest.from, (Kind::Edit, Some(seq)), body.clone()).await?;
+            if self.backend_entry(room, previous).await?.body == Some(body) {
+                return Ok(());
             }
         }
-        let mut before: DataObject = newest.body.and_then(|body| body.parse().ok()).unwrap_or_default();
-        before.retain(|field, _| !UNEDITABLE.contains(&field.as_str()));
-        let after = changed(before.clone(), change);
-        if after == before {
-            return Ok(());
-        }
-        let body = to_body(after)?;
-        let writer =
-            backend.derive("edit", &[&room.to_bytes(), &newest.seq.to_be_bytes(), body.as_json().as_bytes()]);
-        self.post_once(room, writer, newest.from, (Kind::Edit, Some(seq)), body).await.map(drop)
+        Err(Error::new(ErrorCode::Unavailable, "too many simultaneous edits of this message: try again"))
     }
 
     /// Deletes a message of anybody, unless that has happened.
@@ -169,6 +165,23 @@ impl Operations {
     }
 }
 
+/// The body of the edit that follows the `newest` version of a message; `None` if nothing would change.
+fn edited(backend: &Backend, newest: &Entry, change: MessageChange) -> Result<Option<Body>, Error> {
+    if newest.from != backend.id.system_user() {
+        if BackendId::of_user(newest.from) != Some(backend.id) {
+            return Err(Error::new(ErrorCode::Forbidden, "its author is no user of this backend"));
+        }
+        // The author's next edit would bring back the first value.
+        if change.own.trusted.is_some() {
+            return Err(Error::field("trusted", "can be changed only in system messages"));
+        }
+    }
+    let mut before: DataObject = newest.body.as_ref().and_then(|body| body.parse().ok()).unwrap_or_default();
+    before.retain(|field, _| !UNEDITABLE.contains(&field.as_str()));
+    let after = changed(before.clone(), change);
+    (after != before).then(|| to_body(after)).transpose()
+}
+
 fn changed(mut fields: DataObject, MessageChange { text, own }: MessageChange) -> DataObject {
     fields.extend(text.map(|text| ("text".to_owned(), text.into())));
     fields.extend(own.data.map(|data| ("data".to_owned(), data.into())));
@@ -179,7 +192,11 @@ fn changed(mut fields: DataObject, MessageChange { text, own }: MessageChange) -
 fn to_body(fields: DataObject) -> Result<Body, Error> {
     let is_blank =
         fields.get("text").and_then(|text| text.as_str()).is_none_or(|text| text.trim().is_empty());
-    if is_blank && !["data", TRUSTED, "files"].iter().any(|field| fields.contains_key(*field)) {
+    if is_blank
+        && !["data", TRUSTED, "files"]
+            .iter()
+            .any(|field| fields.get(*field).is_some_and(|value| *value != json!({})))
+    {
         return Err(Error::field("text", "must not be empty"));
     }
     Body::new(&fields.into()).map_err(|error| match error {

@@ -6,7 +6,10 @@ use protocol::{
     moderation::{Archival, BY_ADMINISTRATOR},
 };
 use serde_json::json;
-use store::members::{MemberState, RoomRecord};
+use store::{
+    backends::is_system_user,
+    members::{MemberState, RoomRecord},
+};
 use telemetry::TraceContext;
 
 use super::{RoomState, commands::to_body, send::SendCheck};
@@ -89,7 +92,10 @@ impl RoomState {
             }
         };
         let mut fields = json!(change);
-        fields[BY_ADMINISTRATOR] = true.into();
+        // A backend owns its rooms, so its changes are ordinary ones.
+        if !is_system_user(by) {
+            fields[BY_ADMINISTRATOR] = true.into();
+        }
         self.enqueue_member_with_body(by, &change, to_body(&fields), now, trace);
     }
 
