@@ -7,6 +7,7 @@ use std::sync::{
 
 use dashmap::{DashMap, mapref::entry::Entry::Occupied};
 use protocol::{CloseCode, DeviceId, Millis, SessionId, UserId, client::PresenceStatus, limits};
+use store::backends::BackendId;
 use tokio::sync::oneshot;
 
 use crate::session::{Notice, Refusal, Session};
@@ -182,6 +183,13 @@ impl LocalSessions {
     pub(crate) fn share(&self, user: UserId, nodes: u16) {
         if let Some(local) = self.users.get(&user) {
             local.allowance.share(nodes);
+        }
+    }
+
+    /// Ends the sessions of a backend's users, whose clients then get new tokens. Sessions don't know which key has signed theirs.
+    pub(crate) fn expire_tokens_of(&self, backend: BackendId) {
+        for user in self.users().into_iter().filter(|user| BackendId::of_user(*user) == Some(backend)) {
+            self.sign_out(user, SignOutScope::AllExcept(None), CloseCode::TokenExpired);
         }
     }
 

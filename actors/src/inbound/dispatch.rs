@@ -86,6 +86,7 @@ impl Inbound {
             // About servers.
             PeerMessage::SettingsChanged => remote.servers.outdate_settings(),
             PeerMessage::FeedChanged { backend } => remote.servers.outdate_feed(BackendId(backend)),
+            PeerMessage::KeyRevoked { backend } => remote.sessions.expire_tokens_of(BackendId(backend)),
             PeerMessage::RequestServerReport { call } => self.rooms.servers().send_report(peer, call),
             PeerMessage::ServerReport { call, report } => {
                 remote.servers.calls.complete(peer, call, report.to_vec())

@@ -74,6 +74,12 @@ impl Servers {
         self.tell_others(&PeerMessage::FeedChanged { backend: backend.0 });
     }
 
+    /// Closes the connections of a backend's users on all servers, because one of its keys is revoked.
+    pub fn key_revoked(&self, backend: BackendId) {
+        self.0.sessions.expire_tokens_of(backend);
+        self.tell_others(&PeerMessage::KeyRevoked { backend: backend.0 });
+    }
+
     fn tell_others(&self, message: &PeerMessage<'_>) {
         let others = self.0.peers().map(|peers| peers.others()).unwrap_or_default();
         for peer in others.iter().filter(|peer| self.0.knows(**peer, ADMINISTRATION_MESSAGES)) {

@@ -157,6 +157,8 @@ pub(crate) enum PeerMessage<'a> {
     ServerReport { call: u64, report: &'a [u8] },
     /// To all nodes: the feed of this backend has grown, or its webhook has changed.
     FeedChanged { backend: u16 },
+    /// To all nodes: a key of this backend is revoked.
+    KeyRevoked { backend: u16 },
 }
 
 /// What a node says of a room that is placed on it. `users/unread/owners.rs` converts it.

@@ -1,6 +1,8 @@
 //! API keys, and the tokens that they sign.
 
+use actors::session::Notice;
 use operations::{Principal, backends::KeyWish};
+use protocol::CloseCode;
 use rookery_gateway::rest::routes::Permission;
 use serde_json::{Value, json};
 use store::backends::KeyScope;
@@ -96,7 +98,8 @@ async fn a_token_stands_for_one_user_of_its_backend_who_is_never_an_administrato
         assert_ne!(shop.sign_in(&subject).await.id, boss.id);
     }
     server.exchange(&shop.token("42", &json!({ "name": "Server notices" }))).await.expect(200);
-    server.exchange(&shop.token("42", &json!({ "picture": "javascript:alert(1)" }))).await.refused("invalid");
+    let unchanged = server.exchange(&shop.token("42", &json!({ "picture": "javascript:alert(1)" }))).await;
+    assert_eq!(unchanged.json()["user"]["picture"], profile["picture"]);
 
     for request in ["PUT users/{}/role", "POST users/{}/reset-link", "DELETE users/{}/guest"] {
         let request = request.replace("{}", &user.id.to_string());
@@ -130,6 +133,7 @@ async fn a_replaced_key_works_for_a_day_and_a_revoked_one_ends_with_its_tokens()
     server.get("/v1/me").by(&after).send().await.expect(200);
 
     let boss = server.administrator("boss").await;
+    let socket = server.connect(&after).await;
     let listed = server.admin_get(&boss, "backends").await;
     let key = json!({ "id": new.key_id.to_string(), "scopes": ["tokens", "read"], "created_at": START });
     assert_eq!(listed["items"][0]["keys"], json!([key]));
@@ -137,6 +141,7 @@ async fn a_replaced_key_works_for_a_day_and_a_revoked_one_ends_with_its_tokens()
         .administer(&boss, &format!("DELETE backends/shop/keys/{}", new.key_id), json!({}))
         .await
         .expect(204);
+    assert_eq!(socket.notices().last(), Some(&Notice::End(CloseCode::TokenExpired)));
     new.ask("GET feed", Value::Null).await.refused("unauthenticated");
     server.get("/v1/me").by(&after).send().await.refused("expired");
     server.exchange(&new.token("42", &Value::Null)).await.refused("unauthenticated");

@@ -83,7 +83,7 @@ impl Operations {
         Ok(NewKey { key, text })
     }
 
-    /// Ends a key now, with the tokens that it has signed. Their open sockets end when the access tokens expire.
+    /// Ends a key now, with the tokens that it has signed. All the backend's users have to connect again.
     pub async fn revoke_key(&self, by: Principal, name: &str, id: KeyId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         let backend = self.auth.backend_named(name).await?.ok_or_else(no_key)?;
@@ -92,6 +92,7 @@ impl Operations {
             Ok(backend.keys.remove(place))
         };
         self.change_backend(backend.id, remove).await?;
+        self.rooms.servers().key_revoked(backend.id);
         self.try_audit(by.action(Action::KeyRevoked, name).with_detail(id)).await
     }
 

@@ -12,7 +12,7 @@ impl Operations {
     /// Signs in the user of a token, who is created if necessary, and gets the token's name and picture.
     ///
     /// # Errors
-    /// `unauthenticated` or `expired`; `invalid` for its picture; `disabled`, also if the user is erased.
+    /// `unauthenticated` or `expired`; `disabled`, also if the user is erased.
     pub async fn exchange_token(
         &self,
         address: IpAddr,
@@ -20,13 +20,17 @@ impl Operations {
     ) -> Result<(UserRecord, BackendAccess), Error> {
         let token = self.auth.verify_backend_token(token).await?;
         let caller = BackendCaller { backend: token.backend.clone().into(), address };
-        // Users choose their names, and one that is reserved here must not keep them out.
+        // Users choose their names and pictures, and one that is not allowed here must not keep them out.
         let is_allowed = |name: &String| {
             Validator::check(|rules| rules.display_name(&Validator::label(Some(name), None))).is_ok()
         };
         let change = UserChange {
             name: token.claims.name.clone().filter(is_allowed),
-            picture: token.claims.picture.clone(),
+            picture: token
+                .claims
+                .picture
+                .clone()
+                .filter(|url| Validator::check(|rules| rules.picture(url)).is_ok()),
             ..UserChange::default()
         };
         let disabled = || Error::new(ErrorCode::Disabled, "the account is disabled");

@@ -221,7 +221,7 @@ impl Operations {
 }
 
 impl Validator {
-    fn picture(&mut self, url: &str) {
+    pub(super) fn picture(&mut self, url: &str) {
         let is_url = ["https://", "http://"].iter().any(|scheme| url.starts_with(scheme));
         self.require(url.is_empty() || is_url, "picture", "must begin with https:// or http://");
         self.require(url.len() <= PICTURE_BYTES, "picture", "must have at most 2,000 bytes");

@@ -337,6 +337,7 @@ fn messages_today() -> Vec<(String, PeerMessage<'static>)> {
         ("request server report", PeerMessage::RequestServerReport { call: 1_601 }),
         ("server report", PeerMessage::ServerReport { call: 1_601, report: b"{}" }),
         ("feed changed", PeerMessage::FeedChanged { backend: 7 }),
+        ("key revoked", PeerMessage::KeyRevoked { backend: 7 }),
     ]
     .into_iter()
     .map(|(name, message)| (name.to_owned(), message))
