@@ -95,7 +95,7 @@ async fn one_cursor_covers_all_rooms_in_order_also_those_that_changed_while_noth
 async fn one_event_says_who_has_not_read_the_newest_message_also_after_a_restart() {
     let server = server().await;
     let shop = server.backend("shop").await;
-    let room = shop.room("order", &["author", "reader", "away"]).await;
+    let room = shop.room("order", &["author", "reader", "away", "disabled"]).await;
     let (author, reader) = (shop.sign_in("author").await, shop.sign_in("reader").await);
     let (feeds, mut cursor) = (run_feeds(&server), String::new());
     server.send_message(&author, room, "Hello").await;
@@ -109,6 +109,9 @@ async fn one_event_says_who_has_not_read_the_newest_message_also_after_a_restart
         .expect(204);
     assert!(read(&shop, &mut cursor, (2, "message")).await.iter().all(|event| event["type"] != "unread"));
     drop(feeds);
+    shop.done("PUT users/disabled", json!({ "disabled": true })).await;
+    shop.done("PUT rooms/order/members/late", Value::Null).await;
+    shop.done(&format!("PATCH rooms/order/entries/{seq}"), json!({ "text": "Edited" })).await;
     shop.done("PUT settings", json!({ "unread_after_s": 1 })).await;
     server.clock.advance(1_000);
     let _feeds = run_feeds(&server);
@@ -117,7 +120,12 @@ async fn one_event_says_who_has_not_read_the_newest_message_also_after_a_restart
     let shown = Vec::from_iter(
         unread.iter().map(|event| json!([event["user"], event["from"], event["seq"], event["body"]["text"]])),
     );
-    assert_eq!(shown, [json!(["away", "author", seq, "Anybody there?"])]);
+    assert_eq!(shown, [json!(["away", "author", seq, "Edited"])]);
+
+    shop.done("DELETE rooms/order", Value::Null).await;
+    let events = read(&shop, &mut String::new(), (2, "room")).await;
+    assert_eq!(events.last().unwrap()["body"], json!({ "deleted": true }));
+    assert!(!json!(events).to_string().contains("text"), "a deleted room has no messages");
 }
 
 #[tokio::test]

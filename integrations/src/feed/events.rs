@@ -1,6 +1,6 @@
 //! Reads the entries that a journal names, and turns them into events with the product's own ids.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use protocol::{
     Body, Entry, Kind, Millis, RoomId, Seq, UserId,
@@ -120,6 +120,7 @@ struct EventReader<'a> {
     store: &'a dyn Store,
     backend: &'a Backend,
     logs: HashMap<RoomId, Option<Readable<'a>>>,
+    deleted_rooms: HashSet<RoomId>,
     subjects: HashMap<UserId, Option<String>>,
     events: Vec<FeedEvent>,
     items: usize,
@@ -132,6 +133,7 @@ impl<'a> EventReader<'a> {
             store,
             backend,
             logs: HashMap::new(),
+            deleted_rooms: HashSet::new(),
             subjects: HashMap::new(),
             events: Vec::new(),
             items: 0,
@@ -169,11 +171,23 @@ impl<'a> EventReader<'a> {
     async fn entries(&mut self, item: &FeedItem, after: Seq, limit: usize) -> Result<Vec<Entry>, StoreError> {
         if !self.logs.contains_key(&item.room) {
             self.logs.insert(item.room, Readable::unrestricted(self.store, item.room).await?);
+            let record = self.store.room(item.room).await?;
+            self.deleted_rooms.extend(record.filter(|room| room.deleted).map(|room| room.room));
         }
-        match self.logs[&item.room] {
-            Some(log) => log.range(after, item.upto, limit).await,
-            None => Ok(Vec::new()),
+        let Some(log) = self.logs[&item.room] else { return Ok(Vec::new()) };
+        let mut entries = log.range(after, item.upto, limit).await?;
+        if item.unread_by.is_some() && !entries.is_empty() {
+            // A notification must not quote what was edited away.
+            entries = log.messages(&[item.upto]).await?.into_iter().map(|message| message.entry).collect();
         }
+        if self.deleted_rooms.contains(&item.room) {
+            for entry in
+                entries.iter_mut().filter(|entry| !matches!(entry.kind, Kind::Room | Kind::Membership))
+            {
+                (entry.body, entry.masked) = (None, Some(Mask::Deleted));
+            }
+        }
+        Ok(entries)
     }
 
     async fn add(&mut self, item: &FeedItem, entry: Entry) -> Result<(), StoreError> {

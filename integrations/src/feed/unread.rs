@@ -125,19 +125,24 @@ async fn newest_message(
     }
 }
 
-/// The backend's users in a room who have not read this message. Its author has read all earlier ones, too.
+/// The backend's enabled users who were in the room for this message, and have not read it. Its author has read all earlier ones, too.
 async fn members_behind(store: &dyn Store, room: RoomId, message: &Entry) -> Result<Vec<UserId>, StoreError> {
     let (mut behind, mut pager) = (Vec::new(), Pager::default());
     while pager.has_more() {
         let members =
             pager.advance(store.members(room, Some(MemberState::Joined), pager.cursor(), PAGE).await?);
-        let users = members.into_iter().map(|member| member.user);
+        let users =
+            members.into_iter().filter(|member| member.joined_seq < message.seq).map(|member| member.user);
         let users =
             Vec::from_iter(users.filter(|user| BackendId::of_user(*user).is_some() && *user != message.from));
         let mark = |user| async move { Ok::<_, StoreError>((user, store.read_marks(user, &[room]).await?)) };
         let marks: Vec<_> = stream::iter(users).map(mark).buffered(CONCURRENT).try_collect().await?;
         let is_behind = |marks: &[u64]| marks.iter().all(|read| *read < message.seq);
-        behind.extend(marks.into_iter().filter(|(_, marks)| is_behind(marks)).map(|(user, _)| user));
+        let users =
+            Vec::from_iter(marks.into_iter().filter(|(_, marks)| is_behind(marks)).map(|(user, _)| user));
+        behind.extend(
+            store.users(&users).await?.iter().filter(|account| !account.disabled).map(|account| account.user),
+        );
     }
     Ok(behind)
 }
