@@ -70,7 +70,11 @@ export class Transport {
       return await within(clock, this.timeoutMs + waitMs, async (signal) => readAnswer<T>(await fetch(url, { ...init, signal })), signal);
     } catch (cause) {
       signal?.throwIfAborted();
-      if (cause instanceof Refusal) throw cause;
+      if (cause instanceof Refusal) {
+        // A developer reads this message in a log, which does not show the fields.
+        cause.message += cause.fields.map(({ field, message }) => `; \`${field}\` ${message}`).join("");
+        throw cause;
+      }
       throw Object.assign(new Refusal("unreachable", `the server cannot be reached at ${this.server}`, 0), { cause });
     }
   }
