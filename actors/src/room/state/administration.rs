@@ -116,6 +116,7 @@ impl RoomState {
         let target =
             deletion.target.filter(|_| deletion.kind == Kind::Deletion).filter(is_there).ok_or_else(gone)?;
         match self.target(deletion.writer, target) {
+            _ if self.is_deletion_pending(target) => Err(gone()),
             Some(Some(found)) if found.is_user_content && !found.is_masked => Ok(SendCheck::Allowed),
             Some(_) => Err(gone()),
             None => Ok(SendCheck::NeedsTarget(target)),

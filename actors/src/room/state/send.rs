@@ -252,7 +252,7 @@ impl RoomState {
     }
 
     /// Whether a deletion of this entry was accepted, durable or not.
-    fn is_deletion_pending(&self, target: Seq) -> bool {
+    pub(super) fn is_deletion_pending(&self, target: Seq) -> bool {
         let mut waiting = self.in_flight.iter().chain(&self.queue);
         waiting.any(|waiting| waiting.entry.kind == Kind::Deletion && waiting.entry.target == Some(target))
             || self
