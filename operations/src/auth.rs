@@ -121,7 +121,7 @@ impl Auth {
         let passwords = Passwords::new(&settings.passwords, Arc::clone(&random));
         let guesses = Guesses::new(&settings);
         let (signatures, events) = (SignatureCache::default(), AuthCounters::default());
-        Ok(Self {
+        let auth = Self {
             store,
             clock,
             random,
@@ -133,7 +133,9 @@ impl Auth {
             guesses,
             events,
             root_of_api_keys: OnceCell::new(),
-        })
+        };
+        auth.reseal_root_key().await?;
+        Ok(auth)
     }
 
     /// The identity that the credentials prove, if the sign-in has not ended.

@@ -1,7 +1,11 @@
 //! API keys, and the tokens that they sign.
 
 use actors::session::Notice;
-use operations::{Principal, backends::KeyWish};
+use operations::{
+    Principal,
+    auth::{AuthSettings, Seal},
+    backends::KeyWish,
+};
 use protocol::CloseCode;
 use rookery_gateway::rest::routes::Permission;
 use serde_json::{Value, json};
@@ -10,7 +14,7 @@ use store::backends::KeyScope;
 use crate::support::{
     backends::{only, sign},
     fakes::START,
-    rest::{PASSWORD, ROUTES, server, signed_in},
+    rest::{PASSWORD, ROUTES, lenient, server, server_on, signed_in},
 };
 
 #[tokio::test]
@@ -150,4 +154,17 @@ async fn a_replaced_key_works_for_a_day_and_a_revoked_one_ends_with_its_tokens()
     let user = server.get("/v1/backend/users/42").token(created["key"].as_str().unwrap()).send().await;
     assert_eq!(user.json()["user_id"], json!(after.id), "a backend keeps its users");
     assert!(server.actions().await.ends_with(&["key.revoked".to_owned(), "key.created".to_owned()]));
+}
+
+#[tokio::test]
+async fn a_key_outlasts_a_new_encryption_secret_although_it_was_not_used_meanwhile() {
+    let first = server().await;
+    let key = first.backend("shop").await.key;
+    let restart = async |current: u8, previous: Option<&[u8]>| {
+        let ((auth, rest), seal) = (lenient(), Seal::new(&[current; 32], previous).ok());
+        server_on(first.store.clone(), AuthSettings { seal, ..auth }, rest).await
+    };
+    restart(1, None).await.get("/v1/backend/feed").token(&key).send().await.expect(200);
+    restart(2, Some(&[1; 32])).await;
+    restart(2, None).await.get("/v1/backend/feed").token(&key).send().await.expect(200);
 }
