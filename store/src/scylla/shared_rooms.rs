@@ -11,7 +11,7 @@ use super::{
     members::PAGE_ROWS,
     read_each,
 };
-use crate::{StoreError, members::RoomRecord};
+use crate::{StoreError, backends::is_system_user, members::RoomRecord};
 
 /// A room that two users have joined, and whether both have accepted it. That matters in direct rooms only.
 type CommonRoom = (RoomId, bool);
@@ -26,7 +26,9 @@ impl Core {
     ) -> Result<Vec<UserId>, StoreError> {
         let (own, blockers) = tokio::try_join!(self.joined_rooms(user), self.blockers(user, others))?;
         let is_unblocked = |other: &UserId| !blocked.contains(other) && !blockers.contains(other);
-        let unblocked: Vec<UserId> = others.iter().copied().filter(is_unblocked).collect();
+        // A system user is in all rooms of its backend, which would be read here, and has no presence.
+        let unblocked: Vec<UserId> =
+            others.iter().copied().filter(is_unblocked).filter(|other| !is_system_user(*other)).collect();
         let mut sharing = BTreeSet::new();
         // One list at a time, because all memberships of its users are in memory.
         for ids in listed_users(&unblocked) {
