@@ -55,7 +55,7 @@
       {#each others as { message, file } (`${message.seq} ${file.id}`)}<li><FileRow {file} place={{ room: room.id, seq: message.seq }} />{@render origin(message)}</li>{/each}
     </ul>
   {/if}
-  {#if !all.length && !attempt.failure}<p class="soft" role="status">{!messages ? t.moment : hasMore ? words.noRecentFiles : words.noFiles}</p>{/if}
+  {#if !all.length && !attempt.failure}<p class="soft" role="status">{!messages ? t.moment : hasMore ? words.noRecentFiles : room.encrypted ? words.noOpenFiles : words.noFiles}</p>{/if}
   <Failure error={attempt.failure} />
   {#if hasMore || attempt.failure}<button class="button" type="button" disabled={attempt.busy} onclick={load}>{attempt.failure ? t.tryAgain : t.showMore}</button>{/if}
 </Dialog>

@@ -14,6 +14,7 @@ const en = {
   roomMenu: "Room menu",
   files: "Shared files",
   noFiles: "Nobody has shared a file here yet.",
+  noOpenFiles: "The messages that this device can read have no files.",
   noRecentFiles: "The latest messages have no files.",
 };
 
@@ -30,6 +31,7 @@ const de: typeof en = {
   roomMenu: "Raummenü",
   files: "Geteilte Dateien",
   noFiles: "Hier hat noch niemand eine Datei geteilt.",
+  noOpenFiles: "Die Nachrichten, die dieses Gerät lesen kann, enthalten keine Dateien.",
   noRecentFiles: "Die letzten Nachrichten enthalten keine Dateien.",
 };
 
