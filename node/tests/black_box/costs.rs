@@ -1,15 +1,15 @@
-//! How many reads and commits of SQLite the actions of a web client take.
+//! How many reads and commits of SQLite the actions of a web client or a backend take.
 
 use std::time::Instant;
 
 use client::rest::HttpMethod;
 use futures_util::future::join_all;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::support::{
     HIGH_LIMITS, POLL, Server, TestRandom,
     browser::{Browser, room_list},
-    programs::{create, say},
+    programs::{ask_until_done, create, create_key, say},
     within,
 };
 
@@ -103,4 +103,28 @@ async fn a_page_of_search_results_takes_eight_reads_for_each_room_with_a_hit() {
     .await;
     let reads = reads(&server, async || assert_eq!(hits().await, 20)).await;
     assert!((1..=3 + 8 * 5).contains(&reads), "{reads}");
+}
+
+#[tokio::test]
+async fn a_message_reaches_the_feed_of_a_backend_with_fewer_reads_than_it_has_rooms() {
+    const ROOMS: u64 = 100;
+    let server = server();
+    let key = create_key(&server);
+    let ask = async |request: String, body: Value| ask_until_done(&server, &key, &request, &body).await;
+    for room in 0..ROOMS {
+        ask(format!("PUT /v1/backend/rooms/{room}"), json!({})).await;
+    }
+    let (mut cursor, mut id) = (String::new(), 0);
+    let send_and_hear = async || {
+        id += 1;
+        let text = format!("Number {id}");
+        ask(format!("PUT /v1/backend/rooms/0/messages/{id}"), json!({ "text": text })).await;
+        let mut batch = Value::Null;
+        while !batch.to_string().contains(&text) {
+            batch = ask(format!("GET /v1/backend/feed?wait=25&after={cursor}"), Value::Null).await;
+            batch["cursor"].as_str().unwrap().clone_into(&mut cursor);
+        }
+    };
+    let reads = within("the messages in the feed", reads(&server, send_and_hear)).await;
+    assert!(reads < ROOMS / 2, "{reads}");
 }
