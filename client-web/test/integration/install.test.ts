@@ -86,10 +86,9 @@ test.each(ways)("Vite bundles it within its size budget (%s)", async (way) => {
   const [library] = await build({
     root: project, configFile: false, logLevel: "error", build: { target, write: false, lib: { entry: `${way}.js`, formats: ["es"] } },
   }) as Rollup.RollupOutput[];
-  const [entry, ...others] = library!.output;
-  expect(others).toEqual([]);
-  // Vite leaves libraries readable; in a page they are minified.
-  const { code } = await transformWithEsbuild(entry.code, `${way}.js`, { target, minify: true });
+  // With the code that is loaded on demand. Vite leaves libraries readable; in a page they are minified.
+  const minified = library!.output.map((file) => transformWithEsbuild((file as Rollup.OutputChunk).code, file.fileName, { target, minify: true }));
+  const code = (await Promise.all(minified)).map((chunk) => chunk.code).join("");
   expect(code).toContain("/v1/socket");
   expect(gzipSync(code).length).toBeLessThan(BUDGET_BYTES);
 });

@@ -16,10 +16,14 @@ const source = (name: string) => fileURLToPath(new URL(`../../sdk/src/${name}.ts
 const INTENDED = [
   // The SDK adds these fields when it decrypts an entry.
   /\.(encryption|sealed) is not documented/,
+  // The descriptor of a file has its keys only inside a sealed message.
+  /files response\.encrypted is not documented/,
+  // One type serves all rooms, but only the user's own have the fields of a backend.
+  /^(POST \/v1\/rooms|PATCH \/v1\/rooms\/\{\}|GET \/v1\/rooms\/public|GET \/v1\/users\/\{\}\/rooms) response\S*\.(external_id|data|trusted) is not documented/,
   // One type serves all lists, also those with a single page.
   /response\.next is not documented/,
   // The document allows more values than the server sends.
-  /\.bot: boolean is not true/, /\.(masked|level): string is not/, /members response\.items\[\]\.state: .*"none" is not/,
+  /\.(bot|guest|external|system|verified): boolean is not true/, /\.(masked|level): string is not/, /members response\.items\[\]\.state: .*"none" is not/,
   // The document has one schema for the response that creates a secret and for those without it.
   /^POST .*\/(tokens|hooks|renew|outgoing-hooks|commands) response\.(token|url|secret) may be missing/,
   // The SDK accepts the browser's `PushSubscriptionJSON`, whose fields are all optional.
