@@ -52,11 +52,11 @@ test.skipIf(isFirefox)("an idle page makes no requests, and still shows the new 
   }
 
   await ada.register();
+  const { id: shed } = await bob.rest.createRoom({ name: "Shed", visibility: "public" });
+  await ada.joinRoom("Shed");
   await createRoomToEncrypt(ada, "Vault");
   await switchOn(ada);
   await saveCode(ada);
-  const { id: shed } = await bob.rest.createRoom({ name: "Shed", visibility: "public" });
-  await ada.joinRoom("Shed");
   const yard = await ada.createRoom("Yard");
   await bob.rest.join(yard);
   await bob.rest.post(yard, { kind: "message", body: { text: "Good morning" } });

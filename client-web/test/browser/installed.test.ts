@@ -37,6 +37,6 @@ test.skipIf(isFirefox)("a web client that was built without the library says so"
     await route.fulfill({ response, body: (await response.text()).replace(/encryption-[\w-]+\.wasm/, "../../encryption.wasm") });
   });
   await createRoomToEncrypt(await ada.register(), "Vault");
-  await dialog(ada, ENCRYPT).getByText("This server was built without encryption").waitFor();
+  await dialog(ada, ENCRYPT).getByText("This server was installed without encryption").waitFor();
   expect(await dialog(ada, ENCRYPT).getByRole("button", { name: "Switch on for good" }).count()).toBe(0);
 });
