@@ -52,8 +52,6 @@ pub(super) async fn restrict_after_the_update_and_go_back() {
         let (status, answer) = ask_with(&nodes.servers[2], token, "GET /v1/users", &Value::Null).await;
         assert!(matches!(status, 401 | 403), "{answer}");
     }
-    let signed_in = ask(&on(&nodes.servers[2], &ann), "POST /v1/sessions", json!({ "name": "guest" })).await;
-    assert!(matches!(signed_in.status, 401 | 403), "{}", signed_in.body);
     // What concerns only an account works, and holds there.
     done(&boss, &format!("PATCH /v1/admin/users/{ann_id}"), json!({ "name": "anna" })).await;
     done(&boss, &format!("POST /v1/admin/users/{ann_id}/reset-link"), json!({})).await;
@@ -63,4 +61,7 @@ pub(super) async fn restrict_after_the_update_and_go_back() {
     assert_eq!(get(&there, &format!("/v1/rooms/{room}")).await["slow_mode_s"], 1 << 30);
     assert_eq!(there.log(room).await.unwrap(), ann.log(room).await.unwrap());
     nodes.servers.iter().for_each(assert_no_errors);
+    // That release logs an error for this, because it can't read the password hash of a guest.
+    let signed_in = ask(&on(&nodes.servers[2], &ann), "POST /v1/sessions", json!({ "name": "guest" })).await;
+    assert!(matches!(signed_in.status, 401 | 403), "{}", signed_in.body);
 }
