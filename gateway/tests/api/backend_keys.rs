@@ -168,3 +168,18 @@ async fn a_key_outlasts_a_new_encryption_secret_although_it_was_not_used_meanwhi
     restart(2, Some(&[1; 32])).await;
     restart(2, None).await.get("/v1/backend/feed").token(&key).send().await.expect(200);
 }
+
+#[tokio::test]
+async fn a_backend_has_at_most_ten_keys_and_twenty_cursors() {
+    let server = server().await;
+    let (shop, boss) = (server.backend("shop").await, server.administrator("boss").await);
+    for _ in 1..10 {
+        server.backend("shop").await;
+    }
+    server.administer(&boss, "POST backends/shop/keys", json!({})).await.refused("too_many");
+    let cursor = json!({ "cursor": shop.get("feed").await["cursor"] });
+    for name in (0..20).chain([0]) {
+        shop.done(&format!("PUT cursors/{name}"), cursor.clone()).await;
+    }
+    shop.ask("PUT cursors/20", cursor).await.refused("too_many");
+}

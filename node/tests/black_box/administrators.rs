@@ -138,3 +138,22 @@ async fn health_names_what_is_wrong_and_settings_and_counts_outlast_a_restart() 
     let days = get(&ann, "/v1/admin/usage").await["items"].take();
     assert_eq!(days.as_array().unwrap().iter().map(|day| day["messages"].as_u64().unwrap()).sum::<u64>(), 1);
 }
+
+#[tokio::test]
+async fn the_operator_manages_api_keys_and_guests() {
+    let server = Server::start(&[]);
+    let old = server.admin(&["create-key", "shop", "--scopes", "tokens,read"], "").remove(0);
+    let old_id = old["id"].as_str().unwrap();
+    let new = server.admin(&["create-key", "shop", "--replaces", old_id], "").remove(0);
+    let listed = server.admin(&["list-keys"], "");
+    assert!(listed[0]["expires_at"].is_u64() && listed.iter().all(|key| key["key"].is_null()), "{listed:?}");
+    server.admin(&["revoke-key", "shop", old_id], "");
+    let listed = server.admin(&["list-keys"], "");
+    assert_eq!((listed.len(), &listed[0]["id"], &listed[0]["scopes"]), (1, &new["id"], &old["scopes"]));
+
+    let ann = server.user("ann").await;
+    for (command, status) in [(&["make-guest", "ann"][..], 403), (&["make-guest", "ann", "--undo"], 200)] {
+        server.admin(command, "");
+        assert_eq!(ask(&ann, "GET /v1/users", Value::Null).await.status, status);
+    }
+}
