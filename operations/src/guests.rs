@@ -34,7 +34,7 @@ impl Operations {
     pub async fn set_guest(&self, by: Principal, user: UserId, is_guest: bool) -> Result<(), Error> {
         self.require_administrator(by).await?;
         self.person(user).await?;
-        require_own(user)?;
+        refuse_backend_user(user)?;
         if is_guest {
             self.rooms.require_updated_cluster()?;
             if self.permissions(user).await?.administration.is_some() {
@@ -113,8 +113,8 @@ impl Operations {
     }
 }
 
-/// Refuses the user of a backend, whose rooms and credentials only that backend decides on.
-pub fn require_own(user: UserId) -> Result<(), Error> {
+/// Refuses the user of a backend as `conflict`: only that backend manages the user's rooms and credentials.
+pub fn refuse_backend_user(user: UserId) -> Result<(), Error> {
     match BackendId::of_user(user) {
         Some(_) => Err(Error::new(ErrorCode::Conflict, "this user belongs to a backend")),
         None => Ok(()),

@@ -186,7 +186,7 @@ pub struct ApiKey {
     pub scopes: Vec<KeyScope>,
     /// When it was made.
     pub created_at: Millis,
-    /// When it ends, because another one has replaced it.
+    /// When it expires, because another one has replaced it.
     pub expires_at: Option<Millis>,
 }
 

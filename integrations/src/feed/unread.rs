@@ -82,7 +82,7 @@ async fn check(parts: &OutgoingParts, room: RoomId) -> Result<Option<Duration>, 
             upto: message.seq,
             unread_by: Some(user),
         };
-        items.extend(members_behind(store, room, &message).await?.into_iter().map(item));
+        items.extend(members_who_have_not_read(store, room, &message).await?.into_iter().map(item));
     }
     if !items.is_empty() {
         Journal::of(store, backend.id).append(&items, now).await?;
@@ -126,7 +126,11 @@ async fn newest_message(
 }
 
 /// The backend's enabled users who were in the room for this message, and have not read it. Its author has read all earlier ones, too.
-async fn members_behind(store: &dyn Store, room: RoomId, message: &Entry) -> Result<Vec<UserId>, StoreError> {
+async fn members_who_have_not_read(
+    store: &dyn Store,
+    room: RoomId,
+    message: &Entry,
+) -> Result<Vec<UserId>, StoreError> {
     let (mut behind, mut pager) = (Vec::new(), Pager::default());
     while pager.has_more() {
         let members =

@@ -27,7 +27,7 @@ impl AdminService {
         send_item(output, line).await
     }
 
-    pub(super) async fn end_key(&self, backend: &str, key: &str) -> Result<()> {
+    pub(super) async fn revoke_named_key(&self, backend: &str, key: &str) -> Result<()> {
         Ok(self.revoke_key(Operator, backend, key_id(key)?).await?)
     }
 

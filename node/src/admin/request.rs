@@ -130,7 +130,7 @@ pub(crate) enum AdminRequest {
     },
     /// List the API keys of all backends.
     ListKeys,
-    /// End an API key now, with the tokens that it has signed.
+    /// Revoke an API key, and the tokens that it has signed.
     RevokeKey {
         /// Name of the backend.
         backend: String,

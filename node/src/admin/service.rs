@@ -136,7 +136,7 @@ impl AdminService {
                 self.print_new_key(&backend, display_name, scopes, replaces.as_deref(), output).await
             }
             AdminRequest::ListKeys => self.list_keys(output).await,
-            AdminRequest::RevokeKey { backend, key } => self.end_key(&backend, &key).await,
+            AdminRequest::RevokeKey { backend, key } => self.revoke_named_key(&backend, &key).await,
             AdminRequest::ListRooms => self.list_rooms(output).await,
             AdminRequest::ExportRoom { room } => self.export(room, output).await,
             AdminRequest::SetOwner { room, user } => self.set_owner(room, &user, output).await,

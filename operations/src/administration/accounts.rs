@@ -9,7 +9,7 @@ use store::{
 };
 
 use crate::{
-    accounts::name_taken, audit::Action, context::Operations, error::Error, guests::require_own,
+    accounts::name_taken, audit::Action, context::Operations, error::Error, guests::refuse_backend_user,
     principal::Principal, validate::Validator,
 };
 
@@ -117,7 +117,7 @@ impl Operations {
     /// The account of a person who can sign in; `conflict` if it is disabled, or belongs to a backend.
     pub(crate) async fn enabled_person(&self, user: UserId) -> Result<UserRecord, Error> {
         let account = self.person(user).await?;
-        require_own(user)?;
+        refuse_backend_user(user)?;
         if account.disabled {
             return Err(Error::new(ErrorCode::Conflict, format!("the account {} is disabled", account.name)));
         }

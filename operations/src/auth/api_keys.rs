@@ -72,7 +72,7 @@ impl Auth {
         Ok(self.backend(BackendId::of_name(name)).await?.filter(|backend| backend.name == name))
     }
 
-    /// Encrypts the key behind API keys with the current secret, which loading does. No backend may ask before the previous one is gone.
+    /// Loads the root key at the start, which encrypts it with the current secret. Its first use may come after the previous secret is gone.
     pub(super) async fn reseal_root_key(&self) -> Result<(), StoreError> {
         if self.settings.seal.is_some() && self.store.server_key(BACKENDS_KEY).await?.is_some() {
             // A failure is logged, and concerns only backends.

@@ -28,7 +28,7 @@ pub struct KeyWish {
     pub scopes: Option<Vec<KeyScope>>,
     /// The name under which the backend's system messages appear.
     pub display_name: Option<String>,
-    /// The key that ends a day later.
+    /// The key that this one replaces, which expires a day later.
     pub replaces: Option<KeyId>,
 }
 
@@ -83,7 +83,7 @@ impl Operations {
         Ok(NewKey { key, text })
     }
 
-    /// Ends a key now, with the tokens that it has signed. All the backend's users have to connect again.
+    /// Revokes a key, and the tokens that it has signed. All the backend's users have to connect again.
     pub async fn revoke_key(&self, by: Principal, name: &str, id: KeyId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         let backend = self.auth.backend_named(name).await?.ok_or_else(no_key)?;

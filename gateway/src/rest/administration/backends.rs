@@ -60,7 +60,7 @@ struct KeyView {
     scopes: Vec<KeyScope>,
     /// When it was created, in milliseconds since 1970.
     created_at: Millis,
-    /// When it ends, if another key has replaced it.
+    /// When it expires, if another key has replaced it.
     #[serde(skip_serializing_if = "Option::is_none")]
     expires_at: Option<Millis>,
     /// The key itself. Only in the answer that creates it.
@@ -137,7 +137,7 @@ async fn create_key(
     Ok((StatusCode::CREATED, Answer(KeyView { key: Some(text), ..key.into() })))
 }
 
-/// End an API key now, with the tokens that it has signed.
+/// Revoke an API key, and the tokens that it has signed.
 #[utoipa::path(delete, path = "/v1/admin/backends/{name}/keys/{id}", tag = "administration", operation_id = "revoke_api_key",
     params(("name" = String, Path), ("id" = String, Path)), responses((status = 204)))]
 async fn revoke_key(

@@ -1,7 +1,7 @@
 //! Invitations and new direct rooms: limits for who sends them, and for who gets them from strangers.
 
 use actors::rooms::direct_room;
-use operations::guests::require_own;
+use operations::guests::refuse_backend_user;
 use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
     bots::is_bot,
@@ -29,7 +29,7 @@ impl RestContext {
         room: RoomId,
         user: UserId,
     ) -> Result<Admission, Problem> {
-        require_own(user)?;
+        refuse_backend_user(user)?;
         let member = self.store.member(room, user).await?;
         if member.is_some_and(|member| !matches!(member.state, MemberState::Left | MemberState::Kicked)) {
             // An invitation would change nothing.
