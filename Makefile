@@ -9,6 +9,7 @@
 # make test-long    tests that take minutes: updates from older releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
 # make test-return  of these, 20,000 people with 60 rooms each return to three servers at once; fewer with PEOPLE=2000
 # make test-encryption  of these, encrypted rooms with 2,000 seeds, 1,000 missed commits and all steps in the browser
+# make test-keycloak  of these, single sign-on with a real Keycloak
 # make test-scylla  the tests of the CQL store and of an encrypted room against ScyllaDB itself; needs Docker
 # make test-update  updates from the previous release and back
 # make chaos        lets servers and their database fail for about 14 minutes, checks what clients saw, and runs the simulation
@@ -52,8 +53,8 @@ BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(
 
 .PHONY: program run demo screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
-.PHONY: test-encryption image-test package-test install-test readme-test surface bench bench-peers clean
-.PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
+.PHONY: test-encryption test-keycloak image-test package-test install-test readme-test surface bench bench-peers clean
+.PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch keycloak s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
 
 program: rust web
 	$(BUILD_PROGRAM) --bin rookery
@@ -137,7 +138,7 @@ test-long: rust web chromium cassandra s3 python-tools
 	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 SHOP_KILLS=100 \
 		&& npm run test:integration -- embedding && npm run test:browser -- embedding
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
-	$(MAKE) simulation-bugs test-encryption test-return firefox-test image-test package-test install-test readme-test
+	$(MAKE) simulation-bugs test-encryption test-keycloak test-return firefox-test image-test package-test install-test readme-test
 
 test-encryption: rust web chromium
 	ROOKERY_SEEDS=2000 cargo test --release --locked --package rookery-encryption --lib simulation
@@ -145,6 +146,10 @@ test-encryption: rust web chromium
 	$(BUILD_CHAOS)
 	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 ROOKERY_MISSED_COMMITS=1000 \
 		&& npm run test:integration -- mls && npm run test:browser -- encryption
+
+test-keycloak: rust web chromium keycloak
+	$(BUILD) --bin rookery
+	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_KEYCLOAK=1 npm run test:browser -- keycloak
 
 # `make test` runs these tests against Cassandra, behind a proxy with ScyllaDB's rules.
 test-scylla: rust web
@@ -323,6 +328,11 @@ opensearch:
 	@scripts/need java openjdk-17-jre-headless
 	@scripts/need mvn maven
 	@scripts/opensearch >/dev/null
+
+keycloak:
+	@scripts/need java openjdk-17-jre-headless
+	@scripts/need mvn maven
+	@scripts/keycloak >/dev/null
 
 s3:
 	@scripts/s3 >/dev/null
