@@ -59,9 +59,14 @@ test("a phone has room for the name, and a long press opens a message's actions"
   await page.getByRole("button", { name: "Room menu" }).click();
   await phone.isAccessible("the menu of a room");
   await page.getByRole("menuitem", { name: "Add to favourites" }).click();
+  // The menu leaves its entry in the history a moment later, which would close the next menu.
+  await until(() => page.evaluate(() => !history.state?.layer), "the end of the menu's history entry");
 
   await post("Lunch at noon?");
-  const { x, y } = await box(phone.stored("Lunch").getByText("Lunch"));
+  const text = phone.stored("Lunch").getByText("Lunch");
+  // Unlike a click, a touch does not wait until its target is on the screen and stands still.
+  await text.scrollIntoViewIfNeeded();
+  const { x, y } = await box(text);
   await phone.touch({ x: x + 20, y: y + 8 });
   await page.getByRole("menuitem", { name: "React with 👍" }).waitFor();
   await phone.touch();
@@ -75,6 +80,9 @@ test("a phone has room for the name, and a long press opens a message's actions"
 });
 
 test("header and messages have one left edge, and compact shows a third more", async () => {
+  // Only the first of a user's consecutive messages has an avatar.
+  await ada.say("Fine with me");
+  await ada.hears("Fine with me");
   await post("Then it is settled");
   await post("See you there");
   const { page } = ada;
