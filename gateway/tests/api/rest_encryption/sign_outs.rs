@@ -180,6 +180,8 @@ async fn a_resumed_device_reads_what_it_has_missed_and_its_next_sign_out_reaches
     tokio::time::pause();
     server.run_jobs();
     sleep(Duration::from_secs(61 * 60)).await;
+    // Paused time would run past the request's deadline while another thread hashes Bob's password.
+    tokio::time::resume();
     assert!(ann.needs_commit(room).await);
     ann.say(room, "Meanwhile").await;
 
