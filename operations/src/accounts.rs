@@ -114,6 +114,7 @@ impl Operations {
             password_hash,
             disabled: false,
             restricted: false,
+            protected: false,
             created_at: self.clock.now(),
             avatar: None,
         })

@@ -117,6 +117,7 @@ mod tests {
             colour: "#123456".to_owned(),
             password_hash: "$argon2id$".to_owned(),
             restricted: false,
+            protected: false,
             disabled: false,
             created_at: 2,
             avatar: None,

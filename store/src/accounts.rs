@@ -21,12 +21,14 @@ pub struct UserRecord {
     pub email: Option<String>,
     /// Colour of the avatar, `#rrggbb`.
     pub colour: String,
-    /// Argon2id hash in PHC format.
+    /// Argon2id hash in PHC format; empty if the account has no password.
     pub password_hash: String,
     /// Whether the account is blocked from signing in.
     pub disabled: bool,
     /// Whether the user knows only their own rooms and the people in them: a guest, or the user of a backend.
     pub restricted: bool,
+    /// Whether the account has a second factor or an identity provider, so that its password alone must not sign in.
+    pub protected: bool,
     /// Creation time.
     pub created_at: Millis,
     /// The account's picture.
@@ -39,34 +41,37 @@ impl UserRecord {
         self.disabled && self.display_name == ERASED_NAME
     }
 
-    /// The columns `password_hash` and `disabled`. Release `8844b0a6` knows no restrictions, so a restricted account is stored as disabled,
-    /// and the beginning of its hash says whether it really is.
+    /// The columns `password_hash` and `disabled`. Release `8844b0a6` knows neither restricted nor protected accounts, so they are stored as
+    /// disabled, which also keeps it from resetting their password. The beginning of the hash says what they really are.
     pub(crate) fn access_columns(&self) -> (String, bool) {
-        let mark = match (self.restricted, self.disabled) {
-            (false, _) => "",
-            (true, false) => RESTRICTED,
-            (true, true) => RESTRICTED_AND_DISABLED,
-        };
-        ([mark, &self.password_hash].concat(), self.disabled || self.restricted)
+        let marks = [(self.restricted, RESTRICTED), (self.protected, PROTECTED)]
+            .into_iter()
+            .filter(|(is_set, _)| *is_set);
+        let marks: String =
+            marks.map(|(_, mark)| [mark, if self.disabled { DISABLED } else { ENABLED }].concat()).collect();
+        (marks + &self.password_hash, self.disabled || self.restricted || self.protected)
     }
 
     /// The account whose fields are those columns.
-    pub(crate) fn decode_access(self) -> Self {
+    pub(crate) fn decode_access(mut self) -> Self {
         // That release leaves the hash when it erases an account.
-        let (hash, disabled) = match self.password_hash.strip_prefix(RESTRICTED) {
-            Some(hash) => (Some(hash), self.is_erased()),
-            None => (self.password_hash.strip_prefix(RESTRICTED_AND_DISABLED), true),
-        };
-        match hash.map(str::to_owned) {
-            Some(password_hash) => Self { password_hash, disabled, restricted: true, ..self },
-            None => self,
+        let is_erased = self.is_erased();
+        for (mark, is_set) in [(RESTRICTED, &mut self.restricted), (PROTECTED, &mut self.protected)] {
+            let Some(rest) = self.password_hash.strip_prefix(mark) else { continue };
+            let enabled = rest.strip_prefix(ENABLED);
+            let Some(hash) = enabled.or_else(|| rest.strip_prefix(DISABLED)) else { continue };
+            (*is_set, self.disabled) = (true, enabled.is_none() || is_erased);
+            self.password_hash = hash.to_owned();
         }
+        self
     }
 }
 
-/// See [`UserRecord::access_columns`].
-pub(crate) const RESTRICTED: &str = "restricted:";
-const RESTRICTED_AND_DISABLED: &str = "restricted-disabled:";
+/// The marks of [`UserRecord::access_columns`]. Each is followed by [`ENABLED`] or [`DISABLED`].
+pub(crate) const RESTRICTED: &str = "restricted";
+pub(crate) const PROTECTED: &str = "protected";
+pub(crate) const ENABLED: &str = ":";
+const DISABLED: &str = "-disabled:";
 
 impl std::fmt::Debug for UserRecord {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -264,6 +269,9 @@ pub trait Accounts: Send + Sync {
 
     /// Restricts an account, or lifts that; `false` if it does not exist.
     async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError>;
+
+    /// Sets [`UserRecord::protected`]; `false` if the account does not exist.
+    async fn set_protected(&self, user: UserId, protected: bool) -> Result<bool, StoreError>;
 
     /// Disables an account and removes its personal data: the display name becomes [`ERASED_NAME`]; full name,
     /// e-mail address and picture are deleted. The sign-in name stays reserved, so that nobody can impersonate the user. `false` if

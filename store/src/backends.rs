@@ -240,7 +240,7 @@ impl KeyScope {
 pub struct ExternalIdentity {
     /// The account.
     pub user: UserId,
-    /// The system. For a backend, its name.
+    /// The system: the name of a backend, or the issuer URL of an identity provider.
     pub issuer: String,
     /// The user's id there.
     pub subject: String,

@@ -235,6 +235,7 @@ mod tests {
             colour: String::new(),
             password_hash: String::new(),
             restricted: false,
+            protected: false,
             disabled: false,
             created_at: 0,
             avatar: None,

@@ -95,6 +95,12 @@ kinds! {
 
     Backend = "backend", Server, Permanent;
     ExternalIdentity = "external_identity", User, Permanent;
+    IdentityOwner = "identity_owner", Server, Permanent;
+    ProviderAccess = "provider_access", ListedUser, Permanent;
+    SecondFactors = "second_factors", User, Permanent;
+    Confirmation = "confirmation", User, Expiring;
+    DeviceCodeGuesses = "device_code_guesses", User, Expiring;
+    PendingSignIn = "pending_sign_in", Nobody, Expiring;
     UserDetails = "user_details", User, Permanent;
     RoomDetails = "room_details", Room, Permanent;
     FeedRoom = "feed_room", Server, Permanent;

@@ -15,10 +15,12 @@ pub const PUSH_KEY: &str = "push";
 pub const FILES_KEY: &str = "files";
 /// The name of the key from which the keys of backends are derived.
 pub const BACKENDS_KEY: &str = "backends";
+/// The name of the key that encrypts second factors and the tokens of identity providers.
+pub const SIGN_IN_KEY: &str = "sign_in";
 /// The name under which servers note the time. It is no secret, but like the keys one value that all servers share.
 pub const CLOCK_NOTE: &str = "clock";
 /// The names of all [`Notifications::server_key`]s.
-pub const SERVER_KEYS: &[&str] = &[PUSH_KEY, FILES_KEY, BACKENDS_KEY, CLOCK_NOTE];
+pub const SERVER_KEYS: &[&str] = &[PUSH_KEY, FILES_KEY, BACKENDS_KEY, SIGN_IN_KEY, CLOCK_NOTE];
 
 /// Which messages of a room a user is notified of.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

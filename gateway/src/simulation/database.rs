@@ -344,6 +344,7 @@ pass_on! { Accounts:
     fn update_profile(user: UserId, change: &ProfileChange) -> Option<UserRecord>;
     fn set_avatar(user: UserId, avatar: Option<FileId>) -> Option<FileId>;
     fn set_restricted(user: UserId, restricted: bool) -> bool;
+    fn set_protected(user: UserId, protected: bool) -> bool;
     fn set_password(user: UserId, password_hash: &str) -> bool;
     fn set_disabled(user: UserId, disabled: bool) -> bool;
     fn erase_profile(user: UserId) -> bool;

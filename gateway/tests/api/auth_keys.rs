@@ -46,6 +46,7 @@ impl Cluster {
             colour: "#0061a4".into(),
             password_hash: String::new(),
             restricted: false,
+            protected: false,
             disabled: false,
             created_at: 0,
             avatar: None,

@@ -147,6 +147,7 @@ impl Operations {
             password_hash: String::new(),
             disabled: false,
             restricted: true,
+            protected: false,
             created_at: self.clock.now(),
             avatar: None,
         };

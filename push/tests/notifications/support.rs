@@ -249,6 +249,7 @@ impl Scene {
             colour: "#123456".to_owned(),
             password_hash: String::new(),
             restricted: false,
+            protected: false,
             disabled: false,
             created_at: NOW,
             avatar: None,

@@ -123,6 +123,12 @@ impl Accounts for MemoryStore {
         Ok(found.map(|user| user.restricted = restricted).is_some())
     }
 
+    async fn set_protected(&self, user: UserId, protected: bool) -> Result<bool, StoreError> {
+        let mut state = self.state();
+        let found = state.users.get_mut(&user);
+        Ok(found.map(|user| user.protected = protected).is_some())
+    }
+
     async fn erase_profile(&self, user: UserId) -> Result<bool, StoreError> {
         let mut state = self.state();
         let Some(found) = state.users.get_mut(&user) else { return Ok(false) };

@@ -70,6 +70,7 @@ impl Decode for Account {
             password_hash: row.password_hash,
             disabled: row.disabled,
             restricted: false,
+            protected: false,
             created_at: row.created_at.cast_unsigned(),
             avatar: Decode::decode(row.avatar)?,
         };
@@ -327,6 +328,10 @@ impl Accounts for ScyllaStore {
 
     async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError> {
         self.core.change_access(user, |found| UserRecord { restricted, ..found }).await
+    }
+
+    async fn set_protected(&self, user: UserId, protected: bool) -> Result<bool, StoreError> {
+        self.core.change_access(user, |found| UserRecord { protected, ..found }).await
     }
 
     /// Releases the address first. If this is interrupted, a repetition finds the address still in the account and

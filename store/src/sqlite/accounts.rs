@@ -14,8 +14,8 @@ use super::{
 use crate::{
     Accounts, Listing, StoreError,
     accounts::{
-        Among, ERASED_NAME, NewUser, ProfileChange, RESTRICTED, SignIn, SigningKey, Ticket, TokenFamily,
-        UserRecord,
+        Among, ENABLED, ERASED_NAME, NewUser, PROTECTED, ProfileChange, RESTRICTED, SignIn, SigningKey,
+        Ticket, TokenFamily, UserRecord,
     },
     backends::USER_MARK,
     listing,
@@ -117,6 +117,10 @@ impl Accounts for SqliteStore {
 
     async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError> {
         self.write(move |db| change_access(db, user, |found| UserRecord { restricted, ..found })).await
+    }
+
+    async fn set_protected(&self, user: UserId, protected: bool) -> Result<bool, StoreError> {
+        self.write(move |db| change_access(db, user, |found| UserRecord { protected, ..found })).await
     }
 
     async fn erase_profile(&self, user: UserId) -> Result<bool, StoreError> {
@@ -354,7 +358,8 @@ fn condition(among: Among) -> String {
     match among {
         Among::All => is_own,
         Among::Enabled => format!(
-            "{is_own} AND (disabled = 0 OR password_hash GLOB '{RESTRICTED}*' AND display_name != '{ERASED_NAME}')"
+            "{is_own} AND (disabled = 0 OR display_name != '{ERASED_NAME}'
+             AND (password_hash GLOB '{RESTRICTED}{ENABLED}*' OR password_hash GLOB '{PROTECTED}{ENABLED}*'))"
         ),
     }
 }
@@ -419,6 +424,7 @@ fn user_record(row: &Row<'_>) -> Result<UserRecord, SqliteError> {
         password_hash: row.value(6)?,
         disabled: row.value(7)?,
         restricted: false,
+        protected: false,
         created_at: row.number(8)?,
         avatar: codec::optional_file_id(row, 9)?,
     };

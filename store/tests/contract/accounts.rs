@@ -148,7 +148,15 @@ pub(crate) async fn a_restriction_is_independent_of_password_and_state(store: Ar
     assert_eq!(state().await, ("other".to_owned(), true, true, 0));
     store.set_restricted(ALICE, false).await.unwrap();
     assert_eq!(state().await, ("other".to_owned(), true, false, 0));
-    store.set_restricted(ALICE, true).await.unwrap();
+    for (restricted, protected, disabled) in (0..8).map(|bits| (bits & 1 != 0, bits & 2 != 0, bits & 4 != 0))
+    {
+        store.set_protected(ALICE, protected).await.unwrap();
+        store.set_disabled(ALICE, disabled).await.unwrap();
+        store.set_restricted(ALICE, restricted).await.unwrap();
+        store.set_password(ALICE, "").await.unwrap();
+        assert_eq!(state().await, (String::new(), disabled, restricted, usize::from(!disabled)));
+        assert_eq!(store.user(ALICE).await.unwrap().unwrap().protected, protected);
+    }
     store.set_disabled(ALICE, false).await.unwrap();
     store.erase_profile(ALICE).await.unwrap();
     assert!(store.user(ALICE).await.unwrap().unwrap().is_erased());

@@ -130,6 +130,7 @@ fn fay() -> UserRecord {
         colour: "#123456".to_owned(),
         password_hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaA".to_owned(),
         restricted: false,
+        protected: false,
         disabled: false,
         created_at: NOW,
         avatar: Some(PORTRAIT),

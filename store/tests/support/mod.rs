@@ -132,6 +132,7 @@ pub(crate) fn account(user: UserId, name: &str) -> UserRecord {
         colour: "#aabbcc".to_owned(),
         password_hash: "$argon2id$".to_owned(),
         restricted: false,
+        protected: false,
         disabled: false,
         created_at: 77,
         avatar: None,

@@ -111,6 +111,7 @@ impl Database {
             colour: "#336699".to_owned(),
             password_hash: String::new(),
             restricted: false,
+            protected: false,
             disabled: false,
             created_at: now(),
             avatar: None,
