@@ -15,6 +15,7 @@ const CRATES: &[&str] = &[
     "credentials",
     "files",
     "gateway",
+    "identity",
     "integrations",
     "node",
     "operations",

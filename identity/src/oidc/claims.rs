@@ -1,0 +1,249 @@
+//! What a provider says of a user, and what follows from the operator's rules.
+
+use std::collections::BTreeSet;
+
+use openidconnect::AdditionalClaims;
+use serde::{Deserialize, Serialize};
+use serde_json::{Map, Value, json};
+
+use super::{OidcError, ProviderSettings, vendor::Vendor};
+use crate::Millis;
+
+/// An address and what is said about it, which only count together.
+const EMAIL_CLAIMS: [&str; 3] = ["email", "email_verified", "xms_edov"];
+
+/// The claims that the library has no fields for.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct OtherClaims {
+    #[serde(flatten)]
+    all: Map<String, Value>,
+}
+
+impl AdditionalClaims for OtherClaims {}
+
+/// Verified claims, of the ID token and of the UserInfo endpoint.
+#[derive(Debug, Clone)]
+pub struct Claims(Value);
+
+impl Claims {
+    pub(super) fn of(verified: &impl Serialize) -> Self {
+        Self(json!(verified))
+    }
+
+    /// The user's id at the provider.
+    pub fn subject(&self) -> &str {
+        self.0["sub"].as_str().unwrap_or_default()
+    }
+
+    /// The id of the user's session at the provider, if it has such ids.
+    pub fn session(&self) -> Option<&str> {
+        self.text("sid")
+    }
+
+    /// When the ID token was issued, by the provider's clock.
+    pub fn issued_at(&self) -> Millis {
+        self.time("iat").unwrap_or_default()
+    }
+
+    /// The user's full name.
+    pub fn name(&self) -> Option<String> {
+        let parts: Vec<&str> =
+            ["given_name", "family_name"].iter().filter_map(|claim| self.text(claim)).collect();
+        self.text("name").map(str::to_owned).or_else(|| (!parts.is_empty()).then(|| parts.join(" ")))
+    }
+
+    /// What a user name can be made from, the best first.
+    pub fn handles(&self) -> impl Iterator<Item = &str> {
+        let texts =
+            ["preferred_username", "nickname", "email", "name"].iter().filter_map(|claim| self.text(claim));
+        texts.filter_map(|text| text.split('@').next())
+    }
+
+    /// The e-mail address, if the provider has verified it or the operator trusts it. Entra says so with `xms_edov`.
+    pub fn trusted_email(&self, settings: &ProviderSettings) -> Option<&str> {
+        let is_verified =
+            EMAIL_CLAIMS[1..].iter().any(|claim| self.0[claim] == true || self.0[claim] == "true");
+        self.text("email").filter(|_| is_verified || settings.trust_email)
+    }
+
+    /// Applies the operator's limits.
+    ///
+    /// # Errors
+    /// [`OidcError::Refused`] with the reason.
+    pub fn admit(&self, settings: &ProviderSettings) -> Result<(), OidcError> {
+        let refused = |reason: &str| Err(OidcError::Refused(reason.to_owned()));
+        if !settings.domains.is_empty() {
+            let Some(domain) = self.domain(settings) else {
+                return refused("the provider has named no verified e-mail address of your organisation");
+            };
+            if !settings.domains.iter().any(|allowed| allowed.eq_ignore_ascii_case(domain)) {
+                return refused(&format!("users of the domain {domain} may not use this server"));
+            }
+        }
+        if settings.groups.is_empty() || settings.groups.iter().any(|group| self.is_in(group, settings)) {
+            Ok(())
+        } else if self.has_too_many_groups(settings) {
+            refused("the provider has left out your groups, because you are in too many")
+        } else {
+            refused("you are in no group that may use this server")
+        }
+    }
+
+    /// Whether a group makes the user an administrator.
+    pub fn is_administrator(&self, settings: &ProviderSettings) -> bool {
+        settings.admin_groups.iter().any(|group| self.is_in(group, settings))
+    }
+
+    /// The ids of the rooms that the user's groups grant.
+    pub fn rooms(&self, settings: &ProviderSettings) -> BTreeSet<u128> {
+        settings
+            .rooms
+            .iter()
+            .filter(|(group, _)| self.is_in(group, settings))
+            .map(|(_, room)| *room)
+            .collect()
+    }
+
+    /// `None` if the claim is missing. That counts as no groups, because Keycloak leaves out an empty list.
+    pub(super) fn groups(&self, settings: &ProviderSettings) -> Option<Vec<&str>> {
+        // The name of a claim may be a URL, which has dots itself.
+        let nested = || settings.groups_claim.split('.').try_fold(&self.0, |value, name| value.get(name));
+        match self.0.get(&settings.groups_claim).or_else(nested)? {
+            Value::Array(groups) => Some(groups.iter().filter_map(Value::as_str).collect()),
+            Value::String(group) => Some(vec![group]),
+            _ => None,
+        }
+    }
+
+    /// Entra replaces more than 200 groups by a reference to its own API.
+    pub(super) fn has_too_many_groups(&self, settings: &ProviderSettings) -> bool {
+        self.0["_claim_names"].get(&settings.groups_claim).is_some()
+    }
+
+    pub(super) fn names(&self) -> Vec<&str> {
+        self.0.as_object().into_iter().flat_map(Map::keys).map(String::as_str).collect()
+    }
+
+    pub(super) fn authenticated_at(&self) -> Option<Millis> {
+        self.time("auth_time")
+    }
+
+    /// A token with several audiences names the client that it was issued to.
+    pub(super) fn is_for(&self, client_id: &str) -> bool {
+        self.0["aud"].as_array().is_none_or(|audiences| audiences.len() == 1) || self.0["azp"] == client_id
+    }
+
+    /// Adds the claims that are missing here.
+    pub(super) fn complete_with(&mut self, user_info: Self) {
+        let has_other_email = self.text("email").is_some_and(|email| Some(email) != user_info.text("email"));
+        let (Value::Object(own), Value::Object(more)) = (&mut self.0, user_info.0) else { return };
+        for (name, value) in more {
+            if !(has_other_email && EMAIL_CLAIMS.contains(&name.as_str())) {
+                own.entry(name).or_insert(value);
+            }
+        }
+    }
+
+    /// A private Google account can have a verified address of any domain, so only `hd` shows who manages the account.
+    fn domain(&self, settings: &ProviderSettings) -> Option<&str> {
+        if Vendor::of(&settings.issuer) == Vendor::Google {
+            return self.text("hd");
+        }
+        Some(self.trusted_email(settings)?.rsplit_once('@')?.1)
+    }
+
+    /// Keycloak puts a slash before the path of a group.
+    fn is_in(&self, group: &str, settings: &ProviderSettings) -> bool {
+        let is_same =
+            |own: &str| own.strip_prefix('/').unwrap_or(own) == group.strip_prefix('/').unwrap_or(group);
+        self.groups(settings).is_some_and(|groups| groups.into_iter().any(is_same))
+    }
+
+    fn text(&self, claim: &str) -> Option<&str> {
+        self.0[claim].as_str().filter(|text| !text.trim().is_empty())
+    }
+
+    fn time(&self, claim: &str) -> Option<Millis> {
+        self.0[claim].as_u64().map(|seconds| seconds.saturating_mul(1000))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn of_domain(issuer: &str) -> ProviderSettings {
+        ProviderSettings {
+            issuer: issuer.into(),
+            domains: vec!["example.com".into()],
+            ..ProviderSettings::default()
+        }
+    }
+
+    #[test]
+    fn a_domain_admits_only_addresses_that_are_verified_or_trusted() {
+        let strict = of_domain("https://id.example");
+        let trusting = ProviderSettings { trust_email: true, ..strict.clone() };
+        for (claims, expected) in [
+            (json!({ "email": "ann@Example.COM", "email_verified": true }), [true, true]),
+            (json!({ "email": "ann@example.com", "xms_edov": "true" }), [true, true]),
+            (json!({ "email": "ann@example.com", "email_verified": false }), [false, true]),
+            (json!({ "email": "ann@example.com" }), [false, true]),
+            (json!({ "email": "ann@example.com@evil.example", "email_verified": true }), [false, false]),
+            (json!({ "email": "ann@notexample.com", "email_verified": true }), [false, false]),
+            (json!({ "email_verified": true }), [false, false]),
+        ] {
+            let admitted =
+                [&strict, &trusting].map(|settings| Claims(claims.clone()).admit(settings).is_ok());
+            assert_eq!(admitted, expected, "{claims}");
+        }
+    }
+
+    #[test]
+    fn a_private_google_account_with_an_address_of_the_company_is_refused() {
+        let (google, mut claims) = (
+            of_domain("https://accounts.google.com"),
+            Claims(json!({ "email": "ann@example.com", "email_verified": true })),
+        );
+        assert!(claims.admit(&google).is_err());
+        claims.0["hd"] = "example.com".into();
+        assert_eq!(claims.admit(&google), Ok(()));
+    }
+
+    #[test]
+    fn another_verified_address_does_not_verify_that_of_the_id_token() {
+        let mut claims = Claims(json!({ "email": "ann@example.com" }));
+        claims.complete_with(Claims(
+            json!({ "email": "ann@evil.example", "email_verified": true, "name": "Ann" }),
+        ));
+        assert_eq!(claims.0, json!({ "email": "ann@example.com", "name": "Ann" }));
+    }
+
+    #[test]
+    fn groups_are_found_in_the_forms_that_providers_send() {
+        for (claim, claims, expected) in [
+            ("groups", json!({ "groups": ["/admins"] }), true),
+            ("groups", json!({ "groups": "admins" }), true),
+            ("realm_access.roles", json!({ "realm_access": { "roles": [7, "admins"] } }), true),
+            ("https://example.com/roles", json!({ "https://example.com/roles": ["admins"] }), true),
+            ("groups", json!({ "groups": ["/club/admins", "Admins"] }), false),
+            ("groups", json!({}), false),
+        ] {
+            let settings = ProviderSettings {
+                groups_claim: claim.into(),
+                admin_groups: vec!["admins".into()],
+                ..ProviderSettings::default()
+            };
+            assert_eq!(Claims(claims.clone()).is_administrator(&settings), expected, "{claims}");
+        }
+    }
+
+    #[test]
+    fn a_token_for_several_audiences_must_name_this_client() {
+        let is_for_us = |claims| Claims(claims).is_for("us");
+        assert!(
+            is_for_us(json!({ "aud": ["us"] })) && is_for_us(json!({ "aud": ["us", "them"], "azp": "us" }))
+        );
+        assert!(!is_for_us(json!({ "aud": ["us", "them"], "azp": "them" })));
+    }
+}

@@ -1,0 +1,157 @@
+//! Tests a provider's configuration for an administrator, and names what is wrong.
+
+use http::{Request, header::LOCATION};
+use openidconnect::{
+    AsyncHttpClient, AuthorizationCode, Scope,
+    core::{CoreAuthPrompt, CoreAuthenticationFlow, CoreProviderMetadata},
+};
+use serde::Serialize;
+
+use super::{Attempt, Client, Credential, Login, OidcError, Provider, token_error, unavailable};
+
+/// Nothing that is done with it can succeed, so its secret may be known.
+const PROBE: Attempt = Attempt { secret: [0; 32], is_confirmation: false };
+
+/// The result of one test.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Check {
+    /// What was tested. It is a public name.
+    pub name: &'static str,
+    /// Whether it has passed.
+    pub outcome: Outcome,
+    /// What was found, and what to do about it.
+    pub detail: String,
+}
+
+/// Whether a test has passed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Outcome {
+    /// It has.
+    Ok,
+    /// Something may be wrong, or only a part works.
+    Warning,
+    /// Users can't sign in.
+    Error,
+}
+
+impl Outcome {
+    /// The check with this outcome.
+    pub fn of(self, name: &'static str, detail: impl ToString) -> Check {
+        Check { name, outcome: self, detail: detail.to_string() }
+    }
+}
+
+impl Provider {
+    /// Tests what can be tested without a user.
+    pub async fn diagnose(&self) -> Vec<Check> {
+        let discovered = self.discover().await.and_then(|metadata| Ok((self.client(&metadata)?, metadata)));
+        let (client, metadata) = match discovered {
+            Ok(discovered) => discovered,
+            Err(error) => return vec![Outcome::Error.of("discovery", error)],
+        };
+        let keys = match metadata.jwks().keys().len() {
+            0 => Outcome::Warning.of(
+                "keys",
+                "the provider publishes no key: choose a signing key there, or logouts can't be verified",
+            ),
+            count => Outcome::Ok.of("keys", format!("published keys: {count}")),
+        };
+        let (credentials, redirect) =
+            tokio::join!(self.probe_credentials(&client), self.probe_redirect(&client, &metadata));
+        vec![
+            Outcome::Ok.of("discovery", "the provider is reachable, and names the configured issuer"),
+            keys,
+            credentials.unwrap_or_else(|error| Outcome::Error.of("client", error)),
+            redirect.unwrap_or_else(|error| Outcome::Warning.of("redirect_uri", error)),
+        ]
+    }
+
+    /// What a trial sign-in shows.
+    pub fn diagnose_login(&self, Login { claims, credential }: &Login) -> Vec<Check> {
+        let (settings, claim) = (&self.settings, &self.settings.groups_claim);
+        let admission = match claims.admit(settings) {
+            Ok(()) => Outcome::Ok.of("admission", "this user may enter"),
+            Err(error) if !settings.domains.is_empty() && claims.trusted_email(settings).is_none() => {
+                Outcome::Error.of(
+                    "admission",
+                    format!("{error}. If users can't change their address at the provider, set trust_email"),
+                )
+            }
+            Err(error) => Outcome::Error.of("admission", error),
+        };
+        let groups = match claims.groups(settings) {
+            Some(groups) => Outcome::Ok.of("groups", format!("this user's groups: {}", groups.join(", "))),
+            None if settings.named_groups().next().is_none() => Outcome::Ok.of("groups", "the configuration needs no groups"),
+            None if claims.has_too_many_groups(settings) => {
+                Outcome::Warning.of("groups", "this user has too many groups: send only those that are assigned to the application")
+            }
+            None => Outcome::Warning
+                .of("groups", format!("the claim {claim:?} is missing: this user has no group, or the provider has to add that claim")),
+        };
+        let session = match credential {
+            Credential::Refresh(_) => Outcome::Ok.of("session", "the provider issues refresh tokens, so a disabled user is noticed"),
+            Credential::Access { .. } => Outcome::Warning.of(
+                "session",
+                "the provider has issued no refresh token, so a disabled user may stay signed in for a day, and everybody has to sign \
+                 in daily: allow the scope offline_access and the grant type refresh_token for this client",
+            ),
+        };
+        vec![
+            Outcome::Ok.of("sign_in", format!("the provider has signed in the subject {}", claims.subject())),
+            Outcome::Ok.of("claims", claims.names().join(", ")),
+            admission,
+            groups,
+            session,
+        ]
+    }
+
+    /// A provider authenticates the client before it looks at the code.
+    async fn probe_credentials(&self, client: &Client) -> Result<Check, OidcError> {
+        let request = client.exchange_code(AuthorizationCode::new("test".into())).map_err(unavailable)?;
+        match request
+            .set_pkce_verifier(PROBE.verifier())
+            .request_async(&self.transport)
+            .await
+            .map_err(token_error)
+        {
+            Ok(_) | Err(OidcError::Refused(_)) => {
+                Ok(Outcome::Ok.of("client", "the provider has not objected to client_id and client_secret"))
+            }
+            Err(error) => Err(error),
+        }
+    }
+
+    /// With `prompt=none`, a provider sends the browser straight back, but only to a registered URI.
+    async fn probe_redirect(
+        &self,
+        client: &Client,
+        metadata: &CoreProviderMetadata,
+    ) -> Result<Check, OidcError> {
+        let (url, ..) = client
+            .authorize_url(CoreAuthenticationFlow::AuthorizationCode, || PROBE.state(), || PROBE.nonce())
+            .add_scopes(self.scopes(metadata).into_iter().filter(|scope| scope != "openid").map(Scope::new))
+            .set_pkce_challenge(PROBE.challenge())
+            .add_prompt(CoreAuthPrompt::None)
+            .url();
+        let request = Request::get(url.as_str()).body(Vec::new()).map_err(unavailable)?;
+        let response = self.transport.call(request).await.map_err(unavailable)?;
+        let uri = &self.settings.redirect_uri;
+        let location = response.headers().get(LOCATION).and_then(|location| location.to_str().ok());
+        let (outcome, detail) = match location.filter(|location| location.starts_with(uri)) {
+            Some(location) if location.contains("error=invalid_scope") => (
+                Outcome::Error,
+                format!(
+                    "the client may not ask for the scopes {}: set scopes",
+                    self.scopes(metadata).join(" ")
+                ),
+            ),
+            Some(_) => (Outcome::Ok, format!("{uri} is registered")),
+            None if response.status().is_client_error() => {
+                (Outcome::Error, format!("register the redirect URI {uri} for this client"))
+            }
+            None => (Outcome::Warning, format!("only a trial sign-in can show whether {uri} is registered")),
+        };
+        Ok(outcome.of("redirect_uri", detail))
+    }
+}
