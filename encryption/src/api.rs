@@ -30,7 +30,7 @@ pub const MAX_SEALED_BYTES: usize = 512 << 10;
 pub struct OwnKeys {
     /// `None` until the user has made keys.
     pub key_box: Option<KeyBox>,
-    /// The user's devices that are signed in.
+    /// The user's devices that are signed in, and those that keep their keys until they sign in again.
     pub signed_in: Vec<DeviceId>,
     /// How many usable key packages of the asking device the server has.
     pub packages: usize,

@@ -5,7 +5,7 @@
 //! * [`routes`]: how a route is declared, with who may use it; `guard`, `rates` and `compression`: middleware around every request; `senders`: the
 //!   same for webhooks;
 //! * `context`: what handlers share; `extract`: their input; `views`, `server_views`, `file_descriptor`, `schema` and `problem`: their output;
-//! * the handlers: `accounts`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `backends`, `administration` and `server`;
+//! * the handlers: `accounts`, `sign_in`, `rooms`, `messages`, `files`, `encryption`, `integrations`, `backends`, `administration` and `server`;
 //! * [`settings`], [`health`] and [`advice`]: what the node provides.
 //!
 //! ```text
@@ -64,6 +64,7 @@ pub(crate) mod senders;
 mod server;
 mod server_views;
 pub mod settings;
+mod sign_in;
 mod views;
 
 pub use advice::{Advice, ConnectAdvice, Sockets};
@@ -117,6 +118,7 @@ fn all_routes() -> Routes {
     Routes { router: OpenApiRouter::with_openapi(Api::openapi()), routes: Vec::new() }
         .merge(server::routes())
         .merge(accounts::routes())
+        .merge(sign_in::routes())
         .merge(rooms::routes())
         .merge(messages::routes())
         .merge(files::routes())

@@ -29,9 +29,10 @@ mod normalize;
 mod otel;
 mod scylla;
 mod search;
+mod sso;
 mod telemetry;
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;
 mod variables;
 
 pub(crate) use admin::AdminConfig;
@@ -46,6 +47,7 @@ pub(crate) use mail::{MailConfig, Sender};
 pub(crate) use names::HostName;
 pub(crate) use scylla::ScyllaConfig;
 pub(crate) use search::{OpenSearchConfig, SearchConfig};
+pub(crate) use sso::{ProviderConfig, SsoConfig};
 pub(crate) use telemetry::{Destination, TelemetryConfig};
 use variables::Variables;
 
@@ -68,11 +70,30 @@ const LISTS: &[&str] = &[
     "files.types",
     "telemetry.attributes",
     "admin.accounts",
+    "sso.example.scopes",
+    "sso.example.domains",
+    "sso.example.groups",
+    "sso.example.admin_groups",
+    "sso.example.rooms",
 ];
 
 /// Keys that hold secrets themselves, and not the name of a file.
-const SECRETS: &[&str] =
-    &["scylla.password", "mail.password", "outbound.proxy", "s3.secret_key", "telemetry.headers"];
+const SECRETS: &[&str] = &[
+    "scylla.password",
+    "mail.password",
+    "outbound.proxy",
+    "s3.secret_key",
+    "telemetry.headers",
+    "sso.example.client_secret",
+];
+
+fn is_list(key: &str) -> bool {
+    LISTS.contains(&&*sso::generic_key(key))
+}
+
+fn is_secret(key: &str) -> bool {
+    SECRETS.contains(&&*sso::generic_key(key))
+}
 
 /// Minimum length of the admin token.
 pub(crate) const TOKEN_CHARS: usize = 32;
@@ -118,6 +139,7 @@ pub(crate) struct Config {
     pub(crate) scylla: ScyllaConfig,
     pub(crate) cluster: ClusterConfig,
     pub(crate) auth: AuthConfig,
+    pub(crate) sso: SsoConfig,
     pub(crate) mail: MailConfig,
     pub(crate) files: FilesConfig,
     pub(crate) s3: S3Config,
@@ -168,6 +190,8 @@ impl fmt::Debug for HiddenText {
 #[serde(deny_unknown_fields)]
 pub(crate) struct AuthConfig {
     pub(crate) registration: Registration,
+    pub(crate) passwords: bool,
+    pub(crate) provider_check_s: u32,
     pub(crate) issuer: String,
     pub(crate) access_token_minutes: u32,
     pub(crate) sign_in_days: u32,
@@ -228,7 +252,6 @@ impl Config {
     }
 
     fn merge(file: Option<&Path>, variables: &Variables) -> Result<Self> {
-        let defaults = File::from_str(DEFAULTS, FileFormat::Toml);
         let mut chosen = config::Config::builder();
         if let Some(file) = file {
             check_encoding(file)?;
@@ -238,6 +261,7 @@ impl Config {
             chosen = chosen.set_override(&key, value).with_context(|| format!("unknown key {key}"))?;
         }
         let chosen = chosen.build()?;
+        let defaults = File::from_str(&sso::defaults_for(&chosen)?, FileFormat::Toml);
         let known = config::Config::builder().add_source(defaults.clone()).build()?;
         refuse_unknown("", &known.cache, &chosen.cache)?;
         let told = misreadings::flatten(&chosen.cache);
@@ -272,6 +296,7 @@ impl Config {
         self.scylla.check()?;
         self.cluster.check(self.store.kind)?;
         self.auth.check()?;
+        self.sso.check(self.auth.passwords)?;
         self.mail.check(&self.listen.public_url)?;
         self.files.check(self.cluster.enabled)?;
         self.s3.check(self.file_store() == FileStore::S3)?;
@@ -299,6 +324,7 @@ impl Config {
 impl AuthConfig {
     fn check(&self) -> Result<()> {
         at_least("auth.access_token_minutes", self.access_token_minutes, 1)?;
+        at_least("auth.provider_check_s", self.provider_check_s, 1)?;
         at_least("auth.sign_in_days", self.sign_in_days, 1)?;
         at_least("auth.signing_key_days", self.signing_key_days, 1)?;
         let has_seal = !self.seal_secret_file.as_os_str().is_empty();
@@ -373,7 +399,7 @@ fn refuse_unknown(path: &str, known: &Value, chosen: &Value) -> Result<()> {
 }
 
 fn without_secret((key, value): (String, Value)) -> (String, String) {
-    let text = if SECRETS.contains(&key.as_str()) { "(secret)".to_owned() } else { value.to_string() };
+    let text = if is_secret(&key) { "(secret)".to_owned() } else { value.to_string() };
     (key, text)
 }
 

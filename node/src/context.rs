@@ -5,6 +5,7 @@ use std::sync::Arc;
 use actors::{Actors, Environment, Peers, SecureRandom};
 use anyhow::{Context, Result};
 use gateway::{Frames, rest::MessageSearch};
+use identity::oidc::Provider;
 use operations::{OperationParts, Operations, auth::Auth, mail::Mailer};
 use store::Store;
 use telemetry::Tracer;
@@ -83,6 +84,7 @@ impl NodeContext {
         actors: &Actors,
         auth: Arc<Auth>,
         mailer: Option<Mailer>,
+        providers: Vec<Provider>,
         search: Option<&MessageSearch>,
     ) -> Arc<Operations> {
         let Self { config, store, clock, random, tasks, .. } = self.clone();
@@ -95,6 +97,7 @@ impl NodeContext {
             users,
             auth,
             mailer,
+            providers,
             indexer,
             clock,
             random,

@@ -28,6 +28,7 @@ mod context;
 mod environment;
 mod file_storage;
 mod health;
+mod identity_providers;
 mod integrations;
 mod mail;
 mod message_search;

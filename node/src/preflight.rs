@@ -233,6 +233,13 @@ impl Preflight<'_> {
         if !outbound.ca_file.as_os_str().is_empty() {
             self.with_files(&[("outbound.ca_file", &outbound.ca_file)], || notifications::client(config))?;
         }
+        for (name, provider) in config.sso.providers() {
+            let files = [
+                ("sso.NAME.client_secret_file", &provider.client_secret_file),
+                ("outbound.ca_file", &outbound.ca_file),
+            ];
+            self.with_files(&files, || crate::identity_providers::build(config, name, provider))?;
+        }
         for destination in [&telemetry.traces, &telemetry.metrics].into_iter().flatten() {
             self.with_files(&[("telemetry.headers_file", &telemetry.headers_file)], || {
                 settings::collector(config, destination)?.check().context("can't use telemetry.headers")

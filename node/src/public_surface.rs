@@ -2,9 +2,8 @@
 
 use clap::CommandFactory;
 use rookery_test_surface::{assert_kept, commands};
-use toml::{Table, Value};
 
-use crate::{cli::Cli, config::DEFAULTS};
+use crate::{cli::Cli, config::tests::default_keys};
 
 #[test]
 fn commands_and_their_options_are_kept() {
@@ -18,10 +17,6 @@ fn commands_of_the_load_generator_are_kept() {
 
 #[test]
 fn configuration_keys_are_kept_with_their_types() {
-    let defaults: Table = DEFAULTS.parse().unwrap();
-    let keys = defaults.iter().flat_map(|(section, keys)| {
-        let keys = keys.as_table().into_iter().flatten();
-        keys.map(move |(key, value)| format!("{section}.{key}: {}", Value::type_str(value)))
-    });
+    let keys = default_keys().into_iter().map(|(key, value)| format!("{key}: {}", value.type_str()));
     assert_kept("configuration", &keys.collect());
 }

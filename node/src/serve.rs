@@ -32,7 +32,7 @@ use crate::{
     cluster_view::ClusterView,
     config::Config,
     context::NodeContext,
-    file_storage, health, mail, message_search,
+    file_storage, health, identity_providers, mail, message_search,
     metrics::{Disks, Metrics},
     notifications::Notifications,
     open_files,
@@ -140,7 +140,13 @@ impl Server {
         let search = message_search::start(&node, &actors.rooms)?;
         let (advisor, health) = (ConnectAdvisor::new(&node), Health::default());
         Ok(Self {
-            operations: node.operations(&actors, auth, mailer, search.as_ref()),
+            operations: node.operations(
+                &actors,
+                auth,
+                mailer,
+                identity_providers::all(&node.config)?,
+                search.as_ref(),
+            ),
             node,
             actors,
             notifications,
@@ -283,13 +289,18 @@ impl Server {
         Ok(())
     }
 
-    /// Starts the summaries in the log, the deletion of old records, the job queue, the usage counts, and the removal of erased names.
+    /// Starts the summaries in the log, the deletion of old records, the job queue, the usage counts, the checks at identity providers, and
+    /// the removal of erased names.
     async fn start_maintenance(&self, repeats: &LogThrottle) {
         let node = &self.node;
         node.spawn_until_stop(log_repeats(repeats.clone()));
         node.spawn_until_stop(cleanup::run(node.clone()));
         node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(self.operations.clone().run_jobs()));
         node.tasks.spawn(self.operations.clone().count_usage(node.stop.clone()));
+        if !self.operations.providers.is_empty() {
+            let period = Duration::from_secs(node.config.auth.provider_check_s.into());
+            node.tasks.spawn(self.operations.clone().watch_provider_sessions(period, node.leaving.clone()));
+        }
         let operations = self.operations.clone();
         let erasing = async move { operations.erase_leftover_names_once().await };
         let erasing = node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(erasing));
@@ -343,10 +354,13 @@ impl Server {
         })
     }
 
-    /// Creates a setup link if this is a single server without accounts. In a cluster, each server would replace the others' links.
+    /// Creates a setup link if this is a single server with passwords and without accounts. In a cluster, each server would replace the others' links.
     async fn first_setup_link(&self) -> Option<String> {
         let create = async {
-            if self.cluster.is_some() || !self.operations.is_new_server().await? {
+            if self.cluster.is_some()
+                || !self.node.config.auth.passwords
+                || !self.operations.is_new_server().await?
+            {
                 if !self.operations.has_administrator().await? {
                     tracing::info!("this server has no administrator: run `rookery admin appoint NAME`");
                 }

@@ -233,8 +233,10 @@ pub(crate) fn rest(config: &Config) -> RestSettings {
 pub(crate) fn policy(config: &Config) -> Policy {
     Policy {
         public_url: public_url(&config.listen),
-        registration: config.chosen.contains_key("auth.registration").then_some(
+        passwords: config.auth.passwords,
+        registration: (config.chosen.contains_key("auth.registration") || !config.auth.passwords).then_some(
             match config.auth.registration {
+                _ if !config.auth.passwords => Registration::Closed,
                 config::Registration::Open => Registration::Open,
                 config::Registration::Invited => Registration::Invited,
                 config::Registration::Closed => Registration::Closed,

@@ -45,6 +45,13 @@ actions! {
     AccountHandedOver = "account.handed_over", "The rooms, bots and webhooks of a user were given to another user.";
     AccountRestricted = "account.restricted", "An account became a guest.";
     AccountUnrestricted = "account.unrestricted", "A guest became an ordinary account.";
+    AccountSecondFactorAdded = "account.second_factor_added", "A user added a passkey or an authenticator app.";
+    AccountSecondFactorRemoved = "account.second_factor_removed", "A user removed a passkey or their authenticator app.";
+    AccountSecondFactorReset = "account.second_factor_reset", "An administrator removed all second factors of a user.";
+    AccountRecoveryCodesCreated = "account.recovery_codes_created", "A user replaced their recovery codes.";
+    AccountLinked = "account.linked", "An account was linked to an identity provider.";
+    AccountUnlinked = "account.unlinked", "Such a link was removed.";
+    AccountSignInLinkCreated = "account.sign_in_link_created", "The operator created a link that signs an administrator in.";
     AdministratorAppointed = "administrator.appointed", "A user became an administrator of the server.";
     AdministratorRemoved = "administrator.removed", "A user is no longer an administrator of the server.";
     SetupLinkCreated = "setup_link.created", "A link for the first administrator was created.";
@@ -54,6 +61,8 @@ actions! {
     SessionEnded = "session.ended", "A device was signed out.";
     SessionAllEnded = "session.all_ended", "All devices of a user were signed out.";
     SessionAllExpired = "session.all_expired", "All sessions were expired after a restore.";
+    SessionDeviceApproved = "session.device_approved", "A user approved a device code.";
+    SessionExpired = "session.expired", "Sessions of a user were expired because of their identity provider, or for lack of a second factor.";
     SessionTokenReused = "session.token_reused", "A replaced refresh token was used again, and its session was revoked.";
     RoomCreated = "room.created", "A room was created.";
     RoomChanged = "room.changed", "The settings of a room were changed.";

@@ -13,6 +13,7 @@
 //!   as the same device;
 //! * [`bot_tokens`]: tokens of programs, which have limited [`rights`];
 //! * [`api_keys`]: the keys of backends; [`backend_tokens`]: the tokens that they sign for their users;
+//! * [`vault`]: encrypts the secrets of second factors, and the tokens of identity providers;
 //! * [`shared_reads`]: one read of a login session for simultaneous requests; [`events`]: counters for metrics.
 //!
 //! `operations/fixtures/` holds tokens, keys and hashes in the formats that released versions read and write.
@@ -35,6 +36,7 @@ use store::{
     Store,
     accounts::{SignIn, Ticket, UserRecord},
     backends::BackendId,
+    notifications::{BACKENDS_KEY, SIGN_IN_KEY},
 };
 use tokio::sync::OnceCell;
 
@@ -48,6 +50,7 @@ use self::{
     secret::TicketSecret,
     shared_reads::SharedReads,
     signature_cache::SignatureCache,
+    vault::Vault,
 };
 
 pub mod api_keys;
@@ -73,6 +76,7 @@ mod shared_reads;
 pub mod sign_ins;
 mod signature_cache;
 pub mod throttle;
+pub(crate) mod vault;
 
 pub use backend_tokens::BackendAccess;
 pub use identity::{Credential, Identifier, Identity};
@@ -96,6 +100,7 @@ pub struct Auth {
     guesses: Guesses,
     events: AuthCounters,
     root_of_api_keys: OnceCell<[u8; 32]>,
+    vault: OnceCell<Vault>,
 }
 
 impl Auth {
@@ -133,9 +138,23 @@ impl Auth {
             guesses,
             events,
             root_of_api_keys: OnceCell::new(),
+            vault: OnceCell::new(),
         };
-        auth.reseal_root_key().await?;
+        auth.reseal_server_keys().await?;
         Ok(auth)
+    }
+
+    /// Encrypts the keys that are loaded on demand with the current secret. Their first use may come after the previous secret is gone.
+    async fn reseal_server_keys(&self) -> Result<(), store::StoreError> {
+        for name in [BACKENDS_KEY, SIGN_IN_KEY] {
+            if self.settings.seal.is_some()
+                && self.store.server_key(name).await?.is_some()
+                && let Err(error) = self.server_key(name, Vec::new).await
+            {
+                tracing::error!(%error, "what needs this key will fail");
+            }
+        }
+        Ok(())
     }
 
     /// The identity that the credentials prove, if the sign-in has not ended.

@@ -7,6 +7,7 @@ use std::{
 };
 
 use actors::{Clock, Rooms, SecureRandom, Users};
+use identity::{oidc::Provider, passkeys::RelyingParty};
 use protocol::{UserId, limits::Rate};
 use search::IndexerHandle;
 use store::{
@@ -36,6 +37,8 @@ pub struct Policy {
     pub public_url: String,
     /// Who may create an account; `None` leaves that to the administrators.
     pub registration: Option<Registration>,
+    /// Whether users can sign in without an identity provider: with a password or a passkey.
+    pub passwords: bool,
     /// The users with the role [`Limited`](crate::AdminRole::Limited).
     pub administrators: Vec<UserId>,
     /// Who may create bots; `None` leaves that to the administrators.
@@ -49,6 +52,7 @@ impl Default for Policy {
         Self {
             public_url: "http://127.0.0.1:8080".into(),
             registration: None,
+            passwords: true,
             administrators: Vec::new(),
             bot_creators: None,
             retention: RetentionPolicy::default(),
@@ -68,6 +72,8 @@ pub struct OperationParts {
     pub auth: Arc<Auth>,
     /// Queues mails to users; `None` if this server has no mail server.
     pub mailer: Option<Mailer>,
+    /// The identity providers.
+    pub providers: Vec<Provider>,
     /// Fills the search index; `None` if this server has none.
     pub indexer: Option<IndexerHandle>,
     /// The wall clock.
@@ -88,6 +94,8 @@ pub struct Operations {
     /// Background work.
     pub jobs: JobQueue,
     pub(crate) rates: RateLimiters,
+    /// `None` if browsers offer no passkeys at the public URL.
+    pub(crate) relying_party: Option<RelyingParty>,
     pub(crate) administration_cache: AdministrationCache,
     pub(crate) usage: UsageCounter,
     pub(crate) health_source: OnceLock<Weak<dyn HealthSource>>,
@@ -136,6 +144,7 @@ impl Operations {
         let jobs = JobQueue::new(store.clone(), clock.clone(), random.clone());
         let key_limits = KeyLimits::new(clock);
         Arc::new(Self {
+            relying_party: RelyingParty::at(&parts.policy.public_url),
             parts,
             keys,
             key_limits,

@@ -31,6 +31,7 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     auth::secret::EndSecret,
     mail::{self, Mail, Mailer},
+    sso::lacks_provider_session,
 };
 
 /// How often a server looks for users whose next mail is due.
@@ -133,11 +134,14 @@ impl Digests {
         Ok(())
     }
 
-    /// The mail for a user; `None` without a confirmed address or without anything to say.
+    /// The mail for a user; `None` without a confirmed address, without anything to say, or if their provider may have disabled them.
     async fn compose(&self, digest: &Digest) -> Result<Option<Mail>, StoreError> {
         let user = self.store.user(digest.user).await?.filter(|user| !user.disabled);
         let Some(user) = user else { return Ok(None) };
         let Some(email) = confirmed_email(&*self.store, &user).await? else { return Ok(None) };
+        if lacks_provider_session(&*self.store, &user).await? {
+            return Ok(None);
+        }
         let blocked = self.store.blocked_by(user.user).await?;
         let (mut parts, mut from_strangers) = (Vec::new(), Vec::new());
         for candidate in self.candidates(user.user).await? {

@@ -21,7 +21,7 @@ use crate::{
 
 impl Operations {
     /// Mails a confirmation link to `email`, or removes the caller's address if `email` is empty. Any other address than the present
-    /// one needs the `password`.
+    /// one needs the `password`, or another confirmation.
     pub async fn change_email(
         &self,
         caller: SignedIn,
@@ -35,10 +35,10 @@ impl Operations {
             )?;
         let user = self.own_record(caller.user).await?;
         let is_known = user.email.as_ref() == Some(&email);
-        if !is_known {
-            let password =
-                password.ok_or_else(|| Error::field("password", "is needed for another address"))?;
-            self.auth.check_password(&user, password, caller.device).await?;
+        match password {
+            _ if is_known => {}
+            Some(password) => self.auth.check_password(&user, password, caller.device).await?,
+            None => self.require_confirmation(caller).await?,
         }
         if is_removal {
             let old = confirmed_email(&*self.store, &user).await?;

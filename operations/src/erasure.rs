@@ -113,6 +113,7 @@ impl Operations {
         self.disable(user).await?;
         // Before the profile: see `backends/users.rs`.
         for identity in self.records::<ExternalIdentity>().list(user.as_u128()).await? {
+            self.release_identity(&identity).await?;
             self.records::<ExternalIdentity>().delete(identity.key()).await?;
         }
         self.erase_name_in_groups(user).await?;

@@ -4,6 +4,7 @@ use std::borrow::Cow;
 
 use actors::{rooms::ListError, session::Refusal};
 use protocol::ErrorCode;
+use serde::Serialize;
 use store::StoreError;
 use tokio::task::JoinError;
 
@@ -23,9 +24,49 @@ pub enum Error {
         /// What is wrong with each field.
         fields: Vec<FieldError>,
     },
+    /// The password is right, but not enough.
+    #[error("{}", .0.message())]
+    SecondFactor(SecondFactorNeeded),
     /// The store has failed.
     #[error(transparent)]
     Store(#[from] StoreError),
+}
+
+/// A kind of second factor.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Factor {
+    /// An authenticator app.
+    Totp,
+    /// A passkey.
+    Passkey,
+    /// A recovery code.
+    RecoveryCode,
+}
+
+/// How a user whose password was right can go on.
+#[derive(Clone)]
+pub struct SecondFactorNeeded {
+    /// The factors that they have.
+    pub factors: Vec<Factor>,
+    /// If they have none: the secret with which they set one up.
+    pub setup_token: Option<String>,
+}
+
+impl SecondFactorNeeded {
+    /// For people. Clients of older releases show nothing else.
+    pub const fn message(&self) -> &'static str {
+        match self.setup_token {
+            Some(_) => "this server requires a second factor: set one up in a browser",
+            None => "this account needs a second factor besides its password",
+        }
+    }
+}
+
+impl std::fmt::Debug for SecondFactorNeeded {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("SecondFactorNeeded").field("factors", &self.factors).finish_non_exhaustive()
+    }
 }
 
 /// A wrong field of the input.

@@ -33,6 +33,10 @@ pub(crate) enum Notice {
         #[serde(skip_serializing_if = "Option::is_none")]
         by: Option<String>,
     },
+    SecondFactorReset {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        by: Option<String>,
+    },
     HandOver {
         #[serde(skip_serializing_if = "Option::is_none")]
         by: Option<String>,
@@ -54,6 +58,12 @@ impl Notice {
                  did not ask for it, change your password now: that makes the link invalid.",
                 who(by)
             ),
+            Self::SecondFactorReset { by } => {
+                format!(
+                    "{} has removed your passkeys, your authenticator app and your recovery codes. Set them up again.",
+                    who(by)
+                )
+            }
             Self::HandOver { by, to } => {
                 format!("{} has handed your rooms, bots and webhooks over to `{to}`.", who(by))
             }

@@ -29,8 +29,7 @@ impl Operations {
     /// The caller's key box, and the devices that ask for its keys.
     pub async fn own_keys(&self, caller: SignedIn) -> Result<OwnKeys, Error> {
         let (key_box, now) = (self.keys.key_box(caller.user).await?, self.clock.now());
-        let sign_ins = self.store.sign_ins(caller.user).await?.into_iter();
-        let signed_in: Vec<_> = sign_ins.filter(|one| one.expires_at > now).map(|one| one.device).collect();
+        let signed_in: Vec<_> = self.devices_of(caller.user).await?.iter().map(|one| one.device).collect();
         let packages = match &key_box {
             Some(key_box) => self.keys.count_packages(key_box, caller.device).await?,
             None => 0,

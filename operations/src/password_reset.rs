@@ -21,6 +21,7 @@ impl Operations {
     /// Without a mail server, it fails as `not_found`.
     pub fn request_password_reset(self: &Arc<Self>, address: IpAddr, login: String) -> Result<(), Error> {
         self.mailer()?;
+        self.require_passwords()?;
         self.rates.mails_by_network.take(&network_of(address))?;
         let operations = Arc::clone(self);
         let send = async move {
@@ -72,8 +73,8 @@ impl Operations {
             return Ok(());
         };
         let Some(email) = confirmed_email(&*self.store, &user).await? else { return Ok(()) };
-        // The latest mail is still valid when the next one is allowed.
-        if self.rates.resets_of_user.take(&user.user).is_err() {
+        // The latest mail is still valid when the next one is allowed. A linked account has no use for a password.
+        if self.rates.resets_of_user.take(&user.user).is_err() || self.is_linked(user.user).await? {
             return Ok(());
         }
         let link = self.create_mail_link(LinkPurpose::ResetPassword, &user, &email).await?;

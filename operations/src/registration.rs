@@ -155,6 +155,7 @@ impl Operations {
     }
 
     async fn admission<'a>(&self, new: &NewAccount<'a>) -> Result<Admission<'a>, Error> {
+        self.require_passwords()?;
         if let Some(token) = new.setup_token {
             return self.check_setup_link(token).await.map(|()| Admission::Setup(token));
         }

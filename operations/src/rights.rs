@@ -7,12 +7,13 @@ use std::sync::Arc;
 
 use protocol::{ErrorCode, UserId};
 use serde::Serialize;
+use store::{accounts::UserRecord, bots::is_bot};
 
 use crate::{
     context::Operations,
     error::Error,
-    principal::{Principal, SignedIn},
-    server_settings::{Administration, Allowed, Registration, Settings},
+    principal::Principal,
+    server_settings::{Administration, Allowed, Registration, SecondFactorRule, Settings},
 };
 
 /// The rights of an administrator of the server.
@@ -36,12 +37,24 @@ pub struct Permissions {
     pub create_rooms: bool,
     /// Whether they may create bots.
     pub create_bots: bool,
+    /// Whether their password must not be enough to sign in.
+    pub second_factor_required: bool,
 }
 
 impl Permissions {
     /// Those of a restricted user.
-    pub const NONE: Self =
-        Self { administration: None, invite: false, create_rooms: false, create_bots: false };
+    pub const NONE: Self = Self {
+        administration: None,
+        invite: false,
+        create_rooms: false,
+        create_bots: false,
+        second_factor_required: false,
+    };
+
+    /// Whether the account with these permissions has to set up a second factor.
+    pub const fn lacks_second_factor(self, account: &UserRecord) -> bool {
+        self.second_factor_required && !account.protected && !account.password_hash.is_empty()
+    }
 }
 
 impl Operations {
@@ -82,18 +95,6 @@ impl Operations {
     /// The same for [`AdminRole::Full`].
     pub async fn require_administrator(&self, who: Principal) -> Result<(), Error> {
         self.require_role(who, AdminRole::Full).await
-    }
-
-    /// Asks for the caller's password before a grave action, which a stolen session must not be enough for.
-    ///
-    /// # Errors
-    /// `invalid` for a wrong password; `rate_limited` after several.
-    pub async fn confirm_password(&self, caller: SignedIn, password: &str) -> Result<Principal, Error> {
-        match self.auth.check_password(&self.own_record(caller.user).await?, password, caller.device).await {
-            Ok(()) => Ok(caller.into()),
-            Err(refusal) if refusal.code == ErrorCode::Forbidden => Err(Error::field("password", "is wrong")),
-            Err(refusal) => Err(refusal.into()),
-        }
     }
 
     pub(crate) async fn administration(&self) -> Result<Arc<Administration>, Error> {
@@ -139,8 +140,14 @@ impl Operations {
         let configured = self.policy.administrators.contains(&user).then_some(AdminRole::Limited);
         let administration = is_appointed.then_some(AdminRole::Full).or(configured);
         let allows = |allowed| allowed == Allowed::Everybody || is_appointed;
+        let is_required = match settings.second_factor {
+            SecondFactorRule::Optional => false,
+            SecondFactorRule::Administrators => administration.is_some(),
+            SecondFactorRule::Everybody => !is_bot(user),
+        };
         Permissions {
             administration,
+            second_factor_required: is_required && self.policy.passwords,
             invite: settings.registration != Registration::Closed && allows(settings.inviters),
             create_rooms: allows(settings.room_creators),
             create_bots: allows(settings.bot_creators) || administration.is_some(),

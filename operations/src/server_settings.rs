@@ -31,6 +31,19 @@ pub enum Allowed {
     Administrators,
 }
 
+/// Who needs a second factor besides their password.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SecondFactorRule {
+    /// Nobody.
+    #[default]
+    Optional,
+    /// The administrators of the server, and the accounts in `admin.accounts`.
+    Administrators,
+    /// All users.
+    Everybody,
+}
+
 /// What administrators have chosen. Its JSON is a stored format.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -53,6 +66,8 @@ pub struct Settings {
     pub default_rooms: Vec<RoomId>,
     /// Whether accounts join these rooms even if their client does not ask for it.
     pub default_rooms_for_api: bool,
+    /// Who needs a second factor.
+    pub second_factor: SecondFactorRule,
 }
 
 /// The link with which the first administrator creates their account.

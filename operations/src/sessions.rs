@@ -4,13 +4,19 @@ use std::{net::IpAddr, time::Duration};
 
 use actors::{session::Refusal, users::SignOutScope};
 use protocol::{CloseCode, DeviceId, ErrorCode, UserId};
-use store::{StoreError, documents::Record, encryption::KeyOwner};
+use store::{
+    StoreError,
+    accounts::{SignIn, UserRecord},
+    documents::Record,
+    encryption::KeyOwner,
+};
 
 use crate::{
     audit::Action,
     auth::{
+        events::{AuthMethod, AuthOutcome},
         resumption::Resumable,
-        sign_ins::{RefreshError, SignInTokens},
+        sign_ins::{RefreshError, SignInTokens, disabled},
     },
     context::Operations,
     error::Error,
@@ -26,39 +32,70 @@ const KEPT_DEVICES: usize = 450;
 /// By this time, the request that has scheduled a key check has usually done the work itself.
 const KEY_CHECK_DELAY: Duration = Duration::from_secs(20);
 
-/// What a client has entered to sign in. Not `Debug`, because of the password.
+/// What a client has entered to sign in with a password. Not `Debug`, because of that.
 pub struct SignInRequest<'a> {
     /// The account's name, or its confirmed e-mail address.
     pub login: &'a str,
     /// The password.
     pub password: &'a str,
-    /// The name of the device.
+    /// The code of an authenticator app, or a recovery code.
+    pub code: Option<&'a str>,
+}
+
+/// The device that signs in, in whichever way.
+#[derive(Clone, Copy)]
+pub struct NewDevice<'a> {
+    /// Its IP address.
+    pub address: IpAddr,
+    /// Its name.
     pub label: &'a str,
-    /// The proof from an earlier sign-in on this device.
-    pub device_proof: Option<&'a str>,
-    /// Earlier sessions that the client would like to resume.
+    /// The proof from an earlier sign-in on it.
+    pub proof: Option<&'a str>,
+    /// Earlier sessions that it would like to resume.
     pub resumable: Resumable<'a>,
 }
 
 impl Operations {
-    /// Signs a user in with their password.
+    /// Signs a user in with their password, and their code if they have a second factor.
     ///
     /// # Errors
-    /// `unauthenticated` for a wrong name or password, `disabled`, or `rate_limited` after too many failures.
-    pub async fn sign_in(&self, address: IpAddr, request: SignInRequest<'_>) -> Result<SignInTokens, Error> {
-        let SignInRequest { login, password, label, device_proof, resumable } = request;
+    /// `unauthenticated` for a wrong name or password, `disabled`, or `rate_limited` after too many failures. With the right password:
+    /// [`Error::SecondFactor`]; `invalid` for a wrong code; `forbidden` for an account that signs in through a provider.
+    pub async fn sign_in(
+        &self,
+        request: SignInRequest<'_>,
+        device: NewDevice<'_>,
+    ) -> Result<SignInTokens, Error> {
+        self.require_passwords()?;
         let mut rules = Validator::default();
-        let login = rules.user_name(login);
-        let tokens = match self.auth.sign_in(&login, password, label, address, device_proof, resumable).await
-        {
-            Ok(tokens) => tokens,
-            Err(refusal) => {
-                // Users sometimes type their password into the wrong field, so only valid names go into the activity log.
-                let subject = if rules.finish().is_ok() { &login } else { "?" };
-                self.audit_refused_sign_in(address, subject, &refusal).await;
-                return Err(refusal.into());
-            }
-        };
+        let login = rules.user_name(request.login);
+        let account =
+            match self.auth.verify_password(&login, request.password, device.address, device.proof).await {
+                Ok(account) => account,
+                Err(refusal) => {
+                    // Users sometimes type their password into the wrong field, so only valid names go into the activity log.
+                    let subject = if rules.finish().is_ok() { &login } else { "?" };
+                    self.audit_refused_sign_in(device.address, subject, &refusal).await;
+                    return Err(refusal.into());
+                }
+            };
+        self.refuse_linked(account.user).await?;
+        self.check_second_factor(&account, request.code, device.address).await?;
+        self.start_session(account, device).await
+    }
+
+    /// Signs in a user who has proved who they are.
+    pub(crate) async fn start_session(
+        &self,
+        account: UserRecord,
+        new: NewDevice<'_>,
+    ) -> Result<SignInTokens, Error> {
+        if account.disabled {
+            self.audit_refused_sign_in(new.address, &account.name, &disabled()).await;
+            return Err(disabled().into());
+        }
+        let NewDevice { address, label, proof, resumable } = new;
+        let tokens = self.auth.open_session(account, label, proof, resumable).await?;
         let (user, device) = (tokens.user.user, tokens.device);
         self.usage.note_active(user, self.clock.now());
         if resumable.devices.contains(&device) {
@@ -74,10 +111,19 @@ impl Operations {
         Ok(tokens)
     }
 
-    /// Exchanges a refresh token for new tokens. A token that was replaced [revokes its session](crate::auth::family).
+    /// Exchanges a refresh token for new tokens. A token that was replaced [revokes its session](crate::auth::family). The session of a
+    /// user who lacks a required second factor expires.
     pub async fn refresh(&self, address: IpAddr, token: &str) -> Result<SignInTokens, Error> {
         let tokens = self.unless_reused(address, self.auth.refresh(token, address).await).await?;
-        self.usage.note_active(tokens.user.user, self.clock.now());
+        let user = tokens.user.user;
+        if self.displayed_settings(user).await.1.lacks_second_factor(&tokens.user) {
+            self.expire_devices(user, &[tokens.device], "a second factor is required").await?;
+            return Err(Error::new(
+                ErrorCode::Unauthenticated,
+                "this server requires a second factor: sign in again to set one up",
+            ));
+        }
+        self.usage.note_active(user, self.clock.now());
         Ok(tokens)
     }
 
@@ -122,6 +168,53 @@ impl Operations {
         self.users.sign_out(user, which, code);
         self.keys.announce_changes(user).await;
         Ok(())
+    }
+
+    /// Lets sessions expire, and closes their connections on all servers. Unlike after a revocation, the devices keep their encryption keys.
+    pub(crate) async fn expire_devices(
+        &self,
+        user: UserId,
+        devices: &[DeviceId],
+        reason: &str,
+    ) -> Result<(), StoreError> {
+        if devices.is_empty() {
+            return Ok(());
+        }
+        self.schedule_key_check(user).await?;
+        let mut has_expired = false;
+        for &device in devices {
+            has_expired |= self.auth.expire(device).await?;
+            self.users.sign_out(user, SignOutScope::Device(device), CloseCode::SignedOut);
+        }
+        self.keys.announce_changes(user).await;
+        if has_expired {
+            self.audit(Principal::Operator.action(Action::SessionExpired, user).with_detail(reason)).await;
+        }
+        Ok(())
+    }
+
+    /// A user's active sessions, and those with encryption keys that have expired early. A provider may end its sessions every day. If
+    /// such a device did not count, the user's other devices would remove it from the key box, and it would have to be unlocked again.
+    pub async fn devices_of(&self, user: UserId) -> Result<Vec<SignIn>, StoreError> {
+        let (mut sessions, now) = (self.store.sign_ins(user).await?, self.clock.now());
+        let may_count = |session: &SignIn| self.auth.has_expired_early(session);
+        let key_box = if sessions.iter().any(may_count) { self.keys.key_box(user).await? } else { None };
+        let has_keys = |device| {
+            key_box
+                .as_ref()
+                .is_some_and(|key_box| key_box.devices.iter().any(|one| one.keys.device == device))
+        };
+        sessions.retain(|session| session.expires_at > now || may_count(session) && has_keys(session.device));
+        Ok(sessions)
+    }
+
+    /// Counts an attempt to sign in for the metrics, and returns its result.
+    pub(crate) fn counted<T>(&self, method: AuthMethod, result: Result<T, Error>) -> Result<T, Error> {
+        self.auth.events().counted(method, result, |error| match error {
+            Error::Refused(refusal) => refusal.code.into(),
+            Error::Fields { .. } | Error::SecondFactor(_) => AuthOutcome::Refused,
+            Error::Store(_) => AuthOutcome::Failed,
+        })
     }
 
     /// Call this before a change of a user's devices or keys: then their encrypted rooms learn of the change even after a crash.

@@ -99,7 +99,10 @@ impl Users {
         Ok(match BackendId::of_user(session.user) {
             // The users of backends have no stored sign-ins.
             Some(_) => store.user(session.user).await?.is_some_and(|account| !account.disabled),
-            None => store.sign_in(session.device).await?.is_some(),
+            None => store
+                .sign_in(session.device)
+                .await?
+                .is_some_and(|one| one.expires_at > self.environment.clock.now()),
         })
     }
 }

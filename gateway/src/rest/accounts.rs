@@ -3,6 +3,7 @@
 pub(super) mod cookies;
 mod digests;
 mod emails;
+pub(super) mod new_session;
 mod notifications;
 mod origin;
 mod password_reset;

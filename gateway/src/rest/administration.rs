@@ -10,6 +10,7 @@ mod reports;
 mod reset_links;
 mod rooms;
 mod settings;
+mod sign_in;
 mod usage;
 mod user_actions;
 mod users;
@@ -25,6 +26,7 @@ pub(super) fn routes() -> Routes {
         .merge(reports::routes())
         .merge(rooms::routes())
         .merge(settings::routes())
+        .merge(sign_in::routes())
         .merge(health::routes())
         .merge(usage::routes())
         .merge(activity::routes())

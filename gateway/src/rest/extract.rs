@@ -10,11 +10,12 @@ use http::{HeaderMap, StatusCode, Uri, header, request::Parts};
 use operations::{SignedIn, auth::Identity, backends::BackendCaller, rate_limits::network_of};
 use protocol::{ErrorCode, input, limits};
 use serde::{
-    Deserializer,
+    Deserialize, Deserializer,
     de::{DeserializeOwned, Error as _},
 };
 use serde_json::{Map, Value};
 use tokio::time::timeout;
+use utoipa::ToSchema;
 
 use crate::{
     ClientAddress,
@@ -48,6 +49,13 @@ impl<T: DeserializeOwned + Default> FromRequest<Rest> for MaybeJson<T> {
         }
         parse(is_json, &bytes).map(Self)
     }
+}
+
+/// The confirmation of a grave action.
+#[derive(Default, Deserialize, ToSchema)]
+pub(crate) struct Confirmation {
+    /// Your own password, unless this device has confirmed with a passkey or a provider in the last 5 minutes.
+    pub(crate) password: Option<String>,
 }
 
 /// A JSON body of up to `MOST` bytes, and its size.
@@ -97,7 +105,7 @@ pub(crate) fn unless_empty<'de, D: Deserializer<'de>, T: DeserializeOwned>(
     input::object(Value::Object(fields)).map(Some).map_err(D::Error::custom)
 }
 
-fn unreadable(rejection: BytesRejection) -> Problem {
+pub(crate) fn unreadable(rejection: BytesRejection) -> Problem {
     unreadable_within(&rejection, limits::FRAME_BYTES)
 }
 

@@ -10,7 +10,8 @@ use axum::{
 use files::FileError;
 use http::{HeaderValue, StatusCode, header};
 use operations::{
-    FieldError, auth::refusals::store_failed, file_service::FileServiceError, rate_limits::RateLimited,
+    Factor, FieldError, auth::refusals::store_failed, file_service::FileServiceError,
+    rate_limits::RateLimited,
 };
 use protocol::{ErrorCode, Seq};
 use serde::Serialize;
@@ -50,6 +51,20 @@ pub(crate) struct Details {
     /// With `stored`: the sequence number of the entry, if known.
     #[serde(skip_serializing_if = "Option::is_none")]
     seq: Option<Seq>,
+    /// With `forbidden` for a right password: how to go on.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    second_factor: Option<SecondFactorProblem>,
+}
+
+/// What a user needs besides their password.
+#[derive(Debug, Clone, Serialize, ToSchema)]
+struct SecondFactorProblem {
+    /// The second factors that they have. Repeat the request with a `code`, or sign in with a passkey.
+    #[schema(value_type = Vec<crate::rest::schema::SecondFactor>)]
+    factors: Vec<Factor>,
+    /// If they have none: the token with which they set one up.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    setup_token: Option<String>,
 }
 
 /// An invalid field of a request.
@@ -74,6 +89,7 @@ impl Problem {
             fields: Vec::new(),
             expected: None,
             seq: None,
+            second_factor: None,
         }))
     }
 
@@ -127,6 +143,12 @@ impl From<operations::Error> for Problem {
                 let fields =
                     fields.into_iter().map(|FieldError { field, message }| FieldProblem { field, message });
                 Self::from(refusal).with_fields(fields.collect())
+            }
+            operations::Error::SecondFactor(needed) => {
+                let mut problem = Self::new(ErrorCode::Forbidden, needed.message());
+                problem.0.second_factor =
+                    Some(SecondFactorProblem { factors: needed.factors, setup_token: needed.setup_token });
+                problem
             }
             operations::Error::Store(error) => error.into(),
         }

@@ -14,7 +14,8 @@ pub(crate) enum RegistrationMode {
     Closed,
 }
 
-/// Whether a login session is valid, or why it has ended. `expired`: it was not used for too long. `restored`: the server was
+/// Whether a login session is valid, or why it has ended. `expired`: it was not used for too long, its session at the identity
+/// provider has ended, or its user needs a second factor. `restored`: the server was
 /// restored from a backup. `revoked`: it was signed out, or never existed.
 #[derive(ToSchema)]
 #[schema(rename_all = "snake_case")]
@@ -224,6 +225,43 @@ pub(crate) enum AdminRole {
 pub(crate) enum Allowed {
     Everybody,
     Administrators,
+}
+
+/// Who needs a second factor besides their password.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum SecondFactorRule {
+    Optional,
+    Administrators,
+    Everybody,
+}
+
+/// A kind of second factor. `totp` is an authenticator app.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum SecondFactor {
+    Totp,
+    Passkey,
+    RecoveryCode,
+}
+
+/// Why a signed-in user goes to a provider. `link`: from then on the account signs in only through a provider. `confirm`: for 5 minutes,
+/// the device's requests need no `password`. `test`: an administrator sees what the provider sends, and no account changes.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum AuthorizationPurpose {
+    Link,
+    Confirm,
+    Test,
+}
+
+/// Whether a test of a provider has passed. `warning`: only a part may work. `error`: users can't sign in.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum CheckOutcome {
+    Ok,
+    Warning,
+    Error,
 }
 
 /// The kind of an integration.

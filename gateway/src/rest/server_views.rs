@@ -3,6 +3,7 @@
 use operations::{AdminRole, Permissions, Settings};
 use protocol::FileId;
 use serde::Serialize;
+use store::accounts::UserRecord;
 use utoipa::ToSchema;
 
 use crate::rest::schema;
@@ -42,10 +43,22 @@ pub(crate) struct PermissionsView {
     create_rooms: bool,
     /// Whether they may create bots.
     create_bots: bool,
+    /// Present if they have to set up a second factor. Otherwise their session expires at its next refresh.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    needs_second_factor: bool,
 }
 
-impl From<Permissions> for PermissionsView {
-    fn from(Permissions { administration, invite, create_rooms, create_bots }: Permissions) -> Self {
-        Self { administration, invite, create_rooms, create_bots }
+impl PermissionsView {
+    pub(crate) fn new(permissions: Permissions, account: &UserRecord) -> Self {
+        let Permissions { administration, invite, create_rooms, create_bots, .. } =
+            if account.restricted { Permissions::NONE } else { permissions };
+        Self {
+            administration,
+            invite,
+            create_rooms,
+            create_bots,
+            needs_second_factor: permissions.lacks_second_factor(account),
+        }
     }
 }

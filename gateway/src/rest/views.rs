@@ -212,9 +212,8 @@ pub(crate) struct OwnProfile {
 impl OwnProfile {
     pub(crate) fn new(mut user: UserRecord, permissions: Permissions) -> Self {
         let (full_name, email) = (user.full_name.take(), user.email.take());
-        let (created_at, permissions) =
-            (user.created_at, if user.restricted { Permissions::NONE } else { permissions });
-        Self { profile: user.into(), full_name, email, created_at, permissions: permissions.into() }
+        let (created_at, permissions) = (user.created_at, PermissionsView::new(permissions, &user));
+        Self { profile: user.into(), full_name, email, created_at, permissions }
     }
 }
 
@@ -242,17 +241,22 @@ pub(crate) struct DeviceView {
     last_used_at: Millis,
     /// Whether this request comes from it.
     current: bool,
+    /// Present if it has to sign in again, for example because its session at the identity provider has ended. It still has its keys.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    expired: bool,
 }
 
 impl DeviceView {
     /// The device, seen from `current`.
-    pub(crate) fn new(sign_in: SignIn, current: DeviceId) -> Self {
+    pub(crate) fn new(sign_in: SignIn, current: DeviceId, now: Millis) -> Self {
         Self {
             device: sign_in.device,
             label: sign_in.label,
             created_at: sign_in.created_at,
             last_used_at: sign_in.last_used_at,
             current: sign_in.device == current,
+            expired: sign_in.expires_at <= now,
         }
     }
 }

@@ -35,7 +35,7 @@ async fn each_scope_allows_its_routes_and_a_key_opens_no_route_of_users() {
             .iter()
             .filter(|route| !matches!(route.access.permission, Permission::Anyone | Permission::Proof))
         {
-            let request = server.request(route.method.clone(), &route.path.replace(['{', '}'], ""));
+            let request = server.request(route.method.clone(), &route.path.replace(['{', '}'], "-"));
             let answer = request.token(&shop.key).json(json!([])).send().await;
             match route.path.strip_prefix("/v1/backend/") {
                 Some(_) if answer.text.contains("lacks the scope") => assert_eq!(answer.status, 403),

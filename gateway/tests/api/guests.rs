@@ -35,7 +35,7 @@ async fn open_routes(server: &RestServer, user: &SignedInUser, room: RoomId) -> 
             } else {
                 user
             };
-            let path = route.path.replace("{room}", &room.to_string()).replace(['{', '}'], "");
+            let path = route.path.replace("{room}", &room.to_string()).replace(['{', '}'], "-");
             let answer = server.request(route.method.clone(), &path).by(caller).json(json!([])).send().await;
             open.extend((!answer.text.contains("can't do this")).then_some(name));
         }
@@ -55,11 +55,13 @@ async fn restricted_users_have_these_routes_and_no_others() {
         POST ROOM/members/{user}/unban, POST ROOM/members/{user}/unmute, POST feed, POST users/query, \
         PUT ROOM/avatar, PUT ROOM/data, PUT ROOM/pins/{seq}, PUT ROOM/previews/settings, \
         PUT me/blocks/{user}, PUT me/data, PUT me/status";
-    const GUESTS: &str = "DELETE ROOM, DELETE me/avatar, DELETE me/push/{subscription}, DELETE sessions, \
-        DELETE sessions/{device}, GET me/email, GET me/keys, GET me/keys/rooms, \
-        GET me/notifications, GET me/push, GET sessions, GET users/{user}/rooms, \
-        PATCH me, POST me/keys/packages, POST tickets, PUT ROOM/members/{user}/role, \
-        PUT direct/{user}, PUT me/avatar, PUT me/digest, PUT me/email, \
+    const GUESTS: &str = "DELETE ROOM, DELETE device-codes/{code}, DELETE me/avatar, DELETE me/identities/{provider}, \
+        DELETE me/passkeys/{passkey}, DELETE me/push/{subscription}, DELETE me/totp, DELETE sessions, \
+        DELETE sessions/{device}, GET device-codes/{code}, GET me/email, GET me/keys, GET me/keys/rooms, \
+        GET me/notifications, GET me/push, GET me/sign-in, GET sessions, GET users/{user}/rooms, \
+        PATCH me, POST device-codes/{code}/approval, POST me/confirmation, POST me/keys/packages, POST me/recovery-codes, \
+        POST me/second-factor-setups, POST me/sso/responses, POST me/sso/{provider}/authorizations, \
+        POST tickets, PUT ROOM/members/{user}/role, PUT direct/{user}, PUT me/avatar, PUT me/digest, PUT me/email, \
         PUT me/keys, PUT me/keys/approvals, PUT me/notifications, PUT me/password, \
         PUT me/push";
     let server = server().await;

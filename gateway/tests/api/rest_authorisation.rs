@@ -5,6 +5,7 @@
 
 mod encryption;
 mod integrations;
+mod sign_in;
 
 use std::time::Duration;
 
@@ -250,6 +251,9 @@ impl Scene {
             .replace("{name}", "a.txt")
             .replace("{seq}", &self.message.to_string())
             .replace("{token}", "guessed")
+            .replace("{provider}", "guessed")
+            .replace("{code}", "guessed")
+            .replace("{passkey}", &"0".repeat(32))
             .replace("{id}", "1")
             + match (route.method.as_str(), route.path.as_str()) {
                 ("GET", "/v1/rooms/{room}/threads") => "?from=1&to=9",
@@ -327,6 +331,7 @@ impl Scene {
             }
             (method, path) => integrations::body(path)
                 .or_else(|| encryption::body(route))
+                .or_else(|| sign_in::body(path))
                 .unwrap_or_else(|| panic!("{method} {path} needs a request here")),
         };
         Some(body)
@@ -406,7 +411,7 @@ fn expected_of(route: &Route, caller: Caller, kind: Kind) -> Outcome {
         {
             Err(&["blocked"])
         }
-        Permission::Proof => expected_of_proof(route, caller),
+        Permission::Proof => sign_in::expected(route).and(expected_of_proof(route, caller)),
         // Only the users and rooms of backends have data.
         _ if route.path == "/v1/me/data" => {
             expected(Permission::SignedIn, caller, kind).and(Err(&["forbidden"]))
@@ -414,7 +419,9 @@ fn expected_of(route: &Route, caller: Caller, kind: Kind) -> Outcome {
         permission if route.path.ends_with("/data") => {
             expected(permission, caller, kind).and(Err(&["forbidden"]))
         }
-        permission => expected(permission, caller, kind).and(encryption::expected(route, kind)),
+        permission => expected(permission, caller, kind)
+            .and(encryption::expected(route, kind))
+            .and(sign_in::expected(route)),
     }
 }
 

@@ -17,7 +17,7 @@ async fn routes(server: &RestServer, bot: &SignedInUser, room: RoomId, are_refus
     for route in ROUTES.iter().filter(|route| {
         !matches!(route.access.permission, Permission::Anyone | Permission::Proof | Permission::Backend(_))
     }) {
-        let path = route.path.replace("{room}", &room.to_string()).replace(['{', '}'], "");
+        let path = route.path.replace("{room}", &room.to_string()).replace(['{', '}'], "-");
         // The body is invalid, so that nothing changes.
         let response = server.request(route.method.clone(), &path).by(bot).json(json!([])).send().await;
         let is_refused = response.status == 403

@@ -8,7 +8,8 @@ use serde_json::{Value, json};
 use crate::support::{
     eventually,
     rest::{
-        ORIGIN, PASSWORD, RestServer, SignedInUser, TestResponse, server, server_without_mail, signed_in,
+        ORIGIN, PASSWORD, RestServer, SECURE_ORIGIN, SignedInUser, TestResponse, server, server_without_mail,
+        signed_in,
     },
 };
 
@@ -24,8 +25,8 @@ pub(crate) async fn secret(server: &RestServer, to: &str, page: &str) -> String 
 }
 
 fn secret_of(mail: &Mail, page: &str) -> String {
-    let start = format!("{ORIGIN}/#/{page}/");
-    let link = mail.text.lines().find_map(|line| line.strip_prefix(&start));
+    let starts = [ORIGIN, SECURE_ORIGIN].map(|origin| format!("{origin}/#/{page}/"));
+    let link = mail.text.lines().find_map(|line| starts.iter().find_map(|start| line.strip_prefix(start)));
     link.unwrap_or_else(|| panic!("no link in {}", mail.text)).to_owned()
 }
 

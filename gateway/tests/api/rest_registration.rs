@@ -57,7 +57,8 @@ async fn everybody_can_ask_who_may_create_an_account() {
         [(Registration::Open, "open"), (Registration::Invited, "invited"), (Registration::Closed, "closed")]
     {
         let told = server(registration).await.get("/v1/registration").send().await.expect(200).json();
-        assert_eq!(told, json!({ "registration": word, "mail": true, "server": {} }));
+        let sign_in = json!({ "passwords": true, "providers": [] });
+        assert_eq!(told, json!({ "registration": word, "mail": true, "server": {}, "sign_in": sign_in }));
     }
 }
 

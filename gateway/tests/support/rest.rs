@@ -8,6 +8,7 @@ use actors::{
 };
 use axum::Router;
 use files::{FileStorage, ProcessingOptions, ScannerAddress, StorageOptions};
+use identity::oidc::Provider;
 use operations::{
     OperationParts, Operations, Policy,
     auth::{Auth, AuthSettings, passwords::PasswordSettings},
@@ -179,6 +180,19 @@ pub async fn server_with_files(files: FileSettings) -> RestServer {
     start(Arc::new(MemoryStore::new()), auth, rest, Surroundings { files, ..Surroundings::default() }).await
 }
 
+/// The public URL of [`server_with_providers`], at which passkeys work.
+pub const SECURE_ORIGIN: &str = "https://chat.test";
+
+pub async fn server_with_providers(
+    store: Arc<dyn Store>,
+    providers: Vec<Provider>,
+    policy: Policy,
+) -> RestServer {
+    let (auth, rest) = lenient();
+    let rest = RestSettings { public_url: SECURE_ORIGIN.into(), ..rest };
+    start(store, auth, rest, Surroundings { providers, policy, ..Surroundings::default() }).await
+}
+
 pub async fn server_with_previews() -> RestServer {
     let (auth, rest) = lenient();
     start(
@@ -199,6 +213,7 @@ pub async fn server_without_mail() -> RestServer {
 /// What a server works with besides its store.
 struct Surroundings {
     policy: Policy,
+    providers: Vec<Provider>,
     sends_mail: bool,
     index: Arc<dyn MessageIndex>,
     peers: Option<Arc<dyn Peers>>,
@@ -214,6 +229,7 @@ impl Default for Surroundings {
             FileSettings { file_bytes: 3_000_000, user_bytes: Some(5_000_000), ..FileSettings::default() };
         Self {
             policy: Policy::default(),
+            providers: Vec::new(),
             sends_mail: true,
             index: Arc::new(EmptyIndex),
             peers: None,
@@ -228,7 +244,7 @@ async fn start(
     store: Arc<dyn Store>,
     auth: AuthSettings,
     settings: RestSettings,
-    Surroundings { policy, sends_mail, index, peers, scanner, files, fetches_previews }: Surroundings,
+    Surroundings { policy, providers, sends_mail, index, peers, scanner, files, fetches_previews }: Surroundings,
 ) -> RestServer {
     let (mailer, mails) = Mailer::new();
     let (mails, tasks) = (tokio::sync::Mutex::new(mails), TaskTracker::new());
@@ -278,6 +294,7 @@ async fn start(
         users: actors.users.clone(),
         auth: Arc::clone(&auth),
         mailer: sends_mail.then(|| mailer.clone()),
+        providers,
         indexer: Some(handle.clone()),
         clock: Arc::clone(&clock) as _,
         random: Arc::clone(&random) as _,

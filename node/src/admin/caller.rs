@@ -92,7 +92,7 @@ async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(Adm
         AdminRequest::EraseUser { .. } => message_search::start(&node, &actors.rooms)?,
         _ => None,
     };
-    let operations = node.operations(&actors, auth, None, search.as_ref());
+    let operations = node.operations(&actors, auth, None, Vec::new(), search.as_ref());
     Ok((AdminService::new(&node, clock_check, operations, files), actors))
 }
 

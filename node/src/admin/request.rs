@@ -47,6 +47,22 @@ pub(crate) enum AdminRequest {
         /// Name or id of the user.
         user: String,
     },
+    /// Create a link that signs an administrator in without password, second factor or identity provider. It is valid once, and for 15
+    /// minutes.
+    SignInLink {
+        /// Name or id of the administrator.
+        user: String,
+    },
+    /// Remove a user's passkeys, authenticator app and recovery codes. The user is told.
+    ResetSecondFactor {
+        /// Name or id of the user.
+        user: String,
+    },
+    /// Unlink an account from its identity providers. Its sessions expire, and its password works again if it has one.
+    Unlink {
+        /// Name or id of the user.
+        user: String,
+    },
     /// Change the name that a user signs in with, or their display name.
     Rename {
         /// Name or id of the user.

@@ -88,6 +88,13 @@ impl AdminService {
             AdminRequest::ResetLink { user } => {
                 send_link(output, self.create_reset_link(Operator, self.find(&user).await?.user).await?).await
             }
+            AdminRequest::SignInLink { user } => {
+                send_link(output, self.create_sign_in_link(self.find(&user).await?.user).await?).await
+            }
+            AdminRequest::ResetSecondFactor { user } => {
+                Ok(self.reset_second_factor(Operator, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::Unlink { user } => Ok(self.unlink(Operator, self.find(&user).await?.user).await?),
             AdminRequest::Rename { user, name, display_name } => {
                 let (user, name, display_name) =
                     (self.find(&user).await?.user, name.as_deref(), display_name.as_deref());

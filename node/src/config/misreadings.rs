@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use config::{Value, ValueKind};
 
 use super::{
-    SECRETS,
+    is_secret,
     variables::{OWN, Variables, is_own},
 };
 
@@ -80,7 +80,7 @@ fn convert(key: &str, default: &Value, value: &Value) -> Option<(&'static str, V
 /// Warnings about paths that a shell would have expanded, and about an empty data folder.
 pub(super) fn of_paths(chosen: &Values) -> Vec<String> {
     let check = |(key, value): (&String, &Value)| match &value.kind {
-        ValueKind::String(text) if text.starts_with("~/") && !SECRETS.contains(&key.as_str()) => {
+        ValueKind::String(text) if text.starts_with("~/") && !is_secret(key) => {
             Some(format!("{key} is {text:?}: `~` is the name of a folder here, and not the home folder"))
         }
         ValueKind::String(text) if text.is_empty() && key == "store.folder" => {
@@ -123,7 +123,7 @@ fn is_quoted(text: &str) -> bool {
 
 fn shown(key: &str, value: &Value) -> String {
     match &value.kind {
-        _ if SECRETS.contains(&key) => "(secret)".to_owned(),
+        _ if is_secret(key) => "(secret)".to_owned(),
         ValueKind::String(text) => format!("{text:?}"),
         _ => value.to_string(),
     }

@@ -3,6 +3,7 @@ use super::*;
 mod misreadings;
 mod normalize;
 mod otel;
+mod sso;
 
 fn load(text: &str, environment: &[(&str, &str)]) -> Result<Config> {
     let folder = tempfile::tempdir().unwrap();
@@ -20,6 +21,15 @@ fn names_all(error: &str, parts: &[&str]) {
     for part in parts {
         assert!(error.contains(part), "{part:?} is not in {error:?}");
     }
+}
+
+/// All keys of the default file, such as `listen.address`, with their values.
+pub(crate) fn default_keys() -> Vec<(String, toml::Value)> {
+    fn below((name, value): (String, toml::Value)) -> Vec<(String, toml::Value)> {
+        let toml::Value::Table(table) = value else { return vec![(name, value)] };
+        table.into_iter().flat_map(below).map(|(key, value)| (format!("{name}.{key}"), value)).collect()
+    }
+    DEFAULTS.parse::<toml::Table>().unwrap().into_iter().flat_map(below).collect()
 }
 
 #[test]
@@ -44,12 +54,8 @@ fn every_key_of_the_default_file_is_explained_above_it() {
 
 #[test]
 fn every_list_can_be_given_in_the_environment() {
-    let defaults: toml::Table = DEFAULTS.parse().unwrap();
-    let mut lists: Vec<String> = Vec::new();
-    for (section, keys) in &defaults {
-        let keys = keys.as_table().unwrap().iter().filter(|(_, value)| value.is_array());
-        lists.extend(keys.map(|(key, _)| format!("{section}.{key}")));
-    }
+    let lists: Vec<String> =
+        default_keys().into_iter().filter_map(|(key, value)| value.is_array().then_some(key)).collect();
     assert_eq!(lists.len(), LISTS.len());
     assert!(lists.iter().all(|list| LISTS.contains(&list.as_str())), "{lists:?}");
 }
@@ -104,13 +110,9 @@ fn what_was_chosen_can_be_shown_without_secrets() {
     assert!(chosen["listen.origins"].contains("https://a.example"), "{chosen:?}");
     assert!(!format!("{chosen:?}").contains("canary"), "{chosen:?}");
     // Every other key with such a name is a file.
-    let defaults: toml::Table = DEFAULTS.parse().unwrap();
-    for (section, keys) in &defaults {
-        for key in keys.as_table().unwrap().keys() {
-            let is_secret =
-                ["password", "headers", "proxy", "secret", "secret_key", "token"].contains(&key.as_str());
-            assert_eq!(is_secret, SECRETS.contains(&format!("{section}.{key}").as_str()), "{section}.{key}");
-        }
+    for (key, _) in default_keys().into_iter().filter(|(_, value)| value.is_str()) {
+        let names = ["password", "headers", "proxy", "secret", "secret_key", "client_secret", "token"];
+        assert_eq!(names.contains(&key.rsplit('.').next().unwrap()), is_secret(&key), "{key}");
     }
 }
 

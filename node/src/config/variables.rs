@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use anyhow::{Result, bail};
 use config::{Value, ValueKind};
 
-use super::LISTS;
+use super::is_list;
 
 /// How the variables of keys begin: `ROOKERY__SECTION__KEY`.
 pub(super) const OWN: &str = "ROOKERY__";
@@ -43,7 +43,7 @@ pub(super) fn of_keys(variables: &Variables) -> impl Iterator<Item = (String, Va
     variables.iter().filter_map(move |(name, text)| {
         let name = name.to_uppercase();
         let key = name.strip_prefix(OWN)?.replace("__", ".").to_lowercase();
-        let value = if LISTS.contains(&key.as_str()) { list(text) } else { text.as_str().into() };
+        let value = if is_list(&key) { list(text) } else { text.as_str().into() };
         Some((key, Value::new(Some(&origin), value)))
     })
 }

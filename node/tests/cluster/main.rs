@@ -13,6 +13,7 @@
 //! * [`upgrade`]: operators update from a release to this build and back;
 //! * [`files`]: people upload files while a node fails;
 //! * [`administration`]: what an administrator does on one server holds on the others; [`many_people`]: their lists with many accounts;
+//! * [`single_sign_on`]: an identity provider;
 //! * [`programs`]: bots and webhooks;
 //! * [`connect_advice`]: clients are told which node to connect to;
 //! * [`costs`], [`unread`]: what the actions of a web client and unread counts cost the database;
@@ -57,6 +58,7 @@ mod restarts;
 mod scylla_rules;
 mod search;
 mod secrets;
+mod single_sign_on;
 mod traces;
 mod unread;
 mod untrusted_nodes;

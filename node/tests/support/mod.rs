@@ -2,7 +2,7 @@
 //!
 //! * [`server`]: a server process with a folder of its own, and what operators ask of it; [`wall_clock`]: its clock;
 //! * [`clients`]: its users: clients that reconnect by themselves, and bare sockets; [`keys`]: their devices with keys;
-//! * [`administrators`]: administrators of the server;
+//! * [`administrators`]: administrators of the server; [`sign_in`]: an identity provider, and an authenticator app;
 //! * [`browser`]: the requests and frames of the web client;
 //! * [`uploads`]: files over connections that break;
 //! * [`programs`]: bots, webhooks and their receivers;
@@ -16,6 +16,7 @@ pub(crate) mod keys;
 pub(crate) mod programs;
 mod release;
 mod server;
+pub(crate) mod sign_in;
 pub(crate) mod uploads;
 mod wall_clock;
 pub(crate) mod windows_text;

@@ -27,6 +27,8 @@ pub(crate) struct Server {
     variables: BTreeMap<String, String>,
     child: Option<Child>,
     url: String,
+    /// Whether `url` is not the public URL that the server prints.
+    keeps_url: bool,
 }
 
 impl Server {
@@ -51,7 +53,7 @@ impl Server {
         default("LIMITS__REQUESTS_PER_ADDRESS_BURST", "5000".to_owned());
         default("LIMITS__REQUESTS_PER_USER_BURST", "5000".to_owned());
         let program = PathBuf::from(env!("CARGO_BIN_EXE_rookery"));
-        Self { program, folder, variables: all, child: None, url: String::new() }
+        Self { program, folder, variables: all, child: None, url: String::new(), keeps_url: false }
     }
 
     /// Uses another build of `rookery` for commands and from the next start on.
@@ -62,6 +64,13 @@ impl Server {
     /// Sets an environment variable that is no key of the configuration.
     pub(crate) fn set_variable(&mut self, name: &str, value: &str) {
         self.variables.insert(name.to_owned(), value.to_owned());
+    }
+
+    /// Gives this server the public URL of the first one that is asked, as behind a load balancer. It needs a fixed port.
+    pub(crate) fn share_public_url(&mut self, shared: &mut Option<String>) {
+        (self.url, self.keeps_url) = (format!("http://{}", self.variables["ROOKERY__LISTEN__ADDRESS"]), true);
+        let url = shared.get_or_insert_with(|| self.url.clone());
+        self.set_variable("ROOKERY__LISTEN__PUBLIC_URL", url);
     }
 
     /// The folder that contains the data folder and the log.
@@ -125,6 +134,9 @@ impl Server {
     pub(crate) fn run(&mut self) {
         let receiver = self.spawn();
         let line = receiver.recv_timeout(PATIENCE).unwrap_or_else(|_| panic!("no start:\n{}", self.log()));
+        if self.keeps_url {
+            return;
+        }
         let url = line.strip_prefix("Rookery is at ").and_then(|url| url.strip_suffix('/')).unwrap();
         self.url = url.to_owned();
         let (_, address) = url.split_once("//").unwrap();

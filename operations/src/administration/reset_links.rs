@@ -47,6 +47,13 @@ impl Operations {
     pub async fn create_reset_link(&self, by: Principal, user: UserId) -> Result<(String, Millis), Error> {
         self.require_administrator(by).await?;
         let account = self.enabled_person(user).await?;
+        self.require_passwords()?;
+        if self.is_linked(user).await? {
+            return Err(Error::new(
+                ErrorCode::Conflict,
+                "this account signs in through an identity provider: unlink it first",
+            ));
+        }
         self.send_notice(user, self.random.bits(), &Notice::ResetLink { by: self.name_of(by).await? })
             .await?;
         if let (Some(mailer), Some(email)) = (&self.mailer, confirmed_email(&*self.store, &account).await?) {

@@ -77,7 +77,12 @@ impl Operations {
         Ok(administrators)
     }
 
-    async fn remove_role(&self, by: Principal, user: UserId, may_be_last: bool) -> Result<(), Error> {
+    pub(crate) async fn remove_role(
+        &self,
+        by: Principal,
+        user: UserId,
+        may_be_last: bool,
+    ) -> Result<(), Error> {
         let inactive = self.inactive_administrators().await?;
         self.change_administration(|document| {
             document.administrators.retain(|administrator| *administrator != user);

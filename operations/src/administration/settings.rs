@@ -8,7 +8,7 @@ use crate::{
     error::Error,
     notices::NOTICES_BOT,
     principal::Principal,
-    server_settings::{Allowed, Registration, Settings},
+    server_settings::{Allowed, Registration, SecondFactorRule, Settings},
     validate::Validator,
 };
 
@@ -27,6 +27,7 @@ pub struct SettingsChange {
     pub bot_creators: Option<Allowed>,
     pub default_rooms: Option<Vec<RoomId>>,
     pub default_rooms_for_api: Option<bool>,
+    pub second_factor: Option<SecondFactorRule>,
 }
 
 impl SettingsChange {
@@ -45,6 +46,7 @@ impl SettingsChange {
             ("bot_creators", set(&mut to.bot_creators, self.bot_creators)),
             ("default_rooms", set(&mut to.default_rooms, self.default_rooms)),
             ("default_rooms_for_api", set(&mut to.default_rooms_for_api, self.default_rooms_for_api)),
+            ("second_factor", set(&mut to.second_factor, self.second_factor)),
         ];
         changes.into_iter().filter_map(|(name, has_changed)| has_changed.then_some(name)).collect()
     }
@@ -64,7 +66,11 @@ impl Operations {
         }
         let limited = [change.inviters, change.room_creators, change.bot_creators]
             .contains(&Some(Allowed::Administrators));
-        if limited || change.registration.is_some_and(|registration| registration != Registration::Open) {
+        let is_required = change.second_factor.is_some_and(|rule| rule != SecondFactorRule::Optional);
+        if limited
+            || is_required
+            || change.registration.is_some_and(|registration| registration != Registration::Open)
+        {
             self.rooms.require_updated_cluster()?;
         }
         let mut changed = Vec::new();

@@ -33,8 +33,9 @@ impl Operations {
     /// Creates a setup link for the operator, in place of an earlier one. Returns its URL and when it expires.
     ///
     /// # Errors
-    /// `conflict` if the server has an administrator.
+    /// `conflict` if the server has an administrator; `forbidden` if passwords are switched off.
     pub async fn create_setup_link(&self) -> Result<(String, Millis), Error> {
+        self.require_passwords()?;
         let (secret, expires_at) = (RandomSecret::<32>::random(&*self.random), self.clock.now() + LIFETIME);
         let link = SetupLink { hash: secret.hash(), expires_at };
         let inactive = self.inactive_administrators().await?;

@@ -11,7 +11,6 @@ use actors::session::Refusal;
 use data_encoding::BASE64URL_NOPAD;
 use protocol::ErrorCode;
 use store::{
-    StoreError,
     backends::{ApiKey, Backend, BackendId, KeyId},
     documents::Records,
     notifications::BACKENDS_KEY,
@@ -70,15 +69,6 @@ impl Auth {
 
     pub(crate) async fn backend_named(&self, name: &str) -> Result<Option<Backend>, Refusal> {
         Ok(self.backend(BackendId::of_name(name)).await?.filter(|backend| backend.name == name))
-    }
-
-    /// Loads the root key at the start, which encrypts it with the current secret. Its first use may come after the previous secret is gone.
-    pub(super) async fn reseal_root_key(&self) -> Result<(), StoreError> {
-        if self.settings.seal.is_some() && self.store.server_key(BACKENDS_KEY).await?.is_some() {
-            // A failure is logged, and concerns only backends.
-            let _ = self.root_key().await;
-        }
-        Ok(())
     }
 
     async fn root_key(&self) -> Result<&[u8; 32], Refusal> {

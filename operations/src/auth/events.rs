@@ -14,6 +14,12 @@ pub enum AuthMethod {
     Token,
     /// A ticket.
     Ticket,
+    /// The code of an authenticator app, or a recovery code.
+    Code,
+    /// A passkey.
+    Passkey,
+    /// The response of an identity provider.
+    Provider,
 }
 
 /// How an authentication ended.
@@ -37,7 +43,8 @@ pub enum AuthOutcome {
 
 impl AuthMethod {
     /// All of them.
-    pub const ALL: [Self; 4] = [Self::Password, Self::Refresh, Self::Token, Self::Ticket];
+    pub const ALL: [Self; 7] =
+        [Self::Password, Self::Refresh, Self::Token, Self::Ticket, Self::Code, Self::Passkey, Self::Provider];
 
     /// The value of the metric's label.
     pub fn word(self) -> &'static str {
@@ -46,6 +53,9 @@ impl AuthMethod {
             Self::Refresh => "refresh",
             Self::Token => "token",
             Self::Ticket => "ticket",
+            Self::Code => "code",
+            Self::Passkey => "passkey",
+            Self::Provider => "provider",
         }
     }
 }

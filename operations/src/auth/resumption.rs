@@ -1,7 +1,7 @@
 //! Why a login session has ended, and signing in again as the same device.
 //!
 //! A device's encryption keys belong to the id of its session. After an expiry or a restore, the device keeps them, and its user
-//! gets the same id back with the password. A revoked session is never resumed, and its device deletes the keys: revoking is how
+//! gets the same id back at the next sign-in. A revoked session is never resumed, and its device deletes the keys: revoking is how
 //! people react to theft.
 
 use actors::session::Refusal;
@@ -9,15 +9,19 @@ use protocol::{DeviceId, ErrorCode, Millis, UserId};
 use serde::Serialize;
 use store::{
     StoreError,
-    accounts::SignIn,
+    accounts::{SignIn, TokenFamily},
     documents::{Record, Records},
     restores::{Restore, ResumedSession},
 };
 
-use crate::auth::{Auth, refusals::store_failed};
+use crate::auth::{Auth, refusals::store_failed, secret::RandomSecret};
 
 /// Most devices that a client can offer to resume.
 pub const MAX_RESUMABLE: usize = 10;
+/// How far in the past a forced expiry lies, so that it also holds on servers whose clocks are behind.
+const BACKDATED: Millis = 10 * 60_000;
+/// A refresh may replace the tokens at the same moment.
+const EXPIRY_TRIES: usize = 4;
 
 /// Whether a login session is valid, or why it has ended.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -25,7 +29,7 @@ pub const MAX_RESUMABLE: usize = 10;
 pub enum SessionState {
     /// It is valid.
     Active,
-    /// It was not used for too long.
+    /// It was not used for too long, its session at the identity provider has ended, or its user needs a second factor.
     Expired,
     /// The server was restored from a backup.
     Restored,
@@ -66,6 +70,37 @@ impl Auth {
     /// Those of the store.
     pub async fn session_state(&self, device: DeviceId) -> Result<SessionState, StoreError> {
         self.state_of(device, self.store.sign_in(device).await?.as_ref()).await
+    }
+
+    /// Whether a session has expired only because of [`Self::expire`], and would otherwise still be active.
+    pub(crate) fn has_expired_early(&self, session: &SignIn) -> bool {
+        let now = self.clock.now();
+        (1..=now).contains(&session.expires_at) && now < session.last_used_at + self.settings.sign_in_ms
+    }
+
+    /// Lets a session expire now. `false` if it was not active.
+    pub(crate) async fn expire(&self, device: DeviceId) -> Result<bool, StoreError> {
+        for _ in 0..EXPIRY_TRIES {
+            let now = self.clock.now();
+            let Some(old) = self.store.sign_in(device).await?.filter(|one| one.expires_at > now) else {
+                return Ok(false);
+            };
+            // With a token that nobody has, a refresh that is under way can't extend the session again.
+            let tokens = TokenFamily {
+                current: RandomSecret::<32>::random(&*self.random).hash(),
+                previous: None,
+                rotated_at: now,
+            };
+            let expires_at = now.saturating_sub(BACKDATED).max(1);
+            if self
+                .store
+                .rotate_tokens(device, old.tokens.current, tokens, old.last_used_at, expires_at)
+                .await?
+            {
+                return Ok(true);
+            }
+        }
+        Err(StoreError::Unavailable("too many concurrent changes of a session".into()))
     }
 
     async fn state_of(&self, device: DeviceId, stored: Option<&SignIn>) -> Result<SessionState, StoreError> {

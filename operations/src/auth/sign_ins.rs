@@ -90,30 +90,39 @@ impl Auth {
         found.map_err(store_failed)
     }
 
-    /// Signs a user in, as one of the `resumable` devices if possible, and otherwise as a new one. `login` is the account's name or
-    /// confirmed e-mail address, and `device_proof` that of an earlier sign-in on the same device, if it has one.
+    /// The account that has this password. `login` is its name or confirmed e-mail address, and `device_proof` that of an earlier sign-in
+    /// on the same device, if it has one.
     ///
     /// # Errors
     /// `unauthenticated` for a wrong name or password, with the same text and after the same time for both; `disabled`;
     /// `rate_limited` after too many failures; `overloaded`; `unavailable`.
-    pub async fn sign_in(
+    pub(crate) async fn verify_password(
         &self,
         login: &str,
         password: &str,
-        label: &str,
         address: IpAddr,
+        device_proof: Option<&str>,
+    ) -> Result<UserRecord, Refusal> {
+        let login = login.to_ascii_lowercase();
+        let verified = async {
+            let known = self.known_device(&login, device_proof).await?;
+            let who = known.map_or(Guesser::Stranger(network_of(address)), Guesser::Known);
+            self.verified_user(&login, password, who).await
+        };
+        self.events.counted(AuthMethod::Password, verified.await, |refusal| refusal.code.into())
+    }
+
+    /// Signs in a user who has proved who they are: as one of the `resumable` devices if possible, and otherwise as a new one.
+    pub(crate) async fn open_session(
+        &self,
+        user: UserRecord,
+        label: &str,
         device_proof: Option<&str>,
         resumable: Resumable<'_>,
     ) -> Result<SignInTokens, Refusal> {
-        let login = login.to_ascii_lowercase();
-        let signed_in = async {
-            let known = self.known_device(&login, device_proof).await?;
-            let who = known.map_or(Guesser::Stranger(network_of(address)), Guesser::Known);
-            let user = self.verified_user(&login, password, who).await?;
-            let resumed = self.find_resumable(user.user, resumable, known).await.map_err(store_failed)?;
-            self.begin_sign_in(user, label, resumed).await
-        };
-        self.events.counted(AuthMethod::Password, signed_in.await, |refusal| refusal.code.into())
+        let known = self.known_device(&user.name.to_ascii_lowercase(), device_proof).await?;
+        let resumed = self.find_resumable(user.user, resumable, known).await.map_err(store_failed)?;
+        self.begin_sign_in(user, label, resumed).await
     }
 
     /// The device that this proof is for, if it is one for the account with this name or address.
@@ -134,7 +143,7 @@ impl Auth {
         let found = self.find_user(login).await;
         let has_password = |user: &UserRecord| !is_bot(user.user) && BackendId::of_user(user.user).is_none();
         let user = found.inspect_err(|_| self.guesses.not_checked(who, login))?.filter(has_password);
-        let hash = user.as_ref().map(|user| user.password_hash.as_str());
+        let hash = user.as_ref().and_then(password_hash);
         let verified = self.passwords.verify(password, hash).await;
         let verified = verified.inspect_err(|_| self.guesses.not_checked(who, login))?;
         let user = match user {
@@ -160,7 +169,7 @@ impl Auth {
     ) -> Result<(), Refusal> {
         let who = Guesser::SignedIn(device);
         self.guesses.begin(who, &user.name, self.clock.uptime()).map_err(too_many_failures)?;
-        let verified = self.passwords.verify(password, Some(&user.password_hash)).await;
+        let verified = self.passwords.verify(password, password_hash(user)).await;
         let verified = verified.inspect_err(|_| self.guesses.not_checked(who, &user.name))?;
         if verified == PasswordMatch::Wrong {
             return Err(Refusal::new(ErrorCode::Forbidden, "the password is wrong"));
@@ -199,11 +208,15 @@ impl Auth {
             Some(_) => self.resume(&sign_in).await?,
             None => self.store.create_sign_in(&sign_in).await.map_err(store_failed)?,
         }
-        // A race: the password may have been changed, or the account disabled, after the password was checked. That
+        // A race: the password may have been changed, or the account disabled or protected, after the password was checked. That
         // ended the other sign-ins, but not this one, which did not exist yet.
         let still = self.store.user(user.user).await.map_err(store_failed)?;
         match still {
-            Some(still) if still.password_hash == user.password_hash && !still.disabled => {
+            Some(still)
+                if still.password_hash == user.password_hash
+                    && !still.disabled
+                    && (user.protected || !still.protected) =>
+            {
                 self.tokens(still, token, sign_in.expires_at, false).await
             }
             changed => {
@@ -247,6 +260,10 @@ impl Auth {
     }
 }
 
+fn password_hash(user: &UserRecord) -> Option<&str> {
+    Some(user.password_hash.as_str()).filter(|hash| !hash.is_empty())
+}
+
 pub(super) fn too_many_failures(wait: Millis) -> Refusal {
     Refusal::new(ErrorCode::RateLimited, "too many failed sign-ins").retry_after(wait)
 }
@@ -255,6 +272,6 @@ fn wrong() -> Refusal {
     Refusal::new(ErrorCode::Unauthenticated, "wrong name or password")
 }
 
-pub(super) fn disabled() -> Refusal {
+pub(crate) fn disabled() -> Refusal {
     Refusal::new(ErrorCode::Disabled, "the account is disabled")
 }

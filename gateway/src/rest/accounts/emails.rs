@@ -44,7 +44,7 @@ struct EmailState {
 struct NewEmail {
     /// The address. An empty text removes the one that you have.
     email: String,
-    /// Your password. Not needed to get another mail for the address that you have.
+    /// Your password. Not needed to get another mail for the address that you have, or after a confirmation with a passkey or a provider.
     password: Option<String>,
 }
 

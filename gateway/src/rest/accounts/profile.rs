@@ -10,7 +10,7 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
-    accounts::sessions::{SignInResponse, sign_in_response, wants_cookie},
+    accounts::new_session::{SignInResponse, sign_in_response, wants_cookie},
     context::{Rest, Routes},
     extract::{AnonymousClient, Json, unless_empty},
     problem::Problem,

@@ -29,6 +29,43 @@ struct RegistrationInfo {
     /// The name, logo and colour of the server. Absent on servers of earlier releases.
     #[schema(required = false)]
     server: ServerInfo,
+    /// The ways to sign in. Absent on servers of earlier releases.
+    #[schema(required = false)]
+    sign_in: SignInOptions,
+}
+
+/// The ways to sign in that this server offers.
+#[derive(Serialize, ToSchema)]
+struct SignInOptions {
+    /// Whether users can sign in without a provider: with a password or a passkey.
+    passwords: bool,
+    /// The origin of the pages that can use passkeys. Absent if there is none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    passkey_origin: Option<String>,
+    /// The identity providers.
+    providers: Vec<ProviderName>,
+}
+
+/// An identity provider.
+#[derive(Serialize, ToSchema)]
+struct ProviderName {
+    /// Its name in paths.
+    name: String,
+    /// Its name for people.
+    label: String,
+}
+
+impl SignInOptions {
+    fn of(rest: &Rest) -> Self {
+        let settings = rest.providers.iter().map(|provider| &provider.settings);
+        Self {
+            passwords: rest.policy.passwords,
+            passkey_origin: rest.passkey_origin().map(str::to_owned),
+            providers: settings
+                .map(|one| ProviderName { name: one.name.clone(), label: one.label.clone() })
+                .collect(),
+        }
+    }
 }
 
 /// The secret of a setup link.
@@ -61,7 +98,12 @@ pub(super) fn routes() -> Routes {
 async fn registration(State(rest): State<Rest>) -> Result<Answer<RegistrationInfo>, Problem> {
     let settings = rest.operations.settings().await?;
     let (mail, server) = (rest.mailer.is_some(), ServerInfo::from(&settings));
-    Ok(Answer(RegistrationInfo { registration: settings.registration, mail, server }))
+    Ok(Answer(RegistrationInfo {
+        registration: settings.registration,
+        mail,
+        server,
+        sign_in: SignInOptions::of(&rest),
+    }))
 }
 
 /// Check that the first administrator can be created with a setup link. This does not use the link up.

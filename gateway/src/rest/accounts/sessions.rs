@@ -8,13 +8,7 @@ use axum::{
 use http::{HeaderMap, StatusCode};
 use operations::{
     SignedIn,
-    auth::{
-        BackendAccess, Credential, Identity,
-        resumption::{Resumable, SessionState},
-        secret::RefreshToken,
-        sign_ins::SignInTokens,
-    },
-    validate::Validator,
+    auth::{BackendAccess, Credential, Identity, resumption::SessionState, secret::RefreshToken},
 };
 use protocol::{DeviceId, ErrorCode, Millis};
 use serde::{Deserialize, Serialize};
@@ -22,17 +16,18 @@ use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
-    accounts::{cookies, origin},
+    accounts::{
+        cookies,
+        new_session::{SignInResponse, SigningIn, sign_in_request, sign_in_response, wants_cookie},
+        origin,
+    },
     context::{Rest, Routes},
     extract::{Address, AnonymousClient, Json, MaybeJson, Path, bearer},
     problem::Problem,
     routes::{Access, Permission},
     server_views::ServerInfo,
-    views::{All, DeviceView, OwnProfile},
+    views::{All, DeviceView},
 };
-
-/// The `client` whose refresh token is set as a cookie.
-const WEB: &str = "web";
 
 pub(super) fn routes() -> Routes {
     Routes::default()
@@ -47,24 +42,19 @@ pub(super) fn routes() -> Routes {
         .add(routes!(ticket), Access::of(Permission::SignedIn).for_guests())
 }
 
-/// Name or e-mail address, and password.
-#[derive(Deserialize, ToSchema)]
-struct SignInRequest {
-    /// The account's name, or its confirmed e-mail address. Case is ignored.
-    name: String,
-    /// The account's password.
-    password: String,
-    /// With `web`, the refresh token is set as a cookie. Otherwise it is in the response body.
-    client: Option<String>,
-    /// The name of this device in the list of devices.
-    device_label: Option<String>,
-    /// `device_proof` of an earlier sign-in on this device. With it, wrong passwords that others have tried don't delay you.
-    /// Clients that signed in with `web` leave it out: a cookie holds it.
-    device_proof: Option<String>,
-    /// Earlier sessions whose encryption keys this client has; the first 10 count. If one of them is this user's and has expired or
-    /// was ended by a restore, the response has that `device` again.
-    #[schema(value_type = Option<Vec<String>>)]
-    resume: Option<Vec<DeviceId>>,
+sign_in_request! {
+    /// Name or e-mail address, and password.
+    struct SignInRequest {
+        /// The account's name, or its confirmed e-mail address. Case is ignored.
+        name: String,
+        /// The account's password.
+        password: String,
+        /// For an account with a second factor: the code of its authenticator app, or a recovery code.
+        code: Option<String>,
+        /// `device_proof` of an earlier sign-in on this device. With it, wrong passwords that others have tried don't delay you.
+        /// Clients that signed in with `web` leave it out: a cookie holds it.
+        device_proof: Option<String>,
+    }
 }
 
 /// A token that a backend has signed for one of its users.
@@ -92,30 +82,6 @@ struct RefreshRequest {
     client: Option<String>,
 }
 
-/// A sign-in and its tokens.
-#[derive(Serialize, ToSchema)]
-#[schema(as = Session)]
-pub(crate) struct SignInResponse {
-    /// The user who signed in.
-    user: OwnProfile,
-    /// The name, logo and colour of the server. Absent on servers of earlier releases.
-    #[schema(required = false)]
-    server: ServerInfo,
-    /// The id of this sign-in. Each sign-in is a device of its own, unless it resumes an earlier one.
-    #[schema(value_type = String)]
-    device: DeviceId,
-    /// Proves who you are: in the header `Authorization: Bearer`, and in the WebSocket frame `identify`.
-    access_token: String,
-    /// When the access token expires, in milliseconds since 1970.
-    expires_at: Millis,
-    /// For the next refresh. Absent for clients that signed in with `web`: their cookie holds it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    refresh_token: Option<String>,
-    /// For the next sign-in on this device. Absent for clients that signed in with `web`: a cookie holds it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    device_proof: Option<String>,
-}
-
 /// A ticket: proves who you are when you open a WebSocket.
 #[derive(Serialize, ToSchema)]
 #[schema(as = Ticket)]
@@ -127,6 +93,8 @@ struct TicketResponse {
 }
 
 /// Sign in with name and password.
+///
+/// If the password is right but not enough, the error is `forbidden` and has the field `second_factor`.
 #[utoipa::path(post, path = "/v1/sessions", tag = "sessions", request_body = SignInRequest,
     responses((status = 200, body = SignInResponse)), security(()))]
 async fn sign_in(
@@ -135,18 +103,15 @@ async fn sign_in(
     headers: HeaderMap,
     Json(request): Json<SignInRequest>,
 ) -> Result<Response, Problem> {
-    let web = wants_cookie(&rest, &headers, request.client.as_deref())?;
-    let request = operations::sessions::SignInRequest {
+    let client = request.device(&rest, &headers)?;
+    let mut device = client.at(address);
+    device.proof = request.device_proof.as_deref().or(device.proof);
+    let entered = operations::sessions::SignInRequest {
         login: &request.name,
         password: &request.password,
-        label: &Validator::label(request.device_label.as_deref(), request.client.as_deref()),
-        device_proof: request
-            .device_proof
-            .as_deref()
-            .or_else(|| cookies::device_proof(&headers, &rest.settings)),
-        resumable: Resumable { devices: request.resume.as_deref().unwrap_or_default(), has_cookie: web },
+        code: request.code.as_deref(),
     };
-    Ok(sign_in_response(&rest, &headers, StatusCode::OK, rest.sign_in(address, request).await?, web).await)
+    Ok(client.response(rest.sign_in(entered, device).await?).await)
 }
 
 /// Sign in as the user of a backend. There is no refresh token: before the access token expires, exchange another token.
@@ -242,14 +207,12 @@ async fn sign_out_everywhere(
     Ok(signed_out(&rest, &headers))
 }
 
-/// List your devices that are signed in.
+/// List your devices that are signed in, and those that keep their encryption keys until you sign in there again.
 #[utoipa::path(get, path = "/v1/sessions", tag = "sessions", operation_id = "list_devices",
     responses((status = 200, body = All<DeviceView>)))]
 async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<DeviceView>>, Problem> {
-    let now = rest.clock.now();
-    let sign_ins = rest.store.sign_ins(caller.user).await?;
-    let valid = sign_ins.into_iter().filter(|sign_in| sign_in.expires_at > now);
-    Ok(Answer(All { items: valid.map(|sign_in| DeviceView::new(sign_in, caller.device)).collect() }))
+    let (devices, now) = (rest.devices_of(caller.user).await?.into_iter(), rest.clock.now());
+    Ok(Answer(All { items: devices.map(|sign_in| DeviceView::new(sign_in, caller.device, now)).collect() }))
 }
 
 /// Sign out one of your devices.
@@ -288,48 +251,11 @@ async fn ticket(
     Ok((StatusCode::CREATED, Answer(TicketResponse { ticket, expires_at })))
 }
 
-/// The response to a sign-in or refresh.
-pub(crate) async fn sign_in_response(
-    rest: &Rest,
-    request: &HeaderMap,
-    status: StatusCode,
-    tokens: SignInTokens,
-    web: bool,
-) -> Response {
-    let lifetime = tokens.refresh_expires_at.saturating_sub(rest.clock.now());
-    let mut set_cookies = HeaderMap::new();
-    if web {
-        cookies::set(&mut set_cookies, request, &rest.settings, &tokens, lifetime);
-    }
-    let (settings, permissions) = rest.displayed_settings(tokens.user.user).await;
-    let body = SignInResponse {
-        device: tokens.device,
-        access_token: tokens.access_token,
-        expires_at: tokens.access_expires_at,
-        refresh_token: (!web).then_some(tokens.refresh_token),
-        device_proof: (!web).then_some(tokens.device_proof),
-        user: OwnProfile::new(tokens.user, permissions),
-        server: ServerInfo::from(&settings),
-    };
-    let mut response = (status, Answer(body)).into_response();
-    response.headers_mut().extend(set_cookies);
-    response
-}
-
 /// The response to a client that has signed out.
 fn signed_out(rest: &Rest, request: &HeaderMap) -> Response {
     let mut response = StatusCode::NO_CONTENT.into_response();
     cookies::delete(response.headers_mut(), request, &rest.settings);
     response
-}
-
-/// Whether the refresh token is set as a cookie. Pages of other sites may not ask for that.
-pub(crate) fn wants_cookie(rest: &Rest, headers: &HeaderMap, client: Option<&str>) -> Result<bool, Problem> {
-    let web = client == Some(WEB);
-    if web {
-        origin::refuse_foreign_page(headers, &rest.settings)?;
-    }
-    Ok(web)
 }
 
 /// The refresh token, and whether it came in the cookie. The cookie counts only for pages of allowed origins.

@@ -89,8 +89,8 @@ struct WebhookState {
 /// A new API key.
 #[derive(Deserialize, ToSchema)]
 struct KeyRequest {
-    /// Your own password.
-    password: String,
+    /// Your own password, unless this device has confirmed with a passkey or a provider in the last 5 minutes.
+    password: Option<String>,
     /// What it allows. Default: what the replaced key allows, or everything.
     #[schema(value_type = Option<Vec<schema::KeyScope>>)]
     scopes: Option<Vec<KeyScope>>,
@@ -131,7 +131,7 @@ async fn create_key(
     Path(name): Path<String>,
     Json(KeyRequest { password, scopes, display_name, replaces }): Json<KeyRequest>,
 ) -> Result<(StatusCode, Answer<KeyView>), Problem> {
-    let by = rest.confirm_password(caller, &password).await?;
+    let by = rest.confirm(caller, password.as_deref()).await?;
     let replaces = replaces.as_deref().map(key_id).transpose()?;
     let NewKey { key, text } = rest.create_key(by, &name, KeyWish { scopes, display_name, replaces }).await?;
     Ok((StatusCode::CREATED, Answer(KeyView { key: Some(text), ..key.into() })))

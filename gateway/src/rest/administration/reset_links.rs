@@ -8,10 +8,10 @@ use serde::Serialize;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::views::{Confirmation, Referenced};
+use super::views::Referenced;
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path},
+    extract::{Confirmation, Json, Path},
     problem::Problem,
     routes::{Access, Permission},
     views::{All, Profile},
@@ -57,7 +57,7 @@ async fn create(
     Path(user): Path<UserId>,
     Json(request): Json<Confirmation>,
 ) -> Result<(StatusCode, Answer<CreatedResetLink>), Problem> {
-    let by = rest.confirm_password(caller, &request.password).await?;
+    let by = rest.confirm(caller, request.password.as_deref()).await?;
     let (url, expires_at) = rest.create_reset_link(by, user).await?;
     Ok((StatusCode::CREATED, Answer(CreatedResetLink { url, expires_at })))
 }

@@ -9,10 +9,10 @@ use store::retention::RetentionPolicy;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::views::{Confirmation, Referenced, Retention, SearchQuery};
+use super::views::{Referenced, Retention, SearchQuery};
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path, Query},
+    extract::{Confirmation, Json, Path, Query},
     problem::Problem,
     routes::{Access, Permission},
     views::{Items, Profile, RoomView, page_size},
@@ -50,8 +50,8 @@ struct OwnerRequest {
     /// The user's id.
     #[schema(value_type = String)]
     user: UserId,
-    /// Your own password.
-    password: String,
+    /// Your own password, unless this device has confirmed with a passkey or a provider in the last 5 minutes.
+    password: Option<String>,
 }
 
 /// Whether a room is read-only.
@@ -66,8 +66,8 @@ struct ArchiveRequest {
 struct RetentionRequest {
     /// Default: that of the server.
     retention: Option<Retention>,
-    /// Your own password.
-    password: String,
+    /// Your own password, unless this device has confirmed with a passkey or a provider in the last 5 minutes.
+    password: Option<String>,
 }
 
 async fn views(rest: &Rest, rooms: Vec<RoomSummary>) -> Result<Vec<AdminRoom>, Problem> {
@@ -130,7 +130,7 @@ async fn set_owner(
     Path(room): Path<RoomId>,
     Json(request): Json<OwnerRequest>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm_password(caller, &request.password).await?;
+    let by = rest.confirm(caller, request.password.as_deref()).await?;
     rest.transfer_room(by, room, request.user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -159,7 +159,7 @@ async fn set_retention(
     Path(room): Path<RoomId>,
     Json(request): Json<RetentionRequest>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm_password(caller, &request.password).await?;
+    let by = rest.confirm(caller, request.password.as_deref()).await?;
     let policy = request
         .retention
         .map(|Retention { max_age_days, max_entries }| RetentionPolicy { max_age_days, max_entries });
@@ -185,7 +185,7 @@ async fn delete(
     Path(room): Path<RoomId>,
     Json(request): Json<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm_password(caller, &request.password).await?;
+    let by = rest.confirm(caller, request.password.as_deref()).await?;
     rest.delete_any_room(by, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -1,7 +1,9 @@
 //! The settings that administrators change while the servers run.
 
 use axum::{Json as Answer, extract::State};
-use operations::{Allowed, Registration, Settings, SignedIn, administration::SettingsChange};
+use operations::{
+    Allowed, Registration, SecondFactorRule, Settings, SignedIn, administration::SettingsChange,
+};
 use protocol::{RoomId, input};
 use serde::{Deserialize, Serialize};
 use store::log::BUCKET_ROWS;
@@ -45,6 +47,9 @@ struct ServerSettings {
     default_rooms: Vec<RoomName>,
     /// Whether accounts join these rooms even without `join_default_rooms`.
     default_rooms_for_api: bool,
+    /// Who needs a second factor besides their password.
+    #[schema(value_type = schema::SecondFactorRule)]
+    second_factor: SecondFactorRule,
     /// The settings that the configuration sets, and that can't be changed here: `registration` and `bot_creators`.
     fixed: Vec<&'static str>,
     /// The retention of rooms that have none of their own. The configuration sets it.
@@ -83,6 +88,9 @@ struct ServerSettingsUpdate {
     default_rooms: Option<Vec<RoomId>>,
     /// Whether accounts join these rooms even without `join_default_rooms`.
     default_rooms_for_api: Option<bool>,
+    /// Who needs a second factor. The sessions of those who have none expire at their next refresh.
+    #[schema(value_type = Option<schema::SecondFactorRule>)]
+    second_factor: Option<SecondFactorRule>,
 }
 
 async fn view(rest: &Rest, settings: Settings) -> Result<Answer<ServerSettings>, Problem> {
@@ -97,6 +105,7 @@ async fn view(rest: &Rest, settings: Settings) -> Result<Answer<ServerSettings>,
         bot_creators: settings.bot_creators,
         default_rooms: found.rooms(&settings.default_rooms),
         default_rooms_for_api: settings.default_rooms_for_api,
+        second_factor: settings.second_factor,
         fixed: fixed.into_iter().flatten().collect(),
         retention: rest.policy.retention.into(),
         retention_step: BUCKET_ROWS,
@@ -129,6 +138,7 @@ async fn change(
         bot_creators: request.bot_creators,
         default_rooms: request.default_rooms,
         default_rooms_for_api: request.default_rooms_for_api,
+        second_factor: request.second_factor,
     };
     view(&rest, rest.change_settings(caller.into(), change).await?).await
 }

@@ -8,10 +8,10 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::views::{Confirmation, RoomName};
+use super::views::RoomName;
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path},
+    extract::{Confirmation, Json, Path},
     problem::Problem,
     routes::{Access, Permission},
 };
@@ -33,8 +33,8 @@ pub(super) fn routes() -> Routes {
 struct ServerRoleRequest {
     /// `true` appoints the user, and `false` takes the role away.
     administrator: bool,
-    /// Your own password.
-    password: String,
+    /// Your own password, unless this device has confirmed with a passkey or a provider in the last 5 minutes.
+    password: Option<String>,
 }
 
 /// Who takes over from a user.
@@ -43,8 +43,8 @@ struct HandOverRequest {
     /// The id of the recipient.
     #[schema(value_type = String)]
     to: UserId,
-    /// Your own password.
-    password: String,
+    /// Your own password, unless this device has confirmed with a passkey or a provider in the last 5 minutes.
+    password: Option<String>,
 }
 
 /// What was handed over.
@@ -107,7 +107,7 @@ async fn erase(
     Path(user): Path<UserId>,
     Json(request): Json<Confirmation>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm_password(caller, &request.password).await?;
+    let by = rest.confirm(caller, request.password.as_deref()).await?;
     rest.erase_user(by, user, &()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
@@ -121,7 +121,7 @@ async fn set_role(
     Path(user): Path<UserId>,
     Json(request): Json<ServerRoleRequest>,
 ) -> Result<StatusCode, Problem> {
-    let by = rest.confirm_password(caller, &request.password).await?;
+    let by = rest.confirm(caller, request.password.as_deref()).await?;
     if request.administrator {
         rest.appoint(by, user).await?;
     } else {
@@ -163,7 +163,7 @@ async fn hand_over(
     Path(user): Path<UserId>,
     Json(request): Json<HandOverRequest>,
 ) -> Result<Answer<HandedOver>, Problem> {
-    let by = rest.confirm_password(caller, &request.password).await?;
+    let by = rest.confirm(caller, request.password.as_deref()).await?;
     let HandOver { rooms, bots, webhooks, skipped } = rest.hand_over(by, user, request.to).await?;
     rest.integrations.outgoing.list_changed();
     Ok(Answer(HandedOver {

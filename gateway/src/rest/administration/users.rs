@@ -133,7 +133,10 @@ async fn show(
     Ok(Answer(AccountDetailsView {
         account: summary.into(),
         rooms: rooms.into_iter().map(room).collect(),
-        devices: devices.into_iter().map(|session| DeviceView::new(session, caller.device)).collect(),
+        devices: devices
+            .into_iter()
+            .map(|session| DeviceView::new(session, caller.device, rest.clock.now()))
+            .collect(),
         bots: bots.into_iter().map(Profile::from).collect(),
     }))
 }

@@ -21,13 +21,6 @@ pub(super) struct SearchQuery {
     pub(super) cursor: Option<String>,
 }
 
-/// The confirmation of a grave action.
-#[derive(Deserialize, ToSchema)]
-pub(super) struct Confirmation {
-    /// Your own password.
-    pub(super) password: String,
-}
-
 /// A room and its name.
 #[derive(Clone, Serialize, ToSchema)]
 pub(super) struct RoomName {

@@ -42,6 +42,7 @@ pub(super) fn routes() -> Routes {
     tags(
         (name = "accounts", description = "Your own account"),
         (name = "sessions", description = "Sign in, sign out, refresh tokens"),
+        (name = "sign-in", description = "Single sign-on, second factors and device codes"),
         (name = "users", description = "Other users, and blocking them"),
         (name = "rooms", description = "Create, find and change rooms"),
         (name = "members", description = "Join and leave rooms, manage their members"),

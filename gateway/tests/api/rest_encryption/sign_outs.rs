@@ -193,3 +193,30 @@ async fn a_resumed_device_reads_what_it_has_missed_and_its_next_sign_out_reaches
     bob.call("DELETE", "/v1/sessions/current", Value::Null).await.unwrap();
     assert!(ann.needs_commit(room).await);
 }
+
+#[tokio::test]
+async fn a_device_whose_session_has_expired_early_stays_unlocked_while_others_go_on() {
+    let server = server().await;
+    let (mut ann, mut bob, room) = ann_and_bob(&server).await;
+    let session = server.sign_in("bob").await;
+    let mut phone = device(&server, &session).recovered(&bob).await;
+    let (without_keys, boss) = (server.sign_in("bob").await, server.administrator("boss").await);
+    server.change_settings(&boss, json!({ "second_factor": "everybody" })).await;
+    for expiring in [&session, &without_keys] {
+        server.refresh(&expiring.refresh).await.refused("unauthenticated");
+    }
+    server.change_settings(&boss, json!({ "second_factor": "optional" })).await;
+    assert!(ann.needs_commit(room).await);
+    bob.keys.sync().await.unwrap();
+    bob.say(room, "Meanwhile").await;
+    let listed = bob.get("/v1/sessions").await["items"].as_array().unwrap().clone();
+    let expired: Vec<_> =
+        listed.iter().filter(|one| one["expired"] == true).map(|one| &one["device"]).collect();
+    assert_eq!(expired, [&json!(phone.device)], "so that it can be signed out");
+
+    phone.replace_transport(transport(&server, &resume(&server, "bob", phone.device).await));
+    phone.keys.sync().await.unwrap();
+    assert_eq!(phone.read(room).await, ["Meanwhile"]);
+    phone.say(room, "Back").await;
+    assert_eq!(ann.read(room).await, ["Meanwhile", "Back"]);
+}

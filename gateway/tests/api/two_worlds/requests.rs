@@ -33,16 +33,23 @@ pub(super) fn exemption(route: &Route) -> Option<&'static str> {
         "/v1/accounts"
         | "/v1/invites"
         | "/v1/setup/check"
-        | "/v1/sessions"
-        | "/v1/sessions/external"
-        | "/v1/sessions/refresh"
-        | "/v1/sessions/current"
-        | "/v1/sessions/{device}"
-        | "/v1/sessions/{device}/state"
+        | "/v1/passkey-challenges"
+        | "/v1/me/sign-in"
+        | "/v1/me/totp"
+        | "/v1/me/passkeys/{passkey}"
+        | "/v1/me/recovery-codes"
+        | "/v1/me/identities/{provider}"
+        | "/v1/me/confirmation"
         | "/v1/tickets"
         | "/v1/me/password"
         | "/v1/password-reset"
         | "/v1/email-confirmation" => "is about signing in",
+        path if ["/v1/sessions", "/v1/device-codes", "/second-factor", "/sso/"]
+            .iter()
+            .any(|part| path.contains(part)) =>
+        {
+            "is about signing in"
+        }
         "/v1/digest-end/{token}"
         | "/v1/files/{token}/{name}"
         | "/v1/avatars/{avatar}"

@@ -6,11 +6,12 @@ use super::{NO_STOP_DELAY, assert_no_errors, start, stop};
 use crate::{
     nodes::Nodes,
     support::{
-        POLL, Release,
+        PASSWORD, POLL, Release,
         administrators::{ask, done},
         browser::get,
-        on,
+        free_port, on,
         programs::{ask_until_done, ask_with, create_hook, create_key, sign_in_customer},
+        sign_in::add_totp,
         within,
     },
 };
@@ -25,7 +26,14 @@ pub(super) async fn restrict_after_the_update_and_go_back() {
     let (guest, key) = (nodes.servers[0].user("guest").await, create_key(&nodes.servers[0]));
     let customer = sign_in_customer(&nodes.servers[0], &key, "42").await;
     ask_until_done(&nodes.servers[0], &key, "PUT /v1/backend/rooms/order", &json!({ "members": [42] })).await;
+    let careful = nodes.servers[0].user("careful").await;
+    add_totp(&careful).await;
+    let link =
+        done(&boss, &format!("POST /v1/admin/users/{}/reset-link", careful.session().user.id), json!({}))
+            .await;
     let restrictions = [
+        ("POST /v1/me/second-factor-setups".to_owned(), json!({})),
+        ("PATCH /v1/admin/settings".to_owned(), json!({ "second_factor": "administrators" })),
         (format!("PUT /v1/admin/users/{}/guest", guest.session().user.id), json!({})),
         ("POST /v1/admin/backends/other/keys".to_owned(), json!({})),
         (format!("PUT /v1/admin/rooms/{room}/archived"), json!({ "archived": true })),
@@ -36,6 +44,8 @@ pub(super) async fn restrict_after_the_update_and_go_back() {
     for (request, body) in &restrictions {
         done(&boss, request, body.clone()).await;
     }
+
+    done(&boss, "PATCH /v1/admin/settings", json!({ "second_factor": "optional" })).await;
 
     stop(&mut nodes.servers[2]).await;
     start(&mut nodes.servers[2], &released);
@@ -61,7 +71,25 @@ pub(super) async fn restrict_after_the_update_and_go_back() {
     assert_eq!(get(&there, &format!("/v1/rooms/{room}")).await["slow_mode_s"], 1 << 30);
     assert_eq!(there.log(room).await.unwrap(), ann.log(room).await.unwrap());
     nodes.servers.iter().for_each(assert_no_errors);
-    // That release logs an error for this, because it can't read the password hash of a guest.
-    let signed_in = ask(&on(&nodes.servers[2], &ann), "POST /v1/sessions", json!({ "name": "guest" })).await;
-    assert!(matches!(signed_in.status, 401 | 403), "{}", signed_in.body);
+    // That release resets passwords only if it has a mail server, which need not be running.
+    let (server, port) = (&mut nodes.servers[2], free_port().to_string());
+    stop(server).await;
+    server.share_public_url(&mut None);
+    for (key, value) in
+        [("SERVER", "127.0.0.1"), ("PORT", &port), ("ENCRYPTION", "none"), ("SENDER", "chat@example.org")]
+    {
+        server.set_variable(&format!("ROOKERY__MAIL__{key}"), value);
+    }
+    start(server, &released);
+    let reset =
+        json!({ "token": link["url"].as_str().unwrap().rsplit('/').next(), "new_password": PASSWORD });
+    assert_eq!(
+        ask(&there, "PUT /v1/password-reset", reset).await.body["detail"],
+        "this link is no longer valid"
+    );
+    // That release logs errors for these, because it can't read their password hashes.
+    for name in ["guest", "careful"] {
+        let signed_in = ask(&there, "POST /v1/sessions", json!({ "name": name })).await;
+        assert!(matches!(signed_in.status, 401 | 403), "{}", signed_in.body);
+    }
 }

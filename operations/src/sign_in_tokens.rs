@@ -1,0 +1,87 @@
+//! Tokens that sign a user in once: after they have set up a required second factor, and in the operator's link for an administrator.
+
+use protocol::{ErrorCode, Millis, UserId};
+use serde::{Deserialize, Serialize};
+use store::accounts::UserRecord;
+
+use crate::{
+    audit::Action,
+    auth::sign_ins::SignInTokens,
+    context::Operations,
+    error::Error,
+    mail_links::account_state,
+    pending::{Step, StepSecret},
+    principal::Principal,
+    sessions::NewDevice,
+};
+
+/// How long a session from the operator's link counts as confirmed. Its provider may be down, and can't confirm anything.
+const CONFIRMED: Millis = 60 * 60_000;
+
+#[derive(Clone, Serialize, Deserialize)]
+struct SignInToken {
+    user: UserId,
+    /// A new password makes the token invalid.
+    account_state: [u8; 32],
+    is_from_operator: bool,
+}
+
+impl Step for SignInToken {
+    const NAME: &'static str = "sign-in link";
+    const LIFETIME: Millis = 15 * 60_000;
+}
+
+impl Operations {
+    /// Creates a link for the operator that signs an administrator in without password, second factor or provider. Returns its URL
+    /// and when it expires.
+    ///
+    /// # Errors
+    /// `conflict` for other users.
+    pub async fn create_sign_in_link(&self, user: UserId) -> Result<(String, Millis), Error> {
+        let account = self.enabled_person(user).await?;
+        if self.permissions(user).await?.administration.is_none() {
+            let reason = format!("{} is no administrator: run `rookery admin appoint` first", account.name);
+            return Err(Error::new(ErrorCode::Conflict, reason));
+        }
+        self.try_audit(Principal::Operator.action(Action::AccountSignInLinkCreated, user)).await?;
+        let secret = StepSecret::random(&*self.random);
+        let token = SignInToken { user, account_state: account_state(&account), is_from_operator: true };
+        let expires_at = self.store_step(secret.bytes(), token).await?;
+        Ok((format!("{}/#/sign-in/{}", self.policy.public_url, secret.text()), expires_at))
+    }
+
+    /// Signs in with a token, and uses it up.
+    ///
+    /// # Errors
+    /// `not_found` or `disabled`.
+    pub async fn sign_in_with_token(
+        &self,
+        secret: &str,
+        device: NewDevice<'_>,
+    ) -> Result<SignInTokens, Error> {
+        let token: SignInToken = self.finish_step(self.pending(secret).await?).await?;
+        let account = self
+            .store
+            .user(token.user)
+            .await?
+            .filter(|account| account_state(account) == token.account_state);
+        let account = account.ok_or_else(SignInToken::unknown)?;
+        if !token.is_from_operator {
+            self.refuse_linked(token.user).await?;
+            return self.start_session(account, device).await;
+        }
+        let tokens = self.start_session(account, device).await?;
+        self.note_confirmation(token.user, tokens.device, CONFIRMED).await?;
+        self.note_session_without_provider(token.user, tokens.device).await?;
+        Ok(tokens)
+    }
+
+    pub(crate) async fn create_sign_in_token(&self, account: &UserRecord) -> Result<String, Error> {
+        let token = SignInToken {
+            user: account.user,
+            account_state: account_state(account),
+            is_from_operator: false,
+        };
+        Ok(self.begin_step(token).await?.text())
+    }
+}

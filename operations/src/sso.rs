@@ -1,0 +1,276 @@
+//! Single sign-on: users sign in through the operator's OpenID Connect providers.
+//!
+//! * `identities`: finds, creates, links and unlinks accounts by issuer and subject;
+//! * `access`: which devices depend on which session at a provider; `grants`: the role and the rooms that groups grant;
+//! * `checks`: asks the providers whether these sessions are still valid, and accepts their logouts.
+//!
+//! ```text
+//!   authorize ──▶ provider ──▶ sign_in_with_provider ──▶ account, grants, session ◀── checks, logout
+//! ```
+
+mod access;
+mod checks;
+mod grants;
+mod identities;
+
+use identity::oidc::{Attempt, Login, OidcError, Provider};
+pub use identity::oidc::{Check, Outcome};
+use protocol::{DeviceId, ErrorCode, Millis, RoomId};
+use serde::{Deserialize, Serialize};
+
+pub(crate) use self::access::lacks_provider_session;
+use crate::{
+    audit::Action,
+    auth::{events::AuthMethod, sign_ins::SignInTokens},
+    confirmation::RECENT,
+    context::Operations,
+    error::Error,
+    pending::{Step, StepSecret},
+    principal::{Principal, SignedIn},
+    sessions::NewDevice,
+};
+
+/// Why a signed-in user goes to a provider.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Purpose {
+    /// To sign in through it from now on.
+    Link,
+    /// Instead of their password, before a grave action.
+    Confirm,
+    /// An administrator wants to see what it sends.
+    Test,
+}
+
+/// The beginning of a sign-in at a provider. Not `Debug`, because of the secret.
+pub struct AuthorizationRequest {
+    /// The provider's page.
+    pub url: String,
+    /// The browser keeps it until it is back.
+    pub secret: String,
+}
+
+/// What a browser has brought back. Not `Debug`, because of the secret.
+pub struct ProviderResponse<'a> {
+    /// The name of the provider whose callback it has come to.
+    pub provider: &'a str,
+    /// That of the [`AuthorizationRequest`].
+    pub secret: &'a str,
+    /// The query string of the callback.
+    pub response: &'a str,
+}
+
+#[derive(Clone, Serialize, Deserialize)]
+struct Authorization {
+    provider: String,
+    /// `None` for a sign-in.
+    caller: Option<(DeviceId, Purpose)>,
+}
+
+impl Step for Authorization {
+    const NAME: &'static str = "attempt to sign in";
+    const LIFETIME: Millis = 10 * 60_000;
+}
+
+impl Authorization {
+    fn attempt(&self, secret: &StepSecret) -> Attempt {
+        Attempt {
+            secret: *secret.bytes(),
+            is_confirmation: matches!(self.caller, Some((_, Purpose::Confirm))),
+        }
+    }
+}
+
+impl Operations {
+    /// The provider with this name, or `not_found`.
+    pub fn provider(&self, name: &str) -> Result<&Provider, Error> {
+        let found = self.providers.iter().find(|provider| provider.settings.name == name);
+        found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such identity provider"))
+    }
+
+    /// The provider with this issuer, if it is still configured.
+    pub fn provider_of(&self, issuer: &str) -> Option<&Provider> {
+        self.providers.iter().find(|provider| provider.settings.issuer == issuer)
+    }
+
+    /// Begins a sign-in.
+    ///
+    /// # Errors
+    /// `unavailable` if the provider has never been reached.
+    pub async fn authorize(&self, provider: &str) -> Result<AuthorizationRequest, Error> {
+        self.begin_authorization(self.provider(provider)?, None).await
+    }
+
+    /// The same for a signed-in user. Only [`Purpose::Link`] needs a confirmation.
+    pub async fn authorize_for(
+        &self,
+        caller: SignedIn,
+        provider: &str,
+        purpose: Purpose,
+        password: Option<&str>,
+    ) -> Result<AuthorizationRequest, Error> {
+        let provider = self.provider(provider)?;
+        match purpose {
+            Purpose::Link => self.confirm_unless_new(caller, password).await?,
+            Purpose::Test => self.require_administrator(caller.into()).await?,
+            Purpose::Confirm => {}
+        }
+        self.begin_authorization(provider, Some((caller.device, purpose))).await
+    }
+
+    /// Completes a sign-in. The first one creates the account.
+    ///
+    /// # Errors
+    /// `not_found` for a used secret; `invalid` for the response to another attempt; `forbidden` if the provider or the operator's limits
+    /// refuse the user; `disabled`; `unavailable`.
+    pub async fn sign_in_with_provider(
+        &self,
+        response: ProviderResponse<'_>,
+        device: NewDevice<'_>,
+    ) -> Result<SignInTokens, Error> {
+        let signed_in = async {
+            let (provider, _, attempt) = self.take_authorization(&response, None).await?;
+            let login = self
+                .admitted_login(provider, &attempt, response.response, Principal::Anonymous(device.address))
+                .await?;
+            let account = Box::pin(self.account_of(provider, &login.claims, device.address)).await?;
+            if !account.disabled {
+                Box::pin(self.apply_claims(account.user, provider, Some(&login.claims))).await?;
+            }
+            let tokens = self.start_session(account, device).await?;
+            self.note_provider_session(tokens.user.user, tokens.device, provider, &login).await?;
+            Ok(tokens)
+        };
+        self.counted(AuthMethod::Provider, signed_in.await)
+    }
+
+    /// Completes what [`Self::authorize_for`] has begun. Returns the results of a [`Purpose::Test`].
+    ///
+    /// # Errors
+    /// As [`Self::sign_in_with_provider`]; `taken` if the identity belongs to another account.
+    pub async fn finish_authorization(
+        &self,
+        caller: SignedIn,
+        response: ProviderResponse<'_>,
+    ) -> Result<Vec<Check>, Error> {
+        let (provider, purpose, attempt) = self.take_authorization(&response, Some(caller.device)).await?;
+        if purpose == Some(Purpose::Test) {
+            return match Box::pin(provider.finish(&attempt, response.response, self.clock.now())).await {
+                Ok(login) => self
+                    .note_new_credential(caller.user, provider, &login)
+                    .await
+                    .map(|()| provider.diagnose_login(&login)),
+                Err(error) => Ok(vec![Outcome::Error.of("sign_in", error)]),
+            };
+        }
+        let login = self.admitted_login(provider, &attempt, response.response, caller.into()).await?;
+        if purpose == Some(Purpose::Link) {
+            Box::pin(self.link(caller, provider, &login)).await?;
+        } else if self.owner_of(&provider.settings.issuer, login.claims.subject()).await? == Some(caller.user)
+        {
+            self.note_confirmation(caller.user, caller.device, RECENT).await?;
+        } else {
+            return Err(Error::new(
+                ErrorCode::Forbidden,
+                "you have signed in at the provider as another user",
+            ));
+        }
+        Ok(Vec::new())
+    }
+
+    /// Tests the configuration of a provider.
+    pub async fn test_provider(&self, by: Principal, provider: &str) -> Result<Vec<Check>, Error> {
+        self.require_administrator(by).await?;
+        let provider = self.provider(provider)?;
+        let mut checks = Box::pin(provider.diagnose()).await;
+        if provider.settings.admits_the_public() {
+            let detail = "anybody can have an account at this provider, so it creates accounts only while registration is open: set \
+                          domains or groups";
+            checks.push(Outcome::Warning.of("admission", detail));
+        }
+        for (group, room) in &provider.settings.rooms {
+            let room = RoomId::from_u128(*room);
+            checks.push(match self.named_room(room).await {
+                Ok(found) if found.encryption.is_none() => {
+                    Outcome::Ok.of("rooms", format!("the group {group} joins {}", found.name))
+                }
+                Ok(found) => Outcome::Warning
+                    .of("rooms", format!("{} is encrypted, so only its members can add users", found.name)),
+                Err(Error::Refused(_)) => Outcome::Warning.of("rooms", format!("no room has the id {room}")),
+                Err(error) => return Err(error),
+            });
+        }
+        Ok(checks)
+    }
+
+    async fn begin_authorization(
+        &self,
+        provider: &Provider,
+        caller: Option<(DeviceId, Purpose)>,
+    ) -> Result<AuthorizationRequest, Error> {
+        let (secret, step) = (
+            StepSecret::random(&*self.random),
+            Authorization { provider: provider.settings.name.clone(), caller },
+        );
+        let url = Box::pin(provider.authorization_url(&step.attempt(&secret)))
+            .await
+            .map_err(|error| refusal(provider, error))?;
+        self.store_step(secret.bytes(), step).await?;
+        Ok(AuthorizationRequest { url, secret: secret.text() })
+    }
+
+    /// The attempt is used up before its code: a provider that sees a code twice revokes the tokens that it has issued for it.
+    async fn take_authorization(
+        &self,
+        response: &ProviderResponse<'_>,
+        device: Option<DeviceId>,
+    ) -> Result<(&Provider, Option<Purpose>, Attempt), Error> {
+        let secret = StepSecret::parse(response.secret).ok_or_else(Authorization::unknown)?;
+        let step: Authorization = self.finish_step(self.pending_under(secret.bytes()).await?).await?;
+        let (begun_by, purpose) = step.caller.unzip();
+        if step.provider != response.provider || begun_by != device {
+            return Err(Error::new(
+                ErrorCode::Invalid,
+                "this response belongs to another attempt to sign in",
+            ));
+        }
+        Ok((self.provider(&step.provider)?, purpose, step.attempt(&secret)))
+    }
+
+    /// A user who is refused here also loses the sessions and grants that they have from this provider.
+    async fn admitted_login(
+        &self,
+        provider: &Provider,
+        attempt: &Attempt,
+        response: &str,
+        who: Principal,
+    ) -> Result<Login, Error> {
+        let login = Box::pin(provider.finish(attempt, response, self.clock.now()))
+            .await
+            .map_err(|error| refusal(provider, error))?;
+        let Err(error) = login.claims.admit(&provider.settings) else { return Ok(login) };
+        self.audit(who.action(Action::SessionRefused, &provider.settings.name).with_detail(&error)).await;
+        if let Some(user) = self.owner_of(&provider.settings.issuer, login.claims.subject()).await? {
+            Box::pin(self.shut_out(user, provider, &error.to_string())).await?;
+        }
+        Err(refusal(provider, error))
+    }
+}
+
+fn refusal(provider: &Provider, error: OidcError) -> Error {
+    match error {
+        OidcError::Refused(reason) => Error::new(ErrorCode::Forbidden, reason),
+        OidcError::Invalid(reason) => Error::new(ErrorCode::Invalid, reason),
+        OidcError::Unavailable(reason) => {
+            tracing::warn!(
+                provider = provider.settings.name,
+                reason,
+                "an identity provider is unavailable or misconfigured"
+            );
+            // The reason may name hosts of the operator's network.
+            let advice =
+                "can't be reached, or is not set up correctly: an administrator can test it on their page";
+            Error::new(ErrorCode::Unavailable, format!("{} {advice}", provider.settings.label))
+        }
+    }
+}

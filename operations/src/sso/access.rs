@@ -1,0 +1,262 @@
+//! Which devices of a linked account depend on which session at a provider. All of a user's are in one document, with what the
+//! providers have granted.
+
+use std::collections::BTreeMap;
+
+use identity::oidc::{Login, Provider};
+use protocol::{DeviceId, Millis, UserId};
+use serde::{Deserialize, Serialize};
+use store::{
+    Store, StoreError,
+    accounts::{SignIn, UserRecord},
+    documents::{Record, Records},
+    kinds::{Kind, SLOTS},
+};
+
+use super::grants::Grants;
+use crate::{auth::vault::Sealed, context::Operations, error::Error};
+
+/// Most sessions at providers of one user. With a further one, the devices of the oldest have to sign in again.
+const MAX_SESSIONS: usize = 20;
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ProviderAccess {
+    pub(super) user: UserId,
+    /// Oldest first.
+    pub(super) sessions: Vec<ProviderSession>,
+    /// When a server last began to check them.
+    pub(super) checked_at: Millis,
+    /// What each issuer grants.
+    pub(super) wanted: BTreeMap<String, Grants>,
+    /// The sum of that, when it was last carried out.
+    pub(super) applied: Grants,
+    /// The part of it that the user did not have before, and that can therefore be taken away.
+    pub(super) owned: Grants,
+}
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ProviderSession {
+    /// Empty for a session from the operator's link.
+    pub(super) issuer: String,
+    pub(super) subject: String,
+    /// Its id at the provider. If the provider has no such ids, all devices share the newest credential: Dex revokes the earlier ones.
+    pub(super) sid: Option<String>,
+    /// By the provider's clock.
+    pub(super) issued_at: Millis,
+    pub(super) credential: Option<Sealed>,
+    /// When the provider last vouched for it.
+    pub(super) confirmed_at: Millis,
+    pub(super) devices: Vec<DeviceId>,
+}
+
+impl Record for ProviderAccess {
+    const KIND: Kind = Kind::ProviderAccess;
+
+    fn key(&self) -> (u128, u128) {
+        (self.user.as_u128() % SLOTS, self.user.as_u128())
+    }
+}
+
+impl ProviderAccess {
+    fn none(user: UserId) -> Self {
+        let (sessions, checked_at, wanted, applied, owned) = Default::default();
+        Self { user, sessions, checked_at, wanted, applied, owned }
+    }
+
+    /// Adds a session, or renews the same one. A resumed device leaves its earlier session.
+    fn add(&mut self, mut new: ProviderSession) {
+        self.release(&new.devices);
+        for same in self.sessions.extract_if(.., |old| old.issuer == new.issuer && old.sid == new.sid) {
+            new.devices.extend(same.devices);
+        }
+        self.sessions.push(new);
+    }
+
+    /// Forgets devices, and the sessions that have no others.
+    pub(super) fn release(&mut self, devices: &[DeviceId]) {
+        self.sessions.retain_mut(|session| {
+            session.devices.retain(|device| !devices.contains(device));
+            !session.devices.is_empty()
+        });
+    }
+
+    pub(super) fn devices(&self) -> impl Iterator<Item = DeviceId> {
+        self.sessions.iter().flat_map(|session| session.devices.iter().copied())
+    }
+}
+
+/// Whether an account is linked, and no provider vouches for it at present. It may be disabled there.
+pub(crate) async fn lacks_provider_session(
+    store: &dyn Store,
+    account: &UserRecord,
+) -> Result<bool, StoreError> {
+    let key = ProviderAccess::none(account.user).key();
+    Ok(account.protected
+        && Records::<ProviderAccess>::new(store)
+            .get(key)
+            .await?
+            .is_some_and(|access| access.sessions.is_empty()))
+}
+
+impl Operations {
+    /// Lets `device` depend on the same session at a provider as `approver`. `false` if the account is linked, and there is none.
+    pub(crate) async fn share_provider_session(
+        &self,
+        user: UserId,
+        approver: DeviceId,
+        device: DeviceId,
+    ) -> Result<bool, Error> {
+        if !self.is_linked(user).await? {
+            return Ok(true);
+        }
+        let access = self.change_access(user, |access| {
+            access.release(&[device]);
+            let shared = access.sessions.iter_mut().find(|session| session.devices.contains(&approver));
+            shared.into_iter().for_each(|session| session.devices.push(device));
+        });
+        Ok(access.await?.devices().any(|listed| listed == device))
+    }
+
+    /// Lists a session of a linked account that no provider vouches for, so that it lasts only for a day.
+    pub(crate) async fn note_session_without_provider(
+        &self,
+        user: UserId,
+        device: DeviceId,
+    ) -> Result<(), Error> {
+        if !self.is_linked(user).await? {
+            return Ok(());
+        }
+        let (issuer, subject, issued_at, credential) = Default::default();
+        let (sid, confirmed_at) = (Some(device.to_string()), self.clock.now());
+        self.add_session(
+            user,
+            ProviderSession {
+                issuer,
+                subject,
+                sid,
+                issued_at,
+                credential,
+                confirmed_at,
+                devices: vec![device],
+            },
+        )
+        .await
+    }
+
+    pub(super) async fn note_provider_session(
+        &self,
+        user: UserId,
+        device: DeviceId,
+        provider: &Provider,
+        login: &Login,
+    ) -> Result<(), Error> {
+        let session = ProviderSession {
+            issuer: provider.settings.issuer.clone(),
+            subject: login.claims.subject().to_owned(),
+            sid: login.claims.session().map(str::to_owned),
+            issued_at: login.claims.issued_at(),
+            credential: Some(self.auth.vault().await?.seal(user, &login.credential, &*self.random)),
+            confirmed_at: self.clock.now(),
+            devices: vec![device],
+        };
+        self.add_session(user, session).await
+    }
+
+    /// A trial sign-in may have revoked the credential of the user's own session, so its credential takes that one's place.
+    pub(super) async fn note_new_credential(
+        &self,
+        user: UserId,
+        provider: &Provider,
+        login: &Login,
+    ) -> Result<(), Error> {
+        let is_same = |session: &ProviderSession| {
+            session.issuer == provider.settings.issuer
+                && session.subject == login.claims.subject()
+                && session.sid.as_deref() == login.claims.session()
+        };
+        match self
+            .provider_access(user)
+            .await?
+            .sessions
+            .into_iter()
+            .find(is_same)
+            .and_then(|mut session| session.devices.pop())
+        {
+            Some(device) => self.note_provider_session(user, device, provider, login).await,
+            None => Ok(()),
+        }
+    }
+
+    /// Lets the devices of the chosen sessions expire, except `kept`. They are forgotten last, so a failure can be repeated.
+    pub(super) async fn end_provider_sessions(
+        &self,
+        user: UserId,
+        is_chosen: impl Fn(&ProviderSession) -> bool + Send + Sync,
+        kept: Option<DeviceId>,
+        reason: &str,
+    ) -> Result<(), Error> {
+        let chosen = self.provider_access(user).await?.sessions.into_iter().filter(is_chosen);
+        let devices: Vec<DeviceId> = chosen.flat_map(|session| session.devices).collect();
+        let expiring: Vec<DeviceId> =
+            devices.iter().copied().filter(|device| Some(*device) != kept).collect();
+        self.expire_devices(user, &expiring, reason).await?;
+        self.change_access(user, |access| access.release(&devices)).await.map(drop)
+    }
+
+    /// Lets the sessions expire that were created until this time, and depend on no provider although the account is linked.
+    pub(super) async fn expire_strays(&self, user: UserId, created_until: Millis) -> Result<(), Error> {
+        let (sessions, now) = (self.store.sign_ins(user).await?, self.clock.now());
+        let listed: Vec<DeviceId> = self.provider_access(user).await?.devices().collect();
+        let is_stray = |one: &&SignIn| {
+            one.expires_at > now && one.created_at <= created_until && !listed.contains(&one.device)
+        };
+        let strays: Vec<DeviceId> = sessions.iter().filter(is_stray).map(|one| one.device).collect();
+        if !strays.is_empty() && self.is_linked(user).await? {
+            self.expire_devices(user, &strays, "the account signs in through a provider").await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn provider_access(&self, user: UserId) -> Result<ProviderAccess, Error> {
+        let none = ProviderAccess::none(user);
+        Ok(self.records().get(none.key()).await?.unwrap_or(none))
+    }
+
+    /// Returns the document after the change. `change` is called again if another change came first.
+    pub(super) async fn change_access(
+        &self,
+        user: UserId,
+        mut change: impl FnMut(&mut ProviderAccess) + Send,
+    ) -> Result<ProviderAccess, Error> {
+        let mut after = ProviderAccess::none(user);
+        let key = after.key();
+        let apply = |stored: Option<ProviderAccess>| {
+            let before = stored.unwrap_or_else(|| ProviderAccess::none(user));
+            after.clone_from(&before);
+            change(&mut after);
+            (after != before).then(|| after.clone())
+        };
+        self.records().change(key, apply).await?;
+        Ok(after)
+    }
+
+    pub(super) async fn delete_access(&self, user: UserId) -> Result<(), Error> {
+        self.records::<ProviderAccess>().delete(ProviderAccess::none(user).key()).await?;
+        Ok(())
+    }
+
+    async fn add_session(&self, user: UserId, session: ProviderSession) -> Result<(), Error> {
+        let sessions = self.change_access(user, |access| access.add(session.clone())).await?.sessions;
+        let surplus = &sessions[..sessions.len().saturating_sub(MAX_SESSIONS)];
+        if surplus.is_empty() {
+            return Ok(());
+        }
+        self.end_provider_sessions(
+            user,
+            |session| surplus.contains(session),
+            None,
+            "too many sessions at providers",
+        )
+        .await
+    }
+}

@@ -1,0 +1,346 @@
+//! Which account belongs to which identity. Only issuer and subject decide that: e-mail addresses and names can be claimed by others.
+//!
+//! An [`IdentityOwner`] is stored first and deleted first, so it alone decides who can sign in. The [`ExternalIdentity`] leads from the
+//! account back to it.
+
+use std::net::IpAddr;
+
+use identity::oidc::{Claims, Login, Provider};
+use protocol::{ErrorCode, Millis, UserId, limits};
+use serde::{Deserialize, Serialize};
+use store::{
+    accounts::{NewUser, UserRecord},
+    backends::ExternalIdentity,
+    documents::Record,
+    kinds::{Kind, SLOTS},
+};
+use unicode_normalization::UnicodeNormalization;
+
+use crate::{
+    accounts::colour_of,
+    audit::Action,
+    context::Operations,
+    error::Error,
+    principal::{Principal, SignedIn},
+    server_settings::Registration,
+    validate::Validator,
+};
+
+/// Names that are tried for a new account: `ann`, `ann2`, `ann3`, and then with random numbers.
+const NAME_TRIES: u32 = 10;
+/// Characters at the end of a name that are kept free for such a number.
+const NUMBER_CHARS: usize = 6;
+
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+struct IdentityOwner {
+    /// A hash of issuer and subject.
+    id: u128,
+    user: UserId,
+    /// The name with which the account is to be created. Simultaneous first sign-ins therefore create the same account.
+    name: String,
+}
+
+impl IdentityOwner {
+    fn key_of(issuer: &str, subject: &str) -> (u128, u128) {
+        // An issuer is a URL, and has no zero byte.
+        let hash = blake3::derive_key(
+            "rookery 2026-12 identity at a provider",
+            [issuer, subject].join("\0").as_bytes(),
+        );
+        let id = u128::from_be_bytes(std::array::from_fn(|at| hash[at]));
+        (id % SLOTS, id)
+    }
+}
+
+impl Record for IdentityOwner {
+    const KIND: Kind = Kind::IdentityOwner;
+
+    fn key(&self) -> (u128, u128) {
+        (self.id % SLOTS, self.id)
+    }
+}
+
+impl Operations {
+    /// Removes the caller's link to a provider, with the role and the rooms that it has granted. The caller's device stays signed in if
+    /// the account has no other provider.
+    ///
+    /// # Errors
+    /// `not_found`; `conflict` unless the caller can sign in otherwise.
+    pub async fn unlink_own(
+        &self,
+        caller: SignedIn,
+        provider: &str,
+        password: Option<&str>,
+    ) -> Result<(), Error> {
+        self.confirm_unless_new(caller, password).await?;
+        let (issuer, identities) =
+            (&self.provider(provider)?.settings.issuer, self.identities(caller.user).await?);
+        let found = identities.iter().find(|identity| identity.issuer == *issuer);
+        let identity = found
+            .ok_or_else(|| Error::new(ErrorCode::NotFound, "your account is not linked to this provider"))?;
+        let has_password =
+            self.policy.passwords && !self.own_record(caller.user).await?.password_hash.is_empty();
+        if identities.len() == 1 && !has_password {
+            return Err(Error::new(ErrorCode::Conflict, "you could no longer sign in without this provider"));
+        }
+        Box::pin(self.remove_link(caller.into(), identity, (identities.len() == 1).then_some(caller))).await
+    }
+
+    /// Removes all links of a user, and lets their sessions expire. If they have no password, they need a reset link afterwards.
+    ///
+    /// # Errors
+    /// `conflict` if they have none.
+    pub async fn unlink(&self, by: Principal, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.person(user).await?;
+        let identities = self.identities(user).await?;
+        if identities.is_empty() {
+            // An earlier attempt may have failed at this step.
+            self.settle_protection(user).await?;
+            return Err(Error::new(
+                ErrorCode::Conflict,
+                "this account is not linked to an identity provider",
+            ));
+        }
+        for identity in &identities {
+            Box::pin(self.remove_link(by, identity, None)).await?;
+        }
+        Ok(())
+    }
+
+    /// From then on, this identity no longer signs in to its account.
+    pub(crate) async fn release_identity(&self, identity: &ExternalIdentity) -> Result<(), Error> {
+        if self.owner_of(&identity.issuer, &identity.subject).await? == Some(identity.user) {
+            self.records::<IdentityOwner>()
+                .delete(IdentityOwner::key_of(&identity.issuer, &identity.subject))
+                .await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn owner_of(&self, issuer: &str, subject: &str) -> Result<Option<UserId>, Error> {
+        Ok(self
+            .records::<IdentityOwner>()
+            .get(IdentityOwner::key_of(issuer, subject))
+            .await?
+            .map(|owner| owner.user))
+    }
+
+    /// The account of an identity, which is created if there is none. It also completes what a crash has interrupted.
+    pub(super) async fn account_of(
+        &self,
+        provider: &Provider,
+        claims: &Claims,
+        address: IpAddr,
+    ) -> Result<UserRecord, Error> {
+        let issuer = &provider.settings.issuer;
+        let known = match self.owner_of(issuer, claims.subject()).await? {
+            Some(user) => self.store.user(user).await?.filter(|account| !account.is_erased()),
+            None => None,
+        };
+        let account = match known {
+            Some(account) => account,
+            None => self.create_for(provider, claims, address).await?,
+        };
+        self.store_identity(&ExternalIdentity {
+            user: account.user,
+            issuer: issuer.clone(),
+            subject: claims.subject().to_owned(),
+        })
+        .await?;
+        if !account.protected {
+            self.protect(account.user).await?;
+        }
+        Ok(UserRecord { protected: true, ..account })
+    }
+
+    /// Links the caller's account. Its other devices have to sign in again, unless they depend on a provider already.
+    pub(super) async fn link(
+        &self,
+        caller: SignedIn,
+        provider: &Provider,
+        login: &Login,
+    ) -> Result<(), Error> {
+        let (user, issuer, subject) =
+            (caller.user, provider.settings.issuer.clone(), login.claims.subject().to_owned());
+        self.rooms.require_updated_cluster()?;
+        let key = IdentityOwner::key_of(&issuer, &subject);
+        let seen: Option<IdentityOwner> = self.records().get(key).await?;
+        let holder = self.store.user(seen.as_ref().map_or(user, |owner| owner.user)).await?;
+        let is_free = holder.is_none_or(|holder| holder.user == user || holder.is_erased());
+        if !is_free
+            || !self.replace_owner(seen, IdentityOwner { id: key.1, user, name: String::new() }).await?
+        {
+            return Err(Error::new(
+                ErrorCode::Taken,
+                "this identity belongs to another account, which an administrator can unlink",
+            ));
+        }
+        self.protect(user).await?;
+        self.store_identity(&ExternalIdentity { user, issuer: issuer.clone(), subject }).await?;
+        self.note_provider_session(user, caller.device, provider, login).await?;
+        self.settle_protection(user).await?;
+        self.audit(caller.action(Action::AccountLinked, user).with_detail(issuer)).await;
+        self.expire_strays(user, Millis::MAX).await?;
+        self.apply_claims(user, provider, Some(&login.claims)).await
+    }
+
+    async fn remove_link(
+        &self,
+        by: Principal,
+        identity: &ExternalIdentity,
+        stays: Option<SignedIn>,
+    ) -> Result<(), Error> {
+        let (user, issuer) = (identity.user, &identity.issuer);
+        self.release_identity(identity).await?;
+        self.grant(user, issuer, None).await?;
+        let is_last = self.identities(user).await?.len() == 1;
+        let kept = stays.map(|caller| caller.device);
+        self.end_provider_sessions(
+            user,
+            |session| is_last || session.issuer == *issuer,
+            kept,
+            "the account was unlinked",
+        )
+        .await?;
+        if is_last {
+            self.delete_access(user).await?;
+        }
+        self.records::<ExternalIdentity>().delete(identity.key()).await?;
+        self.settle_protection(user).await?;
+        self.try_audit(by.action(Action::AccountUnlinked, user).with_detail(issuer)).await
+    }
+
+    /// An account has one identity at each provider. A second one is released again.
+    async fn store_identity(&self, identity: &ExternalIdentity) -> Result<(), Error> {
+        let mut stored = None;
+        let create = |found: Option<ExternalIdentity>| {
+            stored = found;
+            stored.is_none().then(|| identity.clone())
+        };
+        self.records().change(identity.key(), create).await?;
+        if stored.is_none_or(|stored| stored == *identity) {
+            return Ok(());
+        }
+        self.release_identity(identity).await?;
+        Err(Error::new(ErrorCode::Conflict, "this account is linked to another user of this provider"))
+    }
+
+    async fn create_for(
+        &self,
+        provider: &Provider,
+        claims: &Claims,
+        address: IpAddr,
+    ) -> Result<UserRecord, Error> {
+        self.rooms.require_updated_cluster()?;
+        if provider.settings.admits_the_public() && self.settings().await?.registration != Registration::Open
+        {
+            return Err(Error::new(
+                ErrorCode::Forbidden,
+                "this server accepts no new accounts from this provider",
+            ));
+        }
+        let (key, base) = (
+            IdentityOwner::key_of(&provider.settings.issuer, claims.subject()),
+            user_name_of(claims.handles()),
+        );
+        for attempt in 1..=NAME_TRIES {
+            let seen: Option<IdentityOwner> = self.records().get(key).await?;
+            if let Some(owner) = &seen
+                && let Some(account) = self.create_claimed(owner, provider, claims, address).await?
+            {
+                return Ok(account);
+            }
+            let name = match attempt {
+                1 => base.clone(),
+                2 | 3 => format!("{base}{attempt}"),
+                _ => format!("{base}{}", self.random.bits() % 10_u128.pow(NUMBER_CHARS as u32)),
+            };
+            self.replace_owner(
+                seen,
+                IdentityOwner { id: key.1, user: UserId::from_u128(self.random.bits()), name },
+            )
+            .await?;
+        }
+        Err(Error::new(ErrorCode::Unavailable, "can't find a free user name: try again"))
+    }
+
+    /// The account that `owner` names. `None` if it is erased, or can't be created because its name is taken.
+    async fn create_claimed(
+        &self,
+        &IdentityOwner { user, ref name, .. }: &IdentityOwner,
+        provider: &Provider,
+        claims: &Claims,
+        address: IpAddr,
+    ) -> Result<Option<UserRecord>, Error> {
+        let full_name: String =
+            claims.name().unwrap_or_default().chars().take(limits::DISPLAY_NAME_CHARS).collect();
+        let full_name = Validator::check(|rules| rules.display_name(&full_name)).ok();
+        let account = UserRecord {
+            user,
+            name: name.clone(),
+            display_name: full_name.clone().unwrap_or_else(|| name.clone()),
+            full_name,
+            email: None,
+            colour: colour_of(user),
+            password_hash: String::new(),
+            disabled: false,
+            restricted: false,
+            protected: true,
+            created_at: self.clock.now(),
+            avatar: None,
+        };
+        if self.store.user(user).await?.is_none()
+            && self.store.create_user(&account).await? == NewUser::Created
+        {
+            let email = claims.trusted_email(&provider.settings);
+            // If another account has confirmed the address, this one has none.
+            if let Some(email) =
+                email.and_then(|email| Validator::check(|rules| rules.email(email, None)).ok())
+            {
+                self.store.confirm_email(user, &email).await?;
+            }
+            self.audit(
+                Principal::User(user, address)
+                    .action(Action::AccountCreated, user)
+                    .with_detail(&provider.settings.issuer),
+            )
+            .await;
+            self.join_first_rooms(user, None, true).await;
+        }
+        Ok(self.store.user(user).await?.filter(|account| !account.is_erased()))
+    }
+
+    /// `false` if the stored owner is no longer the one that was `seen`.
+    async fn replace_owner(&self, seen: Option<IdentityOwner>, new: IdentityOwner) -> Result<bool, Error> {
+        Ok(self.records().change(new.key(), |stored| (stored == seen).then(|| new.clone())).await?.is_some())
+    }
+}
+
+/// A valid user name from the first text that has enough allowed characters.
+fn user_name_of<'a>(texts: impl Iterator<Item = &'a str>) -> String {
+    let simplified = |text: &str| -> String {
+        let letters = text.trim().nfkd().map(|c| if c == ' ' { '.' } else { c.to_ascii_lowercase() });
+        let allowed = letters.filter(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-'));
+        allowed.take(limits::USER_NAME_CHARS - NUMBER_CHARS).collect::<String>().trim_matches('.').to_owned()
+    };
+    texts
+        .map(simplified)
+        .find(|name| Validator::check(|rules| rules.user_name(name)).is_ok())
+        .unwrap_or_else(|| "user".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn any_claims_give_a_valid_user_name() {
+        let name = |texts: &[&str]| user_name_of(texts.iter().copied());
+        assert_eq!(
+            [name(&["Zoë Müller"]), name(&["jo", "Jo+Chat"]), name(&["山田 太 郎"])],
+            ["zoe.muller", "jochat", "user"]
+        );
+        assert_eq!(name(&[&"a".repeat(99)]).len(), 26);
+    }
+}
