@@ -6,7 +6,7 @@
 //! In reading order:
 //!
 //! * [`rest`] and [`net`]: requests and WebSockets, plain or over TLS;
-//! * `credentials`: the tokens of a sign-in; [`session_file`]: the same for several processes;
+//! * [`sign_in`]: second factors and device codes; `credentials`: the tokens of a sign-in; [`session_file`]: the same for several processes;
 //! * [`client`]: the handle: open rooms, send, read entries; [`builder`]: sets it up;
 //! * [`events`]: what happens to a client; [`error`]: why a wait fails;
 //! * [`bot`]: answers each message of a room exactly once;
@@ -52,6 +52,7 @@ pub mod rest;
 pub mod send_queue;
 pub mod session_file;
 mod shared;
+pub mod sign_in;
 mod state;
 pub mod timeline;
 

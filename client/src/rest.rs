@@ -37,7 +37,7 @@ use tokio::{
     time::{Instant, sleep, timeout},
 };
 
-use crate::{credentials::Credentials, net::Server};
+use crate::{credentials::Credentials, net::Server, sign_in::SecondFactor};
 
 /// Longest wait for an answer.
 const ANSWER: Duration = Duration::from_secs(30);
@@ -143,6 +143,8 @@ pub struct Refusal {
     pub retry_after: Option<Duration>,
     /// With [`ErrorCode::Stored`]: the position of the entry, if the server still knows it.
     pub seq: Option<Seq>,
+    /// If a password was right but not enough: the account's second factors. Empty if the user first has to set one up in a browser.
+    pub second_factors: Option<Box<[SecondFactor]>>,
 }
 
 impl Refusal {
@@ -175,6 +177,8 @@ impl Refusal {
             detail: if fields.is_empty() { detail.to_owned() } else { fields.join("; ") },
             retry_after: field("retry_after_ms").and_then(Value::as_u64).map(Duration::from_millis),
             seq: field("seq").and_then(Value::as_u64),
+            second_factors: field("second_factor")
+                .and_then(|needed| Deserialize::deserialize(&needed["factors"]).ok()),
         }
     }
 }
@@ -276,7 +280,7 @@ impl Rest {
         self.exchange_once(&RestRequest::json(Method::GET, &path, None), None).await?.1.parse()
     }
 
-    async fn authenticate(&self, path: &str, body: Value) -> Result<Self> {
+    pub(crate) async fn authenticate(&self, path: &str, body: Value) -> Result<Self> {
         let anonymous = Self::new(self.server.clone());
         let session = anonymous.call(Method::POST, path, Some(body)).await?.parse()?;
         Ok(anonymous.signed_in(session))

@@ -1,16 +1,15 @@
 //! The commands and their options.
 
 use std::{
-    io::{IsTerminal, Write, stderr, stdin, stdout},
+    io::{Write, stderr, stdout},
     path::{Path, PathBuf},
     process::ExitCode,
     time::Duration,
 };
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result};
 use clap::{Args, Subcommand};
 use client::{
-    Rest,
     encryption::EntryState,
     files::files_of,
     net::Server,
@@ -21,20 +20,20 @@ use serde_json::{Value, json};
 use tokio::{runtime::Builder, time::Instant};
 
 use crate::{
-    accounts::{Account, Accounts},
+    accounts::Accounts,
     chat,
     dialog::Dialog,
     encryption::{KeysAction, Task, confirm_losing_kept_keys, confirm_losing_keys, missing_keys},
     exit_status::{Failure, status_of},
-    files, log, rooms, send,
+    files, log,
+    login::{Way, login, with_scheme},
+    rooms, send,
     session::Session,
     text::{inline, json_line},
 };
 
 /// The server of a command without a URL.
 const LOCAL: &str = "http://127.0.0.1:8080";
-/// Longest password that is read from standard input, in bytes.
-const PASSWORD_BYTES: usize = 1_024;
 
 /// Commands for people and scripts who use a server.
 #[derive(Debug, Subcommand)]
@@ -50,7 +49,7 @@ pub enum TerminalCommand {
         #[command(flatten)]
         choice: AccountChoice,
     },
-    /// Sign in, and stay signed in. A script gives the password on standard input.
+    /// Sign in, and stay signed in. A script gives the password on standard input, and a one-time code in the next line.
     Login {
         /// URL of the server.
         #[arg(default_value = LOCAL)]
@@ -61,6 +60,12 @@ pub enum TerminalCommand {
         /// Create the account.
         #[arg(long)]
         register: bool,
+        /// Sign in through your browser: with an identity provider, a passkey, or the session that you have there.
+        #[arg(long, conflicts_with_all = ["name", "register"])]
+        browser: bool,
+        /// The same with a browser on another device, into which you type a code.
+        #[arg(long, conflicts_with_all = ["name", "register", "browser"])]
+        device_code: bool,
         #[command(flatten)]
         files: Files,
     },
@@ -248,10 +253,6 @@ impl ScriptAccount {
     }
 }
 
-fn with_scheme(url: &str) -> String {
-    if url.contains("://") { url.to_owned() } else { format!("https://{url}") }
-}
-
 impl Files {
     fn open(&self) -> Result<Accounts> {
         let folder = match &self.client_folder {
@@ -292,17 +293,23 @@ impl TerminalCommand {
                 let account = match &url {
                     Some(url) => match accounts.at(url, choice.account.as_deref())? {
                         Some(account) => account,
-                        None => login(&accounts, url, choice.account, false).await?,
+                        None => login(&accounts, url, Way::Password(choice.account)).await?,
                     },
                     None if accounts.list()?.is_empty() => {
-                        login(&accounts, LOCAL, choice.account, false).await?
+                        login(&accounts, LOCAL, Way::Password(choice.account)).await?
                     }
                     None => accounts.choose(choice.account.as_deref())?,
                 };
                 chat::run(&accounts, account, notify).await
             }
-            Self::Login { url, name, register, files } => {
-                let account = login(&files.open()?, &url, name, register).await?;
+            Self::Login { url, name, register, browser, device_code, files } => {
+                let way = match name {
+                    _ if browser => Way::Browser,
+                    _ if device_code => Way::DeviceCode,
+                    name if register => Way::Register(name),
+                    name => Way::Password(name),
+                };
+                let account = login(&files.open()?, &url, way).await?;
                 say(&format!("signed in as {}", account.label()))
             }
             Self::Logout { choice } => logout(&choice).await,
@@ -334,53 +341,6 @@ impl TerminalCommand {
             }
         }
     }
-}
-
-async fn login(accounts: &Accounts, url: &str, name: Option<String>, register: bool) -> Result<Account> {
-    let url = with_scheme(url);
-    let rest = Rest::new(Server::new(&url)?);
-    let name = match name {
-        Some(name) => name,
-        None if stdin().is_terminal() => ask(&format!("User name at {url}: "))?,
-        None => bail!("not signed in at {url}: run `rookery login {url}`, in a script with --name"),
-    };
-    let password = read_password()?;
-    let replaced = match accounts.at(&url, Some(&name.to_lowercase()))?.map(Session::open) {
-        Some(Ok(session)) => confirm_losing_keys(&session).await?.then_some(session),
-        Some(Err(_)) | None => None,
-    };
-    let rest = if register {
-        rest.register(&name, &password).await?
-    } else {
-        rest.sign_in_resuming(&name, &password, &accounts.devices_at(&url)?).await?
-    };
-    if let Some(replaced) = replaced {
-        // Otherwise it would stay among the user's devices with keys. If this fails, `keys sign-out` ends it.
-        _ = replaced.call::<Value>(HttpMethod::DELETE, "/v1/sessions/current", None).await;
-    }
-    accounts.add(&rest)
-}
-
-fn ask(question: &str) -> Result<String> {
-    write!(stderr(), "{question}")?;
-    let mut line = String::new();
-    stdin().read_line(&mut line)?;
-    Ok(line.trim().to_owned())
-}
-
-/// Asks a person; a script gives the password as the first line of standard input.
-fn read_password() -> Result<String> {
-    use std::io::{BufRead, Read};
-    if stdin().is_terminal() {
-        return rpassword::prompt_password("Password: ").context("can't read the password");
-    }
-    let mut line = String::new();
-    stdin().lock().take(PASSWORD_BYTES as u64).read_line(&mut line)?;
-    let password = line.trim_end_matches(['\r', '\n']);
-    if password.is_empty() {
-        bail!("give the password on standard input");
-    }
-    Ok(password.to_owned())
 }
 
 async fn logout(choice: &AccountChoice) -> Result<()> {

@@ -3,7 +3,7 @@
 //! In reading order:
 //!
 //! * `command`: the commands and their options; `exit_status`: what their exit codes mean;
-//! * `accounts`: who is signed in, and where; `session`: requests as one of them;
+//! * `login`: signs in; `accounts`: who is signed in, and where; `session`: requests as one of them;
 //! * `rooms`: the user's rooms, and how people name them;
 //! * `text`: makes texts of others harmless for a terminal;
 //! * `files`: sends and saves files;
@@ -25,6 +25,7 @@ mod encryption;
 mod exit_status;
 mod files;
 mod log;
+mod login;
 mod rooms;
 mod send;
 mod session;

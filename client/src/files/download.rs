@@ -124,6 +124,7 @@ impl Download {
             detail: "there is no such file, or you may not read it".to_owned(),
             retry_after: None,
             seq: None,
+            second_factors: None,
         })?;
         Ok(link.url)
     }

@@ -246,7 +246,7 @@ impl<R: AsyncRead + AsyncSeek + Unpin> Upload<R> {
 }
 
 fn refused(detail: String) -> Refusal {
-    Refusal { status: 422, code: None, detail, retry_after: None, seq: None }
+    Refusal { status: 422, code: None, detail, retry_after: None, seq: None, second_factors: None }
 }
 
 /// Sends a request of the tus protocol; returns the headers of the answer.

@@ -1,6 +1,7 @@
 //! The commands for scripts: they sign in, send once, read, and say by their exit code what went wrong.
 
 mod encrypted;
+mod login;
 
 use std::{
     fs,
@@ -27,7 +28,11 @@ struct Terminal {
 
 impl Terminal {
     fn start() -> Self {
-        let mut server = Server::start(&[]);
+        Self::start_with(&[])
+    }
+
+    fn start_with(variables: &[(&str, &str)]) -> Self {
+        let mut server = Server::start(variables);
         let folder = server.folder().join("client");
         server.set_variable("ROOKERY_CLIENT_FOLDER", folder.to_str().unwrap());
         Self { server }
