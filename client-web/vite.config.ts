@@ -9,7 +9,9 @@ import { worker } from "./worker.js";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 
-const alias = { "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"), "@rookery/sdk": here("sdk/src/index.ts") };
+const alias = {
+  "@rookery/sdk/encryption": here("sdk/src/encryption/index.ts"), "@rookery/sdk/signin": here("sdk/src/signin/index.ts"), "@rookery/sdk": here("sdk/src/index.ts"),
+};
 
 const application = (): UserConfig => ({
   root: here("app"),

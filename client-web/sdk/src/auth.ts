@@ -5,6 +5,9 @@
  * A user of an embedding product has no refresh token: each access token is exchanged for a new token from the product.
  */
 import { socketUrl } from "./address.js";
+import type {
+  AccountOptions, AuthEvents, AuthOptions, CheckedInvite, DeviceFields, LiveSession, Registration, RegistrationPolicy, RequestOptions, Session, SignedOutReason,
+} from "./authtypes.js";
 import { REFRESH_MS, REQUEST_MS, STALLED_MS, within } from "./deadline.js";
 import { checkOrigin } from "./diagnosis.js";
 import { Emitter } from "./emitter.js";
@@ -12,7 +15,7 @@ import { timeOfDay, type Channel, type Platform } from "./platform.js";
 import { hasStatus, Refusal, readAnswer } from "./refusal.js";
 import type { OwnProfile, ServerInfo } from "./resources.js";
 import { fetchToken, tokenFailed, type TokenSource } from "./tokens.js";
-import type { Id, Millis } from "./wire.js";
+import type { Id } from "./wire.js";
 
 /** An access token is refreshed when less than this share of its lifetime is left. */
 const RENEW_PART = 0.2;
@@ -31,101 +34,6 @@ const NEVER = 8e15;
 /** Longest wait of a timer. One of more than 2^31 ms, 25 days, would run at once. */
 const LONGEST_TIMER_MS = 2e9;
 
-/** The server's answer to a sign-in. */
-export interface Session {
-  user: OwnProfile;
-  /** Empty with the token of a bot. */
-  device: Id;
-  access_token: string;
-  expires_at: Millis;
-  /** Missing where it is in a cookie. */
-  refresh_token?: string;
-  /**
-   * Proves at the next sign-in that this device was signed in before, so that wrong passwords of others don't delay it.
-   * Missing where it is in a cookie.
-   */
-  device_proof?: string;
-  /** Older servers omit this field, and so does the session of a bot. */
-  server?: ServerInfo;
-}
-
-/** A session, with the times of day at which its access token has to be refreshed and expires, by the local clock. */
-export interface LiveSession extends Session {
-  renewAt: number;
-  endsAt: number;
-}
-
-export type SignedOutReason = "asked" | "ended" | "other_user";
-
-export interface AuthEvents {
-  /** A new session, or the same with a new access token. */
-  session: LiveSession;
-  signed_out: { reason: SignedOutReason };
-  /** A `TokenSource` has failed, or its token could not be exchanged. */
-  refresh_failed: Refusal;
-}
-
-/** A new account. */
-export interface Registration {
-  name: string;
-  password: string;
-  email?: string;
-  full_name?: string;
-  /** The name that others see. Default: `name`. */
-  display_name?: string;
-  /** An invitation link, if the server needs one. The new user also joins the rooms of the link. */
-  invite?: { room: Id; secret: string };
-  /** The last part of the server's setup link. It makes the new user the administrator. */
-  setup_token?: string;
-  /** Joins the rooms that the administrators have chosen for newcomers. */
-  join_default_rooms?: boolean;
-}
-
-/** An invitation link with which an account can be created. */
-export interface CheckedInvite {
-  expires_at: Millis;
-  /** The display name of its creator. */
-  invited_by?: string;
-}
-
-/** Who may create an account: everybody, people with an invitation link, or nobody. */
-export type RegistrationPolicy = "open" | "invited" | "closed";
-
-/** What the server offers to people without a session. */
-export interface AccountOptions {
-  registration: RegistrationPolicy;
-  /** Whether the server sends mail, so that people can reset a forgotten password. */
-  mail: boolean;
-  /** Older servers omit this field. */
-  server?: ServerInfo;
-}
-
-export interface AuthOptions {
-  /** Address of the server without a slash at the end; empty for the origin of the page. */
-  server: string;
-  /** Name of the client. With `web`, the server keeps the refresh token in a cookie where that is possible. */
-  client: string;
-  deviceLabel?: string;
-  /** Without a cookie: the refresh token of an earlier page or process. */
-  refreshToken?: string | undefined;
-  /** Without a cookie: the `device_proof` of an earlier session. */
-  deviceProof?: string | undefined;
-  /** Instead of a sign-in: the token of a bot, or the source of a user's tokens. */
-  token?: string | TokenSource | undefined;
-  /** Earlier sessions whose encryption keys are stored here. */
-  resumable?(): Promise<Id[]> | undefined;
-}
-
-/** How a request differs from the others. */
-export interface RequestOptions<T> {
-  headers?: Record<string, string>;
-  /** Longest wait for the answer. */
-  ms?: number;
-  interrupt?: AbortSignal;
-  /** Reads the answer. Default: `standard`, which returns its JSON or throws its error. */
-  read?(response: Response, standard: (response: Response) => Promise<T>): Promise<T>;
-}
-
 /** See the top of this file. */
 export class Auth extends Emitter<AuthEvents> {
   #session: LiveSession | null = null;
@@ -138,7 +46,7 @@ export class Auth extends Emitter<AuthEvents> {
   #deviceProof: string | undefined;
   /** Whether the user signs out or has done so, and nobody has signed in since. */
   #leaving = false;
-  /** The user of the last session, also after it has ended. Only `signIn`, `register` and a `TokenSource` change the user. */
+  /** The user of the last session, also after it has ended. Only a sign-in, `register` and a `TokenSource` change the user. */
   #user: Id | undefined;
   /** Whether the session has ended because the cookie now belongs to another user. */
   #isDisplaced = false;
@@ -169,18 +77,30 @@ export class Auth extends Emitter<AuthEvents> {
     return this.#session;
   }
 
+  /** How this device introduces itself to the server. */
+  get device(): Omit<DeviceFields, "resume"> {
+    const { deviceLabel } = this.options;
+    return { client: this.#client, ...(deviceLabel && { device_label: deviceLabel }) };
+  }
+
   /** Milliseconds until the access token should be refreshed. */
   get renewIn(): number {
     return Math.min(LONGEST_TIMER_MS, Math.max(0, this.#renewAt - this.platform.clock.now()));
   }
 
   register(account: Registration): Promise<LiveSession> {
-    return this.#enter("/v1/accounts", account);
+    return this.#enter(() => this.#call("POST", "/v1/accounts", { ...account, ...this.device }));
   }
 
   /** `name`: the account's name, or its confirmed e-mail address. */
-  async signIn(name: string, password: string): Promise<LiveSession> {
-    return this.#enter("/v1/sessions", { name, password, device_proof: this.#deviceProof || undefined, resume: await this.options.resumable?.() });
+  signIn(name: string, password: string): Promise<LiveSession> {
+    return this.signInWith((device, device_proof) => this.#call("POST", "/v1/sessions", { name, password, device_proof, ...device }));
+  }
+
+  /** For `@rookery/sdk/signin`: adopts the session that `request` gets from the server. */
+  async signInWith(request: (device: DeviceFields, deviceProof: string | undefined) => Promise<Session>): Promise<LiveSession> {
+    const resume = await this.options.resumable?.();
+    return this.#enter(() => request({ ...this.device, ...(resume && { resume }) }, this.#deviceProof || undefined));
   }
 
   /** Asks the server who may create an account. */
@@ -349,13 +269,14 @@ export class Auth extends Emitter<AuthEvents> {
     }
   }
 
-  async #enter(path: string, body: object): Promise<LiveSession> {
-    const { deviceLabel } = this.options;
+  /** As `ask`, but without an access token. */
+  askAnonymously<T>(method: string, path: string, body?: unknown, options?: RequestOptions<T>): Promise<T> {
+    return this.#call(method, path, body, undefined, options);
+  }
+
+  async #enter(request: () => Promise<Session>): Promise<LiveSession> {
     this.open();
-    const answer = await this.#call<Session>("POST", path, {
-      ...body, client: this.#client, ...(deviceLabel && { device_label: deviceLabel }),
-    });
-    return this.#adopt(this.#timed(answer), true);
+    return this.#adopt(this.#timed(await request()), true);
   }
 
   /** Runs `work` while no other tab refreshes, or after `TURN_MS`: refreshing twice does no harm, waiting forever does. */

@@ -1,5 +1,6 @@
 /** The client as its own parts see it. They depend on this interface instead of the class in `rookery.ts`, which imports them. */
-import type { Auth, LiveSession, SignedOutReason } from "./auth.js";
+import type { Auth } from "./auth.js";
+import type { LiveSession, SignedOutReason } from "./authtypes.js";
 import type { Connection, ConnectionState } from "./connection.js";
 import type { Emitter } from "./emitter.js";
 import type { Message } from "./messages.js";

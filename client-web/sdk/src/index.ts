@@ -9,16 +9,17 @@
  * `rest`, `resources` and `integrations` (the REST API and its types) ·
  * `rooms` (their list) · `entries` (the loop for bots) · `client` and `rookery` (put all together) · `node` (the entry in Node) ·
  * `bot` (the entry `@rookery/sdk/bot`: answers each message exactly once) · `encryption/` (the entry `@rookery/sdk/encryption`) ·
- * `backend/` (the entry `@rookery/sdk/backend`) · `react/` (the entry `@rookery/sdk/react`).
+ * `backend/` (the entry `@rookery/sdk/backend`) · `react/` (the entry `@rookery/sdk/react`) · `signin/` (the entry `@rookery/sdk/signin`).
  */
 export * from "./wire.js";
 export { decodeServer, decodeClient, DecodeError } from "./decode.js";
 export { Rookery, type RookeryOptions } from "./rookery.js";
 export type { RookeryEvents } from "./client.js";
 export type { PendingMessage } from "./pendinglist.js";
-export {
-  Auth, type AccountOptions, type CheckedInvite, type Session, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason,
-} from "./auth.js";
+export { Auth } from "./auth.js";
+export type {
+  AccountOptions, CheckedInvite, Session, LiveSession, Provider, Registration, RegistrationPolicy, SignedOutReason, SignInOptions,
+} from "./authtypes.js";
 export type { TokenSource } from "./tokens.js";
 export { Connection, type ConnectionState } from "./connection.js";
 export { People } from "./people.js";
@@ -37,7 +38,7 @@ export type { Message, Person, Quote, Reaction } from "./messages.js";
 export type { DataOf, OwnData, WithOwnData } from "./owndata.js";
 export { Timelines } from "./timelines.js";
 export { emptyTimeline, hasOlder, lastSeq, reduceTimeline, type Timeline, type Hole } from "./timeline.js";
-export { Refusal } from "./refusal.js";
+export { Refusal, type SecondFactorNeeded } from "./refusal.js";
 export { Rest } from "./rest.js";
 export type {
   Device, DigestChoice, EmailState, FollowedThread, FoundMessage, FoundMessages, InboxItem, Invite, InvitePreview, List, Member, MessageReport, MyRoom, NewInvite,

@@ -12,6 +12,8 @@ export type Notice =
   | { type: "report" }
   /** A link was created with which its holder can choose the user's password. */
   | { type: "reset_link"; by?: string }
+  /** The user's passkeys, TOTP secret and recovery codes were removed. */
+  | { type: "second_factor_reset"; by?: string }
   /** The user's rooms, bots and webhooks were given to another user. */
   | { type: "hand_over"; by?: string; to: string };
 
@@ -21,6 +23,6 @@ export function noticeOf({ from, body }: Pick<Entry, "from" | "body">): Notice |
   const { type, by, to } = Object(body?.["notice"]) as Record<string, unknown>;
   const actor = typeof by === "string" ? { by } : {};
   if (type === "report") return { type };
-  if (type === "reset_link") return { type, ...actor };
+  if (type === "reset_link" || type === "second_factor_reset") return { type, ...actor };
   return type === "hand_over" && typeof to === "string" ? { type, to, ...actor } : null;
 }

@@ -1,9 +1,19 @@
 /** The error with which requests fail. */
 import type { ErrorCode } from "./wire.js";
 
+/** What a sign-in needs besides the password. */
+export interface SecondFactorNeeded {
+  /** What the account has. Empty if it has to set up a factor first. */
+  factors: ("totp" | "passkey" | "recovery_code")[];
+  /** For that set-up. */
+  setup_token?: string;
+}
+
 /** The server has refused a request, or could not be reached: then `code` is `unreachable`. */
 export class Refusal extends Error {
   override name = "Refusal";
+  /** The problem's `second_factor`: the password was right, but is not enough. Continue with `@rookery/sdk/signin`. */
+  declare secondFactor?: SecondFactorNeeded;
   constructor(
     readonly code: ErrorCode,
     message: string,
@@ -25,11 +35,13 @@ export const isRoomGone = (code: ErrorCode): boolean => code === "not_a_member" 
 export async function readAnswer<T>(response: Response): Promise<T> {
   if (response.ok) return (response.status === 204 ? undefined : await response.json()) as T;
   const problem = (await response.json().catch(() => ({}))) as Record<string, unknown>;
-  throw new Refusal(
+  const refusal = new Refusal(
     (problem["code"] as ErrorCode | undefined) ?? (response.status === 401 ? "unauthenticated" : "other"),
     String(problem["detail"] ?? problem["title"] ?? `HTTP ${response.status}`),
     response.status,
     problem["retry_after_ms"] as number | undefined,
     (problem["fields"] as { field: string; message: string }[] | undefined) ?? [],
   );
+  if (problem["second_factor"]) refusal.secondFactor = problem["second_factor"] as SecondFactorNeeded;
+  throw refusal;
 }

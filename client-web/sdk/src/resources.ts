@@ -51,6 +51,8 @@ export interface Permissions {
   invite: boolean;
   create_rooms: boolean;
   create_bots: boolean;
+  /** The account has to set up a second factor. Otherwise the session expires at its next refresh. */
+  needs_second_factor?: boolean;
 }
 /** The name and look that the administrators have given the server. */
 export interface ServerInfo {

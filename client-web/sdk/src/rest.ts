@@ -50,7 +50,7 @@ export class Rest {
   email = () => this.ask<EmailState>("GET", "/v1/me/email");
   /**
    * Mails a link to the address. Opening the link replaces the current address; an empty text removes it.
-   * Without a password it only sends another link to the current address.
+   * Another address than the current one needs the password, or a confirmation by `@rookery/sdk/signin`.
    */
   changeEmail = (email: string, password?: string) => this.ask<EmailState>("PUT", "/v1/me/email", { email, ...(password && { password }) });
   /** Chooses mails about unread messages. Needs a confirmed address. */

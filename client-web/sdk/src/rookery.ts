@@ -1,7 +1,8 @@
 /** The client that applications use. It connects the other parts. */
 import { serverUrl, socketUrl } from "./address.js";
 import { askWhere } from "./advice.js";
-import { Auth, otherUser, type LiveSession, type Registration, type RegistrationPolicy, type SignedOutReason } from "./auth.js";
+import { Auth, otherUser } from "./auth.js";
+import type { LiveSession, Registration, RegistrationPolicy, SignedOutReason } from "./authtypes.js";
 import type { Client, RookeryEvents } from "./client.js";
 import { Connection } from "./connection.js";
 import { Conversations } from "./conversations.js";

@@ -2,7 +2,7 @@
  * The way of one file to the server, by the tus protocol: in parts, and after a broken connection from where it was, on
  * whichever server. Then it waits until the server has looked at the file.
  */
-import type { RequestOptions } from "./auth.js";
+import type { RequestOptions } from "./authtypes.js";
 import { backoff } from "./backoff.js";
 import type { FileInfo, Upload } from "./fileinfo.js";
 import { plainPayload, type Payload } from "./payload.js";

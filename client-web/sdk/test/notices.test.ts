@@ -6,6 +6,7 @@ const sent = (notice: unknown, from = NOTICES_BOT) => noticeOf({ from, body: { t
 test("only the server's bot sends notices", () => {
   const notice = { type: "reset_link", by: "ada" };
   expect(sent(notice)).toEqual(notice);
+  expect(sent({ type: "second_factor_reset" })).toEqual({ type: "second_factor_reset" });
   expect(sent(notice, "b".repeat(32))).toBeNull();
 });
 

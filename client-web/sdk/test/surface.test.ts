@@ -22,7 +22,7 @@ function surface(): Set<string> {
   const { fileNames, options } = ts.parseJsonConfigFileContent(config.config, ts.sys, here(".."));
   const program = ts.createProgram(fileNames, options);
   const checker = program.getTypeChecker();
-  const entries = ["index", "bot", "encryption/index", "backend/index", "react/index"]
+  const entries = ["index", "bot", "encryption/index", "backend/index", "react/index", "signin/index"]
     .map((name) => checker.getSymbolAtLocation(program.getSourceFile(here(`../src/${name}.ts`))!)!);
   const lines = new Set<string>();
 

@@ -45,6 +45,11 @@ test("Node finds the entry for bots", async () => {
   expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
 });
 
+test("Node finds the entry for other ways to sign in", async () => {
+  const script = ways.map((way) => `import * as ${way} from "${way}/signin"; console.log(typeof ${way}.SignInFlows);`);
+  expect(await run(project, "node", "--input-type=module", "--eval", script.join("\n"))).toBe("function\n".repeat(ways.length));
+});
+
 test("the entry for backends signs tokens, in Node without a global `crypto` and where there is nothing of Node", async () => {
   const sign = `console.log((await new Backend("localhost", "rkk_shop_${"k".repeat(48)}").token(42)).split(".").length);`;
   const script = ways.map((way) => `{ const { Backend } = await import("${way}/backend"); ${sign} }`);

@@ -1,5 +1,6 @@
 /** Stands between the client and the server, so that the rest of the client has only entries in the clear. */
-import { deviceOfToken, type SignedOutReason } from "../auth.js";
+import { deviceOfToken } from "../auth.js";
+import type { SignedOutReason } from "../authtypes.js";
 import { defined } from "../defined.js";
 import type { Upload } from "../fileinfo.js";
 import type { Payload } from "../payload.js";

@@ -1,5 +1,5 @@
 /** The library and the storage of one sign-in, and the rooms that it has ever known as encrypted. */
-import type { LiveSession, SignedOutReason } from "../auth.js";
+import type { LiveSession, SignedOutReason } from "../authtypes.js";
 import { within } from "../deadline.js";
 import { Refusal } from "../refusal.js";
 import type { Id } from "../wire.js";
