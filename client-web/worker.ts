@@ -160,7 +160,7 @@ function withImports(bundle: Rollup.OutputBundle, names: string[]): Set<string> 
 /** Scripts that are loaded later than the page, but have to be there without a connection. */
 const OFFLINE = ["Shell", "Viewer"];
 /** Styles that few users need. They are loaded with their scripts, and not in advance. */
-const RARE_STYLES = /^assets\/(encryption|AdminPage|Setup|Welcome|TeamLink)-/;
+const RARE_STYLES = /^assets\/(encryption|AdminPage|Setup|Welcome|TeamLink|signin|proof)-/;
 
 /** `extra`: files from the public folder. */
 export function worker(extra: string[]): Plugin {

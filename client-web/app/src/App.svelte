@@ -7,10 +7,14 @@
   import { reason } from "./lib/reasons.js";
   import { isMailLink, router } from "./lib/route.svelte.js";
   import { settings } from "./lib/settings.svelte.js";
-  import { loadShell } from "./lib/shell.js";
+  import { loadShell, loadSignIn } from "./lib/shell.js";
   import MailLink from "./MailLink.svelte";
+  import Entrance from "./parts/Entrance.svelte";
   import Logo from "./parts/Logo.svelte";
   import SignIn from "./SignIn.svelte";
+
+  /** `isPopup`: this window has passed a provider's response to another one, and the browser may refuse to close it. */
+  let { isPopup }: { isPopup: boolean } = $props();
 
   const roomName = $derived.by(() => {
     const room = router.current.page === "room" && chat.phase === "ready" && chat.room(router.current.room);
@@ -48,6 +52,10 @@
     if (isUnnamedServer && account.get(UNFINISHED_SETUP)) router.replace("#/setup");
   });
   const loadSetup = async () => (await loadShell()).loadSetup();
+
+  let isSetupHeld = $state(false);
+  const needsFactor = $derived(chat.phase === "ready" && (chat.permissions.needs_second_factor || isSetupHeld));
+  const isAboutSignIn = $derived(route.page === "sso" || route.page === "sign-in" ? chat.phase !== "starting" : needsFactor || (route.page === "device" && chat.phase === "ready"));
 </script>
 
 {#snippet starting(error?: string)}
@@ -60,8 +68,17 @@
   </main>
 {/snippet}
 
-{#if isMailLink(route)}
+{#if isPopup}<Entrance title={t.closeWindow}><p class="soft">{t.continueInOpener}</p></Entrance>
+{:else if isMailLink(route)}
   {#key route}<MailLink {route} />{/key}
+{:else if isAboutSignIn}
+  {#await loadSignIn()}{@render starting()}
+  {:then { DeviceApproval, ProviderReturn, RequiredSetup, SignInLink }}
+    {#if route.page === "sso"}{#key route}<ProviderReturn {route} />{/key}
+    {:else if route.page === "sign-in"}{#key route}<SignInLink token={route.token} />{/key}
+    {:else if needsFactor}<RequiredSetup onhold={(isHeld) => (isSetupHeld = isHeld)} />
+    {:else if route.page === "device"}{#key route}<DeviceApproval given={route.code} />{/key}{/if}
+  {:catch}{@render starting(t.reasons["unreachable"])}{/await}
 {:else if route.page === "setup" && (route.token ? chat.phase !== "starting" : chat.me)}
   {#await loadSetup()}{@render starting()}{:then { default: Setup }}<Setup token={route.token} />{:catch}{@render starting(t.reasons["unreachable"])}{/await}
 {:else if chat.phase === "ready"}
@@ -71,4 +88,5 @@
 
 <style>
   main { display: grid; place-content: center; justify-items: center; gap: var(--s4); height: 100%; }
+  p { text-align: center; }
 </style>

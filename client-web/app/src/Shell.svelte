@@ -6,6 +6,7 @@
   });
   /** From here for the same reason. */
   export const loadSetup = () => import("./setup/Setup.svelte");
+  export const loadSignIn = () => import("./signin/signin.js");
 </script>
 
 <script lang="ts">

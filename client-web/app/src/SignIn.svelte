@@ -1,18 +1,19 @@
 <script lang="ts">
-  import { Refusal, type AccountOptions, type CheckedInvite } from "@rookery/sdk";
+  import { Refusal, type AccountOptions, type CheckedInvite, type SecondFactorNeeded } from "@rookery/sdk";
   import { Attempt } from "./lib/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
   import { isolated } from "./lib/direction.js";
   import { isForServer, router } from "./lib/route.svelte.js";
   import { t } from "./lib/language.svelte.js";
-  import { fieldsOf } from "./lib/reasons.js";
-  import { loadShell } from "./lib/shell.js";
+  import { fieldsOf, reason } from "./lib/reasons.js";
+  import { loadSignIn } from "./lib/shell.js";
   import ForgotPassword from "./ForgotPassword.svelte";
   import Entrance from "./parts/Entrance.svelte";
   import Failure from "./parts/Failure.svelte";
   import PasswordField from "./parts/PasswordField.svelte";
   import StorageNote from "./parts/StorageNote.svelte";
   import RegistrationForm from "./RegistrationForm.svelte";
+  import SignInButtons from "./SignInButtons.svelte";
 
   let chosen = $state<"in" | "new">();
   let name = $state("");
@@ -23,6 +24,10 @@
   let options = $state.raw<AccountOptions>();
   let isForgotten = $state(false);
   const policy = $derived(options?.registration);
+  const hasPasswords = $derived(options?.sign_in?.passwords ?? true);
+  const hasProviders = $derived(!!options?.sign_in?.providers.length);
+  /** Set after a password that was right, but is not enough. */
+  let step = $state.raw<{ needed: SecondFactorNeeded; Page: Awaited<ReturnType<typeof loadSignIn>>["SecondStep"] }>();
 
   const route = $derived(router.current);
   const link = $derived(route.page === "invite" ? { room: route.room, secret: route.secret } : undefined);
@@ -32,7 +37,7 @@
   const invite = $derived(checked === "dead" ? undefined : link);
   const mayRegister = $derived(policy === "open" || (policy === "invited" && !!invite));
   // Whoever has signed in in this browser before wants to do it again; a stranger has no account yet.
-  const mode = $derived(mayRegister ? (chosen ?? (chat.isKnown && !isServerLink ? "in" : "new")) : "in");
+  const mode = $derived(mayRegister ? (chosen ?? ((chat.isKnown && !isServerLink) || route.page === "device" ? "in" : "new")) : "in");
 
   // Without an answer, the form is shown: the server decides anyway.
   chat.accountOptions().then((told) => (options = told), () => (options = { registration: "open", mail: false }));
@@ -48,7 +53,7 @@
 
   // Once this page can be read, the rest of the application may take the network and the processor.
   $effect(() => {
-    if (policy) requestAnimationFrame(() => setTimeout(() => loadShell().catch(() => {})));
+    if (policy) requestAnimationFrame(() => setTimeout(() => loadSignIn().catch(() => {})));
   });
 
   const title = $derived.by(() => {
@@ -56,6 +61,7 @@
     return chat.server.name ? t.signInTo(isolated(chat.server.name)) : t.welcomeBack;
   });
   const lead = $derived.by(() => {
+    if (route.page === "device") return t.signInForDevice;
     // A closed server accepts no link for new accounts, but a link to a room still works after signing in.
     if (link && !isServerLink && policy === "closed") return t.invitedToRoom;
     if (!invite || !mayRegister) return mode === "in" ? t.continueWhere : t.onlyNameAndPassword;
@@ -64,7 +70,16 @@
     return inviter ? t.invitedToServerBy(isolated(inviter)) : t.invitedToServer;
   });
 
-  const submit = attempt.submit(() => chat.signIn(name.trim(), password));
+  const submit = attempt.submit(async () => {
+    try {
+      await chat.enter(() => chat.rookery.signIn(name.trim(), password));
+    } catch (error) {
+      const needed = (error as Refusal).secondFactor;
+      if (!needed) throw error;
+      step = { needed, Page: (await loadSignIn()).SecondStep };
+    }
+  });
+  const why = (error: unknown) => (hasProviders && (error as Refusal).code === "forbidden" ? t.onlyThroughProvider : reason(error));
 
   function change(to: "in" | "new") {
     chosen = to;
@@ -73,12 +88,15 @@
   }
 </script>
 
+{#if step}<step.Page name={name.trim()} {password} needed={step.needed} options={options?.sign_in} onclose={() => ([step, password] = [undefined, ""])} />
+{:else}
 <!-- Until the server has said who may register, nobody knows which form is the right one. -->
 <Entrance {title} {lead} waiting={!policy || checked === "checking"}>
   {#if checked === "dead" && policy !== "closed"}<p class="note danger" role="alert">{policy === "open" ? t.deadLinkButOpen : t.deadLink}</p>{/if}
   {#if chat.areKeysKept}<p class="note" role="status">{t.signedOutWithKeys}</p>
   {:else if chat.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
   <StorageNote />
+  {#if options?.sign_in}<SignInButtons options={options.sign_in} />{/if}
   {#if mayRegister}
     <div class="modes" role="group" aria-label={t.signInOrCreate}>
       <button type="button" aria-pressed={mode === "new"} onclick={() => change("new")}>{t.createAccount}</button>
@@ -87,7 +105,7 @@
   {/if}
   {#if mode === "new"}<RegistrationForm link={invite ? { invite } : {}} ondead={() => (checked = "dead")} />
   {:else if isForgotten}<ForgotPassword typed={name} hasMail={!!options?.mail} onclose={() => (isForgotten = false)} />
-  {:else}
+  {:else if hasPasswords}
     <form class="form" onsubmit={submit}>
       <div class="field">
         <label for="name">{options?.mail ? t.nameOrEmail : t.userName}</label>
@@ -95,14 +113,15 @@
         {#if about("name")}<small class="error" role="alert">{about("name")}</small>{/if}
       </div>
       <PasswordField bind:value={password} error={about("password")} />
-      <Failure error={!fields.length && attempt.failure} />
+      <Failure error={!fields.length && attempt.failure} {why} />
       <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : t.signIn}</button>
       <button class="link" type="button" onclick={() => (isForgotten = true)}>{t.forgotPassword}</button>
     </form>
   {/if}
-  {#if policy === "invited" && !link}<p class="soft tiny hint">{t.needsInvitation}</p>
-  {:else if policy === "closed" && isServerLink}<p class="note" role="status">{t.registrationClosed}</p>{/if}
+  {#if policy === "invited" && !link && !hasProviders}<p class="soft tiny hint">{t.needsInvitation}</p>
+  {:else if policy === "closed" && isServerLink && !hasProviders}<p class="note" role="status">{t.registrationClosed}</p>{/if}
 </Entrance>
+{/if}
 
 <style>
   .modes { display: grid; grid-template-columns: 1fr 1fr; gap: 3px; padding: 3px; border-radius: var(--radius-l); background: var(--side); }

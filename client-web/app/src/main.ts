@@ -4,6 +4,7 @@ import "./app.css";
 import { chat } from "./lib/chat.svelte.js";
 import { guardInputMethods } from "./lib/keys.js";
 import { language } from "./lib/language.svelte.js";
+import { returnToOpener } from "./lib/providerwindow.js";
 import { settings } from "./lib/settings.svelte.js";
 import { loadShell } from "./lib/shell.js";
 
@@ -11,10 +12,12 @@ import { loadShell } from "./lib/shell.js";
 const PATIENCE_MS = 500;
 
 guardInputMethods();
-const begun = chat.begin();
-if (chat.phase === "starting") {
+// A window that is about to close must not refresh the session.
+const isPopup = returnToOpener();
+const begun = isPopup || chat.begin();
+if (!isPopup && chat.phase === "starting") {
   const late = new Promise((resolve) => setTimeout(resolve, PATIENCE_MS));
   await Promise.race([late, Promise.all([loadShell(), begun]).catch(() => {})]);
 }
 await language.choose(settings.language);
-mount(App, { target: document.getElementById("app")! });
+mount(App, { target: document.getElementById("app")!, props: { isPopup } });

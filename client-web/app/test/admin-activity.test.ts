@@ -35,6 +35,7 @@ test.each<[Partial<ActivityEntry>, string]>([
   [{ ...BY_ADA, action: "settings.changed", subject: "inviters later" }, "[Ada] changed the server's settings: who can invite, later."],
   [{ ...BY_ADA, action: "account.renamed", detail: "bob", user_name: "{actor}" }, "[Ada] renamed [{actor}], whose user name was [bob]."],
   [{ action: "account.renamed", detail: "by the operator", user_name: "Bob" }, "The operator changed the display name of [Bob]."],
+  [{ ...BY_ADA, action: "account.second_factor_added", subject: ADA, detail: "totp" }, "[Ada] added an authenticator app as a second factor."],
   [{ action: "session.refused", subject: "bob", address: "127.0.0.1" }, "A visitor failed to sign in as [bob]."],
   [{ ...BY_ADA, action: "room.painted", subject: "ops" }, "[Ada] performed the action [room.painted] on [ops]."],
 ])("an entry is a sentence: %#", (entry, sentence) => {

@@ -18,6 +18,7 @@
   import Reports from "./reports/Reports.svelte";
   import Rooms from "./rooms/Rooms.svelte";
   import Settings from "./settings/Settings.svelte";
+  import Providers from "./sso/Providers.svelte";
 
   /** `onclose` returns to the room that was open before. */
   let { route, onclose }: { route: AdminRoute; onclose: () => void } = $props();
@@ -42,6 +43,7 @@
   {:else if section === "reports"}<Reports />
   {:else if section === "rooms"}<Rooms id={route.id} />
   {:else if section === "settings"}<Settings />
+  {:else if section === "sso"}<Providers />
   {:else if section === "health"}<Health />
   {:else if section === "activity"}<Activity />
   {:else if section === "backends"}<Backends />

@@ -1,6 +1,7 @@
 /** What the sections of the page share. */
 import type { Id } from "@rookery/sdk";
 import { chat } from "../lib/chat.svelte.js";
+import type { Password } from "../signin/proof.svelte.js";
 import { Paged } from "./paged.js";
 import type { Report } from "./resources.js";
 
@@ -12,9 +13,10 @@ export interface Question {
   /** The word on the button. */
   act: string;
   isDangerous?: boolean;
+  /** The user has to confirm with their password, a passkey or their provider. */
   needsPassword?: boolean;
   /** Returns the notice of its success, if it needs one. */
-  run: (password: string) => Promise<string | void>;
+  run: (password: Password) => Promise<string | void>;
 }
 
 /** A person or room that was chosen from a list. */

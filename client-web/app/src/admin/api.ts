@@ -1,9 +1,11 @@
 /** The REST routes for administrators. They are not in the SDK, which every user loads. `password` is the caller's own. */
 import { filesOf, type Id, type List, type Millis, type Seq } from "@rookery/sdk";
+import type { ProviderCheck, SignInMethods } from "@rookery/sdk/signin";
 import { chat } from "../lib/chat.svelte.js";
+import type { Password } from "../signin/proof.svelte.js";
 import type { Cursor } from "./paged.js";
 import type {
-  Account, AccountDetails, ActivityEntry, ActivityFilter, AdminRoom, Backend, DailyUsage, HandOver, Health, Integration, Invitation,
+  Account, AccountDetails, ActivityEntry, ActivityFilter, AdminRoom, Backend, ConfiguredProvider, DailyUsage, HandOver, Health, Integration, Invitation,
   InvitationRequest, KeyRequest, Report, ReportedFile, ResetLink, Retention, RoomName, Settings, SettingsChange, StorageUse,
 } from "./resources.js";
 
@@ -24,13 +26,16 @@ export const api = {
   disable: (user: Id) => ask("POST", `admin/users/${user}/disable`),
   enable: (user: Id) => ask("POST", `admin/users/${user}/enable`),
   signOut: (user: Id) => ask("POST", `admin/users/${user}/sign-out`),
-  erase: (user: Id, password: string) => ask("POST", `admin/users/${user}/erase`, { password }),
-  handOver: (user: Id, to: Id, password: string) => ask<HandOver>("POST", `admin/users/${user}/hand-over`, { to, password }),
-  setRole: (user: Id, administrator: boolean, password: string) => ask("PUT", `admin/users/${user}/role`, { administrator, password }),
+  erase: (user: Id, password: Password) => ask("POST", `admin/users/${user}/erase`, { password }),
+  handOver: (user: Id, to: Id, password: Password) => ask<HandOver>("POST", `admin/users/${user}/hand-over`, { to, password }),
+  setRole: (user: Id, administrator: boolean, password: Password) => ask("PUT", `admin/users/${user}/role`, { administrator, password }),
   setGuest: (user: Id, isGuest: boolean) => ask(isGuest ? "PUT" : "DELETE", `admin/users/${user}/guest`),
+  signInMethods: (user: Id) => ask<SignInMethods>("GET", `admin/users/${user}/sign-in`),
+  resetSecondFactor: (user: Id, password: Password) => ask("POST", `admin/users/${user}/reset-second-factor`, { password }),
+  unlink: (user: Id, password: Password) => ask("POST", `admin/users/${user}/unlink`, { password }),
 
   resetLinks: () => ask<List<ResetLink>>("GET", "admin/reset-links"),
-  createResetLink: (user: Id, password: string) => ask<{ url: string; expires_at: Millis }>("POST", `admin/users/${user}/reset-link`, { password }),
+  createResetLink: (user: Id, password: Password) => ask<{ url: string; expires_at: Millis }>("POST", `admin/users/${user}/reset-link`, { password }),
   revokeResetLink: (user: Id) => ask("DELETE", `admin/users/${user}/reset-link`),
   invitations: (cursor: Cursor) => page<Invitation>("admin/invites", cursor),
   invite: (request: InvitationRequest) => ask<Invitation & { url: string }>("POST", "invites", request),
@@ -50,16 +55,19 @@ export const api = {
   rooms: (q: string, cursor: Cursor) => page<AdminRoom>("admin/rooms", cursor, { q }),
   room: (room: Id) => ask<AdminRoom>("GET", `admin/rooms/${room}`),
   addMember: (room: Id, user: Id) => ask("PUT", `admin/rooms/${room}/members/${user}`),
-  setOwner: (room: Id, user: Id, password: string) => ask("PUT", `admin/rooms/${room}/owner`, { user, password }),
+  setOwner: (room: Id, user: Id, password: Password) => ask("PUT", `admin/rooms/${room}/owner`, { user, password }),
   setArchived: (room: Id, archived: boolean) => ask("PUT", `admin/rooms/${room}/archived`, { archived }),
   /** Without `retention`, the server's default applies. */
-  setRetention: (room: Id, retention: Retention | undefined, password: string) => ask("PUT", `admin/rooms/${room}/retention`, { retention, password }),
-  deleteRoom: (room: Id, password: string) => ask("POST", `admin/rooms/${room}/delete`, { password }),
+  setRetention: (room: Id, retention: Retention | undefined, password: Password) => ask("PUT", `admin/rooms/${room}/retention`, { retention, password }),
+  deleteRoom: (room: Id, password: Password) => ask("POST", `admin/rooms/${room}/delete`, { password }),
 
   settings: () => ask<Settings>("GET", "admin/settings"),
   changeSettings: (change: Partial<SettingsChange>) => ask<Settings>("PATCH", "admin/settings", change),
   setLogo: (picture: Blob) => ask<{ avatar: string }>("PUT", "admin/logo", picture),
   removeLogo: () => ask("DELETE", "admin/logo"),
+
+  providers: () => ask<List<ConfiguredProvider>>("GET", "admin/sso"),
+  testProvider: (provider: string) => ask<{ checks: ProviderCheck[] }>("POST", `admin/sso/${provider}/test`),
 
   health: () => ask<Health>("GET", "admin/health"),
   storage: () => ask<StorageUse>("GET", "admin/storage"),
@@ -74,7 +82,7 @@ export const api = {
 
   backends: () => ask<List<Backend>>("GET", "admin/backends"),
   /** The first key creates its backend. */
-  createKey: (backend: string, request: KeyRequest, password: string) =>
+  createKey: (backend: string, request: KeyRequest, password: Password) =>
     ask<{ key: string }>("POST", `admin/backends/${encodeURIComponent(backend)}/keys`, { ...request, password }),
   revokeKey: (backend: string, id: string) => ask("DELETE", `admin/backends/${backend}/keys/${id}`),
 };

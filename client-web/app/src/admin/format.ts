@@ -27,6 +27,6 @@ export const onThisPage = (url: string): string => location.origin + location.pa
 /** The server's own words say best what is wrong with a field, or what conflicts. */
 export function whyRefused(error: unknown): string {
   const fields = error instanceof Refusal && error.code === "invalid" ? error.fields : [];
-  const text = fields.map(({ field, message }) => (field === "password" ? words.wrongPassword : `${field}: ${message}`)).join(" · ") || reason(error);
+  const text = fields.map(({ field, message }) => `${field}: ${message}`).join(" · ") || reason(error);
   return text.charAt(0).toUpperCase() + text.slice(1);
 }

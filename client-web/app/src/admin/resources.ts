@@ -92,6 +92,8 @@ export interface SettingsChange {
   bot_creators: Who;
   default_rooms: Id[];
   default_rooms_for_api: boolean;
+  /** Which accounts with a password need a second factor. */
+  second_factor: "optional" | Who;
 }
 export interface Settings extends Omit<SettingsChange, "name" | "colour" | "default_rooms"> {
   name?: string;
@@ -105,6 +107,15 @@ export interface Settings extends Omit<SettingsChange, "name" | "colour" | "defa
   retention_step: number;
   mail: boolean;
   files: boolean;
+}
+
+/** An OpenID Connect provider of the configuration, with the URIs that have to be registered there. */
+export interface ConfiguredProvider {
+  name: string;
+  label: string;
+  issuer: string;
+  redirect_uri: string;
+  logout_uri: string;
 }
 
 export interface Integration {

@@ -3,16 +3,14 @@
   import { Attempt } from "../lib/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { moment, t } from "../lib/language.svelte.js";
+  import { loadSignIn } from "../lib/shell.js";
   import Failure from "../parts/Failure.svelte";
   import BlockedPeople from "./BlockedPeople.svelte";
   import ConfirmDialog from "./ConfirmDialog.svelte";
-  import EmailSettings from "./EmailSettings.svelte";
 
-  /** What protects the account: devices, keys, e-mail address, password, and who is blocked. */
+  /** What protects the account: devices, keys, the ways to sign in, and who is blocked. */
   const { rest } = chat.rookery;
   let devices = $state.raw<Device[]>([]);
-  let oldPassword = $state("");
-  let newPassword = $state("");
   let isAsking = $state(false);
   const attempt = new Attempt();
 
@@ -21,14 +19,6 @@
   async function list() {
     devices = (await rest.devices()).items;
   }
-
-  const changePassword = attempt.submit(async () => {
-    if (chat.encryption && !(await chat.encryption.mayChangePassword())) return;
-    await rest.changePassword(oldPassword, newPassword);
-    oldPassword = newPassword = "";
-    await list();
-    attempt.told = t.passwordChanged;
-  });
 
   /** This application names its devices in English. */
   const labelOf = ({ label }: Device): string => label.replace(/^(\w+) on ([\w ]+)$/, (_, browser: string, system: string) => t.browserOn(browser, system)) || t.aDevice;
@@ -50,20 +40,11 @@
     {/each}
   </ul>
   {#if devices.length > 1}<div class="line"><button class="button danger" type="button" onclick={() => (isAsking = true)}>{t.signOutEverywhere}</button></div>{/if}
+  <Failure error={attempt.failure} />
 </section>
 {@render chat.encryption?.keySettings()}
-<EmailSettings />
-<details class="part">
-  <summary>{t.changePassword}</summary>
-  <form class="form" onsubmit={changePassword}>
-    <input class="unseen" type="text" autocomplete="username" value={chat.me?.name} tabindex="-1" aria-hidden="true" readonly />
-    <div class="field"><label for="old-password">{t.currentPassword}</label><input class="input" id="old-password" type="password" autocomplete="current-password" required bind:value={oldPassword} /></div>
-    <div class="field"><label for="new-password">{t.newPassword}</label><input class="input" id="new-password" type="password" autocomplete="new-password" required minlength="8" maxlength="256" bind:value={newPassword} /></div>
-    <div class="line end"><button class="button">{t.change}</button></div>
-  </form>
-</details>
-<p role="status" class="tiny">{attempt.told}</p>
-<Failure error={attempt.failure} />
+{#await loadSignIn() then { SignInSettings }}<SignInSettings onsessionsended={() => attempt.run(list)} />
+{:catch error}<Failure {error} why={() => t.reasons["unreachable"]!} />{/await}
 <BlockedPeople />
 {#if isAsking}
   <ConfirmDialog title={t.askSignOutEverywhere} text={t.askSignOutEverywhereWhy} act={t.signOut} onclose={() => (isAsking = false)}
@@ -73,7 +54,4 @@
 <style>
   li { padding: 0.3rem 0; }
   li .soft { display: block; }
-  p:empty { display: none; }
-  summary { font-weight: 650; cursor: pointer; }
-  details form { margin-top: 0.8rem; }
 </style>

@@ -196,8 +196,9 @@ class Chat {
     void this.#start();
   }
 
-  async signIn(name: string, password: string): Promise<void> {
-    await this.rookery.signIn(name, password);
+  /** Starts the application after `signIn`, which may be any of the SDK's ways to get a session. */
+  async enter(signIn: () => Promise<unknown>): Promise<void> {
+    await signIn();
     await this.#start();
   }
 
@@ -522,7 +523,8 @@ class Chat {
 
 /** Loads the page anew, so that it has nothing of the last user. */
 function restart(): void {
-  location.hash = "";
+  // These pages are not about that user, and the next session needs them.
+  if (!/^#\/(device|sign-in)\b/.test(location.hash)) location.hash = "";
   location.reload();
 }
 

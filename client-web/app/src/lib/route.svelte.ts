@@ -8,7 +8,14 @@ export interface MailLinkRoute {
   secret: string;
 }
 
-export const ADMIN_SECTIONS = ["people", "invitations", "reports", "rooms", "settings", "health", "activity", "integrations", "backends"] as const;
+/** The page to which a provider sends the user back. `response`: its query string. */
+export interface ProviderRoute {
+  page: "sso";
+  provider: string;
+  response: string;
+}
+
+export const ADMIN_SECTIONS = ["people", "invitations", "reports", "rooms", "settings", "sso", "health", "activity", "integrations", "backends"] as const;
 export type AdminSection = (typeof ADMIN_SECTIONS)[number];
 
 /** The page for administrators. Without a section, the page chooses one. `id`: a user or room in that section. */
@@ -29,6 +36,10 @@ export interface RoomRoute {
 export type Route =
   | AdminRoute
   | MailLinkRoute
+  | ProviderRoute
+  | { page: "sign-in"; token: string }
+  /** Approves the sign-in of another device. */
+  | { page: "device"; code?: string }
   | { page: "rooms" }
   /** With the token of the setup link until the administrator's account exists. */
   | { page: "setup"; token?: string }
@@ -42,11 +53,15 @@ const SERVER = "0".repeat(32);
 
 /** The route of a hash; anything unknown is the list of rooms. */
 export function parseRoute(hash: string): Route {
+  const [, provider, response = ""] = /^#\/sso\/(\w+)(?:\?(.*))?$/.exec(hash) ?? [];
+  if (provider) return { page: "sso", provider, response };
   const [page, room, rest, ...more] = hash.replace(/^#\/?/, "").split("/");
   if (page === "room" && room && ID.test(room)) return rest === "thread" ? roomRoute(room, more[1], more[0]) : roomRoute(room, rest);
   if (page === "invite" && room && ID.test(room) && rest) return { page, room, secret: decoded(rest) };
   if ((page === "confirm-email" || page === "reset-password" || page === "end-digest") && room) return { page, secret: decoded(room) };
   if (page === "setup") return room ? { page, token: decoded(room) } : { page };
+  if (page === "sign-in" && room) return { page, token: decoded(room) };
+  if (page === "device") return room ? { page, code: decoded(room) } : { page };
   if (page === "admin") return adminRoute(room, rest);
   return { page: "rooms" };
 }

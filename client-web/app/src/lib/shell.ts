@@ -9,3 +9,6 @@ export function loadShell(): Promise<typeof import("../Shell.svelte")> {
   });
   return loading;
 }
+
+/** Loads the pages and settings for single sign-on and second factors. */
+export const loadSignIn = async () => (await loadShell()).loadSignIn();

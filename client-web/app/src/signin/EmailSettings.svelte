@@ -5,12 +5,16 @@
   import { t } from "../lib/language.svelte.js";
   import { reason } from "../lib/reasons.js";
   import Failure from "../parts/Failure.svelte";
+  import { words } from "../texts/signin.js";
+  import Confirmation from "./Confirmation.svelte";
+  import { own } from "./methods.svelte.js";
+  import { Proof, type Password } from "./proof.svelte.js";
 
   const { rest, auth } = chat.rookery;
   /** Unset where the server sends no mail. */
   let current = $state.raw<EmailState>();
   let email = $state("");
-  let password = $state("");
+  const proof = new Proof("at once");
   const attempt = new Attempt();
   const why = (error: unknown) => (error instanceof Refusal ? (error.fields[0]?.message ?? error.message) : reason(error));
 
@@ -20,10 +24,10 @@
     if ((await auth.accountOptions()).mail) current = await rest.email();
   }
 
-  async function change(to: string, proof?: string) {
-    current = await rest.changeEmail(to, proof);
-    attempt.told = to ? t.linkSentTo(to) : t.saved;
-    email = password = "";
+  async function change(to: string, password?: Password) {
+    current = await rest.changeEmail(to, password);
+    attempt.told = to ? words.linkSentTo(to) : t.saved;
+    email = "";
   }
 
   const changeDigest = (digest: DigestChoice) => attempt.run(async () => {
@@ -34,30 +38,30 @@
 </script>
 
 {#if current}
-  {@const { email: own, confirmed } = current}
+  {@const { email: address, confirmed } = current}
   <section class="form part" aria-labelledby="email-settings">
     <h3 id="email-settings">{t.email}</h3>
     <div class="line">
-      <p class="grow">{own ?? t.noEmail} {#if own}<span class="soft tiny">{confirmed ? t.isConfirmed : t.isNotConfirmed}</span>{/if}</p>
-      {#if own && !confirmed}<button class="button small" type="button" onclick={() => attempt.run(() => change(own))}>{t.sendLink}</button>{/if}
+      <p class="grow">{address ?? t.noEmail} {#if address}<span class="soft tiny">{confirmed ? words.isConfirmed : words.isNotConfirmed}</span>{/if}</p>
+      {#if address && !confirmed}<button class="button small" type="button" onclick={() => attempt.run(() => change(address))}>{t.sendLink}</button>{/if}
     </div>
-    <p class="soft tiny">{t.emailUse}</p>
+    {#if own.hasPassword}<p class="soft tiny">{words.emailUse}</p>{/if}
     {#if current.digest && confirmed}
       <div class="field">
-        <label for="digest">{t.digest}</label>
+        <label for="digest">{words.digest}</label>
         <select class="input" id="digest" value={current.digest} onchange={(event) => changeDigest(event.currentTarget.value as DigestChoice)}>
-          {#each ["off", "rooms", "messages"] as const as choice (choice)}<option value={choice}>{t.digests[choice]}</option>{/each}
+          {#each ["off", "rooms", "messages"] as const as choice (choice)}<option value={choice}>{words.digests[choice]}</option>{/each}
         </select>
       </div>
     {/if}
     <p role="status" class="tiny">{attempt.told}</p>
     <Failure error={attempt.failure} {why} />
     <details>
-      <summary>{t.changeEmail}</summary>
-      <form class="form" onsubmit={attempt.submit(() => change(email.trim(), password))}>
-        <div class="field"><label for="new-email">{t.newEmail}</label><input class="input" id="new-email" type="email" autocomplete="email" maxlength="254" bind:value={email} /></div>
-        <div class="field"><label for="email-password">{t.currentPassword}</label><input class="input" id="email-password" type="password" autocomplete="current-password" required bind:value={password} /></div>
-        <div class="line end"><button class="button">{email.trim() || !own ? t.sendLink : t.removeEmail}</button></div>
+      <summary>{words.changeEmail}</summary>
+      <form class="form" onsubmit={attempt.submit(() => proof.run((password) => change(email.trim(), password)))}>
+        <div class="field"><label for="new-email">{words.newEmail}</label><input class="input" id="new-email" type="email" autocomplete="email" maxlength="254" bind:value={email} /></div>
+        <Confirmation {proof} takesFocus={false} />
+        <div class="line end"><button class="button">{email.trim() || !address ? t.sendLink : words.removeEmail}</button></div>
       </form>
     </details>
   </section>

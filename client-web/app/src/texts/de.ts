@@ -52,6 +52,14 @@ export const de: Texts = {
   signIn: "Anmelden",
   createAccount: "Konto anlegen",
   signInOrCreate: "Anmelden oder ein Konto anlegen",
+  signInWith: (provider) => `Mit ${provider} anmelden`,
+  signInWithPasskey: "Mit Passkey anmelden",
+  or: "oder",
+  noWayIn: "Passwörter sind ausgeschaltet, und es ist kein Anbieter eingerichtet. Frage den Betreiber des Servers.",
+  onlyThroughProvider: "Dieses Konto meldet sich nur über seinen Anbieter an. Nimm den Knopf oben.",
+  signInForDevice: "Melde dich zuerst hier an, und erlaube dann dein anderes Gerät.",
+  closeWindow: "Du kannst dieses Fenster schließen",
+  continueInOpener: "Mach auf der Seite weiter, auf der du begonnen hast.",
   invitedToServer: "Du wurdest eingeladen. Lege ein Konto an, um zu beginnen.",
   invitedToServerBy: (name) => `${name} hat dich eingeladen. Lege ein Konto an, um zu beginnen.`,
   deadLink: "Mit diesem Einladungslink lässt sich kein Konto anlegen. Vielleicht ist er abgelaufen, aufgebraucht oder zurückgezogen. Bitte um einen neuen.",
@@ -502,23 +510,10 @@ export const de: Texts = {
   signOutEverywhere: "Überall abmelden",
   askSignOutEverywhere: "Überall abmelden?",
   askSignOutEverywhereWhy: "Alle deine Geräte werden abgemeldet, auch dieses.",
-  changePassword: "Passwort ändern",
-  currentPassword: "Jetziges Passwort",
   newPassword: "Neues Passwort",
-  change: "Ändern",
-  passwordChanged: "Passwort geändert. Andere Geräte wurden abgemeldet.",
   noEmail: "Keine Adresse",
-  isConfirmed: "(bestätigt)",
-  isNotConfirmed: "(nicht bestätigt)",
-  emailUse: "Mit einer bestätigten Adresse kannst du dich anmelden und ein neues Passwort wählen, wenn du deines vergisst.",
-  digest: "E-Mails über ungelesene Erwähnungen und Direktnachrichten",
-  digests: { off: "Keine", rooms: "Mit den Namen der Räume", messages: "Mit den Nachrichten" },
   endDigest: "Keine E-Mails über ungelesene Nachrichten mehr",
   digestEnded: "Du bekommst keine dieser E-Mails mehr.",
-  changeEmail: "Adresse ändern",
-  newEmail: "Neue Adresse",
-  removeEmail: "Adresse entfernen",
-  linkSentTo: (email) => `Ein Link wurde an ${email} gesendet. Die Adresse zählt, wenn du ihn geöffnet hast.`,
 
   somethingWrong: "Etwas ist schiefgegangen.",
   refused: "Der Server hat sie abgelehnt.",
@@ -602,5 +597,6 @@ function noticeText(notice: Notice): string {
   if (notice.type === "report") return "Eine Nachricht wurde gemeldet.";
   const who = notice.by ? `Admin @${notice.by}` : "Der Betreiber des Servers";
   if (notice.type === "hand_over") return `${who} hat deine Räume, Bots und Webhooks an @${notice.to} übergeben.`;
+  if (notice.type === "second_factor_reset") return `${who} hat deinen zweiten Faktor zurückgesetzt. Richte in den Einstellungen unter „Konto“ einen neuen ein. Wenn du nicht darum gebeten hast, sag sofort einem Admin Bescheid.`;
   return `${who} hat einen Link angelegt, der dein Passwort zurücksetzt. Wer ihn hat, kann dein Konto übernehmen. Wenn du nicht darum gebeten hast, sag sofort einem Admin Bescheid.`;
 }

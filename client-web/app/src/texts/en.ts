@@ -55,6 +55,14 @@ export const en = {
   signIn: "Sign in",
   createAccount: "Create account",
   signInOrCreate: "Sign in or create an account",
+  signInWith: (provider: string) => `Sign in with ${provider}`,
+  signInWithPasskey: "Sign in with a passkey",
+  or: "or",
+  noWayIn: "Passwords are switched off, and no provider is set up. Ask the server's operator.",
+  onlyThroughProvider: "This account signs in only through its provider. Use the button above.",
+  signInForDevice: "Sign in here first, and then approve your other device.",
+  closeWindow: "You can close this window",
+  continueInOpener: "Continue on the page where you began.",
   invitedToServer: "You have been invited. Create an account to begin.",
   invitedToServerBy: (name: string) => `${name} has invited you. Create an account to begin.`,
   deadLink: "This invitation link can't be used to create an account. It may have expired, or been used up or withdrawn. Ask for a new one.",
@@ -525,23 +533,10 @@ export const en = {
   signOutEverywhere: "Sign out everywhere",
   askSignOutEverywhere: "Sign out everywhere?",
   askSignOutEverywhereWhy: "All your devices are signed out, this one too.",
-  changePassword: "Change password",
-  currentPassword: "Current password",
   newPassword: "New password",
-  change: "Change",
-  passwordChanged: "Password changed. Other devices were signed out.",
   noEmail: "No address",
-  isConfirmed: "(confirmed)",
-  isNotConfirmed: "(not confirmed)",
-  emailUse: "With a confirmed address you can sign in, and choose a new password if you forget yours.",
-  digest: "Mails about unread mentions and direct messages",
-  digests: { off: "None", rooms: "With the names of the rooms", messages: "With the messages" },
   endDigest: "Get no more mails about unread messages",
   digestEnded: "You get no more of these mails.",
-  changeEmail: "Change address",
-  newEmail: "New address",
-  removeEmail: "Remove address",
-  linkSentTo: (email: string) => `A link was sent to ${email}. The address counts when you have opened it.`,
 
   // Refusals, by code
   somethingWrong: "Something went wrong.",
@@ -631,6 +626,7 @@ function noticeText(notice: Notice): string {
   if (notice.type === "report") return "A message was reported.";
   const who = notice.by ? `The administrator @${notice.by}` : "The server's operator";
   if (notice.type === "hand_over") return `${who} handed your rooms, bots and webhooks over to @${notice.to}.`;
+  if (notice.type === "second_factor_reset") return `${who} reset your second factor. Set up a new one under “Account” in the settings. If you did not ask for this, tell an administrator at once.`;
   return `${who} created a link that resets your password. Whoever has it can take over your account. If you did not ask for it, tell an administrator at once.`;
 }
 

@@ -22,7 +22,7 @@ const en = {
   },
   goodToKnow: "Good to know",
   essentials: [
-    "Everybody gets a recovery code. If you lose it and all your devices, you may lose your messages: your password can't bring them back.",
+    "Everybody gets a recovery code. If you lose it and all your devices, you may lose your messages: signing in again can't bring them back.",
     "Links get no previews, webhooks don't work, and notifications have no text while the app is closed.",
     "This is a beta: no outside expert has checked this encryption yet.",
   ],
@@ -50,7 +50,7 @@ const en = {
   // The recovery code
   recoveryCode: "Recovery code",
   yourCode: "Your recovery code",
-  codeHelp: "It opens your encrypted messages when you have no signed-in device left. Your password can't do that. Keep it in a password manager or on paper.",
+  codeHelp: "It opens your encrypted messages when you have no signed-in device left. Signing in alone can't do that. Keep it in a password manager or on paper.",
   codeOnce: "Once you have saved it, it is never shown again. Give it to nobody.",
   codeSaved: "I have saved it",
   codeUnsaved: "You have not saved your recovery code yet.",
@@ -218,7 +218,7 @@ const de: typeof en = {
   },
   goodToKnow: "Gut zu wissen",
   essentials: [
-    "Alle bekommen einen Wiederherstellungscode. Verlierst du ihn und alle deine Geräte, sind deine Nachrichten womöglich weg: Dein Passwort holt sie nicht zurück.",
+    "Alle bekommen einen Wiederherstellungscode. Verlierst du ihn und alle deine Geräte, sind deine Nachrichten womöglich weg: Eine neue Anmeldung holt sie nicht zurück.",
     "Links bekommen keine Vorschau, Webhooks funktionieren nicht, und Benachrichtigungen haben bei geschlossener App keinen Text.",
     "Das ist eine Beta: Unabhängige Fachleute haben diese Verschlüsselung noch nicht geprüft.",
   ],
@@ -244,7 +244,7 @@ const de: typeof en = {
 
   recoveryCode: "Wiederherstellungscode",
   yourCode: "Dein Wiederherstellungscode",
-  codeHelp: "Er öffnet deine verschlüsselten Nachrichten, wenn du kein angemeldetes Gerät mehr hast. Dein Passwort kann das nicht. Bewahre ihn in einem Passwortmanager oder auf Papier auf.",
+  codeHelp: "Er öffnet deine verschlüsselten Nachrichten, wenn du kein angemeldetes Gerät mehr hast. Die Anmeldung allein kann das nicht. Bewahre ihn in einem Passwortmanager oder auf Papier auf.",
   codeOnce: "Sobald du ihn gesichert hast, wird er nie wieder angezeigt. Gib ihn niemandem.",
   codeSaved: "Ich habe ihn gesichert",
   codeUnsaved: "Du hast deinen Wiederherstellungscode noch nicht gesichert.",

@@ -34,6 +34,7 @@ function partOf(placeholder: string, entry: ActivityEntry, texts: ActionTexts): 
     case "bot": return user_name ? name(user_name) : plain(texts.unnamed);
     case "room": return room_name ? name(room_name) : plain(room_name === "" ? texts.conversation : texts.unknownRoom);
     case "role": return plain(texts.roles[detail.split(" ")[0]!] ?? detail);
+    case "factor": return plain(texts.factors[detail] ?? detail);
     case "host": return name(detail.replace(ID, "").trim());
     case "settings": return plain(subject.split(" ").map((setting) => texts.settings[setting] ?? setting).join(", "));
     case "action": return name(action);

@@ -2,6 +2,7 @@
   import { untrack } from "svelte";
   import Field from "../../integrations/Field.svelte";
   import { isolated } from "../../lib/direction.js";
+  import type { Password } from "../../signin/proof.svelte.js";
   import { api } from "../api.js";
   import ActionDialog from "../parts/ActionDialog.svelte";
   import { KEY_SCOPES, type ApiKey, type Backend, type KeyScope } from "../resources.js";
@@ -21,7 +22,7 @@
 
   const invalid = (why: string) => (input: HTMLInputElement) => input.setCustomValidity(why);
 
-  async function run(password: string) {
+  async function run(password: Password) {
     // The dialog may close before the response, which has the only copy of the key.
     const [named, created] = [wanted, oncreate];
     const request = { scopes, ...(displayName.trim() && { display_name: displayName.trim() }), ...(replaced && { replaces: replaced.id }) };

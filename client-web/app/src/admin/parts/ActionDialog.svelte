@@ -1,26 +1,30 @@
 <script lang="ts">
   import { onDestroy, type Snippet } from "svelte";
-  import Field from "../../integrations/Field.svelte";
   import { Attempt } from "../../lib/attempt.svelte.js";
   import { chat } from "../../lib/chat.svelte.js";
   import { t } from "../../lib/language.svelte.js";
   import Dialog from "../../parts/Dialog.svelte";
   import Failure from "../../parts/Failure.svelte";
+  import Confirmation from "../../signin/Confirmation.svelte";
+  import { Proof } from "../../signin/proof.svelte.js";
+  import { words } from "../../texts/signin.js";
   import type { Question } from "../admin.svelte.js";
   import { whyRefused } from "../format.js";
-  import { words } from "../texts/common.js";
 
   /** Asks before an action, runs it, and stays open if it fails. `children`: the action's own fields. */
   let { title, effects, act, isDangerous = false, needsPassword = false, run, onclose, children }: Question & { onclose: () => void; children?: Snippet } = $props();
-  let password = $state("");
+  const proof = new Proof("at once");
   let isOpen = true;
   const attempt = new Attempt();
 
   async function submit() {
     try {
-      const notice = await run(password);
-      if (notice) chat.tell(notice);
-      if (isOpen) onclose();
+      const isDone = await proof.run(async (password) => {
+        const notice = await run(password);
+        if (notice) chat.tell(notice);
+      });
+      if (isOpen && isDone) onclose();
+      else if (!isOpen && !isDone) chat.tell(proof.refusal === "wrong" ? words.wrongPassword : words.notConfirmed);
     } catch (error) {
       if (isOpen) throw error;
       chat.tell(whyRefused(error));
@@ -38,11 +42,7 @@
   <form class="form" onsubmit={attempt.submit(submit)}>
     {@render children?.()}
     {#if effects.length}<div class="effects soft">{#each effects as effect}<p>{effect}</p>{/each}</div>{/if}
-    {#if needsPassword}
-      <!-- Tells password managers whose password is asked for. -->
-      <input hidden readonly autocomplete="username" value={chat.me?.name} />
-      <Field label={words.yourPassword} type="password" autocomplete="current-password" required autofocus={!children} bind:value={password} />
-    {/if}
+    {#if needsPassword}<Confirmation {proof} takesFocus={!children} />{/if}
     <Failure error={attempt.failure} why={whyRefused} />
     <div class="line end wrap">
       <!-- svelte-ignore a11y_autofocus -->

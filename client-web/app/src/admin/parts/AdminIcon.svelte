@@ -4,6 +4,7 @@
   import Hash from "lucide/dist/esm/icons/hash.mjs";
   import HeartPulse from "lucide/dist/esm/icons/heart-pulse.mjs";
   import KeyRound from "lucide/dist/esm/icons/key-round.mjs";
+  import LogIn from "lucide/dist/esm/icons/log-in.mjs";
   import Mail from "lucide/dist/esm/icons/mail.mjs";
   import Plug from "lucide/dist/esm/icons/plug.mjs";
   import ScrollText from "lucide/dist/esm/icons/scroll-text.mjs";
@@ -16,7 +17,7 @@
   /** Apart from those of `Icon`, which every user loads. */
   const ICONS = {
     people: Users, invitations: UserPlus, reports: Flag, rooms: Hash, settings: Settings, health: HeartPulse, activity: ScrollText, integrations: Bot,
-    backends: Plug, bot: Bot, incoming_webhook: Webhook, outgoing_webhook: Webhook, command: SquareSlash, key: KeyRound, mail: Mail,
+    backends: Plug, sso: LogIn, bot: Bot, incoming_webhook: Webhook, outgoing_webhook: Webhook, command: SquareSlash, key: KeyRound, mail: Mail,
   };
 </script>
 

@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
   import { moment, t } from "../../lib/language.svelte.js";
-  import { handleOf } from "../../lib/profiles.js";
+  import { handleOf, hasUserName } from "../../lib/profiles.js";
   import { adminHref } from "../../lib/route.svelte.js";
   import Avatar from "../../parts/Avatar.svelte";
   import { admin } from "../admin.svelte.js";
@@ -18,6 +18,7 @@
   import AccountActions from "./AccountActions.svelte";
   import AccountTags from "./AccountTags.svelte";
   import LastVisit from "./LastVisit.svelte";
+  import WaysIn from "./WaysIn.svelte";
 
   let { id, onchange }: { id: Id; onchange: (account: Account) => void } = $props();
   const loaded = new Loaded(() => api.user(id));
@@ -62,6 +63,7 @@
           <Group title={t.bots}><ul class="card rows">{#each account.bots as bot (bot.id)}<li><PersonLabel user={bot} /></li>{/each}</ul></Group>
         {/if}
       </div>
+      {#if !account.erased && !account.user.bot && hasUserName(account.user)}<WaysIn user={account.user} {reload} />{/if}
       {#if !account.erased}<AccountActions {account} {reload} />{/if}
     {/snippet}
   </WhenLoaded>

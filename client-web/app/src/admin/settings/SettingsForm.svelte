@@ -37,7 +37,7 @@
     adopt(saved);
     draft = draftOf(saved);
     chat.tell(t.saved);
-    // Whether the user may invite depends on who may register.
+    // The settings decide whether the user may invite, and whether they need a second factor.
     chat.rookery.auth.profileChanged(await chat.rookery.rest.me());
   }
 
@@ -98,6 +98,18 @@
         </li>
       {/each}
     </ul>
+  </Group>
+
+  <Group title={words.signingIn}>
+    <div class="card padded form">
+      <fieldset class="choices" aria-describedby="{id}-factor-help">
+        <legend>{words.secondFactor}</legend>
+        {#each Object.entries(words.secondFactors) as [value, name] (value)}
+          <label class="choice"><input type="radio" name="{id}-factor" {value} bind:group={draft.second_factor} />{name}</label>
+        {/each}
+        <p class="help" id="{id}-factor-help">{words.secondFactorHelp}</p>
+      </fieldset>
+    </div>
   </Group>
 
   <Group title={words.configuration} help={words.configurationHelp}>

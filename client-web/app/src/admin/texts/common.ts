@@ -5,14 +5,12 @@ import { inEnglish, inGerman } from "./plural.js";
 const en = {
   sections: {
     people: "People", invitations: "Invitations", reports: "Reports", rooms: "Rooms", settings: "Settings", health: "Health", activity: "Activity",
-    integrations: "Bots and webhooks", backends: "Backends",
+    integrations: "Bots and webhooks", backends: "Backends", sso: "Single sign-on",
   },
   open: " open",
   manage: "Manage",
   refresh: "Refresh",
   showActivity: "Show activity",
-  yourPassword: "Your password",
-  wrongPassword: "This is not your password.",
   addRoom: "Add a room",
   archived: "Archived",
   encrypted: "Encrypted",
@@ -27,14 +25,12 @@ const en = {
 const de: typeof en = {
   sections: {
     people: "Personen", invitations: "Einladungen", reports: "Meldungen", rooms: "Räume", settings: "Einstellungen", health: "Zustand", activity: "Aktivität",
-    integrations: "Bots und Webhooks", backends: "Backends",
+    integrations: "Bots und Webhooks", backends: "Backends", sso: "Single Sign-on",
   },
   open: " offen",
   manage: "Verwalten",
   refresh: "Aktualisieren",
   showActivity: "Aktivität zeigen",
-  yourPassword: "Dein Passwort",
-  wrongPassword: "Das ist nicht dein Passwort.",
   addRoom: "Raum hinzufügen",
   archived: "Archiviert",
   encrypted: "Verschlüsselt",

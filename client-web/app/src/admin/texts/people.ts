@@ -55,7 +55,7 @@ const en = {
 
   askSignOut: (name: string) => `Sign out ${name} everywhere?`,
   signOutEffects: [
-    "All their devices are signed out, and the tokens of their bots are revoked. They can sign in again with their password.",
+    "All their devices are signed out, and the tokens of their bots are revoked. They can sign in again.",
     "The devices delete their encryption keys, so reading encrypted rooms will need the recovery code.",
   ],
   signedOut: "All devices were signed out.",
@@ -105,7 +105,7 @@ const en = {
   wasDisabled: "The account was disabled.",
   enable: "Enable",
   askEnable: (name: string) => `Enable ${name}?`,
-  enableEffect: "They can sign in again with their password. Revoked links and tokens stay revoked.",
+  enableEffect: "They can sign in again. Revoked links and tokens stay revoked.",
   wasEnabled: "The account was enabled.",
 
   erase: "Erase",
@@ -166,7 +166,7 @@ const de: typeof en = {
 
   askSignOut: (name) => `${name} überall abmelden?`,
   signOutEffects: [
-    "Alle Geräte der Person werden abgemeldet und die Tokens ihrer Bots widerrufen. Mit ihrem Passwort kann sie sich wieder anmelden.",
+    "Alle Geräte der Person werden abgemeldet und die Tokens ihrer Bots widerrufen. Sie kann sich wieder anmelden.",
     "Die Geräte löschen ihre Schlüssel. Für verschlüsselte Räume braucht sie dann ihren Wiederherstellungscode.",
   ],
   signedOut: "Alle Geräte wurden abgemeldet.",
@@ -216,7 +216,7 @@ const de: typeof en = {
   wasDisabled: "Das Konto wurde gesperrt.",
   enable: "Entsperren",
   askEnable: (name) => `${name} entsperren?`,
-  enableEffect: "Die Person kann sich wieder mit ihrem Passwort anmelden. Widerrufene Links und Tokens bleiben ungültig.",
+  enableEffect: "Die Person kann sich wieder anmelden. Widerrufene Links und Tokens bleiben ungültig.",
   wasEnabled: "Das Konto wurde entsperrt.",
 
   erase: "Löschen",
