@@ -6,11 +6,11 @@
 </script>
 
 <li class="line">
-  <span class="grow"><span class="cut" dir="auto">{name}</span><span class="soft tiny">{detail}</span></span>
+  <span class="grow"><bdi>{name}</bdi><span class="soft tiny">{detail}</span></span>
   {#if act}<button class="button small" class:danger={isDangerous} type="button" aria-label={label} {onclick}>{act}</button>{/if}
 </li>
 
 <style>
-  li { padding: 0.3rem 0; }
-  .soft { display: block; overflow-wrap: anywhere; }
+  li { padding: 0.3rem 0; overflow-wrap: anywhere; }
+  .soft { display: block; }
 </style>

@@ -28,7 +28,8 @@
 
   function askUnlink(provider: string, label: string) {
     change = {
-      title: words.askUnlink(label), effects: [methods.identities.length > 1 ? words.unlinkEffect(label) : words.unlinkLastEffect(label)], act: words.unlink, isDangerous: true,
+      title: words.askUnlink(label), effects: [methods.identities.length > 1 ? words.unlinkEffect(label) : words.unlinkLastEffect(label), words.unlinkLoses],
+      act: words.unlink, isDangerous: true,
       run: (password) => credentials.unlink(provider, password),
       why: (error) => (codeOf(error) === "conflict" ? words.lastWayStays : reason(error)),
     };

@@ -17,7 +17,7 @@
 </script>
 
 <div class="form">
-  <h3 tabindex="-1" {@attach (heading) => heading.focus()}>{words.saveCodes}</h3>
+  <h2 tabindex="-1" {@attach (heading) => heading.focus()}>{words.saveCodes}</h2>
   <p class="soft">{words.codesHelp}</p>
   <ul class="note" aria-label={words.recoveryCodes} translate="no" dir="ltr">{#each codes as code (code)}<li>{code}</li>{/each}</ul>
   <Failure error={attempt.failure} why={() => words.copyByHand} />
@@ -30,8 +30,8 @@
 </div>
 
 <style>
-  h3 { font-size: var(--text-l); }
-  h3:focus { outline: none; }
+  h2 { font-size: var(--text-l); }
+  h2:focus { outline: none; }
   ul { display: grid; grid-template-columns: repeat(auto-fit, minmax(8.5rem, 1fr)); gap: var(--s1) var(--s3); padding: var(--s3); font-family: var(--mono); text-align: center; user-select: all; }
   .line { flex-wrap: wrap; }
 </style>

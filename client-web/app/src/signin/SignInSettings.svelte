@@ -12,6 +12,8 @@
 </script>
 
 <EmailSettings />
-{#if own.hasPassword}<PasswordSettings onchanged={onsessionsended} />{/if}
-{#if own.methods?.password}<FactorSettings methods={own.methods} />{/if}
+{#if own.hasPassword && own.offered?.passwords !== false}
+  <PasswordSettings onchanged={onsessionsended} />
+  {#if own.methods}<FactorSettings methods={own.methods} />{/if}
+{/if}
 {#if own.methods}<ProviderSettings methods={own.methods} providers={own.offered?.providers ?? []} onlinked={onsessionsended} />{/if}

@@ -31,6 +31,7 @@ const en = {
   askUnlink: (provider: string) => `Unlink ${provider}?`,
   unlinkEffect: (provider: string) => `You can no longer sign in to this account through ${provider}.`,
   unlinkLastEffect: (provider: string) => `You can no longer sign in to this account through ${provider}. You will need the password that you had before, so make sure that you still know it.`,
+  unlinkLoses: "You lose the role and the rooms that your groups at the provider have given you.",
   lastWayStays: "This is your only way to sign in, so it can't be unlinked.",
 
   // Confirmation
@@ -169,6 +170,7 @@ const de: typeof en = {
   askUnlink: (provider) => `${provider} trennen?`,
   unlinkEffect: (provider) => `Du kannst dich bei diesem Konto dann nicht mehr über ${provider} anmelden.`,
   unlinkLastEffect: (provider) => `Du kannst dich bei diesem Konto dann nicht mehr über ${provider} anmelden. Du brauchst wieder dein früheres Passwort: Stelle sicher, dass du es noch kennst.`,
+  unlinkLoses: "Du verlierst die Rolle und die Räume, die dir deine Gruppen beim Anbieter gegeben haben.",
   lastWayStays: "Das ist dein einziger Weg zur Anmeldung, daher lässt er sich nicht trennen.",
 
   confirmIdentity: "Bestätige, dass du es bist",

@@ -2,12 +2,12 @@
 import type { Auth } from "../auth.js";
 import type { LiveSession, Session } from "../authtypes.js";
 import { Refusal } from "../refusal.js";
-import { signWithPasskey } from "./passkeys.js";
+import { signWithPasskey, type PasskeyResponse } from "./passkeys.js";
 import { PENDING, poll } from "./polling.js";
 import type { Authorization, DeviceCode, ProviderResponse } from "./types.js";
 
 /** Asks for a challenge, and lets the user's passkey sign it. */
-export async function provePasskey(auth: Auth): Promise<{ challenge: string; credential: object }> {
+export async function provePasskey(auth: Auth): Promise<{ challenge: string; credential: PasskeyResponse }> {
   const ask = auth.askAnonymously.bind(auth);
   const { challenge, options } = await ask<{ challenge: string; options: unknown }>("POST", "/v1/passkey-challenges");
   return { challenge, credential: await signWithPasskey(options) };

@@ -40,7 +40,7 @@ const en = {
   unlink: "Unlink",
   askUnlink: (name: string) => `Unlink ${name} from all providers?`,
   unlinkEffects: [
-    "The providers can then neither sign them in to this account nor lock them out. Their next sign-in at a provider creates a new account.",
+    "They are signed out, and lose the role and the rooms that their groups have given them. The providers can then neither sign them in to this account nor lock them out. Their next sign-in at a provider creates a new account.",
     "If they had a password, it works again. Otherwise they need a reset link. If passwords are switched off, they can't sign in to this account at all.",
   ],
   wasUnlinked: "The account was unlinked.",
@@ -84,7 +84,7 @@ const de: typeof en = {
   unlink: "Trennen",
   askUnlink: (name) => `${name} von allen Anbietern trennen?`,
   unlinkEffects: [
-    "Die Anbieter können die Person dann weder bei diesem Konto anmelden noch aussperren. Ihre nächste Anmeldung bei einem Anbieter legt ein neues Konto an.",
+    "Die Person wird abgemeldet und verliert die Rolle und die Räume aus ihren Gruppen. Die Anbieter können sie dann weder bei diesem Konto anmelden noch aussperren. Ihre nächste Anmeldung bei einem Anbieter legt ein neues Konto an.",
     "Hatte sie ein Passwort, gilt es wieder. Sonst braucht sie einen Passwort-Link. Sind Passwörter ausgeschaltet, kann sie sich bei diesem Konto gar nicht mehr anmelden.",
   ],
   wasUnlinked: "Das Konto wurde getrennt.",
