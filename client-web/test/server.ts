@@ -131,6 +131,17 @@ export class Server {
     return this;
   }
 
+  /** As `serveDist`, for providers and passkeys, which work only at the public URL. Needs a `port`. */
+  async serveDistAtPublicUrl(): Promise<this> {
+    await this.serveDist();
+    if (!this.#front) return this;
+    this.more["ROOKERY__LISTEN__PUBLIC_URL"] = this.page;
+    await this.kill();
+    // The next start replaces the setup link.
+    this.output = "";
+    return this.start();
+  }
+
   /** The path of its public URL. */
   #path(): string {
     return new URL(this.more["ROOKERY__LISTEN__PUBLIC_URL"] ?? this.url).pathname.replace(/\/$/, "");
