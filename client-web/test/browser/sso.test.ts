@@ -9,8 +9,8 @@ import { createRoomToEncrypt, dialog, openRoom, press, saveCode, switchOn } from
 import { Person } from "./person.js";
 
 const settings: Record<string, string> = { ...WITHOUT_LIMITS, ROOKERY__AUTH__REGISTRATION: "open" };
-/** Refused sign-ins, and the manifest of a window that closes while it loads. */
-const EXPECTED = /status of 40[134].*\/v1\/sessions\b|Manifest: /;
+/** Refused sign-ins, requests that a logout has overtaken, and the manifest of a window that closes while it loads. */
+const EXPECTED = /status of 40[34].*\/v1\/sessions\b|status of 401|Manifest: /;
 let provider: Provider;
 let server: Server;
 let person: Person;
