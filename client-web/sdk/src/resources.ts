@@ -78,6 +78,8 @@ export interface Device {
   created_at: Millis;
   last_used_at: Millis;
   current: boolean;
+  /** It has to sign in again, and keeps its encryption keys until then. */
+  expired?: boolean;
 }
 /** Only a backend's rooms have own data. */
 export interface Room extends WithOwnData<"room"> {

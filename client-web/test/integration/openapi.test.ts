@@ -23,7 +23,7 @@ const INTENDED = [
   // One type serves all lists, also those with a single page.
   /response\.next is not documented/,
   // The document allows more values than the server sends.
-  /\.(bot|guest|external|system|verified): boolean is not true/, /\.(masked|level|outcome): string is not/, /members response\.items\[\]\.state: .*"none" is not/,
+  /\.(bot|guest|external|system|verified): boolean is not true/, /\.(masked|level): string is not/, /members response\.items\[\]\.state: .*"none" is not/,
   // The document has one schema for the response that creates a secret and for those without it.
   /^POST .*\/(tokens|hooks|renew|outgoing-hooks|commands) response\.(token|url|secret) may be missing/,
   // The SDK accepts the browser's `PushSubscriptionJSON`, whose fields are all optional.

@@ -34,7 +34,7 @@
   <ul>
     {#each devices as device (device.device)}
       <li class="line">
-        <span class="grow"><span class="cut">{labelOf(device)}{device.current ? t.thisOne : ""}</span><span class="soft tiny">{t.lastUsed(moment(device.last_used_at))}</span>{@render chat.encryption?.deviceMark(device)}</span>
+        <span class="grow"><span class="cut">{labelOf(device)}{device.current ? t.thisOne : device.expired ? t.sessionExpired : ""}</span><span class="soft tiny">{t.lastUsed(moment(device.last_used_at))}</span>{@render chat.encryption?.deviceMark(device)}</span>
         {#if !device.current}<button class="button small danger" type="button" onclick={() => signOutDevice(device)} aria-label={t.signOutDevice(labelOf(device))}>{t.signOut}</button>{/if}
       </li>
     {/each}

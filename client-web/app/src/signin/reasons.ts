@@ -13,11 +13,11 @@ export function passkeyReason(error: unknown): string {
   return { unauthenticated: words.passkeyUnknown, forbidden: words.passkeyRefused, not_found: words.passkeyNotUsed }[codeOf(error)] ?? reason(error);
 }
 
-/** Only the server's own words say why a provider has failed, or why a user is not admitted. */
+/** Only the server's own words say why a user is not admitted. */
 export function providerReason(error: unknown): string {
   if (!(error instanceof Refusal)) return reason(error);
   return {
-    forbidden: words.providerRefused(error.message), unavailable: words.providerFailed(error.message), not_found: words.providerExpired,
+    forbidden: words.providerRefused(error.message), unavailable: words.providerFailed, not_found: words.providerExpired,
     invalid: words.foreignResponse, taken: words.identityTaken,
   }[error.code as string] ?? reason(error);
 }

@@ -504,6 +504,7 @@ export const de: Texts = {
   aDevice: "Ein Gerät",
   browserOn: (browser, system) => `${browser} auf ${system}`,
   thisOne: " (dieses)",
+  sessionExpired: " (muss sich neu anmelden)",
   lastUsed: (when) => `zuletzt benutzt: ${when}`,
   signOut: "Abmelden",
   signOutDevice: (device) => `${device} abmelden`,

@@ -527,6 +527,7 @@ export const en = {
   aDevice: "A device",
   browserOn: (browser: string, system: string) => `${browser} on ${system}`,
   thisOne: " (this one)",
+  sessionExpired: " (has to sign in again)",
   lastUsed: (when: string) => `last used ${when}`,
   signOut: "Sign out",
   signOutDevice: (device: string) => `Sign out ${device}`,

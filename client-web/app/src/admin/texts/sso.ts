@@ -21,7 +21,7 @@ const en = {
 
   waysIn: "Ways to sign in",
   password: "Password",
-  hasPassword: "They can sign in with a password.",
+  hasPassword: "This account has a password.",
   noPassword: "They have no password that works.",
   secondFactor: "Second factor",
   noFactor: "None",
@@ -65,7 +65,7 @@ const de: typeof en = {
 
   waysIn: "Wege zur Anmeldung",
   password: "Passwort",
-  hasPassword: "Die Person kann sich mit einem Passwort anmelden.",
+  hasPassword: "Dieses Konto hat ein Passwort.",
   noPassword: "Die Person hat kein gültiges Passwort.",
   secondFactor: "Zweiter Faktor",
   noFactor: "Keiner",
