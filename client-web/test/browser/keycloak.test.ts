@@ -184,10 +184,10 @@ describe.runIf(process.env["ROOKERY_TEST_KEYCLOAK"])("Keycloak", () => {
 
     test("an administrator without a password confirms at Keycloak, which asks for its password again", async () => {
       const session = await signInOperator("radia", "Radia", "Perlman");
-      const reset = () => request("POST", `/admin/users/${root.user.id}/reset-second-factor`, session, {});
-      expect(await (await reset()).json()).toMatchObject({ code: "invalid", fields: [{ field: "password" }] });
+      const createLink = () => request("POST", `/admin/users/${root.user.id}/reset-link`, session, {});
+      expect(await (await createLink()).json()).toMatchObject({ code: "invalid", fields: [{ field: "password" }] });
       await ask("POST", "/me/sso/responses", session, await authorize("radia", `/me/sso/${NAME}/authorizations`, session, { purpose: "confirm" }));
-      expect((await reset()).status).toBe(204);
+      expect((await createLink()).status).toBe(201);
     });
 
     test("the session of a disabled user expires", async () => {
