@@ -203,7 +203,7 @@ readme-test: dist program
 
 chaos: rust cassandra faults
 	$(BUILD_CHAOS)
-	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --released "$$(scripts/released)" $(CHAOS)
+	$(BUILT)/rookery-chaos run --program $(BUILT)/rookery --released "$$(scripts/released)" --backend $(CHAOS)
 	$(if $(CHAOS),,$(MAKE) simulation)
 
 chaos-smoke: rust cassandra faults

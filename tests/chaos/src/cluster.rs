@@ -154,6 +154,16 @@ impl Cluster {
         Ok(Self { common, servers, database, released, health })
     }
 
+    /// Creates the API key of a backend.
+    pub(crate) async fn create_key(&self) -> Result<String> {
+        let printed = self.servers[0].lock().await.admin(&["create-key", "shop"]).await?;
+        Ok(printed
+            .first()
+            .and_then(|line| line["key"].as_str())
+            .context("create-key has printed no key")?
+            .to_owned())
+    }
+
     /// Where the logs of the rooms can be read.
     pub async fn source(&self) -> Source {
         match &self.database {

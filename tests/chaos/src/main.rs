@@ -94,6 +94,9 @@ struct RunOptions {
     /// Further users, who have no room open and are told what is unread.
     #[arg(long, default_value_t = 8)]
     watchers: usize,
+    /// Also let two copies of a backend make the same calls at once, and erase users.
+    #[arg(long)]
+    backend: bool,
     /// Messages a second.
     #[arg(long, default_value_t = 60.0)]
     rate: f64,
@@ -234,7 +237,7 @@ fn plan(options: RunOptions) -> Result<Plan> {
         may_combine: !options.single,
         fault_time: options.fault_seconds.map(Duration::from_secs),
     };
-    Ok(Plan { seed, schedule, faults, size, folder, cluster, left_out })
+    Ok(Plan { seed, schedule, faults, size, has_backend: options.backend, folder, cluster, left_out })
 }
 
 fn target(options: TargetOptions) -> Result<TargetPlan> {

@@ -9,6 +9,7 @@ use std::{
 
 use anyhow::{Context, Result};
 use tokio::{
+    sync::watch,
     task::JoinSet,
     time::{Instant, sleep},
 };
@@ -25,7 +26,7 @@ use crate::{
     schedule::{Schedule, ScheduleOptions, Step},
     servers::watch_health,
     usage,
-    workload::{Access, LongRoom, Size, Workload, crowd::Crowd},
+    workload::{Access, LongRoom, Shop, Size, Workload, crowd::Crowd},
 };
 
 /// Load without faults at the end, in which everything has to work again.
@@ -44,6 +45,8 @@ pub struct Plan {
     pub faults: Vec<Fault>,
     /// How much users do.
     pub size: Size,
+    /// Whether a backend makes calls, too.
+    pub has_backend: bool,
     /// Gets the history and the report.
     pub folder: PathBuf,
     /// The servers.
@@ -105,7 +108,7 @@ pub(crate) async fn calm() {
 /// # Errors
 /// When the run could not be carried out. Broken promises are no error, but part of the report.
 pub async fn run(plan: Plan) -> Result<Report> {
-    let Plan { seed, schedule, faults, size, folder, cluster: options, left_out } = plan;
+    let Plan { seed, schedule, faults, size, has_backend, folder, cluster: options, left_out } = plan;
     let mut random = Random(seed);
     let schedule = Schedule::draw(&faults, usize::from(options.servers), schedule, &mut random);
     say(&format!("seed {seed}\n{schedule}"));
@@ -130,6 +133,10 @@ pub async fn run(plan: Plan) -> Result<Report> {
         true => Some(LongRoom::create(&access, &mut Random(seed)).await?),
         false => None,
     };
+    let (is_over, mut backend) = (watch::Sender::new(false), JoinSet::new());
+    if has_backend {
+        backend.spawn(Shop::new(&access, &cluster.create_key().await?).await?.run(is_over.subscribe()));
+    }
     let mut workload = recording.workload(&size, &access, &mut random).await?;
     let early = cluster.common.rooms.lock().expect("no holder panics").set(&recording.run.rooms);
     early.into_iter().for_each(|claim| operations.record(claim));
@@ -142,7 +149,11 @@ pub async fn run(plan: Plan) -> Result<Report> {
     }
     recording.run.calm_from = operations.now();
     calm().await;
+    is_over.send_replace(true);
     workload.settle().await?;
+    if let Some(checked) = backend.join_next().await {
+        say(&checked??);
+    }
     if let Some(long_room) = long_room {
         long_room.check().await?;
     }

@@ -10,6 +10,7 @@
 //! * [`posts`]: messages through REST;
 //! * [`watchers`]: users who have no room open, and see what is unread;
 //! * [`long_room`]: messages that retention could delete;
+//! * [`shop`]: a backend's repeated calls, and erasures that the job queue has to finish;
 //! * [`crowd`]: people with many rooms, for the restart of one server;
 //! * [`settle`]: waits until everything has arrived, and reads all logs through REST.
 
@@ -22,6 +23,7 @@ mod participant;
 mod posts;
 mod recording;
 mod settle;
+mod shop;
 mod watchers;
 
 use std::{path::Path, sync::Arc, time::Duration};
@@ -33,8 +35,8 @@ use protocol::RoomId;
 use serde::Deserialize;
 use tokio::{sync::watch, task::JoinSet, time::Instant};
 
-pub(crate) use self::long_room::LongRoom;
 use self::{account::Account, participant::Participant, recording::Rooms, watchers::Watcher};
+pub(crate) use self::{long_room::LongRoom, shop::Shop};
 use crate::{
     history::{ClientInfo, Folder, Recorder, RoomInfo},
     random::Random,
@@ -201,6 +203,7 @@ impl Workload {
         self.is_over.send_replace(true);
         while self.tasks.join_next().await.is_some() {}
         settle::settle(&self.participants, &self.rooms).await;
+        settle::read_marks(&self.participants, &self.rooms).await?;
         settle::read_logs(&self.participants, &self.reader, &self.rooms).await
     }
 

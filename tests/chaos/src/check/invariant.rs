@@ -105,7 +105,7 @@ impl Invariant {
             Self::Presence => "In the end, everybody sees who is online and who is not.",
             Self::Bounded => "No server uses more memory than it may.",
             Self::SameLog => "The API shows the same log as the database has.",
-            Self::ReadMarks => "Read marks never move back.",
+            Self::ReadMarks => "Read marks never move back, and none that the server has confirmed is lost.",
             Self::Unread => {
                 "Whoever is told of new entries is told how many messages behind their read mark there are. Without faults, deleted ones count for 5 s at most."
             }

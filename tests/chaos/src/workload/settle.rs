@@ -67,6 +67,22 @@ async fn head(participants: &[Participant], rooms: &Rooms, room: usize) -> Optio
     Some(page.head)
 }
 
+/// Asks for the read marks as a new device would. Servers store them late, but none that was confirmed may be lost.
+pub(super) async fn read_marks(participants: &[Participant], rooms: &Rooms) -> Result<()> {
+    for participant in participants {
+        for room in participant.wanted() {
+            let shown = participant
+                .account
+                .call(HttpMethod::GET, &format!("/v1/rooms/{}", rooms.id(room)), None)
+                .await?;
+            if let Some(seq) = shown.body["read_seq"].as_u64() {
+                participant.recorder.record(ClientEvent::ReadMark { room, seq });
+            }
+        }
+    }
+    Ok(())
+}
+
 /// Reads the log of every room from its first entry.
 pub(super) async fn read_logs(
     participants: &[Participant],
