@@ -108,6 +108,8 @@ test("an administrator who requires a second factor sets up an app at once, and 
     const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Download" }).click()]);
     expect(readFileSync(await download.path(), "utf8")).toContain(recoveryCodes.join("\n"));
   }
+  // The codes are shown only once, so Escape leaves them there.
+  await page.keyboard.press("Escape");
   await press(page, "I have saved them");
   await sees("Who needs a second factor");
 

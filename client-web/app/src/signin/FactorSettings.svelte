@@ -42,7 +42,8 @@
   <ul>
     {#each methods.passkeys as passkey (passkey.id)}
       {@const name = nameOf(passkey)}
-      <MethodRow {name} detail="{words.passkey} · {passkey.last_used_at ? t.lastUsed(moment(passkey.last_used_at)) : words.added(moment(passkey.created_at))}"
+      {@const when = passkey.last_used_at ? t.lastUsed(moment(passkey.last_used_at)) : words.added(moment(passkey.created_at))}
+      <MethodRow {name} detail={passkey.name ? `${words.passkey} · ${when}` : when}
         act={words.remove} label={t.removeNamed(name)} isDangerous onclick={() => askRemove(name, (password) => credentials.removePasskey(passkey.id, password))} />
     {/each}
     {#if methods.totp}

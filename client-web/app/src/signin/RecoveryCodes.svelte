@@ -16,6 +16,9 @@
   });
 </script>
 
+<!-- Escape would close the dialog, and the codes would be lost. -->
+<svelte:window onkeydown={(event) => { if (event.key === "Escape") event.preventDefault(); }} />
+
 <div class="form">
   <h2 tabindex="-1" {@attach (heading) => heading.focus()}>{words.saveCodes}</h2>
   <p class="soft">{words.codesHelp}</p>
