@@ -68,6 +68,8 @@ pub struct Settings {
     pub default_rooms_for_api: bool,
     /// Who needs a second factor.
     pub second_factor: SecondFactorRule,
+    /// When that was last changed.
+    pub second_factor_since: Millis,
 }
 
 /// The link with which the first administrator creates their account.

@@ -3,7 +3,7 @@
 use std::{net::IpAddr, time::Duration};
 
 use actors::{session::Refusal, users::SignOutScope};
-use protocol::{CloseCode, DeviceId, ErrorCode, UserId};
+use protocol::{CloseCode, DeviceId, ErrorCode, Millis, UserId};
 use store::{
     StoreError,
     accounts::{SignIn, UserRecord},
@@ -21,6 +21,7 @@ use crate::{
     context::Operations,
     error::Error,
     jobs::Job,
+    pending::{is_within, lifetime_from},
     principal::{Principal, SignedIn},
     validate::Validator,
 };
@@ -29,6 +30,9 @@ use crate::{
 const MAX_DEVICES: usize = 500;
 /// Devices that remain then, so that not every sign-in has to read them all.
 const KEPT_DEVICES: usize = 450;
+/// How long the sessions of a user without a required second factor go on, after the rule or the account was made. Clients learn of the
+/// rule at their next refresh.
+const SECOND_FACTOR_GRACE: Millis = 60 * 60_000;
 /// By this time, the request that has scheduled a key check has usually done the work itself.
 const KEY_CHECK_DELAY: Duration = Duration::from_secs(20);
 
@@ -112,11 +116,14 @@ impl Operations {
     }
 
     /// Exchanges a refresh token for new tokens. A token that was replaced [revokes its session](crate::auth::family). The session of a
-    /// user who lacks a required second factor expires.
+    /// user who lacks a required second factor expires, after a grace period.
     pub async fn refresh(&self, address: IpAddr, token: &str) -> Result<SignInTokens, Error> {
         let tokens = self.unless_reused(address, self.auth.refresh(token, address).await).await?;
         let user = tokens.user.user;
-        if self.displayed_settings(user).await.1.lacks_second_factor(&tokens.user) {
+        let (settings, permissions) = self.displayed_settings(user).await;
+        let grace =
+            lifetime_from(settings.second_factor_since.max(tokens.user.created_at), SECOND_FACTOR_GRACE);
+        if permissions.lacks_second_factor(&tokens.user) && !is_within(grace, self.clock.now()) {
             self.expire_devices(user, &[tokens.device], "a second factor is required").await?;
             return Err(Error::new(
                 ErrorCode::Unauthenticated,
@@ -171,7 +178,7 @@ impl Operations {
     }
 
     /// Lets sessions expire, and closes their connections on all servers. Unlike after a revocation, the devices keep their encryption keys.
-    pub(crate) async fn expire_devices(
+    pub async fn expire_devices(
         &self,
         user: UserId,
         devices: &[DeviceId],

@@ -43,7 +43,7 @@ pub(crate) struct PermissionsView {
     create_rooms: bool,
     /// Whether they may create bots.
     create_bots: bool,
-    /// Present if they have to set up a second factor. Otherwise their session expires at its next refresh.
+    /// Present if they have to set up a second factor. If they don't, their sessions expire within about an hour.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     needs_second_factor: bool,

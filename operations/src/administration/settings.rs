@@ -76,6 +76,9 @@ impl Operations {
         let mut changed = Vec::new();
         self.change_administration(|document| {
             changed = change.clone().apply(&mut document.settings);
+            if changed.contains(&"second_factor") {
+                document.settings.second_factor_since = self.clock.now();
+            }
             Ok(())
         })
         .await?;

@@ -88,7 +88,7 @@ struct ServerSettingsUpdate {
     default_rooms: Option<Vec<RoomId>>,
     /// Whether accounts join these rooms even without `join_default_rooms`.
     default_rooms_for_api: Option<bool>,
-    /// Who needs a second factor. The sessions of those who have none expire at their next refresh.
+    /// Who needs a second factor. The sessions of those who have none expire after an hour.
     #[schema(value_type = Option<schema::SecondFactorRule>)]
     second_factor: Option<SecondFactorRule>,
 }

@@ -198,14 +198,9 @@ async fn a_resumed_device_reads_what_it_has_missed_and_its_next_sign_out_reaches
 async fn a_device_whose_session_has_expired_early_stays_unlocked_while_others_go_on() {
     let server = server().await;
     let (mut ann, mut bob, room) = ann_and_bob(&server).await;
-    let session = server.sign_in("bob").await;
-    let mut phone = device(&server, &session).recovered(&bob).await;
-    let (without_keys, boss) = (server.sign_in("bob").await, server.administrator("boss").await);
-    server.change_settings(&boss, json!({ "second_factor": "everybody" })).await;
-    for expiring in [&session, &without_keys] {
-        server.refresh(&expiring.refresh).await.refused("unauthenticated");
-    }
-    server.change_settings(&boss, json!({ "second_factor": "optional" })).await;
+    let mut phone = device(&server, &server.sign_in("bob").await).recovered(&bob).await;
+    let devices = [phone.device, server.sign_in("bob").await.device];
+    server.operations.expire_devices(bob.user, &devices, "logout at the provider").await.unwrap();
     assert!(ann.needs_commit(room).await);
     bob.keys.sync().await.unwrap();
     bob.say(room, "Meanwhile").await;

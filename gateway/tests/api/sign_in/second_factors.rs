@@ -218,7 +218,9 @@ async fn a_required_factor_is_set_up_before_the_next_session_and_an_administrato
     server.add_passkey(&boss).await;
     require("everybody").await;
     assert_eq!([needs(&boss).await, needs(&ann).await], [false, true]);
-    server.refresh(&boss.refresh).await.expect(200);
+    let ann = signed_in(&server.refresh(&ann.refresh).await.expect(200));
+    server.clock.advance(60 * MINUTE);
+    let boss = signed_in(&server.refresh(&boss.refresh).await.expect(200));
     server.refresh(&ann.refresh).await.refused("unauthenticated");
     assert_eq!(server.state_of(&ann).await, "expired");
 
@@ -237,7 +239,8 @@ async fn a_required_factor_is_set_up_before_the_next_session_and_an_administrato
         server.post_json("/v1/second-factor/passkey", json!({ "setup_token": of_thief })).await.json();
     let late = json!({ "setup_token": of_thief, "credential": Authenticator::create(&begun["options"]).1 });
     server.put("/v1/second-factor/passkey").json(late).send().await.refused("not_found");
-    server.delete("/v1/me/totp").by(&back).send().await.refused("conflict");
+    let password = json!({ "password": PASSWORD });
+    server.delete("/v1/me/totp").by(&back).json(password).send().await.refused("conflict");
 
     server
         .administer(&boss, &format!("POST users/{}/reset-second-factor", ann.id), json!({}))
