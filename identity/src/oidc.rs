@@ -3,7 +3,7 @@
 //! * `settings`: what the operator has configured; `vendor`: where providers differ;
 //! * `transport`: HTTP requests; `discovery`: the provider's endpoints and keys, in a cache;
 //! * `attempt`: the secrets of one sign-in; `claims`: what the provider says of a user, and whether they may enter;
-//! * `logout`: back-channel logout; `diagnosis`: tests of the configuration.
+//! * `renewal`: asks whether a session is still valid; `logout`: back-channel logout; `diagnosis`: tests of the configuration.
 //!
 //! ```text
 //!   authorization_url ──▶ browser ──▶ provider ──▶ browser ──▶ finish ──▶ Login ──▶ renew ──▶ renew ──▶ …
@@ -14,6 +14,7 @@ mod claims;
 mod diagnosis;
 mod discovery;
 mod logout;
+mod renewal;
 mod settings;
 mod transport;
 mod vendor;
@@ -24,22 +25,23 @@ use chrono::DateTime;
 use openidconnect::{
     AccessToken, AuthType, AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret,
     EndpointMaybeSet, EndpointNotSet, EndpointSet, IdToken, Nonce, OAuth2TokenResponse, RedirectUrl,
-    RefreshToken, RequestTokenError, Scope, StandardErrorResponse, SubjectIdentifier, TokenResponse,
-    UserInfoClaims, UserInfoError,
+    RequestTokenError, Scope, StandardErrorResponse, SubjectIdentifier, TokenResponse, UserInfoClaims,
+    UserInfoError,
     core::{
         CoreAuthPrompt, CoreAuthenticationFlow, CoreClient, CoreClientAuthMethod, CoreErrorResponseType,
         CoreGenderClaim, CoreIdToken, CoreJweContentEncryptionAlgorithm, CoreJwsSigningAlgorithm,
-        CoreProviderMetadata, CoreTokenResponse,
+        CoreProviderMetadata,
     },
 };
 use outbound::{GuardedClient, RequestError};
-use serde::{Deserialize, Serialize};
+use tokio::{sync::Mutex, time::Instant};
 
 pub use self::{
     attempt::Attempt,
     claims::Claims,
     diagnosis::{Check, Outcome},
     logout::Logout,
+    renewal::{Credential, Renewal},
     settings::ProviderSettings,
     transport::outbound_settings,
 };
@@ -70,6 +72,9 @@ pub enum OidcError {
     /// The provider, or the operator's limits, refuse the user.
     #[error("{0}")]
     Refused(String),
+    /// A later sign-in of the same user has made the refresh token invalid: Dex keeps one for each user.
+    #[error("the provider has replaced the refresh token")]
+    Replaced,
     /// A client has sent something that the provider has not issued for this request.
     #[error("{0}")]
     Invalid(String),
@@ -81,21 +86,8 @@ pub struct Provider {
     pub settings: ProviderSettings,
     transport: Transport,
     discovery: Discovery,
-}
-
-/// What the provider can later be asked with whether a user's session is still valid. It is secret, and a stored format.
-#[derive(Clone, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Credential {
-    /// A refresh token.
-    Refresh(String),
-    /// The provider has issued no refresh token, so its UserInfo endpoint is asked until the access token expires.
-    Access {
-        /// The access token.
-        token: String,
-        /// When it expires.
-        expires_at: Millis,
-    },
+    /// When a renewal last failed after a long wait.
+    stalled_at: Mutex<Option<Instant>>,
 }
 
 /// A successful sign-in at the provider.
@@ -106,18 +98,15 @@ pub struct Login {
     pub credential: Credential,
 }
 
-/// The provider has confirmed a session.
-pub struct Renewal {
-    /// Replaces the last one, which may be used up.
-    pub credential: Credential,
-    /// What the provider says of the user now; `None` if it has not repeated its claims.
-    pub claims: Result<Option<Claims>, OidcError>,
-}
-
 impl Provider {
     /// Makes no request: a server starts while its provider is down. `client` needs the [`outbound_settings`].
     pub fn new(settings: ProviderSettings, client: GuardedClient) -> Self {
-        Self { settings, transport: Transport(client), discovery: Discovery::default() }
+        Self {
+            settings,
+            transport: Transport(client),
+            discovery: Discovery::default(),
+            stalled_at: Mutex::default(),
+        }
     }
 
     /// The page of the provider at which the user signs in.
@@ -131,15 +120,17 @@ impl Provider {
         let mut request = client
             .authorize_url(CoreAuthenticationFlow::AuthorizationCode, || state, || nonce)
             .set_pkce_challenge(attempt.challenge());
+        if attempt.asks_again {
+            request = request.add_prompt(vendor.prompt_to_ask_again());
+        }
         if attempt.is_confirmation {
-            request = request.set_max_age(Duration::ZERO).add_prompt(vendor.prompt_to_confirm());
+            request = request.set_max_age(Duration::ZERO);
         } else if vendor.needs_consent(&scopes) {
             request = request.add_prompt(CoreAuthPrompt::Consent);
         }
         if vendor == Vendor::Google && !attempt.is_confirmation {
             request = request.add_extra_param("access_type", "offline");
         }
-        // A confirmation begins no session.
         let is_wanted =
             |scope: &String| scope != "openid" && !(attempt.is_confirmation && scope == "offline_access");
         Ok(request.add_scopes(scopes.into_iter().filter(is_wanted).map(Scope::new)).url().0.into())
@@ -164,68 +155,13 @@ impl Provider {
         if attempt.is_confirmation && claims.authenticated_at().is_some_and(|at| at + FRESH < now) {
             return Err(OidcError::Refused("the provider has not asked you to sign in again".into()));
         }
-        if let Some(more) = self.user_info(&client, tokens.access_token().clone(), claims.subject()).await? {
-            claims.complete_with(more);
+        let user_info = self.user_info(&client, tokens.access_token().clone(), claims.subject()).await?;
+        let has_groups = user_info.as_ref().is_some_and(|more| more.groups(&self.settings).is_some());
+        if has_groups {
+            claims.remove_groups(&self.settings);
         }
-        Ok(Login { claims, credential: credential_of(&tokens, now) })
-    }
-
-    /// Asks whether the session of the user with this subject is still valid. `None` if the credential can't tell any more.
-    ///
-    /// # Errors
-    /// [`OidcError::Refused`] if the session has ended, or the user is disabled.
-    pub async fn renew(
-        &self,
-        subject: &str,
-        credential: Credential,
-        now: Millis,
-    ) -> Result<Option<Renewal>, OidcError> {
-        let client = self.client(&*self.metadata().await?)?;
-        match &credential {
-            Credential::Refresh(token) => {
-                let token = RefreshToken::new(token.clone());
-                let request = client.exchange_refresh_token(&token).map_err(unavailable)?;
-                let tokens = request.request_async(&self.transport).await.map_err(token_error)?;
-                let credential =
-                    if tokens.refresh_token().is_some() { credential_of(&tokens, now) } else { credential };
-                Ok(Some(Renewal {
-                    credential,
-                    claims: self.renewed_claims(&client, &tokens, subject, now).await,
-                }))
-            }
-            Credential::Access { expires_at, .. } if *expires_at <= now + CLOCK_TOLERANCE => Ok(None),
-            Credential::Access { token, .. } => {
-                let claims = self.user_info(&client, AccessToken::new(token.clone()), subject).await?;
-                Ok(claims.map(|claims| Renewal { credential, claims: Ok(self.unless_partial(claims)) }))
-            }
-        }
-    }
-
-    async fn renewed_claims(
-        &self,
-        client: &Client,
-        tokens: &CoreTokenResponse,
-        subject: &str,
-        now: Millis,
-    ) -> Result<Option<Claims>, OidcError> {
-        let more = match self.settings.depends_on_claims() {
-            true => self.user_info(client, tokens.access_token().clone(), subject).await?,
-            false => None,
-        };
-        let Some(token) = tokens.id_token() else {
-            return Ok(more.and_then(|claims| self.unless_partial(claims)));
-        };
-        let mut claims = self.verified(token, None, now).await?;
-        if claims.subject() != subject {
-            return Err(OidcError::Unavailable("the new ID token names another user".into()));
-        }
-        more.into_iter().for_each(|more| claims.complete_with(more));
-        Ok(Some(claims))
-    }
-
-    /// Without an ID token, missing groups may only mean that the UserInfo endpoint never names them.
-    fn unless_partial(&self, user_info: Claims) -> Option<Claims> {
-        user_info.groups(&self.settings).is_some().then_some(user_info)
+        user_info.into_iter().for_each(|more| claims.complete_with(more));
+        Ok(Login { claims, credential: Credential::of(&tokens, has_groups, now) })
     }
 
     /// The claims of an ID token. One that comes with a refresh needs no nonce.
@@ -260,6 +196,9 @@ impl Provider {
         let claims = verified.map_err(|error| {
             OidcError::Unavailable(format!("the ID token is not valid: {}", causes(&error)))
         })?;
+        if claims.subject().trim().is_empty() {
+            return Err(OidcError::Unavailable("the ID token has an empty subject".into()));
+        }
         if !claims.is_for(&self.settings.client_id) {
             return Err(OidcError::Unavailable("the ID token was issued to another client".into()));
         }
@@ -301,23 +240,13 @@ impl Provider {
     fn client(&self, metadata: &CoreProviderMetadata) -> Result<Client, OidcError> {
         let ProviderSettings { client_id, client_secret, redirect_uri, .. } = &self.settings;
         let secret = (!client_secret.is_empty()).then(|| ClientSecret::new(client_secret.clone()));
-        let accepts_basic = metadata
-            .token_endpoint_auth_methods_supported()
-            .is_none_or(|methods| methods.contains(&CoreClientAuthMethod::ClientSecretBasic));
+        let accepts_basic = !self.settings.secret_in_body
+            && metadata
+                .token_endpoint_auth_methods_supported()
+                .is_none_or(|methods| methods.contains(&CoreClientAuthMethod::ClientSecretBasic));
         Ok(CoreClient::from_provider_metadata(metadata.clone(), ClientId::new(client_id.clone()), secret)
             .set_auth_type(if accepts_basic { AuthType::BasicAuth } else { AuthType::RequestBody })
             .set_redirect_uri(RedirectUrl::new(redirect_uri.clone()).map_err(unavailable)?))
-    }
-}
-
-fn credential_of(tokens: &CoreTokenResponse, now: Millis) -> Credential {
-    let lifetime = tokens.expires_in().unwrap_or_default().as_secs().saturating_mul(1000);
-    match tokens.refresh_token() {
-        Some(token) => Credential::Refresh(token.secret().clone()),
-        None => Credential::Access {
-            token: tokens.access_token().secret().clone(),
-            expires_at: now.saturating_add(lifetime),
-        },
     }
 }
 
@@ -327,11 +256,18 @@ fn token_error(error: TokenError) -> OidcError {
     };
     match response.error().as_ref() {
         // Dex reports a revoked refresh token as `invalid_request`.
+        "invalid_request"
+            if response
+                .error_description()
+                .is_some_and(|text| text.contains("claimed by another client")) =>
+        {
+            OidcError::Replaced
+        }
         "invalid_grant" | "invalid_request" | "access_denied" | "interaction_required" => {
             OidcError::Refused(format!("the provider has refused: {response}"))
         }
         "invalid_client" | "unauthorized_client" => OidcError::Unavailable(format!(
-            "the provider does not accept client_id and client_secret: {response}"
+            "the provider does not accept client_id and client_secret, or it needs secret_in_body: {response}"
         )),
         _ => OidcError::Unavailable(format!("the token endpoint has failed: {response}")),
     }

@@ -274,7 +274,7 @@ impl Config {
         let of_variables = misreadings::of_variables(variables, &misreadings::flatten(&merged.cache));
         let mut config: Self = merged.try_deserialize()?;
         config.warnings.extend(wrong_types.into_iter().map(|wrong| wrong.warning).chain(of_variables));
-        config.warnings.extend(misreadings::of_paths(&told));
+        config.warnings.extend(misreadings::of_paths(&told).into_iter().chain(config.sso.warnings()));
         config.chosen = told.into_iter().map(without_secret).collect();
         config.normalize();
         let unused = otel::apply(&mut config.telemetry, &config.chosen, variables);

@@ -36,6 +36,7 @@ pub(crate) fn build(config: &Config, name: &str, provider: &ProviderConfig) -> R
         issuer,
         client_id,
         client_secret,
+        secret_in_body: provider.secret_in_body,
         redirect_uri: format!("{}/v1/sso/{name}/callback", settings::public_url(&config.listen)),
         scopes,
         domains,

@@ -234,10 +234,9 @@ impl Preflight<'_> {
             self.with_files(&[("outbound.ca_file", &outbound.ca_file)], || notifications::client(config))?;
         }
         for (name, provider) in config.sso.providers() {
-            let files = [
-                ("sso.NAME.client_secret_file", &provider.client_secret_file),
-                ("outbound.ca_file", &outbound.ca_file),
-            ];
+            let key = format!("sso.{name}.client_secret_file");
+            let files =
+                [(key.as_str(), &provider.client_secret_file), ("outbound.ca_file", &outbound.ca_file)];
             self.with_files(&files, || crate::identity_providers::build(config, name, provider))?;
         }
         for destination in [&telemetry.traces, &telemetry.metrics].into_iter().flatten() {

@@ -75,6 +75,8 @@ impl Step for Authorization {
 impl Authorization {
     fn attempt(&self, secret: &StepSecret) -> Attempt {
         Attempt {
+            // The session that the browser happens to have at the provider may be somebody else's.
+            asks_again: matches!(self.caller, Some((_, Purpose::Link | Purpose::Confirm))),
             secret: *secret.bytes(),
             is_confirmation: matches!(self.caller, Some((_, Purpose::Confirm))),
         }
@@ -260,6 +262,7 @@ impl Operations {
 fn refusal(provider: &Provider, error: OidcError) -> Error {
     match error {
         OidcError::Refused(reason) => Error::new(ErrorCode::Forbidden, reason),
+        OidcError::Replaced => Error::new(ErrorCode::Forbidden, error.to_string()),
         OidcError::Invalid(reason) => Error::new(ErrorCode::Invalid, reason),
         OidcError::Unavailable(reason) => {
             tracing::warn!(

@@ -15,7 +15,9 @@ const ERROR_CHARS: usize = 300;
 pub struct Attempt {
     /// Random.
     pub secret: [u8; 32],
-    /// Whether a signed-in user confirms an action, and so has to authenticate again.
+    /// Whether the provider is to show its sign-in page, even if the browser has a session there.
+    pub asks_again: bool,
+    /// Whether a signed-in user only confirms an action. That begins no session.
     pub is_confirmation: bool,
 }
 

@@ -133,6 +133,14 @@ impl Claims {
         self.0["aud"].as_array().is_none_or(|audiences| audiences.len() == 1) || self.0["azp"] == client_id
     }
 
+    /// Makes way for those of the UserInfo endpoint: some providers repeat the old groups in each new ID token.
+    pub(super) fn remove_groups(&mut self, settings: &ProviderSettings) {
+        let claim = settings.groups_claim.as_str();
+        if let Value::Object(claims) = &mut self.0 {
+            claims.retain(|name, _| name != claim && claim.split('.').next() != Some(name));
+        }
+    }
+
     /// Adds the claims that are missing here.
     pub(super) fn complete_with(&mut self, user_info: Self) {
         let has_other_email = self.text("email").is_some_and(|email| Some(email) != user_info.text("email"));

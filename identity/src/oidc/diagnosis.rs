@@ -7,10 +7,10 @@ use openidconnect::{
 };
 use serde::Serialize;
 
-use super::{Attempt, Client, Credential, Login, OidcError, Provider, token_error, unavailable};
+use super::{Attempt, Client, Login, OidcError, Provider, token_error, unavailable};
 
 /// Nothing that is done with it can succeed, so its secret may be known.
-const PROBE: Attempt = Attempt { secret: [0; 32], is_confirmation: false };
+const PROBE: Attempt = Attempt { secret: [0; 32], asks_again: false, is_confirmation: false };
 
 /// The result of one test.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -51,10 +51,8 @@ impl Provider {
             Err(error) => return vec![Outcome::Error.of("discovery", error)],
         };
         let keys = match metadata.jwks().keys().len() {
-            0 => Outcome::Warning.of(
-                "keys",
-                "the provider publishes no key: choose a signing key there, or logouts can't be verified",
-            ),
+            0 => Outcome::Warning
+                .of("keys", "the provider publishes no key, so it can only sign with the client secret"),
             count => Outcome::Ok.of("keys", format!("published keys: {count}")),
         };
         let (credentials, redirect) =
@@ -89,9 +87,9 @@ impl Provider {
             None => Outcome::Warning
                 .of("groups", format!("the claim {claim:?} is missing: this user has no group, or the provider has to add that claim")),
         };
-        let session = match credential {
-            Credential::Refresh(_) => Outcome::Ok.of("session", "the provider issues refresh tokens, so a disabled user is noticed"),
-            Credential::Access { .. } => Outcome::Warning.of(
+        let session = match credential.has_refresh_token() {
+            true => Outcome::Ok.of("session", "the provider issues refresh tokens, so a disabled user is noticed"),
+            false => Outcome::Warning.of(
                 "session",
                 "the provider has issued no refresh token, so a disabled user may stay signed in for a day, and everybody has to sign \
                  in daily: allow the scope offline_access and the grant type refresh_token for this client",
@@ -115,7 +113,7 @@ impl Provider {
             .await
             .map_err(token_error)
         {
-            Ok(_) | Err(OidcError::Refused(_)) => {
+            Ok(_) | Err(OidcError::Refused(_) | OidcError::Replaced) => {
                 Ok(Outcome::Ok.of("client", "the provider has not objected to client_id and client_secret"))
             }
             Err(error) => Err(error),

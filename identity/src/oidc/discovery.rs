@@ -69,7 +69,10 @@ impl Provider {
         CoreProviderMetadata::discover_async(issuer, &self.transport).await.map_err(|error| {
             OidcError::Unavailable(match error {
                 DiscoveryError::Validation(mismatch) => explain_mismatch(&mismatch),
-                error => format!("can't read the provider's discovery document or keys: {}", causes(&error)),
+                error => format!(
+                    "can't read the provider's discovery document or keys, so check issuer: {}",
+                    causes(&error)
+                ),
             })
         })
     }

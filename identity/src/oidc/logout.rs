@@ -2,8 +2,8 @@
 
 use data_encoding::BASE64URL_NOPAD;
 use openidconnect::{
-    JsonWebKey, JsonWebKeyId,
-    core::{CoreJwsSigningAlgorithm, CoreProviderMetadata},
+    JsonWebKey, JsonWebKeyId, JwsSigningAlgorithm,
+    core::{CoreJsonWebKey, CoreJwsSigningAlgorithm, CoreProviderMetadata},
     url::form_urlencoded,
 };
 use serde::{Deserialize, de::DeserializeOwned};
@@ -14,7 +14,7 @@ use crate::Millis;
 
 const EVENT: &str = "http://schemas.openid.net/event/backchannel-logout";
 /// How long a token without `exp` is accepted. Keycloak before version 24 sends none.
-const DEFAULT_LIFETIME_S: u64 = 10 * 60;
+const DEFAULT_LIFETIME: Millis = 10 * 60_000;
 
 /// The provider's message that sessions have ended. It names a user, a session, or both.
 #[derive(Debug, PartialEq, Eq)]
@@ -37,8 +37,8 @@ struct Header {
 struct Payload {
     iss: String,
     aud: Value,
-    iat: u64,
-    exp: Option<u64>,
+    iat: f64,
+    exp: Option<f64>,
     sub: Option<String>,
     sid: Option<String>,
     events: Map<String, Value>,
@@ -60,6 +60,13 @@ impl Provider {
             decode(header).zip(decode(payload)).ok_or_else(malformed)?;
         let signature = BASE64URL_NOPAD.decode(signature.as_bytes()).map_err(|_| malformed())?;
         let logout = payload.check(&self.settings, now)?;
+        if header.alg.uses_shared_secret() {
+            let secret = &self.settings.client_secret;
+            let key = CoreJsonWebKey::new_symmetric(secret.clone().into_bytes());
+            let is_signed = !secret.is_empty()
+                && key.verify_signature(&header.alg, signed.as_bytes(), &signature).is_ok();
+            return if is_signed { Ok(logout) } else { Err(invalid("is not signed with the client secret")) };
+        }
         // Each published key verifies only the algorithms of its type.
         let is_signed = |metadata: &CoreProviderMetadata| {
             let mut keys = metadata
@@ -82,18 +89,19 @@ impl Payload {
         if self.iss != settings.issuer || !audiences.iter().any(|audience| *audience == *settings.client_id) {
             return Err(invalid("has another issuer or audience"));
         }
-        if self.exp.unwrap_or(self.iat.saturating_add(DEFAULT_LIFETIME_S))
-            < now.saturating_sub(CLOCK_TOLERANCE) / 1000
+        let millis = |seconds: f64| (seconds * 1000.0) as Millis;
+        let issued_at = millis(self.iat);
+        if self.exp.map_or(issued_at.saturating_add(DEFAULT_LIFETIME), millis)
+            < now.saturating_sub(CLOCK_TOLERANCE)
         {
             return Err(invalid("has expired"));
         }
-        if !self.events.contains_key(EVENT)
-            || self.nonce.is_some()
-            || self.sub.is_none() && self.sid.is_none()
+        let [subject, session] = [self.sub, self.sid].map(|id| id.filter(|id| !id.is_empty()));
+        if !self.events.contains_key(EVENT) || self.nonce.is_some() || subject.is_none() && session.is_none()
         {
             return Err(invalid("is a token of another kind"));
         }
-        Ok(Logout { subject: self.sub, session: self.sid, issued_at: self.iat.saturating_mul(1000) })
+        Ok(Logout { subject, session, issued_at })
     }
 }
 
@@ -123,13 +131,13 @@ mod tests {
             claims[claim] = value;
             Payload::deserialize(claims).unwrap().check(&settings, 9_000_000).is_ok()
         };
-        assert!(is_accepted("aud", json!(["them", "us"])));
+        assert!(is_accepted("aud", json!(["them", "us"])) && is_accepted("iat", json!(8_999.5)));
         for (claim, value) in [
             ("iss", json!("https://other.example")),
             ("aud", json!("them")),
             ("iat", json!(8_000)),
             ("exp", json!(8_800)),
-            ("sid", Value::Null),
+            ("sid", json!("")),
             ("events", json!({})),
             ("nonce", json!("1")),
         ] {

@@ -11,6 +11,7 @@ pub struct ProviderSettings {
     pub issuer: String,
     pub client_id: String,
     pub client_secret: String,
+    pub secret_in_body: bool,
     /// Each provider has its own, so that a response can't be taken for that of another provider.
     pub redirect_uri: String,
     pub scopes: Vec<String>,

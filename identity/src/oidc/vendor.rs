@@ -18,6 +18,7 @@ impl Vendor {
             "accounts.google.com" => Self::Google,
             "gitlab.com" => Self::GitLabCom,
             "login.microsoftonline.com" | "login.microsoftonline.us" | "sts.windows.net" => Self::Entra,
+            host if host.ends_with(".ciamlogin.com") => Self::Entra,
             _ if url.path().contains("/realms/") => Self::Keycloak,
             _ => Self::Other,
         }
@@ -42,7 +43,7 @@ impl Vendor {
     }
 
     /// Google has no `prompt=login`.
-    pub(super) fn prompt_to_confirm(self) -> CoreAuthPrompt {
+    pub(super) fn prompt_to_ask_again(self) -> CoreAuthPrompt {
         if self == Self::Google { CoreAuthPrompt::SelectAccount } else { CoreAuthPrompt::Login }
     }
 }

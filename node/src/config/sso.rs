@@ -22,6 +22,7 @@ pub(crate) struct ProviderConfig {
     pub(crate) client_id: String,
     client_secret: HiddenText,
     pub(crate) client_secret_file: PathBuf,
+    pub(crate) secret_in_body: bool,
     pub(crate) label: String,
     pub(crate) scopes: Vec<String>,
     pub(crate) domains: Vec<String>,
@@ -43,6 +44,19 @@ impl SsoConfig {
         self.0.iter().filter(|(_, provider)| !provider.issuer.is_empty())
     }
 
+    /// What is allowed, but probably a mistake.
+    pub(super) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.0.iter().filter(|(_, provider)| !provider.client_id.is_empty()).filter_map(|(name, provider)| {
+            if provider.issuer.is_empty() {
+                return Some(format!("[sso.{name}] has no effect, because its issuer is empty"));
+            }
+            let has_none =
+                provider.client_secret.0.is_empty() && provider.client_secret_file.as_os_str().is_empty();
+            has_none
+                .then(|| format!("sso.{name}.client_secret is empty, which works only for a public client"))
+        })
+    }
+
     pub(super) fn check(&self, has_passwords: bool) -> Result<()> {
         if !has_passwords && self.providers().next().is_none() {
             bail!("auth.passwords is false, but no [sso.NAME] has an issuer: nobody could sign in");
@@ -61,7 +75,12 @@ impl SsoConfig {
 impl ProviderConfig {
     /// The secret, from the file if there is one.
     pub(crate) fn client_secret(&self, name: &str) -> Result<String> {
-        secret(&format!("sso.{name}.client_secret_file"), &self.client_secret.0, &self.client_secret_file)
+        let (key, file) = (format!("sso.{name}.client_secret_file"), &self.client_secret_file);
+        let secret = secret(&key, &self.client_secret.0, file)?;
+        if secret.is_empty() && !file.as_os_str().is_empty() {
+            bail!("the first line of {key} {} is empty", file.display());
+        }
+        Ok(secret)
     }
 
     /// Each group with a room that its members join. The name of a group may have `=` itself.

@@ -41,6 +41,8 @@ pub(super) struct ProviderSession {
     pub(super) subject: String,
     /// Its id at the provider. If the provider has no such ids, all devices share the newest credential: Dex revokes the earlier ones.
     pub(super) sid: Option<String>,
+    /// The ids of earlier sessions whose devices have joined this one for the same reason.
+    pub(super) earlier_sids: Vec<String>,
     /// By the provider's clock.
     pub(super) issued_at: Millis,
     pub(super) credential: Option<Sealed>,
@@ -68,8 +70,23 @@ impl ProviderAccess {
         self.release(&new.devices);
         for same in self.sessions.extract_if(.., |old| old.issuer == new.issuer && old.sid == new.sid) {
             new.devices.extend(same.devices);
+            new.earlier_sids.extend(same.earlier_sids);
         }
         self.sessions.push(new);
+    }
+
+    /// Lets the devices of the session at this place join the newest one of its issuer, unless it is the newest itself.
+    pub(super) fn join_newest(&mut self, place: usize) {
+        let old = self.sessions[place].clone();
+        let Some(newest) =
+            self.sessions[place + 1..].iter_mut().rfind(|session| session.issuer == old.issuer)
+        else {
+            return;
+        };
+        newest.devices.extend(old.devices);
+        newest.earlier_sids.extend(old.sid.into_iter().chain(old.earlier_sids));
+        newest.earlier_sids.truncate(MAX_SESSIONS);
+        self.sessions.remove(place);
     }
 
     /// Forgets devices, and the sessions that have no others.
@@ -126,7 +143,7 @@ impl Operations {
         if !self.is_linked(user).await? {
             return Ok(());
         }
-        let (issuer, subject, issued_at, credential) = Default::default();
+        let (issuer, subject, earlier_sids, issued_at, credential) = Default::default();
         let (sid, confirmed_at) = (Some(device.to_string()), self.clock.now());
         self.add_session(
             user,
@@ -134,6 +151,7 @@ impl Operations {
                 issuer,
                 subject,
                 sid,
+                earlier_sids,
                 issued_at,
                 credential,
                 confirmed_at,
@@ -154,6 +172,7 @@ impl Operations {
             issuer: provider.settings.issuer.clone(),
             subject: login.claims.subject().to_owned(),
             sid: login.claims.session().map(str::to_owned),
+            earlier_sids: Vec::new(),
             issued_at: login.claims.issued_at(),
             credential: Some(self.auth.vault().await?.seal(user, &login.credential, &*self.random)),
             confirmed_at: self.clock.now(),
@@ -258,5 +277,39 @@ impl Operations {
             "too many sessions at providers",
         )
         .await
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn devices_whose_refresh_token_was_replaced_join_the_newest_session_of_their_issuer() {
+        let mut access = ProviderAccess::none(UserId::from_u128(1));
+        for (device, issuer) in [(1, "dex"), (2, "dex"), (3, "other")] {
+            let (subject, earlier_sids, issued_at, credential, confirmed_at) = Default::default();
+            let (issuer, sid, devices) =
+                (issuer.to_owned(), Some(device.to_string()), vec![DeviceId::from_u128(device)]);
+            access.add(ProviderSession {
+                issuer,
+                subject,
+                sid,
+                earlier_sids,
+                issued_at,
+                credential,
+                confirmed_at,
+                devices,
+            });
+        }
+        for _ in 0..2 {
+            access.join_newest(0);
+            let left: Vec<_> = access
+                .sessions
+                .iter()
+                .map(|session| (session.earlier_sids.concat(), session.devices.len()))
+                .collect();
+            assert_eq!(left, [("1".to_owned(), 2), (String::new(), 1)]);
+        }
     }
 }

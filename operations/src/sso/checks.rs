@@ -63,13 +63,18 @@ impl Operations {
     pub async fn log_out_by_provider(&self, provider: &str, form: &[u8]) -> Result<(), Error> {
         let provider = self.provider(provider)?;
         let verified = Box::pin(provider.verify_logout(form, self.clock.now())).await;
+        if let Err(OidcError::Invalid(reason)) = &verified {
+            tracing::warn!(provider = provider.settings.name, reason, "a back-channel logout was refused");
+        }
         let Logout { subject, session: sid, issued_at } =
             verified.map_err(|error| refusal(provider, error))?;
         let issuer = &provider.settings.issuer;
         let is_meant = |session: &ProviderSession| {
-            session.issuer == *issuer
-                && session.issued_at <= issued_at
-                && (sid.is_none() || session.sid.is_none() && subject.is_some() || session.sid == sid)
+            let is_named = sid.as_ref().is_none_or(|sid| match &session.sid {
+                Some(own) => own == sid || session.earlier_sids.contains(sid),
+                None => subject.is_some(),
+            });
+            session.issuer == *issuer && session.issued_at <= issued_at && is_named
         };
         let mut users = Vec::new();
         match &subject {
@@ -152,6 +157,7 @@ impl Operations {
             match Box::pin(provider.renew(&session.subject, credential, now)).await {
                 Ok(Some(renewal)) => return self.accept_renewal(user, provider, session, renewal).await,
                 Ok(None) => {}
+                Err(OidcError::Replaced) => return self.join_newest_or_end(user, session).await,
                 Err(OidcError::Refused(reason)) => {
                     return self.end_unless_renewed(user, session, &reason).await;
                 }
@@ -195,6 +201,16 @@ impl Operations {
                 Ok(())
             }
         }
+    }
+
+    async fn join_newest_or_end(&self, user: UserId, session: &ProviderSession) -> Result<(), Error> {
+        let join = |access: &mut ProviderAccess| {
+            if let Some(place) = access.sessions.iter().position(|stored| is_same(stored, session)) {
+                access.join_newest(place);
+            }
+        };
+        self.change_access(user, join).await?;
+        self.end_unless_renewed(user, session, "the provider no longer accepts the refresh token").await
     }
 
     async fn end_unless_renewed(

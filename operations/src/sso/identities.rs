@@ -178,7 +178,10 @@ impl Operations {
         }
         self.protect(user).await?;
         self.store_identity(&ExternalIdentity { user, issuer: issuer.clone(), subject }).await?;
-        self.note_provider_session(user, caller.device, provider, login).await?;
+        // A device that has come through another provider stays with that one.
+        if self.provider_access(user).await?.devices().all(|device| device != caller.device) {
+            self.note_provider_session(user, caller.device, provider, login).await?;
+        }
         self.settle_protection(user).await?;
         self.audit(caller.action(Action::AccountLinked, user).with_detail(issuer)).await;
         self.expire_strays(user, Millis::MAX).await?;

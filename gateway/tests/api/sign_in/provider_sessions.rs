@@ -56,7 +56,9 @@ async fn groups_give_the_role_and_rooms_and_take_away_only_what_they_gave() {
 
     server.operations.appoint(Principal::Operator, ann.id).await.unwrap();
     provider.account("ann", json!({ "groups": ["staff", "leads"] })).await;
+    provider.configure(json!({ "claims_in": "userinfo", "refresh_tokens": false })).await;
     provider.sign_in(&server, "ann").await;
+    // Now only the UserInfo endpoint is asked, and it leaves the claim out.
     assert_eq!(with_groups(Value::Null).await, [true, false, true], "the operator has appointed her");
 }
 

@@ -44,6 +44,14 @@ async fn an_account_belongs_to_issuer_and_subject_and_never_to_an_equal_name_or_
     server.operations.erase_user(Principal::Operator, ann.id, &()).await.unwrap();
     assert_eq!(staff.sign_in(&server, "1").await.name, "anna", "an erased account never comes back");
 
+    partners.account("2", json!({})).await;
+    let anna = staff.sign_in(&server, "1").await;
+    partners.visit_for("link", &server, &anna, "2").await.expect(200);
+    server.delete("/v1/me/identities/partners").by(&anna).send().await.expect(204);
+    assert_eq!(server.state_of(&anna).await, "active", "this session has come from the other provider");
+    staff.account(" ", json!({})).await;
+    staff.try_sign_in(&server, " ").await.refused("unavailable");
+
     let mut mixed_up = staff.visit(&server, "1").await;
     mixed_up["provider"] = "partners".into();
     server.post_json("/v1/sessions/sso", mixed_up).await.refused("invalid");

@@ -26,6 +26,13 @@ fn three_lines_make_a_provider_and_the_environment_can_add_another() {
 }
 
 #[test]
+fn a_provider_without_issuer_or_secret_gets_a_warning() {
+    for (missing, part) in [("https://id.example", "no effect"), ("canary", "public client")] {
+        names_all(&load(&STAFF.replace(missing, ""), &[]).unwrap().warnings.concat(), &["sso.staff", part]);
+    }
+}
+
+#[test]
 fn mistakes_in_a_provider_are_named() {
     for (text, parts) in [
         (format!("{STAFF}domain = []"), ["sso.staff.domain", "domains"]),
