@@ -15,11 +15,15 @@ use std::{
 
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
+use futures_util::{StreamExt, stream};
 use gateway::rest::Health;
-use http_body_util::{BodyExt, Full, Limited, channel::Channel, combinators::BoxBody};
+use http_body_util::{BodyExt, Full, Limited, StreamBody, combinators::BoxBody};
 use hyper::{
-    HeaderMap, Method, Request as HttpRequest, Response, StatusCode, body::Incoming, header,
-    server::conn::http1, service::service_fn,
+    HeaderMap, Method, Request as HttpRequest, Response, StatusCode,
+    body::{Frame, Incoming},
+    header,
+    server::conn::http1,
+    service::service_fn,
 };
 use hyper_util::rt::{TokioIo, TokioTimer};
 use tokio::{
@@ -220,20 +224,13 @@ impl AdminServer {
                 "this command is only available over the admin socket\n",
             );
         }
-        let (sender, receiver) = mpsc::channel(OUTPUT_QUEUE);
-        let (mut text, body) = Channel::<Bytes, Infallible>::new(OUTPUT_QUEUE);
+        let (sender, mut receiver) = mpsc::channel(OUTPUT_QUEUE);
         let service = self.service.clone();
         // Ends with the connection: then sending output fails.
         self.tasks.spawn(async move { service.serve(request, sender).await });
-        self.tasks.spawn(async move {
-            let mut receiver = receiver;
-            while let Some(line) = receiver.recv().await {
-                if text.send_data(encoded(&line)).await.is_err() {
-                    return;
-                }
-            }
-        });
-        Response::new(body.boxed())
+        // The `Channel` of http-body-util can lose the last lines if its sender is dropped while the body is polled.
+        let lines = stream::poll_fn(move |cx| receiver.poll_recv(cx));
+        Response::new(BoxBody::new(StreamBody::new(lines.map(|line| Ok(Frame::data(encoded(&line)))))))
     }
 }
 
