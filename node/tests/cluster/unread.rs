@@ -13,10 +13,10 @@ use crate::{
     support::{PATIENCE, Server, frame_that, socket},
 };
 
-const ROOMS: usize = 60;
+const ROOMS: usize = 120;
 const UNREAD: usize = 20;
 const CONNECTION_READS: u64 = 10;
-/// Less than one for each room. Two idle servers read some 25 times while the test waits.
+/// Less than one for each room. Two servers read 64 times to find the stopped one's jobs, and some 25 times while they are idle.
 const STOP_READS: u64 = ROOMS as u64 - 1;
 /// Longer than a server waits before it loads its users again after a change in the cluster.
 const RELOAD_DELAY: Duration = Duration::from_secs(5);
