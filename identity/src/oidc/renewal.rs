@@ -11,8 +11,8 @@ use crate::Millis;
 
 /// A provider that has failed after this long probably does not answer at all.
 const STALL: Duration = Duration::from_secs(5);
-/// It is not asked for this long then, so that it does not hold up the checks at other providers.
-const REST: Duration = Duration::from_secs(2 * 60);
+/// Such a provider is not asked again for this long, so that it does not hold up the checks at other providers.
+const STALL_PAUSE: Duration = Duration::from_secs(2 * 60);
 
 /// What the provider can later be asked with about a session. It is secret, and a stored format.
 #[derive(Clone, Serialize, Deserialize)]
@@ -68,7 +68,7 @@ impl Provider {
         credential: Credential,
         now: Millis,
     ) -> Result<Option<Renewal>, OidcError> {
-        if self.stalled_at.lock().await.is_some_and(|at| at.elapsed() < REST) {
+        if self.stalled_at.lock().await.is_some_and(|at| at.elapsed() < STALL_PAUSE) {
             return Ok(None);
         }
         let begun = Instant::now();

@@ -21,13 +21,13 @@ use crate::relay::Relay;
 /// Between two orders.
 const PACE: Duration = Duration::from_millis(300);
 /// Between two attempts.
-const AGAIN: Duration = Duration::from_millis(250);
+const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Longest wait for one response.
-const RESPONSE: Duration = Duration::from_secs(12);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(12);
 /// Longest time for a call with all its repetitions. A server of the previous release makes all of them fail while it runs.
 const PATIENCE: Duration = Duration::from_secs(240);
 /// Longest time for an erasure after the faults: the queue's longest wait between two attempts, and a lease.
-const ERASURE: Duration = Duration::from_secs(11 * 60);
+const ERASURE_TIMEOUT: Duration = Duration::from_secs(11 * 60);
 /// Orders that share a room.
 const ROOM_ORDERS: usize = 10;
 
@@ -44,7 +44,7 @@ struct Order {
 
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Erasure {
-    Unasked,
+    NotRequested,
     Confirmed,
     /// The request has failed, and may have begun the erasure.
     Unknown,
@@ -65,7 +65,7 @@ impl Shop {
         }
         let mut interrupted = 0;
         for (number, order) in
-            self.orders.iter().enumerate().filter(|(_, order)| order.erasure != Erasure::Unasked)
+            self.orders.iter().enumerate().filter(|(_, order)| order.erasure != Erasure::NotRequested)
         {
             interrupted +=
                 usize::from(self.wait_for_erasure(number).await? && order.erasure == Erasure::Unknown);
@@ -92,7 +92,7 @@ impl Shop {
             )
             .await?;
         let erasure = if number.is_multiple_of(2) {
-            Erasure::Unasked
+            Erasure::NotRequested
         } else if self
             .try_call(0, HttpMethod::DELETE, &user, None)
             .await
@@ -119,7 +119,7 @@ impl Shop {
 
     /// `false` if the erasure has never begun.
     async fn wait_for_erasure(&self, number: usize) -> Result<bool> {
-        let deadline = Instant::now() + ERASURE;
+        let deadline = Instant::now() + ERASURE_TIMEOUT;
         while self.is_erasing(number).await? {
             if !self.texts(number / ROOM_ORDERS).await?.values().any(|text| *text == text_of(number)) {
                 return Ok(true);
@@ -132,7 +132,7 @@ impl Shop {
                 Instant::now() < deadline,
                 "the erasure of customer {number} has begun, but was never finished"
             );
-            sleep(AGAIN).await;
+            sleep(RETRY_DELAY).await;
         }
         ensure!(
             self.orders[number].erasure == Erasure::Unknown,
@@ -154,7 +154,7 @@ impl Shop {
     async fn check_room(&self, room: usize) -> Result<()> {
         let mut expected = BTreeMap::new();
         for (number, order) in self.orders.iter().enumerate().skip(room * ROOM_ORDERS).take(ROOM_ORDERS) {
-            if order.erasure == Erasure::Unasked || !self.is_erasing(number).await? {
+            if order.erasure == Erasure::NotRequested || !self.is_erasing(number).await? {
                 expected.insert(order.seq, text_of(number));
             }
         }
@@ -193,7 +193,7 @@ impl Shop {
                 failure if Instant::now() > deadline => {
                     bail!("the backend's {method} {path} fails: {failure:?}")
                 }
-                _ => sleep(AGAIN).await,
+                _ => sleep(RETRY_DELAY).await,
             }
         }
     }
@@ -205,8 +205,11 @@ impl Shop {
         path: &str,
         body: Option<&Value>,
     ) -> Result<Answer> {
-        timeout(RESPONSE, self.copies[copy].0.call(method, &format!("/v1/backend/{path}"), body.cloned()))
-            .await?
+        timeout(
+            RESPONSE_TIMEOUT,
+            self.copies[copy].0.call(method, &format!("/v1/backend/{path}"), body.cloned()),
+        )
+        .await?
     }
 }
 
