@@ -46,7 +46,9 @@ impl Rooms {
     /// # Errors
     /// The reason why the entry was not added.
     pub async fn post_for_backend(&self, room: RoomId, draft: NewEntry) -> Result<Seq, Refusal> {
-        self.require_updated_cluster()?;
+        // A backend's listener skips an answer that is refused permanently, so this refusal has to be transient.
+        self.require_updated_cluster()
+            .map_err(|refusal| Refusal { code: ErrorCode::Unavailable, ..refusal })?;
         match self.request(room, RoomRequest::PostForBackend(draft)).await {
             Ok(RoomResponse::Posted(seq, _))
             | Err(Refusal { code: ErrorCode::Stored, seq: Some(seq), .. }) => Ok(seq),

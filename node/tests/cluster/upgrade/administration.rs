@@ -58,6 +58,9 @@ pub(super) async fn restrict_after_the_update_and_go_back() {
     for (request, body) in &restrictions {
         assert_eq!(ask(&boss, request, body.clone()).await.body["code"], "conflict", "{request}");
     }
+    let send = "PUT /v1/backend/rooms/order/messages/shipped";
+    let (_, refusal) = ask_with(&nodes.servers[0], &key, send, &json!({ "text": "Shipped" })).await;
+    assert_eq!(refusal["code"], "unavailable", "a backend has to repeat its message: {refusal}");
     for token in [&key, &customer, &guest.session().access_token] {
         let (status, answer) = ask_with(&nodes.servers[2], token, "GET /v1/users", &Value::Null).await;
         assert!(matches!(status, 401 | 403), "{answer}");
