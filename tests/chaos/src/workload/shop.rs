@@ -1,13 +1,14 @@
 //! Two copies of a backend, which make each call at the same time. It has to take effect once. They also erase users, and never repeat
 //! that request: an erasure that a fault has interrupted is left to the servers' job queue.
 
-use std::{collections::BTreeMap, time::Duration};
+use std::{collections::BTreeMap, pin::pin, time::Duration};
 
 use anyhow::{Context, Result, bail, ensure};
 use client::{
     Rest,
     rest::{Answer, HttpMethod},
 };
+use futures_util::future::join_all;
 use protocol::Seq;
 use serde_json::{Value, json};
 use tokio::{
@@ -30,6 +31,10 @@ const PATIENCE: Duration = Duration::from_secs(240);
 const ERASURE_TIMEOUT: Duration = Duration::from_secs(11 * 60);
 /// Orders that share a room.
 const ROOM_ORDERS: usize = 10;
+/// An order that takes this long has probably met a fault.
+const STALL: Duration = Duration::from_secs(1);
+/// Erasures that begin during one stalled order.
+const STALL_ERASURES: usize = 4;
 
 pub(crate) struct Shop {
     copies: [(Rest, Option<Relay>); 2],
@@ -60,8 +65,11 @@ impl Shop {
     /// Takes orders until the faults are over, and then checks them. Returns what was exercised.
     pub(crate) async fn run(mut self, mut over: watch::Receiver<bool>) -> Result<String> {
         while timeout(PACE, over.wait_for(|over| *over)).await.is_err() {
-            let order = self.take_order(self.orders.len()).await?;
-            self.orders.push(order);
+            let (order, erasures) = self.take_order_and_erase_if_stalled().await;
+            self.orders.push(order?);
+            for (number, erasure) in erasures {
+                self.orders[number].erasure = erasure;
+            }
         }
         let mut interrupted = 0;
         for (number, order) in
@@ -80,6 +88,22 @@ impl Shop {
         ))
     }
 
+    /// A fault rarely hits an order's own erasure, because the order's earlier calls wait until the fault is over.
+    async fn take_order_and_erase_if_stalled(&self) -> (Result<Order>, Vec<(usize, Erasure)>) {
+        let mut order = pin!(self.take_order(self.orders.len()));
+        if let Ok(order) = timeout(STALL, &mut order).await {
+            return (order, Vec::new());
+        }
+        // Every fourth customer, so that they are in several rooms, and other customers keep their messages.
+        let erasures: Vec<_> = (0..self.orders.len())
+            .step_by(4)
+            .filter(|number| self.orders[*number].erasure == Erasure::NotRequested)
+            .take(STALL_ERASURES)
+            .map(|number| async move { (number, self.erase(number).await) })
+            .collect();
+        tokio::join!(order, join_all(erasures))
+    }
+
     async fn take_order(&self, number: usize) -> Result<Order> {
         let (user, room) = (format!("users/{number}"), format!("rooms/{}", number / ROOM_ORDERS));
         self.put_twice(&user, json!({ "name": "Customer" }), "user_id").await?;
@@ -91,18 +115,15 @@ impl Shop {
                 "seq",
             )
             .await?;
-        let erasure = if number.is_multiple_of(2) {
-            Erasure::NotRequested
-        } else if self
-            .try_call(0, HttpMethod::DELETE, &user, None)
-            .await
-            .is_ok_and(|answer| answer.status == 204)
-        {
-            Erasure::Confirmed
-        } else {
-            Erasure::Unknown
-        };
+        let erasure = if number.is_multiple_of(2) { Erasure::NotRequested } else { self.erase(number).await };
         Ok(Order { seq: serde_json::from_value(seq)?, erasure })
+    }
+
+    async fn erase(&self, number: usize) -> Erasure {
+        match self.try_call(0, HttpMethod::DELETE, &format!("users/{number}"), None).await {
+            Ok(answer) if answer.status == 204 => Erasure::Confirmed,
+            _ => Erasure::Unknown,
+        }
     }
 
     /// Returns this field of the response, which has to be the same for both copies.
