@@ -6,7 +6,10 @@
 # make check        lints, documentation, dependencies, and compatibility with all releases
 # make test         the tests that need only Rust, Node.js, Python, Chromium and Cassandra; of one folder with ONLY=store, of one subject with NAME=webhook
 # make test-services the tests with OpenSearch, an S3 store, ClamAV, Prometheus, libfaketime and OpenAPI generators; also with ONLY and NAME
-# make test-long    tests that take minutes: updates from older releases, failing database nodes, the web client with a CQL database and in Firefox, the image, the packages
+# make test-long    the tests that take hours together: the next six targets, simulation-bugs, Firefox, the image, the packages, the READMEs
+# make test-clusters  of these, updates from all releases, failing database nodes, paused servers, the web client with a CQL database
+# make test-random  of these, property tests with a new seed, and randomised tests with many more cases
+# make test-integrations  of these, bots, backends and receivers of webhooks that are killed many times, and the Rust SDK in a new project
 # make test-return  of these, 20,000 people with 60 rooms each return to three servers at once; fewer with PEOPLE=2000
 # make test-encryption  of these, encrypted rooms with 2,000 seeds, 1,000 missed commits and all steps in the browser
 # make test-keycloak  of these, single sign-on with a real Keycloak
@@ -53,6 +56,7 @@ BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(
 
 .PHONY: program run demo screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
+.PHONY: test-clusters test-random test-integrations
 .PHONY: test-encryption test-keycloak image-test package-test install-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch keycloak s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
 
@@ -125,20 +129,28 @@ test-services: rust web cassandra opensearch prometheus s3 clamd faketime openap
 test-programs: rust web
 	cargo test --workspace --locked --no-run --tests
 
-test-long: rust web chromium cassandra s3 python-tools
-	cargo test --workspace --locked --test store --test cluster -- --ignored --test-threads 1 scylla_ rivals:: pauses:: upgrade:: many_people::
-	cargo test --workspace --locked --test api many_stories -- --ignored
-	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --lib --test protocol
-	cargo test --workspace --locked --test black_box rust_sdk -- --ignored --skip expired_token
-	cargo test --workspace --locked --test black_box -- --ignored --test-threads 1 crash:: webhooks:: --skip alertmanager
-	cargo test --workspace --locked --lib a_mebibyte_of_repetitions -- --ignored
+# A part that fails does not stop the others, and can be repeated alone.
+test-long:
+	$(MAKE) --keep-going test-clusters test-random test-integrations simulation-bugs test-encryption test-keycloak test-return \
+		firefox-test image-test package-test install-test readme-test
+
+test-clusters: rust web chromium cassandra s3
+	cargo test --workspace --locked --no-fail-fast --test store --test cluster --test black_box -- --ignored --test-threads 1 \
+		scylla_ rivals:: pauses:: upgrade:: many_people:: crash::
 	$(BUILD_CHAOS)
-	cargo test --workspace --locked --test black_box bots:: -- --ignored --nocapture
-	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" BOT_KILLS=1000 npm run test:integration -- bot-kills
-	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 SHOP_KILLS=100 \
-		&& npm run test:integration -- embedding && npm run test:browser -- embedding
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" "$(abspath $(BUILT))/rookery-test-cassandra" npm run test:browser -- app
-	$(MAKE) simulation-bugs test-encryption test-keycloak test-return firefox-test image-test package-test install-test readme-test
+
+test-random: rust web
+	cargo test --workspace --locked --no-fail-fast --lib --test api -- --ignored \
+		many_stories a_mebibyte_of_repetitions thousands_of_random_failures
+	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --no-fail-fast --lib --test protocol
+
+test-integrations: rust web chromium cassandra python-tools
+	$(BUILD_CHAOS)
+	cargo test --workspace --locked --test black_box -- --ignored --nocapture --test-threads 1 \
+		rust_sdk webhooks:: bots:: --skip expired_token --skip alertmanager
+	cd client-web && export ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_LONG=1 BOT_KILLS=1000 SHOP_KILLS=100 \
+		&& npm run test:integration -- bot-kills embedding && npm run test:browser -- embedding
 
 test-encryption: rust web chromium
 	ROOKERY_SEEDS=2000 cargo test --release --locked --package rookery-encryption --lib simulation
