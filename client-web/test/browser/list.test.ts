@@ -188,22 +188,23 @@ test("a link opens the room around its message, and Back returns to where one wa
   const quotation = ada.stored("see above").getByRole("link", { name: /line 50:/ });
   await quotation.waitFor();
   await place();
+  // Not by its text, which the quotation has too.
+  const message = ada.page.locator(`article[data-seq="${target}"]`);
   await quotation.click();
-  await ada.stored("line 50:").first().waitFor();
+  await message.waitFor();
   expect(new URL(ada.page.url()).hash).toBe(`#/room/${id}/${target}`);
-  expect(await ada.stored("line 50:").first().isVisible()).toBe(true);
   await ada.shot("list-link");
   await ada.page.goBack();
   await ada.hears("see above");
   await ada.page.goForward();
-  await ada.hears("line 50:");
+  await message.waitFor();
 
   // The same link for somebody who opens it from elsewhere.
   await ada.page.goto("about:blank");
   await ada.page.goto(`${server.page}/#/room/${id}/${target}`);
-  await ada.hears("line 50:");
+  await message.waitFor();
   // A copy of the last visit may be shown first.
-  const box = await until(() => ada.stored("line 50:").first().boundingBox(), "the message");
+  const box = await until(() => message.boundingBox(), "the message");
   expect(box.y).toBeGreaterThan(0);
   expect(box.y).toBeLessThan(ada.page.viewportSize()!.height);
 });
