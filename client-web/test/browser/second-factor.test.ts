@@ -69,6 +69,17 @@ async function addApp(): Promise<string> {
   return secret;
 }
 
+/** The page learns that the user has a factor before it gets the recovery codes. In Firefox, Playwright can't replace responses. */
+async function letProfileOvertakeNewFactor(): Promise<void> {
+  await page.getByRole("img", { name: "QR code" }).waitFor();
+  await page.route("**/v1/second-factor/totp", async (route) => {
+    const [profile, response] = await Promise.all([page.waitForResponse("**/v1/me"), route.fetch()]);
+    await profile.finished();
+    await page.evaluate(() => new Promise(requestAnimationFrame));
+    await route.fulfill({ response });
+  }, { times: 1 });
+}
+
 test("a program signs in with a device code, which the user approves after signing in", async () => {
   const kiosk = client("Kiosk");
   const flows = new SignInFlows(kiosk);
@@ -99,6 +110,7 @@ test("an administrator who requires a second factor sets up an app at once, and 
   await page.getByLabel("All people").check();
   await press(page, "Save");
   await press(page, /^Authenticator app/);
+  if (!isFirefox) await letProfileOvertakeNewFactor();
   const secret = await addApp();
   await person.shot("recovery-codes");
   await person.isAccessible("the recovery codes");

@@ -13,9 +13,13 @@
 
   export type Kind = "passkey" | "totp";
 
-  /** Adds a factor of one of these `kinds`. `ondone` follows `onadded` when the user has saved the recovery codes, if there are new ones. */
-  let { setup, kinds, onadded, ondone, onexpired }: {
-    setup: FactorSetup; kinds: Kind[]; onadded: (added: AddedFactor) => void; ondone: () => void; onexpired: () => void;
+  /**
+   * Adds a factor of one of these `kinds`. `onadding` gets the request when it begins. `ondone` follows `onadded` when the user has saved the
+   * recovery codes, if there are new ones.
+   */
+  let { setup, kinds, onadding, onadded, ondone, onexpired }: {
+    setup: FactorSetup; kinds: Kind[]; onadding?: ((request: Promise<unknown>) => void) | undefined; onadded: (added: AddedFactor) => void;
+    ondone: () => void; onexpired: () => void;
   } = $props();
   let kind = $state<Kind>();
   let totp = $state.raw<TotpSecret>();
@@ -33,7 +37,9 @@
   const add = attempt.submit(async () => {
     // The dialog may close before the response.
     const [tell, end] = [onadded, ondone];
-    added = await (kind === "totp" ? setup.addTotp(code.replace(/\s/g, "")) : setup.addPasskey(name.trim()));
+    const request = kind === "totp" ? setup.addTotp(code.replace(/\s/g, "")) : setup.addPasskey(name.trim());
+    onadding?.(request);
+    added = await request;
     tell(added);
     if (!added.recovery_codes) end();
   });

@@ -10,7 +10,9 @@
   import { Proof } from "./proof.svelte.js";
 
   /** `AddFactor` for a signed-in user, who may have to confirm first. */
-  let { kinds, onadded, ondone }: { kinds: Kind[]; onadded: () => void; ondone: () => void } = $props();
+  let { kinds, onadding, onadded, ondone }: {
+    kinds: Kind[]; onadding?: (request: Promise<unknown>) => void; onadded: () => void; ondone: () => void;
+  } = $props();
   let setup = $state.raw<FactorSetup>();
   const attempt = new Attempt();
   const proof = new Proof("if refused");
@@ -22,7 +24,7 @@
   onMount(() => void attempt.run(begin));
 </script>
 
-{#if setup}<AddFactor {setup} {kinds} {onadded} {ondone} onexpired={() => attempt.run(begin)} />
+{#if setup}<AddFactor {setup} {kinds} {onadding} {onadded} {ondone} onexpired={() => attempt.run(begin)} />
 {:else if proof.isAsked || attempt.failure}
   <form class="form" onsubmit={attempt.submit(begin)}>
     <Confirmation {proof} />

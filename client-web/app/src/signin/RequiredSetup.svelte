@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { onMount } from "svelte";
+  import { onDestroy, onMount } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/language.svelte.js";
   import Entrance from "../parts/Entrance.svelte";
@@ -11,17 +11,23 @@
   let { onhold }: { onhold: (isHeld: boolean) => void } = $props();
   let isAdded = $state(false);
   onMount(() => void own.load());
+  onDestroy(() => onhold(false));
+
+  /** The server announces the changed profile before it responds, and that would close this page. */
+  function onadding(request: Promise<unknown>) {
+    onhold(true);
+    request.catch(() => onhold(false));
+  }
 
   function onadded() {
     isAdded = true;
-    onhold(true);
     const { permissions, ...me } = chat.me!;
     chat.rookery.auth.profileChanged({ ...me, permissions: { ...permissions!, needs_second_factor: false } });
   }
 </script>
 
 <Entrance title={words.setUpTitle} lead={isAdded ? "" : words.setUpLead} waiting={!own.isLoaded}>
-  {#if own.isLoaded}<AddOwnFactor kinds={own.canUsePasskeys ? ["passkey", "totp"] : ["totp"]} {onadded} ondone={() => onhold(false)} />{/if}
+  {#if own.isLoaded}<AddOwnFactor kinds={own.canUsePasskeys ? ["passkey", "totp"] : ["totp"]} {onadding} {onadded} ondone={() => onhold(false)} />{/if}
   {#if !isAdded}<button class="link" type="button" onclick={() => chat.signOut().catch(chat.tellError)}>{t.signOut}</button>{/if}
 </Entrance>
 
