@@ -180,6 +180,13 @@ class Manifests(unittest.TestCase):
                     found = any(wanted <= pod.items() for pod in labels)
                     self.assertTrue(found, f"{overlay}: {resource['kind']} {resource['metadata']['name']}")
 
+    def test_servers_avoid_each_other_on_nodes_without_a_zone(self):
+        template = one("production", "StatefulSet")["spec"]["template"]
+        (preference,) = template["spec"]["affinity"]["podAntiAffinity"]["preferredDuringSchedulingIgnoredDuringExecution"]
+        term = preference["podAffinityTerm"]
+        self.assertEqual(term["topologyKey"], "kubernetes.io/hostname")
+        self.assertTrue(selects(term["labelSelector"], template["metadata"]["labels"]))
+
     def test_no_secret_is_in_a_config_map_or_in_the_environment(self):
         secret = re.compile(r"-----BEGIN|^\s*(password|headers)\s*=\s*\"[^\"]|[0-9a-f]{32}|[A-Za-z0-9+/]{40}", re.M)
         for text in ['password = "x"', "-----BEGIN EC PRIVATE KEY-----", os.urandom(32).hex()]:

@@ -44,10 +44,14 @@ spec:
             matchLabels:
               app.kubernetes.io/name: rookery
               app.kubernetes.io/component: server
-        - topologyKey: kubernetes.io/hostname
-          maxSkew: 1
-          whenUnsatisfiable: ScheduleAnyway
-          labelSelector: *servers
+      # Not a second constraint above: the scheduler ignores all of them on nodes that have no zone.
+      affinity:
+        podAntiAffinity:
+          preferredDuringSchedulingIgnoredDuringExecution:
+            - weight: 100
+              podAffinityTerm:
+                topologyKey: kubernetes.io/hostname
+                labelSelector: *servers
       volumes:
         # Only the admin socket is here: the data is in the database.
         - name: data
