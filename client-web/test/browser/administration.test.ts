@@ -143,7 +143,7 @@ test("people are found, enabled, renamed, appointed and erased, and a reset link
 
 test("invitations are made by link and by mail, name who used them, and are revoked", async () => {
   await open("Invitations");
-  await person.page.getByRole("button", { name: "Invite people" }).dblclick({ delay: 100 });
+  await person.doubleClick(page.getByRole("button", { name: "Invite people" }));
   await press("Add a room", dialog());
   await choose("plans");
   await confirm("Create a link");

@@ -1,8 +1,8 @@
 /** Debian's Chromium, driven over the DevTools protocol. */
-import { mkdirSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { chromium, type BrowserContext, type CDPSession, type Page } from "playwright-core";
-import { common, type Driver, type Options, type Point } from "./driver.js";
+import { chromium, type BrowserContext, type CDPSession, type Locator, type Page } from "playwright-core";
+import { common, type Driver, type Options, type Point, type SavedFile } from "./driver.js";
 
 const FLAGS = [
   "--headless", "--no-sandbox", "--disable-gpu", "--disable-quic", "--no-first-run", "--disable-background-networking",
@@ -52,6 +52,15 @@ export class Chromium implements Driver {
 
   async back(page: Page): Promise<void> {
     await page.goBack();
+  }
+
+  doubleClick(target: Locator, delay: number): Promise<void> {
+    return target.dblclick({ delay });
+  }
+
+  async download(page: Page, start: () => Promise<unknown>): Promise<SavedFile> {
+    const [download] = await Promise.all([page.waitForEvent("download"), start()]);
+    return { name: download.suggestedFilename(), url: download.url(), bytes: readFileSync(await download.path()) };
   }
 
   allowClipboard(): Promise<void> {

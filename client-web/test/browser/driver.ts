@@ -1,5 +1,5 @@
 /** What Chromium and Firefox do in different ways. Tests use it through `Person`. */
-import type { BrowserContext, Page } from "playwright-core";
+import type { BrowserContext, Locator, Page } from "playwright-core";
 
 /** How a browser is set up. */
 export interface Options {
@@ -21,12 +21,21 @@ export interface Point {
   y: number;
 }
 
+/** A file that the browser has saved. */
+export interface SavedFile {
+  name: string;
+  url: string;
+  bytes: Buffer;
+}
+
 export interface Driver {
   readonly context: BrowserContext;
   offline(isOffline: boolean): Promise<void>;
   colorScheme(scheme: "dark" | "light"): Promise<void>;
   back(page: Page): Promise<void>;
   allowClipboard(): Promise<void>;
+  doubleClick(target: Locator, delay: number): Promise<void>;
+  download(page: Page, start: () => Promise<unknown>): Promise<SavedFile>;
   /** Puts fingers down, moves those that are down, or lifts them if there are no points. */
   touch(page: Page, points: Point[]): Promise<void>;
   /** The value of an expression in the service worker, as far as JSON holds it. */

@@ -206,6 +206,6 @@ test("it says what is wrong, and opens a room that is created later", async () =
   await page.goto(`${shop.url.replace("localhost", "127.0.0.1")}/?room=6`);
   await says("origin_refused", "listen.origins");
   await page.goto("about:blank");
-  // The browser reports the refused requests, and the SDK the refused tokens.
-  expect(person.complaints.splice(0).filter((text) => !/status of 40[134]|CORS|Cross-Origin|ERR_FAILED|Refusal/.test(text))).toEqual([]);
+  // The browser reports the refused requests, and the SDK the refused tokens. Of a logged error, Firefox reports only the type.
+  expect(person.complaints.splice(0).filter((text) => !/status of 40[134]|CORS|Cross-Origin|ERR_FAILED|Refusal|^error: Error http/.test(text))).toEqual([]);
 });

@@ -104,8 +104,8 @@ test("a photo is sent without its location, and shown from its own thumbnail; th
   await press(page, new RegExp(PHOTO));
   const viewer = dialog(ada, "Pictures");
   await showsWidth(viewer.locator("img"), 1_200);
-  const [download] = await Promise.all([page.waitForEvent("download"), press(viewer, /^Download/)]);
-  expect([download.suggestedFilename(), readFileSync(await download.path()).equals(cleaned)]).toEqual([PHOTO, true]);
+  const saved = await ada.download(() => press(viewer, /^Download/));
+  expect([saved.name, saved.bytes.equals(cleaned)]).toEqual([PHOTO, true]);
   await press(viewer, "Close");
   await viewer.waitFor({ state: "detached" });
   expect(await page.evaluate(() => caches.has("rookery.thumbnails"))).toBe(false);
@@ -113,11 +113,11 @@ test("a photo is sent without its location, and shown from its own thumbnail; th
 
 test("a decrypted document does not run, even if its URL is opened in a tab", async () => {
   grace.rookery.files.send(room, Object.assign(new Blob([SCRIPT], { type: "image/svg+xml" }), { name: "logo.svg" }), "A logo");
-  const [download] = await Promise.all([ada.page.waitForEvent("download"), press(ada.page, "Download logo.svg")]);
+  const { url } = await ada.download(() => press(ada.page, "Download logo.svg"));
   const tab = await ada.context.newPage();
   // A document would be shown instead of being saved.
-  const [again] = await Promise.all([tab.waitForEvent("download"), tab.goto(download.url()).catch(() => {})]);
-  expect([download.url().startsWith("blob:"), readFileSync(await again.path(), "utf8")]).toEqual([true, SCRIPT]);
+  const again = await ada.download(() => tab.goto(url).catch(() => {}), tab);
+  expect([url.startsWith("blob:"), again.bytes.toString()]).toEqual([true, SCRIPT]);
   await tab.close();
 });
 

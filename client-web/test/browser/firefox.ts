@@ -1,10 +1,10 @@
 /** Debian's Firefox, driven over WebDriver BiDi. */
-import { writeFileSync } from "node:fs";
-import { join } from "node:path";
-import { firefox, type BrowserContext, type Page } from "playwright-core";
+import { readFileSync, writeFileSync } from "node:fs";
+import { basename, join } from "node:path";
+import { firefox, type BrowserContext, type Locator, type Page } from "playwright-core";
 import { LoopbackProxy } from "../loopback.js";
 import { until } from "../server.js";
-import { common, type Driver, type Options, type Point } from "./driver.js";
+import { common, type Driver, type Options, type Point, type SavedFile } from "./driver.js";
 
 /** Everything goes through the proxy, and Firefox looks up no name itself: it finds this machine alone. */
 const behind = ({ port }: LoopbackProxy) => ({
@@ -136,6 +136,30 @@ export class Firefox implements Driver {
   /** Playwright's `goBack` waits for another address, and an open dialog has that of its page. */
   async back(page: Page): Promise<void> {
     await session(page).send("browsingContext.traverseHistory", { context: session(page).sessionId, delta: -1 });
+  }
+
+  /** Playwright sends each click as a command of its own, and Firefox counts clicks only within one command. */
+  async doubleClick(target: Locator, delay: number): Promise<void> {
+    await target.hover();
+    const bidi = session(target.page());
+    const click = [{ type: "pointerDown", button: 0 }, { type: "pointerUp", button: 0 }];
+    await bidi.send("input.performActions", {
+      context: bidi.sessionId,
+      actions: [{ type: "pointer", id: "pw_mouse", actions: [...click, { type: "pause", duration: delay }, ...click] }],
+    });
+  }
+
+  /** Playwright reports no download of a blob, so this reads Firefox's own list. */
+  async download(_: Page, start: () => Promise<unknown>): Promise<SavedFile> {
+    const finished = async () => JSON.parse(await this.#inBrowser(`
+      const { Downloads } = ChromeUtils.importESModule("resource://gre/modules/Downloads.sys.mjs");
+      const all = await (await Downloads.getList(Downloads.ALL)).getAll();
+      return JSON.stringify(all.filter((one) => one.succeeded).map(({ source, target }) => ({ url: source.url, path: target.path })));
+    `)) as { url: string; path: string }[];
+    const { length } = await finished();
+    await start();
+    const { url, path } = await until(async () => (await finished())[length], "the download");
+    return { name: basename(path), url, bytes: readFileSync(path) };
   }
 
   async allowClipboard(): Promise<void> {}

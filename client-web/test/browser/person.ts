@@ -9,7 +9,7 @@ import type { BrowserContext, Locator, Page } from "playwright-core";
 import { until } from "../server.js";
 import { PASSWORD } from "../users.js";
 import { Chromium } from "./chromium.js";
-import type { Driver, Options, Point } from "./driver.js";
+import type { Driver, Options, Point, SavedFile } from "./driver.js";
 import { Firefox } from "./firefox.js";
 
 /** Debian's Firefox, driven over WebDriver BiDi, instead of Chromium. */
@@ -187,6 +187,16 @@ export class Person {
   /** The browser's Back button. */
   async back(): Promise<void> {
     await this.driver.back(this.page);
+  }
+
+  /** As slow as a human's, so that the page changes between the two clicks. */
+  async doubleClick(target: Locator): Promise<void> {
+    await this.driver.doubleClick(target, 100);
+  }
+
+  /** The file that the browser saves because of `start`. */
+  download(start: () => Promise<unknown>, page = this.page): Promise<SavedFile> {
+    return this.driver.download(page, start);
   }
 
   /** The text in the clipboard. */

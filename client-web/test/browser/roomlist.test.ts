@@ -3,7 +3,7 @@ import type { Id, Rookery } from "@rookery/sdk";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser, PASSWORD } from "../users.js";
-import { Person } from "./person.js";
+import { isFirefox, Person } from "./person.js";
 
 const NAMES = Array.from({ length: 40 }, (_, at) => `Room ${at + 1}`);
 const rooms = new Map<string, Id>();
@@ -77,7 +77,8 @@ test("sections fold on all devices, and still show what is for the user", async 
   await choose("Room 7", "Move to a new section");
   await page.getByRole("dialog").getByLabel("Name").fill("Work");
   await page.keyboard.press("Enter");
-  await link("Room 2").dragTo(page.getByRole("heading", { name: "Work" }));
+  // Playwright's drag and drop has no effect in Firefox.
+  await (isFirefox ? choose("Room 2", "Work") : link("Room 2").dragTo(page.getByRole("heading", { name: "Work" })));
   await list(desktop).getByRole("button", { name: /^Rooms/ }).click();
   await lists(phone, ["Room 2", "Room 7", "grace"]);
   await grace.rest.post(rooms.get("Room 12")!, { kind: "message", body: { text: "@ada", mentions: { users: [account.me] } } });

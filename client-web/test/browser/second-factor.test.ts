@@ -1,7 +1,6 @@
 /** Second factors and device codes. The tests share a server and a browser, and run in order. */
 import { Rookery } from "@rookery/sdk";
 import { SignInFlows } from "@rookery/sdk/signin";
-import { readFileSync } from "node:fs";
 import type { Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { freePort, Server, WITHOUT_LIMITS } from "../server.js";
@@ -116,10 +115,8 @@ test("an administrator who requires a second factor sets up an app at once, and 
   await person.isAccessible("the recovery codes");
   recoveryCodes = await page.getByRole("listitem").allInnerTexts();
   expect(recoveryCodes).toHaveLength(10);
-  if (!isFirefox) {
-    const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("link", { name: "Download" }).click()]);
-    expect(readFileSync(await download.path(), "utf8")).toContain(recoveryCodes.join("\n"));
-  }
+  const saved = await person.download(() => page.getByRole("link", { name: "Download" }).click());
+  expect(saved.bytes.toString()).toContain(recoveryCodes.join("\n"));
   // The codes are shown only once, so Escape leaves them there.
   await page.keyboard.press("Escape");
   await press(page, "I have saved them");
