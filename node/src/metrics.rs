@@ -68,6 +68,7 @@ impl Metrics {
     pub(crate) fn read(&self) -> Vec<Family> {
         let Self { node, meter, notifier, .. } = self;
         let (rooms, problems) = (&self.cluster.rooms, self.repeats.counts());
+        let queue = &self.operations.jobs;
         let subjects = [
             vec![process::build(), process::clock(node.clock.trusted_now().is_some())],
             gateway::read(&meter.counters, meter.unsent()),
@@ -75,7 +76,7 @@ impl Metrics {
             mail::read(
                 &self.operations.mailer.as_ref().map(|mailer| mailer.counters().clone()).unwrap_or_default(),
             ),
-            jobs::read(&self.operations.jobs),
+            jobs::read(queue.backlog(), queue.succeeded.get(), queue.failed.get()),
             self.files.get().map_or_else(Vec::new, |files| files::read(files.counters())),
             rooms::read(rooms.counters(), rooms.waiting()),
             notifier

@@ -1,16 +1,14 @@
 //! The queue of background jobs.
 
-use operations::jobs::JobQueue;
 use telemetry::metrics::Family;
 
-pub(super) fn read(queue: &JobQueue) -> Vec<Family> {
-    let attempts =
-        [("succeeded".to_owned(), queue.succeeded.get()), ("failed".to_owned(), queue.failed.get())];
+pub(super) fn read(backlog: usize, succeeded: u64, failed: u64) -> Vec<Family> {
+    let attempts = [("succeeded".to_owned(), succeeded), ("failed".to_owned(), failed)];
     vec![
         Family::gauge(
             "rookery_jobs_backlog",
             "Background jobs that are overdue or wait for another attempt",
-            queue.backlog() as u64,
+            backlog as u64,
         ),
         Family::totals(
             "rookery_job_attempts",

@@ -11,8 +11,8 @@ use telemetry::{
 };
 
 use super::{
-    CertificateFile, Disks, certificates, cluster, files, gateway as sockets, mail, memory, notifications,
-    process, rooms, store as database,
+    CertificateFile, Disks, certificates, cluster, files, gateway as sockets, jobs, mail, memory,
+    notifications, process, rooms, store as database,
 };
 use crate::cluster_view::tests::two;
 
@@ -35,6 +35,7 @@ fn all() -> Vec<Family> {
         sockets::read(&Counters::default(), UnsentFrames::default()),
         vec![sockets::proofs(&AuthCounters::default())],
         mail::read(&MailCounters::default()),
+        jobs::read(0, 0, 0),
         files::read(&FileCounters::default()),
         rooms::read(&RoomCounters::default(), MailboxDepth::default()),
         notifications::read(&push::PushCounters::default(), 0),
