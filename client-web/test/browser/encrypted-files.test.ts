@@ -1,5 +1,5 @@
 /** Pictures and files in an encrypted room, as one story: each test goes on where the one before has ended. */
-import { readFileSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import type { Id, Message } from "@rookery/sdk";
 import type { Locator } from "playwright-core";
 import { afterAll, beforeAll, expect, test } from "vitest";
