@@ -155,8 +155,8 @@ impl Cluster {
     }
 
     /// Creates the API key of a backend.
-    pub(crate) async fn create_key(&self) -> Result<String> {
-        let printed = self.servers[0].lock().await.admin(&["create-key", "shop"]).await?;
+    pub(crate) async fn create_key(&self, backend: &str) -> Result<String> {
+        let printed = self.servers[0].lock().await.admin(&["create-key", backend]).await?;
         Ok(printed
             .first()
             .and_then(|line| line["key"].as_str())

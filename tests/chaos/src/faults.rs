@@ -102,6 +102,11 @@ impl Fault {
         self.to_possible_value().map(|value| value.get_name().to_owned()).unwrap_or_default()
     }
 
+    /// Whether it kills a server or the database.
+    pub(crate) fn is_crash(self) -> bool {
+        matches!(self, Self::Kill | Self::DatabaseKill | Self::DatabasePower)
+    }
+
     /// Whether it needs a network of its own for each server.
     pub fn needs_namespaces(self) -> bool {
         matches!(

@@ -134,8 +134,10 @@ pub async fn run(plan: Plan) -> Result<Report> {
         false => None,
     };
     let (is_over, mut backend) = (watch::Sender::new(false), JoinSet::new());
+    let mut eraser = None;
     if has_backend {
-        backend.spawn(Shop::new(&access, &cluster.create_key().await?).await?.run(is_over.subscribe()));
+        backend.spawn(Shop::new(&access, &cluster.create_key("shop").await?).await?.run(is_over.subscribe()));
+        eraser = Some(Shop::new(&access, &cluster.create_key("eraser").await?).await?);
     }
     let mut workload = recording.workload(&size, &access, &mut random).await?;
     let early = cluster.common.rooms.lock().expect("no holder panics").set(&recording.run.rooms);
@@ -144,7 +146,12 @@ pub async fn run(plan: Plan) -> Result<Report> {
     let mut progress = Progress::new(recording.began);
     let mut number = 0;
     for (index, step) in schedule.0.iter().enumerate() {
-        inject(&cluster, crowd.as_ref(), step, &mut number, &operations).await?;
+        sleep(step.quiet).await;
+        let injection = inject(&cluster, crowd.as_ref(), step, &mut number, &operations);
+        match eraser.as_mut().filter(|_| step.faults.iter().any(|planned| planned.fault.is_crash())) {
+            Some(eraser) => Box::pin(eraser.erase_during(injection)).await?,
+            None => injection.await?,
+        }
         progress.tell(&format!("step {} of {}", index + 1, schedule.0.len()), &workload, &step.faults);
     }
     recording.run.calm_from = operations.now();
@@ -153,6 +160,9 @@ pub async fn run(plan: Plan) -> Result<Report> {
     workload.settle().await?;
     if let Some(checked) = backend.join_next().await {
         say(&checked??);
+    }
+    if let Some(eraser) = eraser {
+        say(&format!("just before crashes, {}", eraser.check().await?));
     }
     if let Some(long_room) = long_room {
         long_room.check().await?;
@@ -184,7 +194,6 @@ async fn inject(
     number: &mut usize,
     operations: &Recorder,
 ) -> Result<()> {
-    sleep(step.quiet).await;
     let mut running = JoinSet::new();
     for planned in step.faults.iter().copied() {
         let (cluster, operations, number) = (Arc::clone(cluster), operations.clone(), {

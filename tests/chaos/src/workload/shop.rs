@@ -1,7 +1,7 @@
 //! Two copies of a backend, which make each call at the same time. It has to take effect once. They also erase users, and never repeat
 //! that request: an erasure that a fault has interrupted is left to the servers' job queue.
 
-use std::{collections::BTreeMap, pin::pin, time::Duration};
+use std::{collections::BTreeMap, time::Duration};
 
 use anyhow::{Context, Result, bail, ensure};
 use client::{
@@ -31,10 +31,8 @@ const PATIENCE: Duration = Duration::from_secs(240);
 const ERASURE_TIMEOUT: Duration = Duration::from_secs(11 * 60);
 /// Orders that share a room.
 const ROOM_ORDERS: usize = 10;
-/// An order that takes this long has probably met a fault.
-const STALL: Duration = Duration::from_secs(1);
-/// Erasures that begin during one stalled order.
-const STALL_ERASURES: usize = 4;
+/// Erasures that begin just before a crash: enough that each server probably runs one.
+const CRASH_ERASURES: usize = 6;
 
 pub(crate) struct Shop {
     copies: [(Rest, Option<Relay>); 2],
@@ -65,12 +63,37 @@ impl Shop {
     /// Takes orders until the faults are over, and then checks them. Returns what was exercised.
     pub(crate) async fn run(mut self, mut over: watch::Receiver<bool>) -> Result<String> {
         while timeout(PACE, over.wait_for(|over| *over)).await.is_err() {
-            let (order, erasures) = self.take_order_and_erase_if_stalled().await;
-            self.orders.push(order?);
-            for (number, erasure) in erasures {
-                self.orders[number].erasure = erasure;
+            let number = self.take_order().await?;
+            if !number.is_multiple_of(2) {
+                self.orders[number].erasure = self.erase(number).await;
             }
         }
+        ensure!(!self.orders.is_empty(), "the backend has made no call");
+        self.check().await
+    }
+
+    /// Takes some orders, erases their customers, and lets `crash` happen as soon as an erasure has begun. By chance, that is rare.
+    pub(crate) async fn erase_during(&mut self, crash: impl Future<Output = Result<()>>) -> Result<()> {
+        let first = self.orders.len();
+        for _ in 0..CRASH_ERASURES {
+            self.take_order().await?;
+        }
+        let erasures = join_all((first..self.orders.len()).map(|number| self.erase(number)));
+        let crash = async {
+            let deadline = Instant::now() + RESPONSE_TIMEOUT;
+            // Without a pause, because an erasure takes only as long as a few requests.
+            while !self.is_erasing(first).await? && Instant::now() < deadline {}
+            crash.await
+        };
+        let (erasures, crashed) = tokio::join!(erasures, crash);
+        for (order, erasure) in self.orders[first..].iter_mut().zip(erasures) {
+            order.erasure = erasure;
+        }
+        crashed
+    }
+
+    /// Checks all orders after the faults. Returns what was exercised.
+    pub(crate) async fn check(&self) -> Result<String> {
         let mut interrupted = 0;
         for (number, order) in
             self.orders.iter().enumerate().filter(|(_, order)| order.erasure != Erasure::NotRequested)
@@ -81,30 +104,15 @@ impl Shop {
         for room in 0..self.orders.len().div_ceil(ROOM_ORDERS) {
             self.check_room(room).await?;
         }
-        ensure!(!self.orders.is_empty(), "the backend has made no call");
         let orders = self.orders.len();
         Ok(format!(
             "{orders} users and messages were each created twice at once; {interrupted} erasures were finished after their request had failed"
         ))
     }
 
-    /// A fault rarely hits an order's own erasure, because the order's earlier calls wait until the fault is over.
-    async fn take_order_and_erase_if_stalled(&self) -> (Result<Order>, Vec<(usize, Erasure)>) {
-        let mut order = pin!(self.take_order(self.orders.len()));
-        if let Ok(order) = timeout(STALL, &mut order).await {
-            return (order, Vec::new());
-        }
-        // Every fourth customer, so that they are in several rooms, and other customers keep their messages.
-        let erasures: Vec<_> = (0..self.orders.len())
-            .step_by(4)
-            .filter(|number| self.orders[*number].erasure == Erasure::NotRequested)
-            .take(STALL_ERASURES)
-            .map(|number| async move { (number, self.erase(number).await) })
-            .collect();
-        tokio::join!(order, join_all(erasures))
-    }
-
-    async fn take_order(&self, number: usize) -> Result<Order> {
+    /// Returns the order's number.
+    async fn take_order(&mut self) -> Result<usize> {
+        let number = self.orders.len();
         let (user, room) = (format!("users/{number}"), format!("rooms/{}", number / ROOM_ORDERS));
         self.put_twice(&user, json!({ "name": "Customer" }), "user_id").await?;
         self.put_twice(&room, json!({ "members": [number] }), "room_id").await?;
@@ -115,8 +123,8 @@ impl Shop {
                 "seq",
             )
             .await?;
-        let erasure = if number.is_multiple_of(2) { Erasure::NotRequested } else { self.erase(number).await };
-        Ok(Order { seq: serde_json::from_value(seq)?, erasure })
+        self.orders.push(Order { seq: serde_json::from_value(seq)?, erasure: Erasure::NotRequested });
+        Ok(number)
     }
 
     async fn erase(&self, number: usize) -> Erasure {
