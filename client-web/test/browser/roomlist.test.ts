@@ -77,8 +77,12 @@ test("sections fold on all devices, and still show what is for the user", async 
   await choose("Room 7", "Move to a new section");
   await page.getByRole("dialog").getByLabel("Name").fill("Work");
   await page.keyboard.press("Enter");
+  // The list must neither change nor scroll once the mouse button is down.
+  const section = page.getByRole("heading", { name: "Work" });
+  await lists(desktop, ["Room 7", ...NAMES.filter((name) => name !== "Room 7"), "grace"]);
+  await section.scrollIntoViewIfNeeded();
   // Playwright's drag and drop has no effect in Firefox.
-  await (isFirefox ? choose("Room 2", "Work") : link("Room 2").dragTo(page.getByRole("heading", { name: "Work" })));
+  await (isFirefox ? choose("Room 2", "Work") : link("Room 2").dragTo(section, { steps: 5 }));
   await list(desktop).getByRole("button", { name: /^Rooms/ }).click();
   await lists(phone, ["Room 2", "Room 7", "grace"]);
   await grace.rest.post(rooms.get("Room 12")!, { kind: "message", body: { text: "@ada", mentions: { users: [account.me] } } });
