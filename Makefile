@@ -202,13 +202,13 @@ proxy-test: rust
 	@scripts/need curl curl
 	cargo test --workspace --locked --test black_box -- --ignored people_chat_through
 
-firefox-test: rust web firefox
+firefox-test: rust web firefox python-tools
 	$(BUILD_CHAOS)
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" npm run test:firefox
 
 NODES := 18.20.5 20.20.2 22.22.3
 
-readme-test: dist program
+readme-test: dist program shell-tools
 	@scripts/need python3 python3
 	nodes=$$(for version in $(NODES); do scripts/node $$version || exit; done) && cd client-web \
 		&& ROOKERY_BIN="$(abspath $(RELEASE))" ROOKERY_TEST_NODES="$$(echo $$nodes)" npm run test:integration -- readmes
