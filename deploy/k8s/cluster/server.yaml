@@ -44,7 +44,7 @@ spec:
             matchLabels:
               app.kubernetes.io/name: rookery
               app.kubernetes.io/component: server
-      # Not a second constraint above: the scheduler ignores all of them on nodes that have no zone.
+      # A second spread constraint would not work: the scheduler ignores all spread constraints on nodes without a zone label.
       affinity:
         podAntiAffinity:
           preferredDuringSchedulingIgnoredDuringExecution:

@@ -72,7 +72,8 @@ impl Shop {
         self.check().await
     }
 
-    /// Takes some orders, erases their customers, and lets `crash` happen as soon as an erasure has begun. By chance, that is rare.
+    /// Takes some orders, erases their customers, and lets `crash` happen as soon as an erasure has begun.
+    /// Without this timing, a crash would rarely interrupt an erasure.
     pub(crate) async fn erase_during(&mut self, crash: impl Future<Output = Result<()>>) -> Result<()> {
         let first = self.orders.len();
         for _ in 0..CRASH_ERASURES {
