@@ -3,7 +3,7 @@ import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { HostPage } from "./hostpage.js";
-import { Person } from "./person.js";
+import { isFirefox, Person } from "./person.js";
 
 interface Chat extends HTMLElement {
   room: string;
@@ -207,5 +207,6 @@ test("it says what is wrong, and opens a room that is created later", async () =
   await says("origin_refused", "listen.origins");
   await page.goto("about:blank");
   // The browser reports the refused requests, and the SDK the refused tokens. Of a logged error, Firefox reports only the type.
-  expect(person.complaints.splice(0).filter((text) => !/status of 40[134]|CORS|Cross-Origin|ERR_FAILED|Refusal|^error: Error http/.test(text))).toEqual([]);
+  const refusal = isFirefox ? /^error: Error http\S+\/embed\/client\.js/ : /Refusal/;
+  expect(person.complaints.splice(0).filter((text) => !/status of 40[134]|CORS|Cross-Origin|ERR_FAILED/.test(text) && !refusal.test(text))).toEqual([]);
 });
