@@ -41,7 +41,9 @@ async fn a_rollback_restores_the_copy_into_the_data_folder_and_keeps_the_files()
     server.signal("TERM");
     assert!(server.ended().await.0.success());
 
-    let [rollback] = &code_blocks("install.md", "Rolling back")[..] else { panic!("expected one block") };
+    let [rollback] = &code_blocks("install.md", "To older releases")[..] else {
+        panic!("expected one block")
+    };
     let restored: Value = serde_json::from_str(&paste(&server.data(), rollback)).unwrap();
     assert_eq!(restored["missing_files"], 0);
     server.run();
