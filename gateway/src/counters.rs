@@ -1,7 +1,7 @@
 //! Counters of the gateway, for metrics. Deliveries are counted in each session and added up now and then, so that
 //! threads don't compete for a cache line.
 
-use std::time::Duration;
+use std::{sync::Arc, time::Duration};
 
 use http::{Method, StatusCode};
 use protocol::{CloseCode, ErrorCode};
@@ -24,7 +24,7 @@ pub struct Counters {
     /// Identified WebSocket sessions.
     pub sessions: Gauge,
     /// Identified WebSockets that wait until their session may start.
-    pub sessions_waiting: Gauge,
+    pub sessions_waiting: Arc<Gauge>,
     /// WebSockets opened.
     pub sockets: Counter,
     /// TCP connections refused by a limit or without a TLS handshake.

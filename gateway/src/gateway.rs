@@ -11,12 +11,13 @@ use tokio_util::{sync::CancellationToken, task::TaskTracker};
 
 use crate::{
     Counters, SocketSettings,
+    admission::AdmissionQueue,
     heartbeat::TimerWheel,
     limits::AddressLimiter,
     listener,
     listener::Listener,
     send_tracer::SendTracer,
-    session::{GatewayContext, Meter, SessionRegistry, StartQueue},
+    session::{GatewayContext, Meter, SessionRegistry},
     tls::{Certificates, TlsError},
 };
 
@@ -93,7 +94,7 @@ impl Gateway {
         let (settings, registry) = (Arc::new(settings), Arc::<SessionRegistry>::default());
         let send_tracer = Arc::new(SendTracer::new(tracer, counters.clone()));
         let scheduler = Arc::clone(rooms.scheduler());
-        let start_queue = StartQueue::new(&settings, counters.clone());
+        let start_queue = AdmissionQueue::for_sessions(&settings, &counters);
         let context = GatewayContext {
             rooms,
             users,

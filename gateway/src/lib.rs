@@ -11,6 +11,7 @@
 //! * [`send_window`]: the sends that no room has answered yet;
 //! * [`frames`]: encodes frames for sockets;
 //! * [`rest`]: the REST API, which translates requests into calls of [`operations`], and [`web`]: the web client;
+//! * [`admission`]: the queues in which new sessions and `GET` requests wait for the database;
 //! * [`settings`], [`limits`], [`counters`], [`uptime`], [`heartbeat`] (timers), [`send_tracer`] (tracing): what all
 //!   sockets share.
 //!
@@ -24,6 +25,7 @@
 //!                                       socket ◀──────────────── outbox
 //! ```
 
+mod admission;
 pub mod counters;
 #[cfg(test)]
 #[path = "../../operations/src/fakes.rs"]

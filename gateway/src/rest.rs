@@ -37,6 +37,7 @@ use self::{
     server::{documents::Api, openapi},
 };
 use crate::{
+    admission::AdmissionQueue,
     origins::is_listed,
     web::{self, Sources},
 };
@@ -81,6 +82,7 @@ pub fn router(parts: RestParts) -> Router {
     let rest = Rest::new(RestContext {
         routes,
         rates: RateLimiters::new(&parts.settings, &parts.clock),
+        read_queue: AdmissionQueue::for_reads(parts.settings.concurrent_reads, parts.settings.read_wait),
         stranger_limits: store::strangers::StrangerLimits::new(Arc::clone(&parts.store)),
         parts,
         pins: tokio::sync::RwLock::default(),

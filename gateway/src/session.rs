@@ -8,7 +8,7 @@
 //!                                           frames, notices, time ──▶ state ──▶ actions
 //! ```
 //!
-//! In reading order: [`socket`], [`identify`], [`waiting`] in the [`start_queue`], [`messages`], [`state`], and this
+//! In reading order: [`socket`], [`identify`], [`waiting`], [`messages`], [`state`], and this
 //! file, which does what the state decides, with [`session_context`], [`sends`], [`send_numbers`], [`lookups`] and [`one_room`].
 //! [`registry`] lists all sockets; [`reports`], with `diagnostics`, shows those of one user.
 
@@ -24,7 +24,6 @@ mod send_numbers;
 mod sends;
 mod session_context;
 mod socket;
-mod start_queue;
 mod state;
 mod waiting;
 
@@ -60,7 +59,7 @@ use self::{
     socket::{SessionSocket, SocketEvent},
     state::SessionState,
 };
-pub(crate) use self::{gateway_context::GatewayContext, registry::SessionRegistry, start_queue::StartQueue};
+pub(crate) use self::{gateway_context::GatewayContext, registry::SessionRegistry};
 use crate::{Frames, limits::AddressPermit, outbox::SocketOutbox, stream::Transport};
 
 /// How often a new session lets other tasks run before it is welcomed, so that the answers of its rooms leave in the

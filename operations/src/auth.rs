@@ -162,12 +162,27 @@ impl Auth {
     /// # Errors
     /// `unauthenticated`, `expired` for an access token, `disabled` for an account, or `unavailable` when the store is.
     pub async fn identify(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
-        self.events.counted(credential.proof(), self.authenticate(credential).await, |code| (*code).into())
+        self.finish_identify(self.begin_identify(credential).await?).await
     }
 
-    async fn authenticate(&self, credential: Credential<'_>) -> Result<Identity, ErrorCode> {
-        let identity = self.verify(credential).await?;
-        let account = self.require_sign_in(identity).await?;
+    /// The first half of [`Self::identify`]: checks the credentials. For an access token, that needs no read of the store.
+    ///
+    /// # Errors
+    /// `unauthenticated`, `expired`, or `unavailable` when they can't be checked.
+    pub async fn begin_identify(&self, credential: Credential<'_>) -> Result<ProvenIdentity, ErrorCode> {
+        let method = credential.proof();
+        let refused = |code: &ErrorCode| self.events.count(method, (*code).into()).add(1);
+        Ok(ProvenIdentity { identity: self.verify(credential).await.inspect_err(refused)?, method })
+    }
+
+    /// The second half of [`Self::identify`]: reads the sign-in and the account.
+    ///
+    /// # Errors
+    /// `unauthenticated` if the sign-in has ended, `disabled` for an account, or `unavailable` when the store is.
+    pub async fn finish_identify(&self, proven: ProvenIdentity) -> Result<Identity, ErrorCode> {
+        let ProvenIdentity { identity, method } = proven;
+        let account =
+            self.events.counted(method, self.require_sign_in(identity).await, |code| (*code).into())?;
         Ok(Identity { rights: identity.rights.of_account(&account), ..identity })
     }
 
@@ -304,6 +319,20 @@ impl Auth {
             (Some(user), None) if !is_stored => Ok(user),
             _ => Err(ErrorCode::Unauthenticated),
         }
+    }
+}
+
+/// An identity whose sign-in may have ended. [`Auth::finish_identify`] checks that.
+#[derive(Debug)]
+pub struct ProvenIdentity {
+    identity: Identity,
+    method: AuthMethod,
+}
+
+impl ProvenIdentity {
+    /// The user that the credentials name.
+    pub const fn user(&self) -> UserId {
+        self.identity.user
     }
 }
 

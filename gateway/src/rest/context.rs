@@ -12,12 +12,15 @@ use search::{Finder, IndexerHandle};
 use store::strangers::StrangerLimits;
 use telemetry::Tracer;
 
-use crate::rest::{
-    advice::{ConnectAdvice, Sockets},
-    health::Health,
-    rates::RateLimiters,
-    routes::{Route, RouteSet},
-    settings::RestSettings,
+use crate::{
+    admission::AdmissionQueue,
+    rest::{
+        advice::{ConnectAdvice, Sockets},
+        health::Health,
+        rates::RateLimiters,
+        routes::{Route, RouteSet},
+        settings::RestSettings,
+    },
 };
 
 /// What the REST API needs.
@@ -56,6 +59,7 @@ pub(crate) struct RestContext {
     pub(crate) parts: RestParts,
     pub(crate) routes: Vec<Route>,
     pub(crate) rates: RateLimiters,
+    pub(crate) read_queue: Arc<AdmissionQueue>,
     pub(crate) stranger_limits: StrangerLimits,
     /// Held while the pinned messages of a room change.
     pub(crate) pins: tokio::sync::RwLock<()>,

@@ -1,4 +1,4 @@
-//! Middleware around every route: authentication, rate limits, deadlines and tracing.
+//! Middleware around every route: authentication, admission, rate limits, deadlines and tracing.
 
 use std::{borrow::Cow, net::IpAddr, time::Duration};
 
@@ -14,19 +14,22 @@ use operations::{
     backends::BackendCaller,
     rate_limits::network_of,
 };
-use protocol::ErrorCode;
+use protocol::{ErrorCode, UserId};
 use store::{backends::KeyScope, bots::is_bot};
 use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument;
 
-use crate::rest::{
-    context::Rest,
-    extract::{address, bearer},
-    problem::Problem,
-    routes,
-    routes::{Permission, Route},
-    senders,
+use crate::{
+    admission::Place,
+    rest::{
+        context::Rest,
+        extract::{address, bearer},
+        problem::Problem,
+        routes,
+        routes::{Permission, Route},
+        senders,
+    },
 };
 
 /// Authenticates the caller, unless the route is open to everybody.
@@ -40,19 +43,22 @@ pub(crate) async fn authenticate(
         tracing::error!(path = matched.as_str(), "this route has no access rule: its requests are refused");
         return Err(Problem::new(ErrorCode::Internal, "the server has no access rule for this route"));
     };
-    match route.access.permission {
-        Permission::Anyone | Permission::Proof => {}
+    // Held until the handler has responded.
+    let _place = match route.access.permission {
+        Permission::Anyone | Permission::Proof => None,
         Permission::Backend(scope) => {
             let caller =
                 admit_backend(&rest, scope, request.headers(), address(request.extensions())).await?;
             request.extensions_mut().insert(caller);
+            None
         }
         _ => {
             let (path, address) = (request.uri().path(), address(request.extensions()));
-            let identity = admit_user(&rest, route, path, request.headers(), address).await?;
+            let (identity, place) = admit_user(&rest, route, path, request.headers(), address).await?;
             request.extensions_mut().insert(identity);
+            place
         }
-    }
+    };
     Ok(next.run(request).await)
 }
 
@@ -62,13 +68,15 @@ async fn admit_user(
     path: &str,
     headers: &HeaderMap,
     address: IpAddr,
-) -> Result<Identity, Problem> {
+) -> Result<(Identity, Option<Place>), Problem> {
     let token = bearer(headers)
         .ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the access token is missing"))?;
     if is_api_key(token) {
         return Err(Problem::new(ErrorCode::Unauthenticated, "an API key works only under /v1/backend"));
     }
-    let identity = rest.auth.identify(Credential::Token(token)).await.map_err(not_identified)?;
+    let proven = rest.auth.begin_identify(Credential::Token(token)).await.map_err(not_identified)?;
+    let place = if route.is_queued() { Some(wait_to_read(rest, proven.user()).await?) } else { None };
+    let identity = rest.auth.finish_identify(proven).await.map_err(not_identified)?;
     let (user, permission) = (identity.user, route.access.permission);
     rest.rates.users.take(&user)?;
     if is_bot(user) {
@@ -87,7 +95,16 @@ async fn admit_user(
     } else if permission == Permission::LimitedAdministrator {
         rest.require_role(Principal::User(user, address), AdminRole::Limited).await?;
     }
-    Ok(identity)
+    Ok((identity, place))
+}
+
+/// Refuses as `unavailable`, like a request that has timed out, so that clients of all releases retry.
+async fn wait_to_read(rest: &Rest, user: UserId) -> Result<Place, Problem> {
+    rest.read_queue.enter(user).await.ok_or_else(|| {
+        let pause = rest.read_queue.pause(rest.random.bits());
+        Problem::new(ErrorCode::Unavailable, "too many requests wait for the database: try again")
+            .retry_after(pause.as_millis() as u64)
+    })
 }
 
 /// A backend speaks for all its users, so only the limit for its address applies.

@@ -67,6 +67,7 @@ pub struct Access {
     /// The scopes that a bot's token needs; `None` if the route is for people only.
     scopes: Option<&'static [Scope]>,
     in_all_rooms: bool,
+    skips_queue: bool,
     pub(crate) is_transfer: bool,
     pub(crate) is_compressed: bool,
 }
@@ -82,6 +83,7 @@ impl Access {
             restricted,
             scopes: None,
             in_all_rooms: false,
+            skips_queue: false,
             is_transfer: false,
             is_compressed: false,
         }
@@ -113,6 +115,11 @@ impl Access {
         Self { is_compressed: true, ..self }
     }
 
+    /// The route skips the queue of `GET` requests: it waits for something other than the database, or must respond during an overload.
+    pub(crate) const fn unqueued(self) -> Self {
+        Self { skips_queue: true, ..self }
+    }
+
     /// The route moves files, so each part of the body has a deadline instead of the whole request.
     pub(crate) const fn transfer(self) -> Self {
         Self { is_transfer: true, ..self }
@@ -131,6 +138,11 @@ pub struct Route {
 }
 
 impl Route {
+    /// Whether a user's request waits in the queue of `GET` requests. With a body, a slow client could keep its place from others.
+    pub(crate) fn is_queued(&self) -> bool {
+        self.method == Method::GET && !self.access.is_transfer && !self.access.skips_queue
+    }
+
     /// Checks a bot's request for `path`, which has matched this route.
     pub(crate) fn admit_bot(&self, rights: Rights, path: &str) -> Result<(), Refusal> {
         let scopes =

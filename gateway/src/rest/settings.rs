@@ -25,6 +25,10 @@ pub struct RestSettings {
     pub digest_interval: Millis,
     /// Timeout of a request. Default 30 s.
     pub request_timeout: Duration,
+    /// `GET` requests of signed-in users that run at once. Default 64.
+    pub concurrent_reads: usize,
+    /// How long further ones wait before they are refused. It is a part of `request_timeout`. Default 20 s.
+    pub read_wait: Duration,
     /// All requests from one address. Default 100 a second, 400 at once.
     pub per_address: Rate,
     /// New accounts and sign-ins from one address. Default 2 a second, 60 at once.
@@ -57,6 +61,8 @@ impl Default for RestSettings {
             push_key: None,
             digest_interval: 0,
             request_timeout: Duration::from_secs(30),
+            concurrent_reads: 64,
+            read_wait: Duration::from_secs(20),
             per_address: Rate { per_second: 100, burst: 400 },
             per_stranger: Rate { per_second: 2, burst: 60 },
             per_user: Rate { per_second: 20, burst: 100 },

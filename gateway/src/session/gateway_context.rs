@@ -5,8 +5,11 @@ use std::sync::Arc;
 use actors::{Clock, FlushScheduler, Rooms, SecureRandom, Users};
 use operations::auth::Identifier;
 
-use super::{messages::Now, registry::SessionRegistry, start_queue::StartQueue};
-use crate::{Counters, SocketSettings, heartbeat::TimerWheel, send_tracer::SendTracer, uptime::Uptime};
+use super::{messages::Now, registry::SessionRegistry};
+use crate::{
+    Counters, SocketSettings, admission::AdmissionQueue, heartbeat::TimerWheel, send_tracer::SendTracer,
+    uptime::Uptime,
+};
 
 pub(crate) struct GatewayContext {
     pub(crate) rooms: Rooms,
@@ -21,7 +24,7 @@ pub(crate) struct GatewayContext {
     pub(crate) uptime: Uptime,
     pub(crate) timers: Arc<TimerWheel>,
     pub(crate) registry: Arc<SessionRegistry>,
-    pub(crate) start_queue: Arc<StartQueue>,
+    pub(crate) start_queue: Arc<AdmissionQueue>,
 }
 
 impl GatewayContext {

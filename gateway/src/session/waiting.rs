@@ -1,4 +1,4 @@
-//! An identified socket while it waits in the [`StartQueue`](super::start_queue::StartQueue). Nothing is written before
+//! An identified socket while it waits in the [admission queue](crate::admission). Nothing is written before
 //! `welcome`, but the socket is read: a client that has gone must not cost the database anything.
 
 use std::{future::poll_fn, pin::pin, task::Poll, time::Duration};
@@ -11,8 +11,8 @@ use super::{
     identify::IdentifiedSocket,
     messages::{SocketEnd, error_frame, goodbye_frame},
     socket::SocketEvent,
-    start_queue::Place,
 };
+use crate::admission::Place;
 
 /// Frames and pings that are kept until `welcome`. Further ones stay in the kernel's buffer, and so does a close.
 const EARLY_FRAMES: usize = 8;

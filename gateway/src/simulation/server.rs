@@ -29,12 +29,13 @@ use super::{
 };
 use crate::{
     Counters, Frames, SocketSettings,
+    admission::AdmissionQueue,
     fakes::START,
     heartbeat::TimerWheel,
     limits::{AddressLimiter, Rate},
     send_tracer::SendTracer,
     session,
-    session::{GatewayContext, SessionRegistry, StartQueue, UpgradedSocket},
+    session::{GatewayContext, SessionRegistry, UpgradedSocket},
     stream::Transport,
 };
 
@@ -126,7 +127,7 @@ impl Server {
             settings: Arc::new(settings()),
             send_tracer: Arc::new(SendTracer::new(telemetry::Tracer::off(), counters.clone())),
             scheduler: Arc::clone(actors.rooms.scheduler()),
-            start_queue: StartQueue::new(&settings(), counters.clone()),
+            start_queue: AdmissionQueue::for_sessions(&settings(), &counters),
             uptime: counters.uptime,
             counters,
             timers,

@@ -52,6 +52,7 @@ mod rest_session_ends;
 mod rest_strangers;
 mod rest_threads;
 mod rest_unread;
+mod rest_waiting;
 mod sign_in;
 mod socket_authorisation;
 mod socket_bots;

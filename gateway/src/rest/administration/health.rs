@@ -21,7 +21,7 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(show), Access::of(Permission::Administrator))
+        .add(routes!(show), Access::of(Permission::Administrator).unqueued())
         .add(routes!(test_mail), Access::of(Permission::Administrator))
 }
 

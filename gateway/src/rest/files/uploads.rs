@@ -59,7 +59,7 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(limits), Access::of(Permission::Send).for_bots(&[Scope::Files]))
         .add(routes!(create), Access::of(Permission::Send).for_bots(&[Scope::Files]))
-        .add(routes!(show), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]))
+        .add(routes!(show), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]).unqueued())
         .add(routes!(offset), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]))
         .add(
             routes!(append),

@@ -34,6 +34,7 @@ pub(super) fn routes() -> Routes {
             .for_restricted()
             .for_bots(&[Scope::Read])
             .in_all_rooms()
+            .unqueued()
             .compressed(),
     )
 }

@@ -1,5 +1,5 @@
-//! Lets new sessions in at the pace of the database. Each costs some reads, and after a restart thousands come at once.
-//! So only a few are *starting*, between `identify` and their first unread counts, and the others wait in order.
+//! Admits work at the pace of the database. New sessions and `GET` requests each cost some reads, and after a restart thousands come at
+//! once. If all of them ran, every read would time out in the database's own queue. So only a few run, and the others wait in order.
 
 use std::{
     collections::{BTreeMap, HashMap, hash_map::Entry},
@@ -8,6 +8,7 @@ use std::{
 };
 
 use protocol::UserId;
+use telemetry::metrics::Gauge;
 use tokio::{
     sync::{OwnedSemaphorePermit, Semaphore},
     time::{Instant, timeout},
@@ -15,25 +16,31 @@ use tokio::{
 
 use crate::{Counters, SocketSettings};
 
-/// Sessions that may wait, some 60 MB of them. Further ones are refused at once.
+/// Places that may wait; as sessions, they take some 60 MB. Further ones are refused at once.
 const MAX_WAITING: u64 = 10_000;
-/// Sessions of one user that may be starting or in the queue of all users. The user's further ones wait for these.
+/// Places of one user, running or waiting; further ones are refused at once. An address has no limit here, because its connections
+/// have one, by default the same.
+const USER_PLACES: usize = 512;
+/// Sessions of one user that may start at once.
 const USER_STARTING: usize = 4;
-/// Sessions of one user that may be starting or waiting; further ones are refused at once. An address has no limit
-/// here, because its connections have one, by default the same.
-const USER_SESSIONS: usize = 512;
-/// A session that is starting for longer no longer counts, so that those that are stuck can't keep everybody out.
-const LEASE: Duration = Duration::from_secs(15);
+/// Requests of one user that may run at once: about those of a page load.
+const USER_READING: usize = 8;
+const SESSION_LEASE: Duration = Duration::from_secs(15);
+const READ_LEASE: Duration = Duration::from_secs(5);
 /// The shortest pause of a refused client.
 const MIN_PAUSE: Duration = Duration::from_secs(1);
-/// Pauses are spread over this much for each session that waits.
+/// Pauses are spread over this much for each place that waits.
 const PAUSE_PER_WAITING: Duration = Duration::from_millis(2);
 
-/// The sessions of a gateway that are starting, or wait for it.
-pub(crate) struct StartQueue {
+/// Work of one kind that is running, or waits for it.
+pub(crate) struct AdmissionQueue {
     permits: Arc<Semaphore>,
+    /// Places of one user that may run or be in the queue of all users. The user's further ones wait for these.
+    per_user: usize,
     max_wait: Duration,
-    counters: Arc<Counters>,
+    /// Work that runs for longer no longer counts, so that stuck work can't keep everybody out.
+    lease: Duration,
+    waiting: Arc<Gauge>,
     inner: Mutex<QueueInner>,
 }
 
@@ -41,14 +48,14 @@ pub(crate) struct StartQueue {
 struct QueueInner {
     users: HashMap<UserId, UserQueue>,
     /// By the number of the [`Place`], so the oldest is first.
-    starting: BTreeMap<u64, Lease>,
+    running: BTreeMap<u64, Lease>,
     started: u64,
 }
 
 struct UserQueue {
     permits: Arc<Semaphore>,
-    /// Starting or waiting.
-    sessions: usize,
+    /// Running or waiting.
+    places: usize,
 }
 
 struct Lease {
@@ -56,22 +63,41 @@ struct Lease {
     _permits: [OwnedSemaphorePermit; 2],
 }
 
-/// Counts a session as waiting, and then as starting, until it is dropped.
-pub(super) struct Place {
-    queue: Arc<StartQueue>,
+/// Counts work as waiting, and then as running, until it is dropped.
+pub(crate) struct Place {
+    queue: Arc<AdmissionQueue>,
     user: UserId,
     /// `None` while it waits.
     number: Option<u64>,
 }
 
-impl StartQueue {
-    pub(crate) fn new(settings: &SocketSettings, counters: Arc<Counters>) -> Arc<Self> {
-        let permits = Arc::new(Semaphore::new(settings.starting_sessions));
-        Arc::new(Self { permits, max_wait: settings.start_wait, counters, inner: Mutex::default() })
+impl AdmissionQueue {
+    /// For sessions, from `identify` to their first unread counts.
+    pub(crate) fn for_sessions(settings: &SocketSettings, counters: &Counters) -> Arc<Self> {
+        Arc::new(Self {
+            permits: Arc::new(Semaphore::new(settings.starting_sessions)),
+            per_user: USER_STARTING,
+            max_wait: settings.start_wait,
+            lease: SESSION_LEASE,
+            waiting: Arc::clone(&counters.sessions_waiting),
+            inner: Mutex::default(),
+        })
     }
 
-    /// Waits until a session of this user may start. `None` if too many wait, or it has waited for too long.
-    pub(super) async fn enter(self: &Arc<Self>, user: UserId) -> Option<Place> {
+    /// For `GET` requests.
+    pub(crate) fn for_reads(concurrent: usize, max_wait: Duration) -> Arc<Self> {
+        Arc::new(Self {
+            permits: Arc::new(Semaphore::new(concurrent)),
+            per_user: USER_READING,
+            max_wait,
+            lease: READ_LEASE,
+            waiting: Arc::default(),
+            inner: Mutex::default(),
+        })
+    }
+
+    /// Waits until work of this user may run. `None` if too many wait, or it has waited for too long.
+    pub(crate) async fn enter(self: &Arc<Self>, user: UserId) -> Option<Place> {
         let (mut place, of_user) = self.join(user)?;
         let permits = async {
             let of_user = of_user.acquire_owned().await.ok()?;
@@ -81,34 +107,34 @@ impl StartQueue {
         let mut inner = self.lock();
         inner.started += 1;
         let number = inner.started;
-        inner.starting.insert(number, Lease { until: Instant::now() + LEASE, _permits });
+        inner.running.insert(number, Lease { until: Instant::now() + self.lease, _permits });
         place.number = Some(number);
-        self.counters.sessions_waiting.leave();
+        self.waiting.leave();
         Some(place)
     }
 
     fn join(self: &Arc<Self>, user: UserId) -> Option<(Place, Arc<Semaphore>)> {
         let (mut inner, now) = (self.lock(), Instant::now());
         // No timer is needed: refused clients come again.
-        while let Some(expired) = inner.starting.first_entry().filter(|lease| lease.get().until <= now) {
+        while let Some(expired) = inner.running.first_entry().filter(|lease| lease.get().until <= now) {
             expired.remove();
         }
-        if self.counters.sessions_waiting.get() >= MAX_WAITING {
+        if self.waiting.get() >= MAX_WAITING {
             return None;
         }
-        let new = || UserQueue { permits: Arc::new(Semaphore::new(USER_STARTING)), sessions: 0 };
+        let new = || UserQueue { permits: Arc::new(Semaphore::new(self.per_user)), places: 0 };
         let of_user = inner.users.entry(user).or_insert_with(new);
-        if of_user.sessions >= USER_SESSIONS {
+        if of_user.places >= USER_PLACES {
             return None;
         }
-        of_user.sessions += 1;
-        self.counters.sessions_waiting.enter();
+        of_user.places += 1;
+        self.waiting.enter();
         Some((Place { queue: Arc::clone(self), user, number: None }, Arc::clone(&of_user.permits)))
     }
 
     /// How long a refused client should stay away: the more wait, the longer, and not all equally long.
-    pub(super) fn pause(&self, random: u128) -> Duration {
-        let spread = MIN_PAUSE + PAUSE_PER_WAITING * self.counters.sessions_waiting.get() as u32;
+    pub(crate) fn pause(&self, random: u128) -> Duration {
+        let spread = MIN_PAUSE + PAUSE_PER_WAITING * self.waiting.get() as u32;
         MIN_PAUSE + Duration::from_millis((random % spread.as_millis()) as u64)
     }
 
@@ -121,12 +147,12 @@ impl Drop for Place {
     fn drop(&mut self) {
         let mut inner = self.queue.lock();
         match self.number {
-            Some(number) => drop(inner.starting.remove(&number)),
-            None => self.queue.counters.sessions_waiting.leave(),
+            Some(number) => drop(inner.running.remove(&number)),
+            None => self.queue.waiting.leave(),
         }
         if let Entry::Occupied(mut of_user) = inner.users.entry(self.user) {
-            of_user.get_mut().sessions -= 1;
-            if of_user.get().sessions == 0 {
+            of_user.get_mut().places -= 1;
+            if of_user.get().places == 0 {
                 of_user.remove();
             }
         }
@@ -142,8 +168,9 @@ mod tests {
 
     use super::*;
 
-    fn queue(starting_sessions: usize) -> Arc<StartQueue> {
-        StartQueue::new(&SocketSettings { starting_sessions, ..SocketSettings::default() }, Arc::default())
+    fn queue(starting_sessions: usize) -> Arc<AdmissionQueue> {
+        let settings = SocketSettings { starting_sessions, ..SocketSettings::default() };
+        AdmissionQueue::for_sessions(&settings, &Counters::default())
     }
 
     fn user(number: u128) -> UserId {
@@ -152,7 +179,7 @@ mod tests {
 
     /// Sessions of these users that have joined the queue in this order. Each gives its user and its place.
     async fn join(
-        queue: &Arc<StartQueue>,
+        queue: &Arc<AdmissionQueue>,
         users: impl Iterator<Item = u128>,
     ) -> JoinSet<(u128, Option<Place>)> {
         let mut sessions = JoinSet::new();
@@ -164,9 +191,9 @@ mod tests {
         sessions
     }
 
-    fn is_empty(queue: &StartQueue) -> bool {
+    fn is_empty(queue: &AdmissionQueue) -> bool {
         let inner = queue.lock();
-        inner.users.is_empty() && inner.starting.is_empty() && queue.counters.sessions_waiting.get() == 0
+        inner.users.is_empty() && inner.running.is_empty() && queue.waiting.get() == 0
     }
 
     #[tokio::test(start_paused = true)]
@@ -176,7 +203,7 @@ mod tests {
         for expected in 0..5 {
             let (number, place) = sessions.join_next().await.unwrap().unwrap();
             assert_eq!((number, place.is_some()), (expected, true));
-            assert_eq!(u128::from(queue.counters.sessions_waiting.get()), 4 - expected);
+            assert_eq!(u128::from(queue.waiting.get()), 4 - expected);
         }
         assert!(is_empty(&queue));
     }
@@ -184,8 +211,8 @@ mod tests {
     #[tokio::test(start_paused = true)]
     async fn one_user_does_not_hold_up_the_others() {
         let queue = queue(USER_STARTING + 1);
-        let _many = join(&queue, std::iter::repeat_n(1, USER_SESSIONS + 10)).await;
-        assert_eq!(queue.counters.sessions_waiting.get() as usize, USER_SESSIONS - USER_STARTING);
+        let _many = join(&queue, std::iter::repeat_n(1, USER_PLACES + 10)).await;
+        assert_eq!(queue.waiting.get() as usize, USER_PLACES - USER_STARTING);
         assert!(matches!(queue.enter(user(2)).now_or_never(), Some(Some(_))));
     }
 
@@ -204,7 +231,7 @@ mod tests {
         let queue = queue(1);
         let stuck = queue.enter(user(1)).await.unwrap();
         assert!(queue.enter(user(2)).await.is_none());
-        sleep(LEASE).await;
+        sleep(SESSION_LEASE).await;
         let _next = queue.enter(user(2)).await.unwrap();
         drop(stuck);
         assert!(queue.enter(user(3)).await.is_none());
