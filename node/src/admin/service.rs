@@ -13,6 +13,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use store::{
     accounts::{SERVER_INVITES, UserRecord},
+    backends::BackendId,
     paging::Pager,
     retention::RetentionPolicy,
 };
@@ -300,9 +301,10 @@ impl<T: Serialize + Send + 'static> Progress<T> for Printed<'_> {
 }
 
 fn shown(user: &UserRecord) -> Value {
+    let is_guest = user.restricted && BackendId::of_user(user.user).is_none();
     json!({
         "user": user.user, "name": user.name, "display_name": user.display_name, "disabled": user.disabled,
-        "created_at": user.created_at,
+        "created_at": user.created_at, "guest": is_guest, "second_factor_or_provider": user.protected,
     })
 }
 
