@@ -134,7 +134,7 @@ test-long:
 	$(MAKE) --keep-going test-clusters test-random test-integrations simulation-bugs test-encryption test-keycloak test-return \
 		firefox-test image-test package-test install-test readme-test
 
-test-clusters: rust web chromium cassandra s3
+test-clusters: rust web chromium cassandra s3 shell-tools
 	cargo test --workspace --locked --no-fail-fast --test store --test cluster --test black_box -- --ignored --test-threads 1 \
 		scylla_ rivals:: pauses:: upgrade:: many_people:: crash::
 	$(BUILD_CHAOS)
@@ -168,7 +168,7 @@ test-scylla: rust web
 	cargo test --workspace --locked --no-run --test store --test cluster
 	scripts/scylla cargo test --workspace --locked --no-fail-fast --test store --test cluster -- contract::scylla:: _of_scylladb
 
-test-update: rust web cassandra s3
+test-update: rust web cassandra s3 shell-tools
 	scripts/released >/dev/null
 	$(BUILD_TESTS)
 	$(RUN_TESTS) --target $@
@@ -319,7 +319,7 @@ node:
 chromium:
 	@scripts/need chromium chromium
 
-# For the first message in the README.
+# For the commands in the README and the manual.
 shell-tools:
 	@scripts/need curl curl
 	@scripts/need jq jq

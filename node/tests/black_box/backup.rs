@@ -9,9 +9,8 @@ use protocol::{
 use serde_json::Value;
 
 use crate::{
-    manual::shell,
     released,
-    support::{CANARY, HIGH_LIMITS, PASSWORD, Server, connect, frame_that, socket, within},
+    support::{CANARY, HIGH_LIMITS, PASSWORD, Server, connect, frame_that, manual::shell, socket, within},
 };
 
 const BEFORE: u64 = 200;

@@ -2,6 +2,7 @@
 
 mod administration;
 mod encrypted;
+mod manual;
 mod meeting;
 mod outdated;
 
@@ -194,6 +195,12 @@ mod from_the_previous_release {
     #[ignore = "builds the release: make test-update"]
     async fn administrators_add_no_restrictions_beside_it() {
         administration::restrict_after_the_update_and_go_back().await;
+    }
+
+    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+    #[ignore = "builds the release: make test-update"]
+    async fn the_manual_keeps_what_the_operator_did_during_a_rollback() {
+        manual::go_back_and_update_again().await;
     }
 }
 

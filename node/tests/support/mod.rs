@@ -6,13 +6,14 @@
 //! * [`browser`]: the requests and frames of the web client;
 //! * [`uploads`]: files over connections that break;
 //! * [`programs`]: bots, webhooks and their receivers;
-//! * [`release`]: released servers;
+//! * [`release`]: released servers; [`manual`]: the commands of the manual;
 //! * [`windows_text`]: files of Windows editors.
 
 pub(crate) mod administrators;
 pub(crate) mod browser;
 mod clients;
 pub(crate) mod keys;
+pub(crate) mod manual;
 pub(crate) mod programs;
 mod release;
 mod server;
