@@ -122,7 +122,9 @@ test("a room that opens with a few unread messages stays at the first when many 
   await ada.hears("line 31:");
   await ada.offline(false);
 
-  await until(async () => (await readMark(id)) > head + 1, "the read mark");
+  // This one may be rendered just below the screen, and then stays unread.
+  await ada.hears("line 32:");
+  await until(async () => (await readMark(id)) > head, "the read mark");
   expect(Number((await place()).split(" ")[0])).toBeLessThanOrEqual(head + 1);
   expect(await readMark(id), "what is below the screen is unread").toBeLessThan(head + 60);
 });
