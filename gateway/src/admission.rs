@@ -16,7 +16,7 @@ use tokio::{
 
 use crate::{Counters, SocketSettings};
 
-/// Places that may wait; as sessions, they take some 60 MB. Further ones are refused at once.
+/// Maximum length of a queue; further work is refused at once. So many waiting sessions use about 60 MB.
 const MAX_WAITING: u64 = 10_000;
 /// Places of one user, running or waiting; further ones are refused at once. An address has no limit here, because its connections
 /// have one, by default the same.
@@ -164,7 +164,10 @@ mod tests {
     use std::sync::atomic::{AtomicUsize, Ordering::Relaxed};
 
     use futures_util::FutureExt;
-    use tokio::{task::JoinSet, time::sleep};
+    use tokio::{
+        task::JoinSet,
+        time::{advance, sleep},
+    };
 
     use super::*;
 
@@ -235,6 +238,19 @@ mod tests {
         let _next = queue.enter(user(2)).await.unwrap();
         drop(stuck);
         assert!(queue.enter(user(3)).await.is_none());
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn a_user_runs_eight_requests_at_once_and_each_counts_for_five_seconds() {
+        let queue = AdmissionQueue::for_reads(64, Duration::from_secs(20));
+        let enter = |number| queue.enter(user(number)).now_or_never().flatten();
+        let running: Vec<Place> = (0..9).filter_map(|_| enter(1)).collect();
+        assert_eq!(running.len(), 8);
+        assert!(enter(2).is_some());
+        advance(Duration::from_millis(4_999)).await;
+        assert!(enter(1).is_none());
+        advance(Duration::from_millis(1)).await;
+        assert!(enter(1).is_some());
     }
 
     #[tokio::test(start_paused = true)]

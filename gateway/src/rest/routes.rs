@@ -138,7 +138,8 @@ pub struct Route {
 }
 
 impl Route {
-    /// Whether a user's request waits in the queue of `GET` requests. With a body, a slow client could keep its place from others.
+    /// Whether a user's request waits in the queue of `GET` requests. Other methods skip it, because a client that sends its body
+    /// slowly would block a place.
     pub(crate) fn is_queued(&self) -> bool {
         self.method == Method::GET && !self.access.is_transfer && !self.access.skips_queue
     }

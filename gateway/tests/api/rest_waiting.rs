@@ -56,3 +56,13 @@ async fn changes_uploads_open_routes_and_invalid_tokens_do_not_wait() {
     server.get("/healthz/live").send().await.expect(200);
     server.get("/v1/me").token("invalid").send().await.refused("unauthenticated");
 }
+
+#[tokio::test]
+async fn searches_and_the_health_report_do_not_wait() {
+    let server = server(Arc::default(), 0).await;
+    let boss = server.administrator("boss").await;
+    server.get("/v1/search?q=roses").by(&boss).send().await.expect(200);
+    // This is the handler's response, because the test server has no health report.
+    let health = server.get("/v1/admin/health").by(&boss).send().await.json();
+    assert_eq!(health["detail"], "this server is starting or stopping");
+}
