@@ -6,7 +6,8 @@ use std::{fs, path::Path, process::Command};
 pub(crate) fn code_blocks(page: &str, heading: &str) -> Vec<String> {
     let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join("../docs").join(page)).unwrap();
     let section = text.split_once(&format!("# {heading}\n")).unwrap().1.split("\n#").next().unwrap();
-    section.split("```sh\n").skip(1).map(|block| block.split("```").next().unwrap().to_owned()).collect()
+    let code = |block: &str| block.split_once("```").expect("no line of code begins with #").0.to_owned();
+    section.split("```sh\n").skip(1).map(code).collect()
 }
 
 /// Runs a script in a folder, with `rookery` on the path and no other variables. Returns its standard output and error.

@@ -31,6 +31,7 @@ pub(super) async fn go_back_and_update_again() {
     }
     server.admin(&["enable", "prepared"], "");
     server.admin(&["erase-user", "erased", "--yes"], "");
+    server.admin(&["disable", "erased"], "");
 
     stop(&mut server).await;
     follow("Updating again from `8844b0a6`");
