@@ -241,7 +241,7 @@ bad-input: rust cassandra
 	$(BUILD_CHAOS)
 	$(BUILT)/rookery-chaos bad-input --program $(BUILT)/rookery $(BAD_INPUT)
 
-# Seconds for each target in fuzz/.
+# Seconds for each target in tests/fuzz/.
 FUZZ ?= 60
 
 fuzz: rust
@@ -378,7 +378,7 @@ web: node client-web/dist/index.html
 client-web/node_modules/.package-lock.json: client-web/package-lock.json
 	cd client-web && npm ci --no-audit --no-fund
 
-client-web/sdk/encryption.wasm: Cargo.lock $(shell find encryption pictures/src protocol/src -name '*.rs' -not -path '*/tests*') | rust
+client-web/sdk/encryption.wasm: Cargo.lock $(shell find crates/encryption crates/pictures/src protocol/src -name '*.rs' -not -path '*/tests*') | rust
 	scripts/wasm
 
 client-web/dist/index.html: client-web/node_modules/.package-lock.json client-web/sdk/encryption.wasm $(shell find client-web/app client-web/sdk/src client-web/*.ts client-web/package.json -type f 2>/dev/null)

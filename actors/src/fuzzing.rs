@@ -1,4 +1,4 @@
-//! A decoder for the fuzz targets in `fuzz/`. Only their builds have this module.
+//! A decoder for the fuzz targets in `tests/fuzz/`. Only their builds have this module.
 
 use crate::remote::wire::{self, PeerMessage};
 

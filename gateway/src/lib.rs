@@ -28,7 +28,7 @@
 mod admission;
 pub mod counters;
 #[cfg(test)]
-#[path = "../../operations/src/fakes.rs"]
+#[path = "../../crates/operations/src/fakes.rs"]
 mod fakes;
 pub mod frames;
 pub mod gateway;

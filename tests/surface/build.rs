@@ -12,7 +12,7 @@ use std::{collections::BTreeSet, env, fs, path::PathBuf};
 /// Crates whose exports are public.
 const LIBRARIES: [&str; 2] = ["client", "protocol"];
 /// Crates that may start spans.
-const SERVER: [&str; 6] = ["actors", "cluster", "gateway", "node", "store", "telemetry"];
+const SERVER: [&str; 6] = ["actors", "cluster", "gateway", "node", "store", "crates/telemetry"];
 
 fn main() {
     #[expect(clippy::disallowed_methods, reason = "how Cargo talks to build scripts")]

@@ -16,7 +16,7 @@ const said = (entry: Partial<ActivityEntry>): string =>
 afterEach(() => void vi.unstubAllEnvs());
 
 test("every action of the server has a sentence", () => {
-  const source = readFileSync(new URL("../../../operations/src/audit.rs", import.meta.url), "utf8");
+  const source = readFileSync(new URL("../../../crates/operations/src/audit.rs", import.meta.url), "utf8");
   const actions = [...source.matchAll(/ = "(\w+\.\w+)",/g)].map((found) => found[1]!);
   expect(actions).toContain("account.created");
   expect(actions.filter((action) => !en.actions[action])).toEqual([]);

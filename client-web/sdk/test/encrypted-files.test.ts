@@ -34,7 +34,7 @@ test.each([0, 1, CHUNK_BYTES, CHUNK_BYTES + 1, 17 * CHUNK_BYTES + 5])("a file of
 });
 
 test("files are encrypted to the known answers", async () => {
-  const fixture = readFileSync(new URL("../../../encryption/fixtures/file.json", import.meta.url), "utf8");
+  const fixture = readFileSync(new URL("../../../crates/encryption/fixtures/file.json", import.meta.url), "utf8");
   const { cases } = JSON.parse(fixture) as { cases: { size: number; encrypted: FileEncryption; length: number; sha256: string }[] };
   const counting = (length: number) => Buffer.from(Array.from({ length }, (_, at) => at % 251));
   expect(cases.length).toBeGreaterThan(0);

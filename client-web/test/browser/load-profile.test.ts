@@ -1,4 +1,4 @@
-/** The load generator imitates the web client. `load/web-client.json` lists what both send in each step of this script. */
+/** The load generator imitates the web client. `tests/load/web-client.json` lists what both send in each step of this script. */
 import { readFileSync } from "node:fs";
 import type { Rookery } from "@rookery/sdk";
 import type { Page } from "playwright-core";
@@ -7,7 +7,7 @@ import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { connectUser } from "../users.js";
 import { isFirefox, Person } from "./person.js";
 
-const profile = JSON.parse(readFileSync(new URL("../../../load/web-client.json", import.meta.url), "utf8")) as Record<string, string[]>;
+const profile = JSON.parse(readFileSync(new URL("../../../tests/load/web-client.json", import.meta.url), "utf8")) as Record<string, string[]>;
 /** Longer than the delays of read marks and previews, and less than the time for which the page waits for a `pong`. */
 const TIMERS_MS = 5_000;
 /** The response to this request shows that Playwright has reported everything that the page sent before. */
@@ -125,5 +125,5 @@ test.skipIf(isFirefox)("the web client sends what the load generator's profile l
   });
 
   const listed = Object.fromEntries(Object.entries(profile).map(([name, list]) => [name, [...list].sort()]));
-  expect(recorded, "update load/web-client.json, and the load generator with it").toEqual(listed);
+  expect(recorded, "update tests/load/web-client.json, and the load generator with it").toEqual(listed);
 });

@@ -8,7 +8,7 @@ import { Server, WITHOUT_LIMITS } from "../server.js";
 import { PASSWORD } from "../users.js";
 
 const file = (path: string) => readFileSync(new URL(path, import.meta.url));
-const known = JSON.parse(file("../../../encryption/fixtures/known-answers.json").toString());
+const known = JSON.parse(file("../../../crates/encryption/fixtures/known-answers.json").toString());
 const library = await WebAssembly.compile(file("../../sdk/encryption.wasm"));
 /** Commits that each side misses: `make test-long` has 100. */
 const MISSED = Math.min(100, Number(process.env["ROOKERY_MISSED_COMMITS"] ?? 10));

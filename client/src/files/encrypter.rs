@@ -211,7 +211,7 @@ mod tests {
     #[tokio::test]
     async fn files_are_encrypted_as_by_another_implementation_and_decrypted_again() {
         let known: Value =
-            serde_json::from_str(include_str!("../../../encryption/fixtures/file.json")).unwrap();
+            serde_json::from_str(include_str!("../../../crates/encryption/fixtures/file.json")).unwrap();
         for case in known["cases"].as_array().unwrap() {
             let bytes_of = |size: &Value| size.as_u64().map(|size| counted(size as usize));
             let plain = bytes_of(&case["size"]).unwrap();

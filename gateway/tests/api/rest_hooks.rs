@@ -14,7 +14,7 @@ use crate::support::{
 };
 
 fn sample(name: &str) -> Vec<u8> {
-    fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../cards/fixtures").join(name)).unwrap()
+    fs::read(Path::new(env!("CARGO_MANIFEST_DIR")).join("../crates/cards/fixtures").join(name)).unwrap()
 }
 
 async fn say(server: &RestServer, hook: &str, text: &str) -> TestResponse {

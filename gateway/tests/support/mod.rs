@@ -19,7 +19,7 @@ pub mod administrators;
 pub mod backends;
 pub mod devices;
 pub mod empty_index;
-#[path = "../../../operations/src/fakes.rs"]
+#[path = "../../../crates/operations/src/fakes.rs"]
 pub mod fakes;
 pub mod leaks;
 pub mod other_servers;

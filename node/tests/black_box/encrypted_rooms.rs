@@ -1,6 +1,6 @@
 //! Encrypted rooms and their operator: what the server has of them, and that they outlast what operators do.
 
-#[path = "../../../push/tests/notifications/browser.rs"]
+#[path = "../../../crates/push/tests/notifications/browser.rs"]
 mod browser;
 
 use std::{

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use crate::support::{Server, until};
 
-#[path = "../../../outbound/tests/support/mod.rs"]
+#[path = "../../../crates/outbound/tests/support/mod.rs"]
 pub(crate) mod https;
 
 const PUSH: &str = "/v1/me/push";

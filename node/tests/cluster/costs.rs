@@ -95,7 +95,7 @@ async fn create_rooms(ada: &Rest, others: &[Rest]) -> Vec<RoomId> {
     rooms
 }
 
-/// What the web client does when its connection is back. `load/web-client.json` lists it.
+/// What the web client does when its connection is back. `tests/load/web-client.json` lists it.
 async fn reconnect(ada: &Rest, open: RoomId, random: &mut TestRandom) -> Browser {
     get(ada, "/v1/gateway").await;
     let mut browser = Browser::connect(ada, random.writer()).await;

@@ -1,4 +1,4 @@
-/** `Device` of the crate `encryption/`, which documents its methods. `encryption/wasm` is the other side of this file. */
+/** `Device` of the crate `crates/encryption/`, which documents its methods. `crates/encryption/wasm` is the other side of this file. */
 import type { Body, Entry, Id, Seq } from "../wire.js";
 import type { AccountStatus, Draft, MessageVersion, Opened, RoomStatus, SignOutProgress } from "./status.js";
 import { StorageFailure, type CachedRecords } from "./storage.js";

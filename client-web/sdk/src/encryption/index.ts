@@ -1,6 +1,6 @@
 /**
  * The entry `@rookery/sdk/encryption`. The cryptography and all decisions about keys are in `encryption.wasm`, which is built from the
- * Rust crate `encryption/`, and loaded when a key is first needed. Only files are encrypted here, with WebCrypto.
+ * Rust crate `crates/encryption/`, and loaded when a key is first needed. Only files are encrypted here, with WebCrypto.
  *
  * In reading order: `encryption` (what applications call) · `hooks` (what the client calls) · `keys` (the library and the storage of one
  * sign-in) · `revocation` (when keys are deleted) · `decrypter` and `sealer` (incoming and outgoing entries) · `scheduler` (when to look for

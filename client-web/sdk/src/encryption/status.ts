@@ -1,4 +1,4 @@
-/** What the library takes and tells: the JSON of `encryption/src/status.rs`. */
+/** What the library takes and tells: the JSON of `crates/encryption/src/status.rs`. */
 import type { Body, Id, Kind, Millis, Seq } from "../wire.js";
 
 /** Whether this device has its user's keys. */

@@ -1,4 +1,4 @@
-/** Splits texts into the words by which they are found, by the rules of the server's `search/src/words.rs`. */
+/** Splits texts into the words by which they are found, by the rules of the server's `crates/search/src/words.rs`. */
 
 /** Characters of a word that count. */
 const WORD_CHARS = 64;
