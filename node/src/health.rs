@@ -7,8 +7,8 @@ use async_trait::async_trait;
 use cluster::gossip::ClusterMember;
 use futures_util::future::join_all;
 use operations::{
-    health::{ClusterHealth, HealthSource, LoggedError, ServerHealth, ServerReport},
     mail::Mail,
+    server::health::{ClusterHealth, HealthSource, LoggedError, ServerHealth, ServerReport},
 };
 use protocol::Millis;
 use store::folder;

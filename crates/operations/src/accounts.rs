@@ -1,4 +1,16 @@
 //! Creates accounts for the operator, and lets users change their own.
+//!
+//! * [`registration`], with [`invitations`] and [`server_invites`];
+//! * `emails` and `password_reset`, with `mail_links`;
+//! * [`guests`]: what restricted users may see.
+
+mod emails;
+pub mod guests;
+pub mod invitations;
+pub(crate) mod mail_links;
+mod password_reset;
+pub mod registration;
+pub mod server_invites;
 
 use actors::{session::Refusal, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, UserId, limits};

@@ -3,13 +3,14 @@
 //! * `setup`: the first administrator; `roles`: further ones; `settings`: what they choose for the whole server;
 //! * `people`: finds accounts; `accounts`: changes them; `reset_links`: new passwords without mail; `hand_over`: when somebody leaves;
 //! * `rooms`, with `room_invites`; `reports`, with `evidence`; `integrations`: the bots, webhooks and commands of everybody;
-//! * `health`, with `storage` and `usage`.
+//! * `health`, with `storage` and `usage`; [`names`]: names for ids, in output.
 
 mod accounts;
 mod evidence;
 mod hand_over;
 mod health;
 mod integrations;
+pub mod names;
 mod people;
 mod reports;
 mod reset_links;

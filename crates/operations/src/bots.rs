@@ -1,4 +1,9 @@
 //! The accounts of bots, and what their owners can do with them.
+//!
+//! `tokens` manages their tokens, and `room_integrations` the bots that write for webhooks and commands.
+
+pub(crate) mod room_integrations;
+mod tokens;
 
 use actors::{rooms::RoomCommand, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, RoomId, UserId};

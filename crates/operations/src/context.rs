@@ -21,13 +21,15 @@ use tokio_util::task::TaskTracker;
 use crate::{
     auth::Auth,
     error::Error,
-    health::HealthSource,
     jobs::JobQueue,
     key_service::{KeyService, limits::KeyLimits},
     mail::Mailer,
     rate_limits::KeyedRateLimiter,
-    server_settings::{AdministrationCache, Allowed, Registration},
-    usage_counter::UsageCounter,
+    server::{
+        health::HealthSource,
+        settings::{AdministrationCache, Allowed, Registration},
+        usage_counter::UsageCounter,
+    },
 };
 
 /// What the operator has configured.

@@ -31,7 +31,7 @@ use tokio_util::sync::CancellationToken;
 use crate::{
     auth::secret::EndSecret,
     mail::{self, Mail, Mailer},
-    sso::lacks_provider_session,
+    sign_in::sso::lacks_provider_session,
 };
 
 /// How often a server looks for users whose next mail is due.

@@ -13,7 +13,7 @@ use crate::{
     context::Operations,
     error::Error,
     principal::Principal,
-    server_settings::{Administration, Allowed, Registration, SecondFactorRule, Settings},
+    server::settings::{Administration, Allowed, Registration, SecondFactorRule, Settings},
 };
 
 /// The rights of an administrator of the server.

@@ -3,7 +3,7 @@
 use std::{future::pending, time::Duration};
 
 use async_trait::async_trait;
-use operations::{Error, Principal, Progress, erasure::ErasureReport};
+use operations::{Error, Principal, Progress, deletion::erasure::ErasureReport};
 use protocol::{ErrorCode, RoomId, UserId};
 use serde_json::json;
 use store::kinds::{Kind, Owner};

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use operations::{Policy, Principal, Registration, server_invites::InviteWish};
+use operations::{Policy, Principal, Registration, accounts::server_invites::InviteWish};
 use protocol::{InviteId, RoomId};
 use serde_json::{Value, json};
 use store::{accounts::SERVER_INVITES, memory::MemoryStore};

@@ -1,7 +1,7 @@
 //! Shows the activity log.
 
 use anyhow::{Result, ensure};
-use operations::names::{Names, ids_in};
+use operations::administration::names::{Names, ids_in};
 use protocol::{Kind, RoomId, entry::RoomChange};
 use serde_json::{Value, json};
 use store::{

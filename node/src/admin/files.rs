@@ -9,10 +9,9 @@ use anyhow::{Context, Result, ensure};
 use files::{ContentKey, FileStorage, StoredContent};
 use operations::{
     Principal::Operator,
-    administration::{StorageUsage, UserStorage},
+    administration::{StorageUsage, UserStorage, names::Names},
     audit::Action,
     file_service::key_of,
-    names::Names,
 };
 use serde_json::json;
 use store::{

@@ -1,7 +1,7 @@
 //! Commands for invitations to the server: links with which people create accounts.
 
 use anyhow::Result;
-use operations::{Principal::Operator, server_invites::InviteWish};
+use operations::{Principal::Operator, accounts::server_invites::InviteWish};
 use protocol::RoomId;
 use serde_json::{Value, json};
 use store::members::InviteRecord;

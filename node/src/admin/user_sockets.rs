@@ -7,7 +7,7 @@ use anyhow::{Context, Result, anyhow, bail};
 use cluster::NodeName;
 use futures_util::{FutureExt, future::join_all};
 use gateway::session::reports::{ClosedSocket, SocketError, SocketReport, SocketReports, UserSockets};
-use operations::names::Names;
+use operations::administration::names::Names;
 use protocol::{CloseCode, RoomId, Seq, UserId};
 use serde_json::{Value, json};
 use tokio::time::timeout;

@@ -8,7 +8,7 @@ use std::{
     time::Duration,
 };
 
-use operations::health::Disk;
+use operations::server::health::Disk;
 use telemetry::metrics::Family;
 
 use crate::config::{Config, FileStore};

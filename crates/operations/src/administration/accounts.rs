@@ -9,8 +9,12 @@ use store::{
 };
 
 use crate::{
-    accounts::name_taken, audit::Action, context::Operations, error::Error, guests::refuse_backend_user,
-    principal::Principal, validate::Validator,
+    accounts::{guests::refuse_backend_user, name_taken},
+    audit::Action,
+    context::Operations,
+    error::Error,
+    principal::Principal,
+    validate::Validator,
 };
 
 impl Operations {

@@ -9,9 +9,9 @@ use crate::{
     audit::Action,
     context::Operations,
     error::Error,
-    health::{ClusterHealth, HealthSource},
     mail,
     principal::Principal,
+    server::health::{ClusterHealth, HealthSource},
     validate::Validator,
 };
 

@@ -9,8 +9,8 @@ use store::{
 };
 
 use crate::{
-    audit::Action, auth::secret::RandomSecret, context::Operations, error::Error, mail,
-    mail_links::account_state, notices::Notice, principal::Principal,
+    accounts::mail_links::account_state, audit::Action, auth::secret::RandomSecret, context::Operations,
+    error::Error, mail, notices::Notice, principal::Principal,
 };
 
 /// How long such a link is valid: 24 hours.

@@ -12,10 +12,10 @@ use store::{
 
 use super::rooms::CONCURRENT;
 use crate::{
+    accounts::server_invites::{InviteDetails, SHOWN_USES},
     context::Operations,
     error::Error,
     principal::Principal,
-    server_invites::{InviteDetails, SHOWN_USES},
 };
 
 /// Members that are read at once.

@@ -8,7 +8,7 @@ use crate::{
     error::Error,
     notices::NOTICES_BOT,
     principal::Principal,
-    server_settings::{Allowed, Registration, SecondFactorRule, Settings},
+    server::settings::{Allowed, Registration, SecondFactorRule, Settings},
     validate::Validator,
 };
 

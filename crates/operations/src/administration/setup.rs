@@ -13,7 +13,7 @@ use crate::{
     context::Operations,
     error::Error,
     principal::Principal,
-    server_settings::{Administration, SetupLink},
+    server::settings::{Administration, SetupLink},
 };
 
 /// How long a setup link is valid: an hour.

@@ -15,7 +15,7 @@ use crate::{
     context::Operations,
     error::Error,
     principal::Principal,
-    usage_counter::{DAY, UserSketch},
+    server::usage_counter::{DAY, UserSketch},
 };
 
 /// The days that are shown.

@@ -9,7 +9,7 @@ use axum::{
 use http::{HeaderMap, StatusCode};
 use operations::{
     auth::{resumption::Resumable, sign_ins::SignInTokens},
-    sessions::NewDevice,
+    sign_in::sessions::NewDevice,
     validate::Validator,
 };
 use protocol::{DeviceId, Millis};

@@ -90,7 +90,7 @@ async fn create(
 ) -> Result<Response, Problem> {
     let web = wants_cookie(&rest, &headers, request.client.as_deref())?;
     let label = Validator::label(request.device_label.as_deref(), request.client.as_deref());
-    let account = operations::registration::NewAccount {
+    let account = operations::accounts::registration::NewAccount {
         name: &request.name,
         password: &request.password,
         email: request.email.as_deref(),

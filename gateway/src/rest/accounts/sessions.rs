@@ -106,7 +106,7 @@ async fn sign_in(
     let client = request.device(&rest, &headers)?;
     let mut device = client.at(address);
     device.proof = request.device_proof.as_deref().or(device.proof);
-    let entered = operations::sessions::SignInRequest {
+    let entered = operations::sign_in::sessions::SignInRequest {
         login: &request.name,
         password: &request.password,
         code: request.code.as_deref(),

@@ -1,7 +1,7 @@
 //! Reading the activity log, for the administrators of the server.
 
 use axum::{Json as Answer, extract::State};
-use operations::{AdminRole, SignedIn, names::Names};
+use operations::{AdminRole, SignedIn, administration::names::Names};
 use protocol::{Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use store::audit::{AuditQuery, AuditRecord};

@@ -4,7 +4,7 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{
     SignedIn,
-    health::{self, Disk, LoggedError, ServerHealth, ServerReport},
+    server::health::{self, Disk, LoggedError, ServerHealth, ServerReport},
 };
 use protocol::Millis;
 use serde::{Deserialize, Serialize};

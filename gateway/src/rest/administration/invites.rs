@@ -5,7 +5,7 @@ use futures_util::future::try_join_all;
 use http::StatusCode;
 use operations::{
     SignedIn,
-    server_invites::{InviteDetails, InviteWish},
+    accounts::server_invites::{InviteDetails, InviteWish},
 };
 use protocol::{InviteId, Millis, RoomId};
 use serde::{Deserialize, Serialize};

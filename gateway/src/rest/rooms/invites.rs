@@ -7,8 +7,8 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{
     SignedIn,
+    accounts::invitations::{invalid_invite, link, new_invite},
     audit::Action,
-    invitations::{invalid_invite, link, new_invite},
     validate::Validator,
 };
 use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId, entry::Visibility};

@@ -1,7 +1,7 @@
 //! Invitations and new direct rooms: limits for who sends them, and for who gets them from strangers.
 
 use actors::rooms::direct_room;
-use operations::guests::refuse_backend_user;
+use operations::accounts::guests::refuse_backend_user;
 use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{
     bots::is_bot,

@@ -8,7 +8,7 @@ use axum::{
 use http::{HeaderMap, StatusCode};
 use operations::{
     SignedIn,
-    device_codes::{DeviceCode, DeviceRequest},
+    sign_in::device_codes::{DeviceCode, DeviceRequest},
     validate::Validator,
 };
 use protocol::Millis;

@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, sign_in_methods::SignInMethods};
+use operations::{SignedIn, sign_in::methods::SignInMethods};
 use protocol::Millis;
 use serde::Serialize;
 use store::{backends::ExternalIdentity, integrations::RecordId};

@@ -9,7 +9,7 @@ use axum::{
 use http::{HeaderMap, StatusCode, Uri};
 use operations::{
     SignedIn,
-    sso::{AuthorizationRequest, Check, Outcome, ProviderResponse, Purpose},
+    sign_in::sso::{AuthorizationRequest, Check, Outcome, ProviderResponse, Purpose},
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;

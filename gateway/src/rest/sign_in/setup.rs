@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State, response::Response};
 use http::{HeaderMap, StatusCode};
-use operations::{SignedIn, second_factor::AddedFactor};
+use operations::{SignedIn, sign_in::second_factor::AddedFactor};
 use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 use utoipa::ToSchema;

@@ -21,8 +21,8 @@ use crate::{
     context::Operations,
     error::Error,
     jobs::Job,
-    pending::{is_within, lifetime_from},
     principal::{Principal, SignedIn},
+    sign_in::pending::{is_within, lifetime_from},
     validate::Validator,
 };
 

@@ -84,7 +84,7 @@ mod tests {
     #[test]
     fn invitation_links_keep_the_format_that_released_versions_read_and_write() {
         let fixture: serde_json::Value =
-            serde_json::from_str(include_str!("../fixtures/invitation.json")).unwrap();
+            serde_json::from_str(include_str!("../../fixtures/invitation.json")).unwrap();
         let url = fixture["url"].as_str().unwrap();
         let mut parts = url.rsplit('/');
         let (secret, room) = (parts.next().unwrap(), parts.next().unwrap());

@@ -5,14 +5,16 @@ use serde::{Deserialize, Serialize};
 use store::accounts::UserRecord;
 
 use crate::{
+    accounts::mail_links::account_state,
     audit::Action,
     auth::sign_ins::SignInTokens,
     context::Operations,
     error::Error,
-    mail_links::account_state,
-    pending::{Step, StepSecret},
     principal::Principal,
-    sessions::NewDevice,
+    sign_in::{
+        pending::{Step, StepSecret},
+        sessions::NewDevice,
+    },
 };
 
 /// How long a session from the operator's link counts as confirmed. Its provider may be down, and can't confirm anything.

@@ -9,8 +9,8 @@ use store::{documents::Record, integrations::RecordId, kinds::Kind};
 
 use crate::{
     auth::vault::{Sealed, Vault},
-    code_guesses::CodeGuesses,
     error::Factor,
+    sign_in::code_guesses::CodeGuesses,
 };
 
 /// Recovery codes that a user gets at once.

@@ -22,12 +22,14 @@ pub(crate) use self::access::lacks_provider_session;
 use crate::{
     audit::Action,
     auth::{events::AuthMethod, sign_ins::SignInTokens},
-    confirmation::RECENT,
     context::Operations,
     error::Error,
-    pending::{Step, StepSecret},
     principal::{Principal, SignedIn},
-    sessions::NewDevice,
+    sign_in::{
+        confirmation::RECENT,
+        pending::{Step, StepSecret},
+        sessions::NewDevice,
+    },
 };
 
 /// Why a signed-in user goes to a provider.

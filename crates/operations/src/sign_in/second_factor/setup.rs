@@ -13,13 +13,13 @@ use super::{
     record::{PasskeyRecord, SecondFactors, normalised},
 };
 use crate::{
+    accounts::mail_links::account_state,
     audit::Action,
     auth::{resumption::SessionState, secret::RandomSecret, vault::Sealed},
     context::Operations,
     error::Error,
-    mail_links::account_state,
-    pending::{Pending, Step},
     principal::{Principal, SignedIn},
+    sign_in::pending::{Pending, Step},
     validate::Validator,
 };
 

@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use protocol::{RoomId, UserId};
 use store::{Store, StoreError, accounts::UserRecord, audit::AuditRecord, bots::is_bot};
 
-use crate::room_integrations::ROOM_BOT_PREFIX;
+use crate::bots::room_integrations::ROOM_BOT_PREFIX;
 
 /// Users or rooms that are read at once.
 const PAGE: usize = 200;

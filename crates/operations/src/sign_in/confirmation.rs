@@ -11,8 +11,8 @@ use store::{
 use crate::{
     context::Operations,
     error::Error,
-    pending::{is_within, lifetime_from},
     principal::{Principal, SignedIn},
+    sign_in::pending::{is_within, lifetime_from},
 };
 
 /// How long a confirmation counts, and how long a session counts as new.

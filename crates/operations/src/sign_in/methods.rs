@@ -6,7 +6,7 @@
 use protocol::{ErrorCode, UserId};
 use store::backends::{BackendId, ExternalIdentity};
 
-use crate::{context::Operations, error::Error, principal::Principal, second_factor::PasskeyRecord};
+use crate::{context::Operations, error::Error, principal::Principal, sign_in::second_factor::PasskeyRecord};
 
 /// The ways in which a user can sign in.
 pub struct SignInMethods {

@@ -12,14 +12,14 @@ use store::{
 };
 
 use crate::{
+    accounts::invitations::{link, new_invite},
     audit::Action,
     context::Operations,
     error::Error,
-    invitations::{link, new_invite},
     mail,
     principal::Principal,
     rights::AdminRole,
-    server_settings::Registration,
+    server::settings::Registration,
     validate::Validator,
 };
 

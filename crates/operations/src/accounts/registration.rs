@@ -13,14 +13,14 @@ use store::{
 };
 
 use crate::{
+    accounts::invitations::invalid_invite,
     audit::Action,
     auth::sign_ins::SignInTokens,
     context::Operations,
     error::{Error, may_succeed_later},
-    invitations::invalid_invite,
     jobs::Job,
     principal::{OPERATOR, Principal},
-    server_settings::Registration,
+    server::settings::Registration,
     validate::Validator,
 };
 

@@ -7,12 +7,10 @@ use serde_json::Value;
 
 use crate::{
     auth::{events::AuthMethod, sign_ins::SignInTokens},
-    confirmation::RECENT,
     context::Operations,
     error::{Error, FieldError},
-    pending::Step,
     principal::SignedIn,
-    sessions::NewDevice,
+    sign_in::{confirmation::RECENT, pending::Step, sessions::NewDevice},
 };
 
 #[derive(Clone, Serialize, Deserialize)]

@@ -18,12 +18,14 @@ use store::{
 use crate::{
     audit::Action,
     auth::{resumption::SessionState, sign_ins::SignInTokens},
-    code_guesses::CodeGuesses,
     context::Operations,
     error::Error,
-    pending::{Pending, Step, StepSecret, lifetime_from},
     principal::SignedIn,
-    sessions::NewDevice,
+    sign_in::{
+        code_guesses::CodeGuesses,
+        pending::{Pending, Step, StepSecret, lifetime_from},
+        sessions::NewDevice,
+    },
 };
 
 /// Without vowels, so that a code forms no word.

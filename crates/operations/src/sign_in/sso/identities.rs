@@ -22,7 +22,7 @@ use crate::{
     context::Operations,
     error::Error,
     principal::{Principal, SignedIn},
-    server_settings::Registration,
+    server::settings::Registration,
     validate::Validator,
 };
 
