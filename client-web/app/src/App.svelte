@@ -1,13 +1,13 @@
 <script lang="ts">
-  import { paintAccent } from "./lib/accent.js";
-  import { account, UNFINISHED_SETUP } from "./lib/account.js";
+  import { paintAccent } from "./lib/settings/accent.js";
+  import { account, UNFINISHED_SETUP } from "./lib/storage/account.js";
   import { chat } from "./lib/chat.svelte.js";
-  import { withDot } from "./lib/favicon.js";
-  import { language, t } from "./lib/language.svelte.js";
-  import { reason } from "./lib/reasons.js";
-  import { isMailLink, router } from "./lib/route.svelte.js";
-  import { settings } from "./lib/settings.svelte.js";
-  import { loadShell, loadSignIn } from "./lib/shell.js";
+  import { withDot } from "./lib/notifications/favicon.js";
+  import { language, t } from "./lib/settings/language.svelte.js";
+  import { reason } from "./lib/errors/reasons.js";
+  import { isMailLink, router } from "./lib/navigation/route.svelte.js";
+  import { settings } from "./lib/settings/settings.svelte.js";
+  import { loadShell, loadSignIn } from "./lib/page/shell.js";
   import MailLink from "./MailLink.svelte";
   import Entrance from "./parts/Entrance.svelte";
   import Logo from "./parts/Logo.svelte";

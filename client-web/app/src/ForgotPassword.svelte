@@ -1,8 +1,8 @@
 <script lang="ts">
   import { untrack } from "svelte";
-  import { Attempt } from "./lib/attempt.svelte.js";
+  import { Attempt } from "./lib/errors/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
-  import { t } from "./lib/language.svelte.js";
+  import { t } from "./lib/settings/language.svelte.js";
   import Failure from "./parts/Failure.svelte";
 
   /** `typed`: what the user has entered as their name so far. `hasMail`: whether the server sends mail. */

@@ -1,11 +1,11 @@
 <script lang="ts">
   import { Refusal } from "@rookery/sdk";
   import { untrack } from "svelte";
-  import { Attempt } from "./lib/attempt.svelte.js";
+  import { Attempt } from "./lib/errors/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
-  import { t } from "./lib/language.svelte.js";
-  import { fieldsOf, reason } from "./lib/reasons.js";
-  import { router, type MailLinkRoute } from "./lib/route.svelte.js";
+  import { t } from "./lib/settings/language.svelte.js";
+  import { fieldsOf, reason } from "./lib/errors/reasons.js";
+  import { router, type MailLinkRoute } from "./lib/navigation/route.svelte.js";
   import Entrance from "./parts/Entrance.svelte";
   import Failure from "./parts/Failure.svelte";
 

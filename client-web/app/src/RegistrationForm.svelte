@@ -1,10 +1,10 @@
 <script lang="ts">
   import { Refusal, type Registration } from "@rookery/sdk";
-  import { Attempt } from "./lib/attempt.svelte.js";
+  import { Attempt } from "./lib/errors/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
-  import { t } from "./lib/language.svelte.js";
-  import { fieldsOf } from "./lib/reasons.js";
-  import { anotherName, suggestName } from "./lib/username.js";
+  import { t } from "./lib/settings/language.svelte.js";
+  import { fieldsOf } from "./lib/errors/reasons.js";
+  import { anotherName, suggestName } from "./lib/people/username.js";
   import Failure from "./parts/Failure.svelte";
   import PasswordField from "./parts/PasswordField.svelte";
 

@@ -1,12 +1,12 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
   import { chat } from "./lib/chat.svelte.js";
-  import { isolated } from "./lib/direction.js";
-  import { t } from "./lib/language.svelte.js";
-  import { notifications } from "./lib/notifications.svelte.js";
-  import { notifier } from "./lib/notifier.svelte.js";
-  import { isMac } from "./lib/platform.js";
-  import { adminHref } from "./lib/route.svelte.js";
+  import { isolated } from "./lib/markup/direction.js";
+  import { t } from "./lib/settings/language.svelte.js";
+  import { notifications } from "./lib/notifications/notifications.svelte.js";
+  import { notifier } from "./lib/notifications/notifier.svelte.js";
+  import { isMac } from "./lib/page/platform.js";
+  import { adminHref } from "./lib/navigation/route.svelte.js";
   import ListTools from "./list/ListTools.svelte";
   import Sections from "./list/Sections.svelte";
   import Avatar from "./parts/Avatar.svelte";

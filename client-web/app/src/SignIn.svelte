@@ -1,12 +1,12 @@
 <script lang="ts">
   import { Refusal, type AccountOptions, type CheckedInvite, type SecondFactorNeeded } from "@rookery/sdk";
-  import { Attempt } from "./lib/attempt.svelte.js";
+  import { Attempt } from "./lib/errors/attempt.svelte.js";
   import { chat } from "./lib/chat.svelte.js";
-  import { isolated } from "./lib/direction.js";
-  import { isForServer, router } from "./lib/route.svelte.js";
-  import { t } from "./lib/language.svelte.js";
-  import { fieldsOf, reason } from "./lib/reasons.js";
-  import { loadSignIn } from "./lib/shell.js";
+  import { isolated } from "./lib/markup/direction.js";
+  import { isForServer, router } from "./lib/navigation/route.svelte.js";
+  import { t } from "./lib/settings/language.svelte.js";
+  import { fieldsOf, reason } from "./lib/errors/reasons.js";
+  import { loadSignIn } from "./lib/page/shell.js";
   import ForgotPassword from "./ForgotPassword.svelte";
   import Entrance from "./parts/Entrance.svelte";
   import Failure from "./parts/Failure.svelte";

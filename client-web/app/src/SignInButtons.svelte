@@ -1,10 +1,10 @@
 <script lang="ts">
   import type { Provider, SignInOptions } from "@rookery/sdk";
   import { canUsePasskeys } from "@rookery/sdk/signin";
-  import { Attempt } from "./lib/attempt.svelte.js";
-  import { isolated } from "./lib/direction.js";
-  import { t } from "./lib/language.svelte.js";
-  import { loadSignIn } from "./lib/shell.js";
+  import { Attempt } from "./lib/errors/attempt.svelte.js";
+  import { isolated } from "./lib/markup/direction.js";
+  import { t } from "./lib/settings/language.svelte.js";
+  import { loadSignIn } from "./lib/page/shell.js";
   import Failure from "./parts/Failure.svelte";
 
   /** The ways to sign in without a password. */

@@ -2,11 +2,11 @@ import { mount } from "svelte";
 import App from "./App.svelte";
 import "./app.css";
 import { chat } from "./lib/chat.svelte.js";
-import { guardInputMethods } from "./lib/keys.js";
-import { language } from "./lib/language.svelte.js";
-import { returnToOpener } from "./lib/providerwindow.js";
-import { settings } from "./lib/settings.svelte.js";
-import { loadShell } from "./lib/shell.js";
+import { guardInputMethods } from "./lib/input/keys.js";
+import { language } from "./lib/settings/language.svelte.js";
+import { returnToOpener } from "./lib/page/providerwindow.js";
+import { settings } from "./lib/settings/settings.svelte.js";
+import { loadShell } from "./lib/page/shell.js";
 
 /** Somebody who is signed in sees the rooms first. After this time, the page says that it is still loading them. */
 const PATIENCE_MS = 500;

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { accentOf } from "../src/lib/accent.js";
-import { contrast } from "../src/lib/colour.js";
+import { accentOf } from "../src/lib/settings/accent.js";
+import { contrast } from "../src/lib/people/colour.js";
 
 const styles = readFileSync(new URL("../src/app.css", import.meta.url), "utf8");
 const LEVELS = ["00", "33", "66", "99", "cc", "ff"];

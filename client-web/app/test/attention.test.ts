@@ -1,6 +1,6 @@
 import type { Entry, FollowedThread } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { countWanted, isQuiet, isThreadWanted, isWanted, type RoomChoice } from "../src/lib/attention.js";
+import { countWanted, isQuiet, isThreadWanted, isWanted, type RoomChoice } from "../src/lib/notifications/attention.js";
 
 const NOW = 1_000_000;
 const entry = (mentions?: object): Entry => ({ seq: 1, at: 1, from: "bob", kind: "message", body: { text: "x", ...(mentions && { mentions }) } });

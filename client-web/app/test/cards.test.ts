@@ -1,8 +1,8 @@
 import type { Body, Entry } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { cardsOf, commandOf, foreignPictures, leadOf, linkOf, senderOf } from "../src/lib/cards.js";
-import { Lines } from "../src/lib/lines.js";
-import { editOf, hasLinks, unfurledOf } from "../src/lib/unfurls.js";
+import { cardsOf, commandOf, foreignPictures, leadOf, linkOf, senderOf } from "../src/lib/messages/cards.js";
+import { Lines } from "../src/lib/timeline/lines.js";
+import { editOf, hasLinks, unfurledOf } from "../src/lib/messages/unfurls.js";
 
 const [bot, room] = ["b".repeat(32), "c".repeat(32)];
 const card = (given: unknown) => cardsOf({ cards: [given] })[0];

@@ -1,6 +1,6 @@
 import type { NotificationSettings } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { ALL_ROOMS, merge, minuteOf, roomSettingsFor, settingsFor, timeOf, type Choices } from "../src/lib/choices.js";
+import { ALL_ROOMS, merge, minuteOf, roomSettingsFor, settingsFor, timeOf, type Choices } from "../src/lib/notifications/choices.js";
 
 const NIGHT = { from: 1320, until: 420 };
 const NONE = { from: 0, until: 0 };

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { claimsOf } from "../src/lib/claims.js";
+import { claimsOf } from "../src/lib/messages/claims.js";
 
 const command = { name: "deploy", user: "a".repeat(32) };
 const body = { text: "x", cards: [{ text: "card" }], sender: { name: "Ada" }, command };

@@ -1,6 +1,6 @@
 import type { Profile } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { chosenName, iconOf, isConversation } from "../src/lib/conversations.js";
+import { chosenName, iconOf, isConversation } from "../src/lib/rooms/conversations.js";
 
 const person = (display_name: string): Profile => ({ id: display_name, name: display_name, display_name, colour: "#336699" });
 const people = [person("Bob"), person("Lovelace, Ada")];

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { firstSince } from "../src/lib/dates.js";
+import { firstSince } from "../src/lib/timeline/dates.js";
 
 /** A log whose entries have these times, without those before `first`. */
 function logOf(times: number[], first = 1) {

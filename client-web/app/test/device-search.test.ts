@@ -5,7 +5,7 @@ import { resolveNames } from "../src/encryption/search/names.js";
 import { parseQuery } from "../src/encryption/search/query.js";
 import { RoomIndex } from "../src/encryption/search/roomindex.js";
 import { ServerGate, type ServerUse } from "../src/encryption/search/servergate.js";
-import { askable } from "../src/lib/filters.js";
+import { askable } from "../src/lib/search/filters.js";
 
 const room = (id: string, more: object) => ({ id, role: "member", durability: "durable", ...more }) as ListedRoom;
 const rooms = [

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { columnsOf, durationName, fit, heightOf, kindOf, limitName, otherNameOf, problemOf, sizeName } from "../src/lib/files.js";
-import { contained, covering, moved, partIn, WHOLE, zoomed } from "../src/lib/zoom.js";
+import { columnsOf, durationName, fit, heightOf, kindOf, limitName, otherNameOf, problemOf, sizeName } from "../src/lib/files/files.js";
+import { contained, covering, moved, partIn, WHOLE, zoomed } from "../src/lib/files/zoom.js";
 
 const picture = (width: number, height: number) => ({ id: `${width}x${height}`, name: "a.png", type: "image/png", size: 1, width, height });
 

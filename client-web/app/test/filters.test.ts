@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { askable, openFilter } from "../src/lib/filters.js";
+import { askable, openFilter } from "../src/lib/search/filters.js";
 
 test("a filter is open until its value is complete", () => {
   const open = (query: string) => openFilter(query)?.value ?? null;

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { fold } from "../src/lib/fold.js";
+import { fold } from "../src/lib/search/fold.js";
 
 test("case, accents and encoding make no difference", () => {
   for (const [one, other] of [["Été", "ete"], ["КАНАЛ", "канал"], ["cafe\u0301", "Café"], ["Việt Nam", "viet nam"]] as const) {

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readFolder } from "../src/lib/folder.js";
+import { readFolder } from "../src/lib/files/folder.js";
 
 const file = (name: string) => ({ name, fullPath: name, isFile: true, file: (give: (file: { name: string }) => void) => give({ name }) });
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { daysBefore, midnight } from "../src/lib/calendar.js";
-import { Heights } from "../src/lib/heights.js";
+import { daysBefore, midnight } from "../src/lib/time/calendar.js";
+import { Heights } from "../src/lib/timeline/heights.js";
 
 test("lines are found by their position, also after heights have changed", () => {
   const heights = new Heights();

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { AWAY_AFTER_MS, Idle } from "../src/lib/idle.js";
+import { AWAY_AFTER_MS, Idle } from "../src/lib/people/idle.js";
 
 test("a user without input is away, and back with the next one", () => {
   const idle = new Idle(0);

@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
-import { isMeant, wordToComplete } from "../src/lib/completion.js";
-import { isolated, isRightToLeft } from "../src/lib/direction.js";
-import { shortcutKey } from "../src/lib/keys.js";
-import { FixedOrder } from "../src/lib/order.js";
+import { isMeant, wordToComplete } from "../src/lib/composer/completion.js";
+import { isolated, isRightToLeft } from "../src/lib/markup/direction.js";
+import { shortcutKey } from "../src/lib/input/keys.js";
+import { FixedOrder } from "../src/lib/input/order.js";
 
 describe("the word before the cursor", () => {
   test.each([

@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import { emptyTimeline, OPERATOR, type Entry, type PendingMessage, type Timeline } from "@rookery/sdk";
-import { intentOf, Lines, splitSentence, type EventsLine, type Happening, type Line, type LineOptions, type MessageLine } from "../src/lib/lines.js";
-import { mergeThread } from "../src/lib/thread.js";
-import { show, type Past } from "../src/lib/past.js";
+import { intentOf, Lines, splitSentence, type EventsLine, type Happening, type Line, type LineOptions, type MessageLine } from "../src/lib/timeline/lines.js";
+import { mergeThread } from "../src/lib/threads/thread.js";
+import { show, type Past } from "../src/lib/timeline/past.js";
 import { en } from "../src/texts/en.js";
-import { inkOn, initials } from "../src/lib/colour.js";
+import { inkOn, initials } from "../src/lib/people/colour.js";
 
 const DAY = 86_400_000;
 /** Noon, so that no time zone moves it to another day. */

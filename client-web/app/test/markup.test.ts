@@ -1,6 +1,6 @@
 import { readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
-import { isBlank, isEmojiOnly, isInOpenCode, parseMarkup, plain } from "../src/lib/markup.js";
+import { isBlank, isEmojiOnly, isInOpenCode, parseMarkup, plain } from "../src/lib/markup/markup.js";
 import { meaningOf, type Meaning } from "./meaning.js";
 
 /** The Rust parser passes the same examples. */

@@ -1,6 +1,6 @@
 /** What a text means, in the notation of `protocol/fixtures/markup.json`. */
-import { parseMarkup, plain, type Block, type Inline } from "../src/lib/markup.js";
-import { namesIn } from "../src/lib/mentions.js";
+import { parseMarkup, plain, type Block, type Inline } from "../src/lib/markup/markup.js";
+import { namesIn } from "../src/lib/markup/mentions.js";
 
 export interface Meaning { blocks: string; plain: string; links: string[]; mentions: string[] }
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { addedTo, isSmallRoom, namedIn, namesIn, personIn } from "../src/lib/mentions.js";
+import { addedTo, isSmallRoom, namedIn, namesIn, personIn } from "../src/lib/markup/mentions.js";
 
 const people = new Map([["ada", 1], ["ada.", 2], ["dr-no", 3]]);
 const find = (text: string) => personIn(text, (name) => people.get(name));

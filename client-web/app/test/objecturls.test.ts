@@ -1,6 +1,6 @@
 import { resolveObjectURL } from "node:buffer";
 import { expect, test, vi } from "vitest";
-import { ObjectUrls } from "../src/lib/objecturls.js";
+import { ObjectUrls } from "../src/lib/files/objecturls.js";
 
 const bytes = (count: number) => async () => new Blob(["x".repeat(count)]);
 const exists = (url: string): boolean => !!resolveObjectURL(url);

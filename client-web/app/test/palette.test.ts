@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { flatten, paletteOf } from "../src/embed/palette.js";
-import { contrast } from "../src/lib/colour.js";
+import { contrast } from "../src/lib/people/colour.js";
 
 test.each([
   ["#222222", "#ffffff", "#ffdd00"], ["#999999", "#faf6ef", "#0000ff"], ["#e6e8ea", "#101418", "#111144"], ["#ffffff", "#003366", "#003366"],

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { handleOf, isSystemIn, kindOf } from "../src/lib/profiles.js";
+import { handleOf, isSystemIn, kindOf } from "../src/lib/people/profiles.js";
 
 test("generated user names are not shown, but a chosen name that looks like one is", () => {
   expect([{ external: true }, { system: true }, {}].map((kind) => handleOf({ name: "zz-top", ...(kind as object) }))).toEqual(["", "", "@zz-top"]);

@@ -1,6 +1,6 @@
 import { Refusal, Rest } from "@rookery/sdk";
 import { afterEach, expect, test, vi } from "vitest";
-import { base64url, subscribe, unsubscribe } from "../src/lib/push.js";
+import { base64url, subscribe, unsubscribe } from "../src/lib/notifications/push.js";
 
 const KEY = Uint8Array.of(4, 251, 255, 1);
 const ENDPOINT = "https://push.invalid/1";

@@ -1,6 +1,6 @@
 import type { Entry, Rest } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { RoomFiles } from "../src/lib/roomfiles.js";
+import { RoomFiles } from "../src/lib/files/roomfiles.js";
 
 const files = [{ id: "f", name: "plan.pdf", type: "application/pdf", size: 1 }];
 /** Every 500th message has a file. */

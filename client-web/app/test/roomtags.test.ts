@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { wordToComplete } from "../src/lib/completion.js";
-import { keyOf, linkedRooms, splitAtTags, tagOf } from "../src/lib/roomtags.js";
+import { wordToComplete } from "../src/lib/composer/completion.js";
+import { keyOf, linkedRooms, splitAtTags, tagOf } from "../src/lib/markup/roomtags.js";
 
 const ID = "a".repeat(32);
 const links = (text: string, name: string) => splitAtTags(text, (key) => (key === keyOf(name) ? ID : undefined)).flatMap((piece) => (piece.room ? piece.text : []));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { arrange, byName, nextRoom } from "../src/lib/sections.js";
+import { arrange, byName, nextRoom } from "../src/lib/rooms/sections.js";
 
 const room = (id: string, more: object = {}) => ({ id, role: "member" as const, visibility: "public" as const, ...more });
 

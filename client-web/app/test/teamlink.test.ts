@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { isLocal, teamLink } from "../src/lib/teamlink.js";
+import { isLocal, teamLink } from "../src/lib/people/teamlink.js";
 
 test("the link for the team has the address of the page, unless only the server's can be reached from elsewhere", () => {
   expect(teamLink("http://127.0.0.1:8080/#/invite/0/s", "https://example.org/chat/#/setup")).toBe("https://example.org/chat/#/invite/0/s");

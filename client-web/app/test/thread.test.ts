@@ -1,7 +1,7 @@
 import type { Entry } from "@rookery/sdk";
 import { expect, test } from "vitest";
-import { Lines } from "../src/lib/lines.js";
-import { mergeThread } from "../src/lib/thread.js";
+import { Lines } from "../src/lib/timeline/lines.js";
+import { mergeThread } from "../src/lib/threads/thread.js";
 
 const entry = (seq: number, more: Partial<Entry>): Entry => ({ seq, at: seq, from: "bob", kind: "message", ...more }) as Entry;
 const root = entry(1, { body: { text: "root" } });

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { anotherName, suggestName } from "../src/lib/username.js";
+import { anotherName, suggestName } from "../src/lib/people/username.js";
 
 test.each([
   ["Ada Lovelace", "ada.lovelace"],

@@ -7,7 +7,7 @@ import { DeviceIndex } from "../../app/src/encryption/search/deviceindex.js";
 import { bestFirst, findMessages } from "../../app/src/encryption/search/hits.js";
 import { resolveNames } from "../../app/src/encryption/search/names.js";
 import { parseQuery, type Query } from "../../app/src/encryption/search/query.js";
-import { dayOf } from "../../app/src/lib/filters.js";
+import { dayOf } from "../../app/src/lib/search/filters.js";
 import { newDevice, registerWithKeys, type KeyDevice } from "../keyusers.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { fill } from "../users.js";

@@ -3,7 +3,7 @@
   `api.ts` has the requests, `admin.svelte.ts` the shared state, and `parts/` the shared components.
 -->
 <script lang="ts">
-  import { ADMIN_SECTIONS, type AdminRoute } from "../lib/route.svelte.js";
+  import { ADMIN_SECTIONS, type AdminRoute } from "../lib/navigation/route.svelte.js";
   import Activity from "./activity/Activity.svelte";
   import "./admin.css";
   import { admin } from "./admin.svelte.js";

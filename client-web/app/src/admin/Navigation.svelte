@@ -1,7 +1,7 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { adminHref, type AdminSection } from "../lib/route.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { adminHref, type AdminSection } from "../lib/navigation/route.svelte.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import Icon from "../parts/Icon.svelte";
   import { admin } from "./admin.svelte.js";

@@ -1,10 +1,10 @@
 /** Names, numbers, links and errors as the page shows them. */
 import { Refusal, type Profile } from "@rookery/sdk";
-import { isolated } from "../lib/direction.js";
-import { sizeName } from "../lib/files.js";
-import { language, t } from "../lib/language.svelte.js";
-import { hasUserName } from "../lib/profiles.js";
-import { reason } from "../lib/reasons.js";
+import { isolated } from "../lib/markup/direction.js";
+import { sizeName } from "../lib/files/files.js";
+import { language, t } from "../lib/settings/language.svelte.js";
+import { hasUserName } from "../lib/people/profiles.js";
+import { reason } from "../lib/errors/reasons.js";
 import type { Retention } from "./resources.js";
 import { words } from "./texts/common.js";
 

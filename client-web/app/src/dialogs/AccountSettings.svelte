@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { Device } from "@rookery/sdk";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { moment, t } from "../lib/language.svelte.js";
-  import { loadSignIn } from "../lib/shell.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
+  import { loadSignIn } from "../lib/page/shell.js";
   import Failure from "../parts/Failure.svelte";
   import BlockedPeople from "./BlockedPeople.svelte";
   import ConfirmDialog from "./ConfirmDialog.svelte";

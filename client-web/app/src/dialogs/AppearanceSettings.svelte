@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { LANGUAGES, t } from "../lib/language.svelte.js";
-  import { DENSITIES, settings, TEXT_SIZES, THEMES } from "../lib/settings.svelte.js";
+  import { LANGUAGES, t } from "../lib/settings/language.svelte.js";
+  import { DENSITIES, settings, TEXT_SIZES, THEMES } from "../lib/settings/settings.svelte.js";
   import { settingsTexts as words } from "../texts/settings.js";
 
   const id = $props.id();

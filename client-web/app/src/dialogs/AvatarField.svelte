@@ -1,8 +1,8 @@
 <script lang="ts">
-  import { attachments } from "../lib/attachments.svelte.js";
-  import { Attempt } from "../lib/attempt.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { pictureReason } from "../lib/reasons.js";
+  import { attachments } from "../lib/files/attachments.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { pictureReason } from "../lib/errors/reasons.js";
 
   /** Buttons that choose, change and remove the picture of a person or room. `onsave` gets null to remove it. */
   let { isSet, onsave }: { isSet: boolean; onsave: (picture: Blob | null) => Promise<void> } = $props();

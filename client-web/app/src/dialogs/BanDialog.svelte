@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
 
   /** Asks before a ban, and for its reason. */

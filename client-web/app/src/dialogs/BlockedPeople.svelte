@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { handleOf } from "../lib/profiles.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { handleOf } from "../lib/people/profiles.js";
 
   const { rest } = chat.rookery;
   let blocked = $state.raw<Profile[]>([]);

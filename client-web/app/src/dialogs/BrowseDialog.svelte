@@ -1,10 +1,10 @@
 <script lang="ts">
   import type { RestRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { isReadable } from "../lib/conversations.js";
-  import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { roomHref, router } from "../lib/route.svelte.js";
+  import { isReadable } from "../lib/rooms/conversations.js";
+  import { Highlighted, inSight } from "../lib/input/highlighted.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { roomHref, router } from "../lib/navigation/route.svelte.js";
   import { directoryTexts as words } from "../texts/directory.js";
   import AvatarImage from "../parts/AvatarImage.svelte";
   import Dialog from "../parts/Dialog.svelte";

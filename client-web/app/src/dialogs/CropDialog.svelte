@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { Attachment } from "svelte/attachments";
-  import { Attempt } from "../lib/attempt.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { pictureReason } from "../lib/reasons.js";
-  import { covering, moved, partIn, WHOLE, zoomed, type View } from "../lib/zoom.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { pictureReason } from "../lib/errors/reasons.js";
+  import { covering, moved, partIn, WHOLE, zoomed, type View } from "../lib/files/zoom.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
 

@@ -1,11 +1,11 @@
 <script lang="ts">
   import type { ListedRoom, Profile } from "@rookery/sdk";
   import { untrack } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { chosenName, MOST_OTHERS } from "../lib/conversations.js";
-  import { inviteUser } from "../lib/invite.js";
-  import { t } from "../lib/language.svelte.js";
+  import { chosenName, MOST_OTHERS } from "../lib/rooms/conversations.js";
+  import { inviteUser } from "../lib/rooms/invite.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";

@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { Id, ListedRoom, Profile } from "@rookery/sdk";
   import { tick } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";
   import Failure from "../parts/Failure.svelte";

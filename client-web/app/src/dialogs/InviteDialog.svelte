@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { Invite, ListedRoom, NewInvite, Profile } from "@rookery/sdk";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { inviteUser } from "../lib/invite.js";
-  import { moment, t } from "../lib/language.svelte.js";
+  import { inviteUser } from "../lib/rooms/invite.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import PeopleSearch from "../parts/PeopleSearch.svelte";

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { t } from "../lib/language.svelte.js";
-  import { isMac } from "../lib/platform.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { isMac } from "../lib/page/platform.js";
   import Dialog from "../parts/Dialog.svelte";
   import { words } from "../texts/list.js";
 

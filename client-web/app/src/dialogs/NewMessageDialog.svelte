@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isNotices, MOST_OTHERS } from "../lib/conversations.js";
-  import { t } from "../lib/language.svelte.js";
+  import { isNotices, MOST_OTHERS } from "../lib/rooms/conversations.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";

@@ -1,10 +1,10 @@
 <script lang="ts">
   import { onMount } from "svelte";
-  import { minuteOf, timeOf } from "../lib/choices.js";
-  import { t } from "../lib/language.svelte.js";
-  import { notifications } from "../lib/notifications.svelte.js";
-  import { testNotifications, type Finding } from "../lib/selftest.js";
-  import { chooseSound, wantsSound } from "../lib/sound.js";
+  import { minuteOf, timeOf } from "../lib/notifications/choices.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { notifications } from "../lib/notifications/notifications.svelte.js";
+  import { testNotifications, type Finding } from "../lib/notifications/selftest.js";
+  import { chooseSound, wantsSound } from "../lib/notifications/sound.js";
   import { words } from "../texts/attention.js";
 
   const NIGHT = { from: 22 * 60, until: 7 * 60 };

@@ -1,15 +1,15 @@
 <script lang="ts">
   import type { ListedRoom, Profile, RestRoom } from "@rookery/sdk";
-  import { badgeOf } from "../lib/author.js";
+  import { badgeOf } from "../lib/messages/author.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { iconOf } from "../lib/conversations.js";
-  import { fold } from "../lib/fold.js";
-  import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { closeOnBackdrop, modal } from "../lib/layers.js";
-  import { FixedOrder } from "../lib/order.js";
-  import { roomHref, router } from "../lib/route.svelte.js";
-  import { isSearchPrivate, searchPanel } from "../lib/search.svelte.js";
+  import { iconOf } from "../lib/rooms/conversations.js";
+  import { fold } from "../lib/search/fold.js";
+  import { Highlighted, inSight } from "../lib/input/highlighted.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { closeOnBackdrop, modal } from "../lib/navigation/layers.js";
+  import { FixedOrder } from "../lib/input/order.js";
+  import { roomHref, router } from "../lib/navigation/route.svelte.js";
+  import { isSearchPrivate, searchPanel } from "../lib/search/search.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import AvatarImage from "../parts/AvatarImage.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";

@@ -3,10 +3,10 @@
   import { onMount } from "svelte";
   import Files from "../files/Files.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { shortMoment, t } from "../lib/language.svelte.js";
-  import { FixedOrder } from "../lib/order.js";
-  import { roomHref, router } from "../lib/route.svelte.js";
-  import { viewer } from "../lib/viewer.svelte.js";
+  import { shortMoment, t } from "../lib/settings/language.svelte.js";
+  import { FixedOrder } from "../lib/input/order.js";
+  import { roomHref, router } from "../lib/navigation/route.svelte.js";
+  import { viewer } from "../lib/files/viewer.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Icon from "../parts/Icon.svelte";
   import Markup from "../parts/Markup.svelte";

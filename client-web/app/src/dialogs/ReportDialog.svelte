@@ -2,12 +2,12 @@
   import type { ListedRoom } from "@rookery/sdk";
   import type { MessageVersion } from "@rookery/sdk/encryption";
   import { onMount, untrack } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isConversation } from "../lib/conversations.js";
-  import { gist } from "../lib/gist.js";
-  import { t } from "../lib/language.svelte.js";
-  import type { MessageLine } from "../lib/lines.js";
+  import { isConversation } from "../lib/rooms/conversations.js";
+  import { gist } from "../lib/messages/gist.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import type { MessageLine } from "../lib/timeline/lines.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
 

@@ -1,10 +1,10 @@
 <script lang="ts">
   import type { ListedRoom, MessageReport } from "@rookery/sdk";
   import { onMount } from "svelte";
-  import { authorName } from "../lib/author.js";
+  import { authorName } from "../lib/messages/author.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { shortMoment, t } from "../lib/language.svelte.js";
-  import { roomHref, router } from "../lib/route.svelte.js";
+  import { shortMoment, t } from "../lib/settings/language.svelte.js";
+  import { roomHref, router } from "../lib/navigation/route.svelte.js";
   import ReportedTexts from "../parts/ReportedTexts.svelte";
   import { reportTexts as words } from "../texts/reports.js";
   import ConfirmDialog from "./ConfirmDialog.svelte";

@@ -1,10 +1,10 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { untrack } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isNotices, isOwnNotes } from "../lib/conversations.js";
-  import { t } from "../lib/language.svelte.js";
+  import { isNotices, isOwnNotes } from "../lib/rooms/conversations.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";

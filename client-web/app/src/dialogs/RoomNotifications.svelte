@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { onMount } from "svelte";
-  import { LEVELS, levelOf, type Level } from "../lib/attention.js";
-  import { moment, t } from "../lib/language.svelte.js";
-  import { notifications } from "../lib/notifications.svelte.js";
+  import { LEVELS, levelOf, type Level } from "../lib/notifications/attention.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
+  import { notifications } from "../lib/notifications/notifications.svelte.js";
 
   let { room }: { room: ListedRoom } = $props();
   const PAUSES = [3_600, 28_800, 86_400, 604_800];

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Icon from "../parts/Icon.svelte";
   import { settingsTexts as words } from "../texts/settings.js";

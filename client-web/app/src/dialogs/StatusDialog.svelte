@@ -1,9 +1,9 @@
 <script lang="ts">
   import { untrack } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
-  import { midnight } from "../lib/calendar.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
+  import { midnight } from "../lib/time/calendar.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { moment, t } from "../lib/language.svelte.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
 

@@ -1,7 +1,7 @@
 <script lang="ts">
-  import { nameFiles } from "../lib/gist.js";
-  import { moment, t } from "../lib/language.svelte.js";
-  import type { MessageLine } from "../lib/lines.js";
+  import { nameFiles } from "../lib/messages/gist.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
+  import type { MessageLine } from "../lib/timeline/lines.js";
   import Dialog from "../parts/Dialog.svelte";
   import Markup from "../parts/Markup.svelte";
 

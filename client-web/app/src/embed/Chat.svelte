@@ -2,8 +2,8 @@
   import { Refusal } from "@rookery/sdk";
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { isColour } from "../lib/colour.js";
-  import { language, t } from "../lib/language.svelte.js";
+  import { isColour } from "../lib/people/colour.js";
+  import { language, t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/embed.js";
   import type { Owner, Problem } from "./contract.js";

@@ -3,12 +3,12 @@
   import { onMount, untrack } from "svelte";
   import Viewer from "../files/Viewer.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { dropZone } from "../lib/drop.js";
-  import { whileOnScreen } from "../lib/onscreen.js";
-  import { isSystemIn } from "../lib/profiles.js";
-  import { router } from "../lib/route.svelte.js";
-  import { typingIn } from "../lib/typing.js";
-  import { viewer } from "../lib/viewer.svelte.js";
+  import { dropZone } from "../lib/files/drop.js";
+  import { whileOnScreen } from "../lib/timeline/onscreen.js";
+  import { isSystemIn } from "../lib/people/profiles.js";
+  import { router } from "../lib/navigation/route.svelte.js";
+  import { typingIn } from "../lib/people/typing.js";
+  import { viewer } from "../lib/files/viewer.svelte.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import DropNote from "../parts/DropNote.svelte";
   import Composer from "../room/Composer.svelte";

@@ -1,6 +1,6 @@
 /** Keeps what happens in the element from the page around it. */
-import { guardInputMethods } from "../lib/keys.js";
-import { router } from "../lib/route.svelte.js";
+import { guardInputMethods } from "../lib/input/keys.js";
+import { router } from "../lib/navigation/route.svelte.js";
 
 /** The page can't see that a key goes into a field of the shadow root, and would take a `/` for its shortcut. */
 function keepKey(event: KeyboardEvent): void {

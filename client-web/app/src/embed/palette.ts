@@ -1,6 +1,6 @@
 /** Derives the element's colours from those of the page, so that text stays readable whatever they are. Functions without side effects. */
-import { accentOf, hex, mix, READABLE } from "../lib/accent.js";
-import { contrast, inkOn } from "../lib/colour.js";
+import { accentOf, hex, mix, READABLE } from "../lib/settings/accent.js";
+import { contrast, inkOn } from "../lib/people/colour.js";
 
 /** Red, green, blue and alpha, each from 0 to 1. */
 export type Rgba = [number, number, number, number];

@@ -1,11 +1,11 @@
 /** Signs in the element's user, and knows what is in the way. */
 import type { LiveSession } from "@rookery/sdk";
-import { account } from "../lib/account.js";
+import { account } from "../lib/storage/account.js";
 import { chat } from "../lib/chat.svelte.js";
-import { host } from "../lib/host.js";
-import { server } from "../lib/place.js";
-import { previews } from "../lib/previews.svelte.js";
-import { viewer } from "../lib/viewer.svelte.js";
+import { host } from "../lib/page/host.js";
+import { server } from "../lib/page/place.js";
+import { previews } from "../lib/files/previews.svelte.js";
+import { viewer } from "../lib/files/viewer.svelte.js";
 import type { Owner, Problem } from "./contract.js";
 import { problemOf } from "./problems.js";
 

@@ -1,8 +1,8 @@
 <script lang="ts">
   /** Reminds the user to save the recovery code. It is part of the room list, so that it covers nothing. */
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { router } from "../lib/route.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { router } from "../lib/navigation/route.svelte.js";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import { keys } from "./keys.svelte.js";
 

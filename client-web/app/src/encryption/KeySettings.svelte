@@ -1,6 +1,6 @@
 <script lang="ts">
   import { onMount } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import { keys } from "./keys.svelte.js";

@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import Icon from "../parts/Icon.svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
   import type { SignOutProgress } from "@rookery/sdk/encryption";
-  import { Attempt } from "../lib/attempt.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";

@@ -3,7 +3,7 @@
   import type { Id } from "@rookery/sdk";
   import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import ApproveDialog from "./ApproveDialog.svelte";
   import CodeDialog from "./CodeDialog.svelte";

@@ -1,9 +1,9 @@
 <script lang="ts">
   import { filesOf, textOf } from "@rookery/sdk";
   import type { MessageVersion } from "@rookery/sdk/encryption";
-  import { cardsOf } from "../lib/cards.js";
-  import { sizeName } from "../lib/files.js";
-  import { language, moment } from "../lib/language.svelte.js";
+  import { cardsOf } from "../lib/messages/cards.js";
+  import { sizeName } from "../lib/files/files.js";
+  import { language, moment } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";
 

@@ -2,9 +2,9 @@
   import { isMessage, type ListedRoom } from "@rookery/sdk";
   import type { PersonStatus } from "@rookery/sdk/encryption";
   import { onMount, untrack } from "svelte";
-  import { invitedIn } from "../lib/conversations.js";
-  import { likes } from "../lib/emoji.svelte.js";
-  import { reason } from "../lib/reasons.js";
+  import { invitedIn } from "../lib/rooms/conversations.js";
+  import { likes } from "../lib/composer/emoji.svelte.js";
+  import { reason } from "../lib/errors/reasons.js";
   import { chat } from "../lib/chat.svelte.js";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import EncryptDialog from "./EncryptDialog.svelte";

@@ -2,7 +2,7 @@
   /** What the components of all pages show of encryption. */
   import type { Device, ListedRoom } from "@rookery/sdk";
   import type { MessageVersion } from "@rookery/sdk/encryption";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { encryptionTexts as words } from "../texts/encryption.js";
   import CodeReminder from "./CodeReminder.svelte";

@@ -3,7 +3,7 @@ import type { Id, ListedRoom } from "@rookery/sdk";
 import type { AccountStatus, Encryption, RoomStatus } from "@rookery/sdk/encryption";
 import { SvelteMap } from "svelte/reactivity";
 import { chat } from "../lib/chat.svelte.js";
-import { preferences } from "../lib/preferences.svelte.js";
+import { preferences } from "../lib/settings/preferences.svelte.js";
 
 /** The preference that tells the user's other devices that the recovery code is not saved. */
 const CODE_UNSAVED = "recovery_code_unsaved";

@@ -1,9 +1,9 @@
 /** What the message list says about encryption. */
 import { isMessage, type Entry, type Id } from "@rookery/sdk";
 import { chat } from "../lib/chat.svelte.js";
-import { isolated } from "../lib/direction.js";
-import type { RoomEvent } from "../lib/lines.js";
-import { router } from "../lib/route.svelte.js";
+import { isolated } from "../lib/markup/direction.js";
+import type { RoomEvent } from "../lib/timeline/lines.js";
+import { router } from "../lib/navigation/route.svelte.js";
 import { encryptionTexts as words } from "../texts/encryption.js";
 import { keys } from "./keys.svelte.js";
 

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { FileInfo, FilePlace } from "@rookery/sdk";
-  import { download } from "../lib/download.js";
-  import { durationName, kindOf, sizeName } from "../lib/files.js";
-  import { language, t } from "../lib/language.svelte.js";
+  import { download } from "../lib/files/download.js";
+  import { durationName, kindOf, sizeName } from "../lib/files/files.js";
+  import { language, t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import Sound from "./Sound.svelte";
 

@@ -2,8 +2,8 @@
   import type { FileInfo, FilePlace } from "@rookery/sdk";
   import type { Snippet } from "svelte";
   import type { Attachment } from "svelte/attachments";
-  import { columnsOf, fit, kindOf } from "../lib/files.js";
-  import { t } from "../lib/language.svelte.js";
+  import { columnsOf, fit, kindOf } from "../lib/files/files.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import FileRow from "./FileRow.svelte";
   import Picture from "./Picture.svelte";
   import Player from "./Player.svelte";

@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { FileInfo, FilePlace } from "@rookery/sdk";
-  import { durationName, sizeName } from "../lib/files.js";
-  import { language, t } from "../lib/language.svelte.js";
-  import { playing } from "../lib/playing.js";
-  import { blurred } from "../lib/thumbhash.js";
+  import { durationName, sizeName } from "../lib/files/files.js";
+  import { language, t } from "../lib/settings/language.svelte.js";
+  import { playing } from "../lib/files/playing.js";
+  import { blurred } from "../lib/files/thumbhash.js";
   import Icon from "../parts/Icon.svelte";
 
   /** A video. Nothing of it is loaded before somebody wants to see it. */

@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { FileInfo, FilePlace } from "@rookery/sdk";
-  import { playing } from "../lib/playing.js";
+  import { playing } from "../lib/files/playing.js";
 
   let { file, place, onfail }: { file: FileInfo; place: Omit<FilePlace, "file">; onfail: () => void } = $props();
 </script>

@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { Upload } from "@rookery/sdk";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
 
   /**

@@ -1,9 +1,9 @@
 <script lang="ts">
   import { bodyOf, type Entry } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { gist, gistOf } from "../lib/gist.js";
-  import { shortMoment, t } from "../lib/language.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { gist, gistOf } from "../lib/messages/gist.js";
+  import { shortMoment, t } from "../lib/settings/language.svelte.js";
   import Count from "../list/Count.svelte";
   import Avatar from "../parts/Avatar.svelte";
   import RoomSign from "../parts/RoomSign.svelte";

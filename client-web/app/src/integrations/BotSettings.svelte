@@ -1,10 +1,10 @@
 <script lang="ts">
   import type { Bot, Id } from "@rookery/sdk";
   import { onMount, untrack } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isConversation } from "../lib/conversations.js";
-  import { t } from "../lib/language.svelte.js";
+  import { isConversation } from "../lib/rooms/conversations.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import { integrationTexts as words } from "../texts/integrations.js";
   import BotPicture from "./BotPicture.svelte";

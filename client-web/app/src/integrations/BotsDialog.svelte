@@ -2,7 +2,7 @@
   import { Refusal, type Bot, type Id } from "@rookery/sdk";
   import { SvelteMap } from "svelte/reactivity";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import { integrationTexts as words } from "../texts/integrations.js";
   import BotFace from "./BotFace.svelte";

@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { HTMLInputAttributes } from "svelte/elements";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
 
   /** A text field with its label. Without `required`, it says that it is optional. `error` takes the place of `help`. */
   let { label, help = "", error = "", value = $bindable(), ...rest }: { label: string; help?: string; error?: string; value: string } & HTMLInputAttributes = $props();

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Id, IncomingHook } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { moment, t } from "../lib/language.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
   import { integrationTexts as words } from "../texts/integrations.js";
   import BotFace from "./BotFace.svelte";
   import BotPicture from "./BotPicture.svelte";

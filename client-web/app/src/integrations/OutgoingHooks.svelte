@@ -2,8 +2,8 @@
   import { HOOK_EVENTS, type HookEvent, type HookFormat, type Id, type OutgoingHook } from "@rookery/sdk";
   import { onMount } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { moment, t, wholeMoment } from "../lib/language.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { moment, t, wholeMoment } from "../lib/settings/language.svelte.js";
   import { integrationTexts as words } from "../texts/integrations.js";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";

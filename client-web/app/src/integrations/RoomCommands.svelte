@@ -3,7 +3,7 @@
   import { chat } from "../lib/chat.svelte.js";
   import { catalogue, type Command } from "../lib/commands/catalogue.svelte.js";
   import { isBuiltIn } from "../lib/commands/syntax.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import { integrationTexts as words } from "../texts/integrations.js";
   import BotFace from "./BotFace.svelte";
   import BotPicture from "./BotPicture.svelte";

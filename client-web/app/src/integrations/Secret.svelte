@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { integrationTexts as words } from "../texts/integrations.js";
 

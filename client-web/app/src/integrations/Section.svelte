@@ -1,7 +1,7 @@
 <script lang="ts" generics="T">
   import { onMount, tick, type Snippet } from "svelte";
   import ConfirmDialog from "../dialogs/ConfirmDialog.svelte";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
   import { whyRefused, type Listing, type Question } from "./listing.svelte.js";

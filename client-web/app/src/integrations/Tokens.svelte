@@ -1,9 +1,9 @@
 <script lang="ts">
   import { BOT_SCOPES, type BotScope, type BotToken, type Id } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { clock } from "../lib/clock.svelte.js";
-  import { isConversation } from "../lib/conversations.js";
-  import { moment, t } from "../lib/language.svelte.js";
+  import { clock } from "../lib/time/clock.svelte.js";
+  import { isConversation } from "../lib/rooms/conversations.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
   import { integrationTexts as words } from "../texts/integrations.js";
   import Field from "./Field.svelte";
   import { Listing } from "./listing.svelte.js";

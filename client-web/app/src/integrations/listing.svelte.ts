@@ -1,8 +1,8 @@
 /** A list of things on the server that a dialog shows, adds to and changes. */
 import { Refusal, type List } from "@rookery/sdk";
-import { Attempt } from "../lib/attempt.svelte.js";
-import { t } from "../lib/language.svelte.js";
-import { fieldsOf, reason } from "../lib/reasons.js";
+import { Attempt } from "../lib/errors/attempt.svelte.js";
+import { t } from "../lib/settings/language.svelte.js";
+import { fieldsOf, reason } from "../lib/errors/reasons.js";
 import { integrationTexts as words } from "../texts/integrations.js";
 
 /** Asked before something that can't be taken back. `act`: the word on the button. */

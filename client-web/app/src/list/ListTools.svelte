@@ -1,8 +1,8 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { layout } from "../lib/layout.svelte.js";
-  import { markAllRead } from "../lib/unread.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { layout } from "../lib/rooms/layout.svelte.js";
+  import { markAllRead } from "../lib/rooms/unread.js";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import { words as attention } from "../texts/attention.js";

@@ -1,13 +1,13 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { isNotices } from "../lib/conversations.js";
-  import { isolated } from "../lib/direction.js";
-  import { t } from "../lib/language.svelte.js";
-  import { layout } from "../lib/layout.svelte.js";
-  import { notifications } from "../lib/notifications.svelte.js";
-  import { settings } from "../lib/settings.svelte.js";
-  import { markRead } from "../lib/unread.js";
+  import { isNotices } from "../lib/rooms/conversations.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { layout } from "../lib/rooms/layout.svelte.js";
+  import { notifications } from "../lib/notifications/notifications.svelte.js";
+  import { settings } from "../lib/settings/settings.svelte.js";
+  import { markRead } from "../lib/rooms/unread.js";
   import Popover from "../parts/Popover.svelte";
   import { words } from "../texts/list.js";
   import MenuItem from "./MenuItem.svelte";

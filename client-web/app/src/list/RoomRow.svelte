@@ -1,16 +1,16 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
-  import { attachments } from "../lib/attachments.svelte.js";
-  import { levelOf } from "../lib/attention.js";
+  import { attachments } from "../lib/files/attachments.svelte.js";
+  import { levelOf } from "../lib/notifications/attention.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { drafts } from "../lib/drafts.svelte.js";
-  import { gistOf } from "../lib/gist.js";
-  import { t } from "../lib/language.svelte.js";
-  import { notifications } from "../lib/notifications.svelte.js";
-  import { longPress } from "../lib/press.js";
-  import { roomHref } from "../lib/route.svelte.js";
-  import { isUnread } from "../lib/unread.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { drafts } from "../lib/composer/drafts.svelte.js";
+  import { gistOf } from "../lib/messages/gist.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { notifications } from "../lib/notifications/notifications.svelte.js";
+  import { longPress } from "../lib/input/press.js";
+  import { roomHref } from "../lib/navigation/route.svelte.js";
+  import { isUnread } from "../lib/rooms/unread.js";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { words } from "../texts/list.js";

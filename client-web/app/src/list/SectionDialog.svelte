@@ -1,6 +1,6 @@
 <script lang="ts">
   import { untrack } from "svelte";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import { words } from "../texts/list.js";
 

@@ -1,10 +1,10 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { layout } from "../lib/layout.svelte.js";
-  import type { Section } from "../lib/sections.js";
-  import { isUnread, markRead } from "../lib/unread.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { layout } from "../lib/rooms/layout.svelte.js";
+  import type { Section } from "../lib/rooms/sections.js";
+  import { isUnread, markRead } from "../lib/rooms/unread.js";
   import Icon from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import { words } from "../texts/list.js";

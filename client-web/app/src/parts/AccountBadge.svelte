@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
-  import { badgeOf } from "../lib/author.js";
+  import { badgeOf } from "../lib/messages/author.js";
 
   /** Says if an account is a bot, a guest or a backend. */
   let { profile }: { profile: Profile | undefined } = $props();

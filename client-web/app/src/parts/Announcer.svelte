@@ -1,8 +1,8 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { gistOf } from "../lib/gist.js";
-  import { t } from "../lib/language.svelte.js";
-  import { notifier } from "../lib/notifier.svelte.js";
+  import { gistOf } from "../lib/messages/gist.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { notifier } from "../lib/notifications/notifier.svelte.js";
   import { words } from "../texts/attention.js";
 
   /** Tells screen readers what concerns the user outside the open room. */

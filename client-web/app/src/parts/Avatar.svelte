@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { PresenceStatus } from "@rookery/sdk";
-  import { initials, painted } from "../lib/colour.js";
-  import { t } from "../lib/language.svelte.js";
+  import { initials, painted } from "../lib/people/colour.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import AvatarImage from "./AvatarImage.svelte";
 
   /** `avatar`: the id of their picture. `picture`: the URL of one that a backend has named. Without both, there are initials. */

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { isEmbedded } from "../lib/host.js";
+  import { isEmbedded } from "../lib/page/host.js";
 
   /** The picture of a person or room. It lies over what stands there without one, and has its form. `width`: in pixels of the page. */
   let { avatar, picture, width }: { avatar: string | undefined; picture?: string | undefined; width: number } = $props();

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { highlight, type Piece } from "../lib/highlight.js";
-  import { t } from "../lib/language.svelte.js";
+  import { highlight, type Piece } from "../lib/markup/highlight.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import { messageTexts as words } from "../texts/messages.js";
   import Icon from "./Icon.svelte";
 

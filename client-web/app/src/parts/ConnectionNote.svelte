@@ -1,7 +1,7 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { steadyNow } from "../lib/steady.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { steadyNow } from "../lib/time/steady.js";
 
   /** Shorter interruptions are not shown. */
   const GRACE_MS = 1_200;

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
-  import { focusedElement } from "../lib/host.js";
-  import { t } from "../lib/language.svelte.js";
-  import { closeOnBackdrop, modal } from "../lib/layers.js";
+  import { focusedElement } from "../lib/page/host.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { closeOnBackdrop, modal } from "../lib/navigation/layers.js";
   import Icon from "./Icon.svelte";
 
   let { title, onclose, children, wide = false }: { title: string; onclose: () => void; children: Snippet; wide?: boolean } = $props();

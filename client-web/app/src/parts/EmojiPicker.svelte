@@ -1,8 +1,8 @@
 <script lang="ts">
-  import { emojiGroups, findEmoji, likes, type Emoji } from "../lib/emoji.svelte.js";
-  import { focusedElement, isEmbedded } from "../lib/host.js";
-  import { t } from "../lib/language.svelte.js";
-  import { update } from "../lib/update.svelte.js";
+  import { emojiGroups, findEmoji, likes, type Emoji } from "../lib/composer/emoji.svelte.js";
+  import { focusedElement, isEmbedded } from "../lib/page/host.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { update } from "../lib/page/update.svelte.js";
   import Popover from "./Popover.svelte";
 
   let { anchor, label, onclose, onpick }: { anchor: HTMLElement; label: string; onclose: () => void; onpick: (emoji: string) => void } = $props();

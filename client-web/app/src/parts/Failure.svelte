@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { reason } from "../lib/reasons.js";
+  import { reason } from "../lib/errors/reasons.js";
 
   /** Says why something has failed, if it has. `why` finds the words. */
   let { error, why = reason }: { error: unknown; why?: (error: unknown) => string } = $props();

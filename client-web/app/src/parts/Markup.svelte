@@ -1,17 +1,17 @@
 <script lang="ts">
   import type { Id, Mentions } from "@rookery/sdk";
-  import { follow, opening } from "../lib/anchors.js";
+  import { follow, opening } from "../lib/navigation/anchors.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { directionOf } from "../lib/direction.js";
-  import { shortcodes } from "../lib/emoji.svelte.js";
-  import { isEmbedded } from "../lib/host.js";
-  import { t } from "../lib/language.svelte.js";
-  import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup.js";
-  import { NAMES_OF_EVERYBODY, personIn } from "../lib/mentions.js";
-  import { hasUserName } from "../lib/profiles.js";
-  import { roomLinks } from "../lib/roomlinks.svelte.js";
-  import { splitAtTags } from "../lib/roomtags.js";
-  import { roomHref } from "../lib/route.svelte.js";
+  import { directionOf } from "../lib/markup/direction.js";
+  import { shortcodes } from "../lib/composer/emoji.svelte.js";
+  import { isEmbedded } from "../lib/page/host.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { isBlank, isEmojiOnly, parseMarkup, type Block, type Inline, type Item } from "../lib/markup/markup.js";
+  import { NAMES_OF_EVERYBODY, personIn } from "../lib/markup/mentions.js";
+  import { hasUserName } from "../lib/people/profiles.js";
+  import { roomLinks } from "../lib/rooms/roomlinks.svelte.js";
+  import { splitAtTags } from "../lib/markup/roomtags.js";
+  import { roomHref } from "../lib/navigation/route.svelte.js";
   import Code from "./Code.svelte";
 
   /**

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
 
   /** `isNew`: the user chooses a password, instead of entering theirs. */
   let { value = $bindable(), isNew = false, error }: { value: string; isNew?: boolean; error: string | undefined } = $props();

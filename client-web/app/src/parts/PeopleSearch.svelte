@@ -1,12 +1,12 @@
 <script lang="ts">
   import type { Id, Profile } from "@rookery/sdk";
   import { untrack } from "svelte";
-  import { badgeOf } from "../lib/author.js";
+  import { badgeOf } from "../lib/messages/author.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { Directory } from "../lib/directory.svelte.js";
-  import { Highlighted, inSight } from "../lib/highlighted.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { watchUsers } from "../lib/watch.svelte.js";
+  import { Directory } from "../lib/people/directory.svelte.js";
+  import { Highlighted, inSight } from "../lib/input/highlighted.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { watchUsers } from "../lib/people/watch.svelte.js";
   import { directoryTexts as words } from "../texts/directory.js";
   import Avatar from "./Avatar.svelte";
   import AccountBadge from "./AccountBadge.svelte";

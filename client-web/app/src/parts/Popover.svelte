@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
-  import { focusedElement } from "../lib/host.js";
-  import { layer } from "../lib/layers.js";
+  import { focusedElement } from "../lib/page/host.js";
+  import { layer } from "../lib/navigation/layers.js";
 
   /** What opens at a button: a menu or a small panel. A press elsewhere and Escape close it; on a phone it stands at the lower edge. */
   let { anchor, label, role = "menu", onclose, children }: {

@@ -1,11 +1,11 @@
 <script lang="ts">
   import type { Id, Profile, RestRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { iconOf } from "../lib/conversations.js";
-  import { isolated } from "../lib/direction.js";
-  import { shortMoment, t } from "../lib/language.svelte.js";
-  import { handleOf, hasUserName } from "../lib/profiles.js";
-  import { roomHref } from "../lib/route.svelte.js";
+  import { iconOf } from "../lib/rooms/conversations.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { shortMoment, t } from "../lib/settings/language.svelte.js";
+  import { handleOf, hasUserName } from "../lib/people/profiles.js";
+  import { roomHref } from "../lib/navigation/route.svelte.js";
   import { directoryTexts as words } from "../texts/directory.js";
   import Avatar from "./Avatar.svelte";
   import AccountBadge from "./AccountBadge.svelte";

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { MyRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { initials, painted } from "../lib/colour.js";
-  import { iconOf, isNotices } from "../lib/conversations.js";
+  import { initials, painted } from "../lib/people/colour.js";
+  import { iconOf, isNotices } from "../lib/rooms/conversations.js";
   import Avatar from "./Avatar.svelte";
   import AvatarImage from "./AvatarImage.svelte";
   import Icon from "./Icon.svelte";

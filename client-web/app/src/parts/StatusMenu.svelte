@@ -2,8 +2,8 @@
   import type { PresenceStatus } from "@rookery/sdk";
   import StatusDialog from "../dialogs/StatusDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { presence } from "../lib/presence.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { presence } from "../lib/people/presence.js";
   import { settingsTexts as words } from "../texts/settings.js";
   import Icon from "./Icon.svelte";
   import Popover from "./Popover.svelte";

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { t } from "../lib/language.svelte.js";
-  import { browser } from "../lib/storage.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { browser } from "../lib/storage/storage.js";
 </script>
 
 {#if !browser.isKept}<p class="note" role="status">{t.keepsNothing}</p>{/if}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { settings } from "../lib/settings.svelte.js";
+  import { settings } from "../lib/settings/settings.svelte.js";
 </script>
 
 <!-- Only newcomers load the welcome. Without a connection, the page does without it. -->

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
 </script>
 
 <span class="tiny" title={t.withoutOwnerHelp}>{t.withoutOwner}</span>

@@ -1,7 +1,7 @@
 <script lang="ts">
-  import { sizeName } from "../lib/files.js";
-  import { language, t } from "../lib/language.svelte.js";
-  import { previews } from "../lib/previews.svelte.js";
+  import { sizeName } from "../lib/files/files.js";
+  import { language, t } from "../lib/settings/language.svelte.js";
+  import { previews } from "../lib/files/previews.svelte.js";
   import Icon from "../parts/Icon.svelte";
 
   /** The files of the message that is being written. */

@@ -2,9 +2,9 @@
   import type { Mentions } from "@rookery/sdk";
   import type { Attachment } from "svelte/attachments";
   import { SvelteSet } from "svelte/reactivity";
-  import { opening } from "../lib/anchors.js";
-  import { hasFrame, type Card, type Label } from "../lib/cards.js";
-  import { moment, wholeMoment } from "../lib/language.svelte.js";
+  import { opening } from "../lib/navigation/anchors.js";
+  import { hasFrame, type Card, type Label } from "../lib/messages/cards.js";
+  import { moment, wholeMoment } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import Markup from "../parts/Markup.svelte";
 

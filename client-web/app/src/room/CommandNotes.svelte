@@ -1,10 +1,10 @@
 <script lang="ts">
   import { textOf, type ListedRoom } from "@rookery/sdk";
-  import { cardsOf, leadOf } from "../lib/cards.js";
+  import { cardsOf, leadOf } from "../lib/messages/cards.js";
   import { answers } from "../lib/commands/answers.svelte.js";
   import { catalogue, type Command } from "../lib/commands/catalogue.svelte.js";
   import type { CommandLine } from "../lib/commands/line.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import Markup from "../parts/Markup.svelte";
   import { commandTexts as words } from "../texts/commands.js";

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { midnight } from "../lib/calendar.js";
-  import { t } from "../lib/language.svelte.js";
+  import { midnight } from "../lib/time/calendar.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Popover from "../parts/Popover.svelte";
   import { texts } from "../texts/dates.js";
 

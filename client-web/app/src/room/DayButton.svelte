@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { dayName, t } from "../lib/language.svelte.js";
+  import { dayName, t } from "../lib/settings/language.svelte.js";
 
   /** The name of a day, which opens the menu of dates. `stop`: its `tabindex`. */
   let { at, stop, onopen }: { at: number; stop: 0 | -1; onopen: (anchor: HTMLElement, at: number) => void } = $props();

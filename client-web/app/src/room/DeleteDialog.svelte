@@ -1,8 +1,8 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { gist } from "../lib/gist.js";
-  import { t } from "../lib/language.svelte.js";
-  import type { MessageLine } from "../lib/lines.js";
+  import { gist } from "../lib/messages/gist.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import type { MessageLine } from "../lib/timeline/lines.js";
   import Dialog from "../parts/Dialog.svelte";
 
   let { line, room, onclose }: { line: MessageLine; room: string; onclose: () => void } = $props();

@@ -1,9 +1,9 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { clockTime, t } from "../lib/language.svelte.js";
-  import { isByAdministrator, splitSentence, type EventsLine, type RoomEvent } from "../lib/lines.js";
-  import { roomHref } from "../lib/route.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { clockTime, t } from "../lib/settings/language.svelte.js";
+  import { isByAdministrator, splitSentence, type EventsLine, type RoomEvent } from "../lib/timeline/lines.js";
+  import { roomHref } from "../lib/navigation/route.svelte.js";
   import Icon from "../parts/Icon.svelte";
 
   let { line, room }: { line: EventsLine; room: string } = $props();

@@ -1,11 +1,11 @@
 <script lang="ts">
   import type { Id, InvitePreview } from "@rookery/sdk";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { isForServer, roomHref, router } from "../lib/route.svelte.js";
-  import { moment, t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { isForServer, roomHref, router } from "../lib/navigation/route.svelte.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
+  import { reason } from "../lib/errors/reasons.js";
   import Logo from "../parts/Logo.svelte";
 
   let { room, secret }: { room: Id; secret: string } = $props();

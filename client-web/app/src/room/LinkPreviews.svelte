@@ -1,10 +1,10 @@
 <script lang="ts">
   import { SvelteSet } from "svelte/reactivity";
-  import { follow, opening } from "../lib/anchors.js";
+  import { follow, opening } from "../lib/navigation/anchors.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { shortMoment, t } from "../lib/language.svelte.js";
-  import { roomHref } from "../lib/route.svelte.js";
-  import type { Unfurl } from "../lib/unfurls.js";
+  import { shortMoment, t } from "../lib/settings/language.svelte.js";
+  import { roomHref } from "../lib/navigation/route.svelte.js";
+  import type { Unfurl } from "../lib/messages/unfurls.js";
   import Avatar from "../parts/Avatar.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";

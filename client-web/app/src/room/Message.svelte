@@ -1,6 +1,6 @@
 <script lang="ts" module>
   import type { FileInfo } from "@rookery/sdk";
-  import type { MessageLine } from "../lib/lines.js";
+  import type { MessageLine } from "../lib/timeline/lines.js";
 
   /** What one can do with a message. `anchor`: the button that was pressed. */
   export interface MessageActions {
@@ -19,23 +19,23 @@
 <script lang="ts">
   import { noticeOf, NOTICES_BOT } from "@rookery/sdk";
   import Files from "../files/Files.svelte";
-  import { badgeOf } from "../lib/author.js";
-  import { foreignPictures, leadOf } from "../lib/cards.js";
+  import { badgeOf } from "../lib/messages/author.js";
+  import { foreignPictures, leadOf } from "../lib/messages/cards.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { claimsOf } from "../lib/claims.js";
-  import { isReadOnly } from "../lib/conversations.js";
-  import { isolated, isRightToLeft } from "../lib/direction.js";
-  import { likes } from "../lib/emoji.svelte.js";
-  import { gist } from "../lib/gist.js";
-  import { isEmbedded } from "../lib/host.js";
-  import { bareTime, clockTime, shortMoment, t, wholeMoment } from "../lib/language.svelte.js";
-  import type { Quotation } from "../lib/log.svelte.js";
-  import { whileOnScreen } from "../lib/onscreen.js";
-  import { longPress } from "../lib/press.js";
-  import { isSystemIn } from "../lib/profiles.js";
-  import { linkedRooms } from "../lib/roomtags.js";
-  import { adminHref, roomHref } from "../lib/route.svelte.js";
-  import { hasLinks, hidesPreviews, NOTHING } from "../lib/unfurls.js";
+  import { claimsOf } from "../lib/messages/claims.js";
+  import { isReadOnly } from "../lib/rooms/conversations.js";
+  import { isolated, isRightToLeft } from "../lib/markup/direction.js";
+  import { likes } from "../lib/composer/emoji.svelte.js";
+  import { gist } from "../lib/messages/gist.js";
+  import { isEmbedded } from "../lib/page/host.js";
+  import { bareTime, clockTime, shortMoment, t, wholeMoment } from "../lib/settings/language.svelte.js";
+  import type { Quotation } from "../lib/timeline/log.svelte.js";
+  import { whileOnScreen } from "../lib/timeline/onscreen.js";
+  import { longPress } from "../lib/input/press.js";
+  import { isSystemIn } from "../lib/people/profiles.js";
+  import { linkedRooms } from "../lib/markup/roomtags.js";
+  import { adminHref, roomHref } from "../lib/navigation/route.svelte.js";
+  import { hasLinks, hidesPreviews, NOTHING } from "../lib/messages/unfurls.js";
   import Avatar from "../parts/Avatar.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";

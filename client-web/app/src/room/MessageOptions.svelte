@@ -1,5 +1,5 @@
 <script lang="ts" module>
-  import type { MessageLine } from "../lib/lines.js";
+  import type { MessageLine } from "../lib/timeline/lines.js";
 
   /** What has been opened for a message, and the button that did it. */
   export interface Opened {
@@ -15,7 +15,7 @@
   import ReportDialog from "../dialogs/ReportDialog.svelte";
   import VersionsDialog from "../dialogs/VersionsDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import EmojiPicker from "../parts/EmojiPicker.svelte";
   import DeleteDialog from "./DeleteDialog.svelte";
   import type { MessageActions } from "./Message.svelte";

@@ -2,11 +2,11 @@
   import type { ListedRoom, Profile } from "@rookery/sdk";
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { inviteUser } from "../lib/invite.js";
-  import { t } from "../lib/language.svelte.js";
-  import type { RoomPeople } from "../lib/people.js";
-  import { roomHref } from "../lib/route.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { inviteUser } from "../lib/rooms/invite.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import type { RoomPeople } from "../lib/people/people.js";
+  import { roomHref } from "../lib/navigation/route.svelte.js";
   import Icon from "../parts/Icon.svelte";
 
   /** Says whom a message names in vain, and offers to invite them. */

@@ -1,7 +1,7 @@
 <script lang="ts">
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import type { MessageLine } from "../lib/lines.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import type { MessageLine } from "../lib/timeline/lines.js";
   import Popover from "../parts/Popover.svelte";
 
   /** Who has reacted to a message, and how. */

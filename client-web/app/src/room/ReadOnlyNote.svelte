@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
 
   /** Stands in place of the composer, and says why nobody writes here. */

@@ -1,10 +1,10 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { chosenName, isConversation, isNotices, isOwnNotes } from "../lib/conversations.js";
-  import { t } from "../lib/language.svelte.js";
-  import { searchIn, searchPanel } from "../lib/search.svelte.js";
-  import { settings } from "../lib/settings.svelte.js";
+  import { chosenName, isConversation, isNotices, isOwnNotes } from "../lib/rooms/conversations.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { searchIn, searchPanel } from "../lib/search/search.svelte.js";
+  import { settings } from "../lib/settings/settings.svelte.js";
   import Icon, { type IconName } from "../parts/Icon.svelte";
   import Popover from "../parts/Popover.svelte";
   import RoomSign from "../parts/RoomSign.svelte";

@@ -2,12 +2,12 @@
   import { isChange, threadOf, type MyRoom, type Seq } from "@rookery/sdk";
   import { tick, untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { dayName, t } from "../lib/language.svelte.js";
-  import { Lines, type MessageLine } from "../lib/lines.js";
-  import { RoomLog, type Quotation } from "../lib/log.svelte.js";
-  import type { Shown } from "../lib/past.js";
-  import { viewer } from "../lib/viewer.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { dayName, t } from "../lib/settings/language.svelte.js";
+  import { Lines, type MessageLine } from "../lib/timeline/lines.js";
+  import { RoomLog, type Quotation } from "../lib/timeline/log.svelte.js";
+  import type { Shown } from "../lib/timeline/past.js";
+  import { viewer } from "../lib/files/viewer.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import { directoryTexts as words } from "../texts/directory.js";
   import Events from "./Events.svelte";

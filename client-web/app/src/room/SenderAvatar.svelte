@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { initials } from "../lib/colour.js";
+  import { initials } from "../lib/people/colour.js";
   import Avatar from "../parts/Avatar.svelte";
 
   /** The picture that a bot has chosen for one message, over that of its account. `picture`: a path on this server. */

@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { ListedRoom } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { isConversation, isNotices, isOwnNotes } from "../lib/conversations.js";
-  import { isolated } from "../lib/direction.js";
-  import { t } from "../lib/language.svelte.js";
+  import { isConversation, isNotices, isOwnNotes } from "../lib/rooms/conversations.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Icon from "../parts/Icon.svelte";
   import RoomSign from "../parts/RoomSign.svelte";
   import { directoryTexts as words } from "../texts/directory.js";

@@ -1,9 +1,9 @@
 <script lang="ts">
-  import { iconOf } from "../lib/conversations.js";
-  import { likes } from "../lib/emoji.svelte.js";
-  import { inSight } from "../lib/highlighted.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import type { Suggestion } from "../lib/suggestions.svelte.js";
+  import { iconOf } from "../lib/rooms/conversations.js";
+  import { likes } from "../lib/composer/emoji.svelte.js";
+  import { inSight } from "../lib/input/highlighted.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import type { Suggestion } from "../lib/composer/suggestions.svelte.js";
   import Avatar from "../parts/Avatar.svelte";
   import AccountBadge from "../parts/AccountBadge.svelte";
   import Icon from "../parts/Icon.svelte";

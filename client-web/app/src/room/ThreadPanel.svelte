@@ -2,11 +2,11 @@
   import type { ListedRoom, PendingMessage, Seq, Timeline } from "@rookery/sdk";
   import { untrack } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { isReadOnly } from "../lib/conversations.js";
-  import { dropZone } from "../lib/drop.js";
-  import { t } from "../lib/language.svelte.js";
-  import type { Intent } from "../lib/lines.js";
-  import { ThreadSource } from "../lib/threadsource.svelte.js";
+  import { isReadOnly } from "../lib/rooms/conversations.js";
+  import { dropZone } from "../lib/files/drop.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import type { Intent } from "../lib/timeline/lines.js";
+  import { ThreadSource } from "../lib/threads/threadsource.svelte.js";
   import ConnectionNote from "../parts/ConnectionNote.svelte";
   import DropNote from "../parts/DropNote.svelte";
   import Icon from "../parts/Icon.svelte";

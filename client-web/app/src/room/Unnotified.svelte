@@ -8,8 +8,8 @@
 <script lang="ts">
   import { inThread, withMentions, type Id } from "@rookery/sdk";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { EVERYBODY } from "../lib/mentions.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { EVERYBODY } from "../lib/markup/mentions.js";
   import Icon from "../parts/Icon.svelte";
   import { words } from "../texts/attention.js";
 

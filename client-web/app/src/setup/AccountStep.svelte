@@ -1,11 +1,11 @@
 <script lang="ts">
   import { Refusal } from "@rookery/sdk";
   import { onMount } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { t } from "../lib/language.svelte.js";
-  import { router } from "../lib/route.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { router } from "../lib/navigation/route.svelte.js";
   import Entrance from "../parts/Entrance.svelte";
   import Failure from "../parts/Failure.svelte";
   import RegistrationForm from "../RegistrationForm.svelte";

@@ -1,12 +1,12 @@
 <script lang="ts">
   import type { RegistrationPolicy } from "@rookery/sdk";
   import { untrack } from "svelte";
-  import { paintAccent } from "../lib/accent.js";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { paintAccent } from "../lib/settings/accent.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { painted } from "../lib/colour.js";
-  import { t } from "../lib/language.svelte.js";
-  import { fieldsOf, pictureReason, reason } from "../lib/reasons.js";
+  import { painted } from "../lib/people/colour.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { fieldsOf, pictureReason, reason } from "../lib/errors/reasons.js";
   import Failure from "../parts/Failure.svelte";
   import Icon from "../parts/Icon.svelte";
   import { setupTexts as words } from "../texts/setup.js";

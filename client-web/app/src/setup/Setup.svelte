@@ -1,11 +1,11 @@
 <script lang="ts">
   import type { NewServerInvite } from "@rookery/sdk";
   import { onMount } from "svelte";
-  import { account, UNFINISHED_SETUP } from "../lib/account.js";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { account, UNFINISHED_SETUP } from "../lib/storage/account.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { roomHref, router } from "../lib/route.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { roomHref, router } from "../lib/navigation/route.svelte.js";
   import Entrance from "../parts/Entrance.svelte";
   import Failure from "../parts/Failure.svelte";
   import { setupTexts as words } from "../texts/setup.js";

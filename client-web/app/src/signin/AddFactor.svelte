@@ -2,8 +2,8 @@
   import type { AddedFactor, FactorSetup, TotpSecret } from "@rookery/sdk/signin";
   import { onMount } from "svelte";
   import Field from "../integrations/Field.svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import { words } from "../texts/signin.js";
   import CodeInput from "./CodeInput.svelte";

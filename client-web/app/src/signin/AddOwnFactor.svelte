@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { FactorSetup } from "@rookery/sdk/signin";
   import { onMount } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import AddFactor, { type Kind } from "./AddFactor.svelte";
   import Confirmation from "./Confirmation.svelte";

@@ -1,8 +1,8 @@
 <script lang="ts">
   import { tick, untrack } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
+  import { isolated } from "../lib/markup/direction.js";
   import Failure from "../parts/Failure.svelte";
   import { words } from "../texts/signin.js";
   import { credentials, own } from "./methods.svelte.js";

@@ -2,12 +2,12 @@
   import type { DeviceRequest } from "@rookery/sdk/signin";
   import { onMount, untrack } from "svelte";
   import Field from "../integrations/Field.svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { moment, t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
-  import { router } from "../lib/route.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
+  import { reason } from "../lib/errors/reasons.js";
+  import { router } from "../lib/navigation/route.svelte.js";
   import Entrance from "../parts/Entrance.svelte";
   import Failure from "../parts/Failure.svelte";
   import { words } from "../texts/signin.js";

@@ -1,9 +1,9 @@
 <script lang="ts">
   import { Refusal, type DigestChoice, type EmailState } from "@rookery/sdk";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { reason } from "../lib/errors/reasons.js";
   import Failure from "../parts/Failure.svelte";
   import { words } from "../texts/signin.js";
   import Confirmation from "./Confirmation.svelte";

@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { Passkey, SignInMethods } from "@rookery/sdk/signin";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { moment, t } from "../lib/language.svelte.js";
-  import { reason } from "../lib/reasons.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
+  import { reason } from "../lib/errors/reasons.js";
   import Dialog from "../parts/Dialog.svelte";
   import { words } from "../texts/signin.js";
   import type { Kind } from "./AddFactor.svelte";

@@ -1,9 +1,9 @@
 <script lang="ts">
   import { onMount, untrack } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
-  import { router, type ProviderRoute } from "../lib/route.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
+  import { router, type ProviderRoute } from "../lib/navigation/route.svelte.js";
   import Entrance from "../parts/Entrance.svelte";
   import Failure from "../parts/Failure.svelte";
   import StorageNote from "../parts/StorageNote.svelte";

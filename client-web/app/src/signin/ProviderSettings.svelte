@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Provider } from "@rookery/sdk";
   import type { SignInMethods } from "@rookery/sdk/signin";
-  import { isolated } from "../lib/direction.js";
-  import { reason } from "../lib/reasons.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { reason } from "../lib/errors/reasons.js";
   import { words } from "../texts/signin.js";
   import ChangeDialog, { type Change } from "./ChangeDialog.svelte";
   import MethodRow from "./MethodRow.svelte";

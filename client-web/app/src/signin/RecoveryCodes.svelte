@@ -1,7 +1,7 @@
 <script lang="ts">
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Failure from "../parts/Failure.svelte";
   import { words } from "../texts/signin.js";
 

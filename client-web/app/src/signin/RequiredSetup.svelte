@@ -1,7 +1,7 @@
 <script lang="ts">
   import { onDestroy, onMount } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Entrance from "../parts/Entrance.svelte";
   import { words } from "../texts/signin.js";
   import AddOwnFactor from "./AddOwnFactor.svelte";

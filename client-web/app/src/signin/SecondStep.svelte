@@ -2,9 +2,9 @@
   import type { SecondFactorNeeded, SignInOptions } from "@rookery/sdk";
   import { canUsePasskeys, FactorSetup, type AddedFactor } from "@rookery/sdk/signin";
   import { untrack } from "svelte";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { t } from "../lib/language.svelte.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Entrance from "../parts/Entrance.svelte";
   import Failure from "../parts/Failure.svelte";
   import { words } from "../texts/signin.js";

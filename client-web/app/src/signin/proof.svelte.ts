@@ -1,6 +1,6 @@
 /** The state of `Confirmation.svelte`: how a user proves again that the account is theirs. */
 import { needsConfirmation } from "@rookery/sdk/signin";
-import { account } from "../lib/account.js";
+import { account } from "../lib/storage/account.js";
 
 /** The time of day until which the server needs no password from this device. It only saves a question: the server decides. */
 const CONFIRMED_UNTIL = "confirmed-until";

@@ -1,6 +1,6 @@
 /** What to say about failed sign-ins and confirmations. */
 import { Refusal } from "@rookery/sdk";
-import { fieldsOf, reason } from "../lib/reasons.js";
+import { fieldsOf, reason } from "../lib/errors/reasons.js";
 import { words } from "../texts/signin.js";
 
 export const codeOf = (error: unknown): string => (error instanceof Refusal ? error.code : "");

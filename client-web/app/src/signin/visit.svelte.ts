@@ -1,7 +1,7 @@
-/** Sends a signed-in user to a provider in another window, and waits for the response. `lib/providerwindow.ts` is the other end. */
+/** Sends a signed-in user to a provider in another window, and waits for the response. `lib/page/providerwindow.ts` is the other end. */
 import type { Authorization, ProviderCheck } from "@rookery/sdk/signin";
-import { stateOf, VISIT, type Visit } from "../lib/providerwindow.js";
-import { browser } from "../lib/storage.js";
+import { stateOf, VISIT, type Visit } from "../lib/page/providerwindow.js";
+import { browser } from "../lib/storage/storage.js";
 import { credentials } from "./methods.svelte.js";
 
 /** Null if the browser blocks it. */

@@ -1,9 +1,9 @@
 /** Signs in with a passkey or at a provider. */
 import { SignInFlows, type ProviderResponse } from "@rookery/sdk/signin";
 import { chat } from "../lib/chat.svelte.js";
-import { stateOf } from "../lib/providerwindow.js";
-import { isForServer, router, type ProviderRoute } from "../lib/route.svelte.js";
-import { tab } from "../lib/storage.js";
+import { stateOf } from "../lib/page/providerwindow.js";
+import { isForServer, router, type ProviderRoute } from "../lib/navigation/route.svelte.js";
+import { tab } from "../lib/storage/storage.js";
 
 /** The name of a {@link Departure} in the tab's storage. */
 const DEPARTURE = "provider-sign-in";

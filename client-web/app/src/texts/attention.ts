@@ -1,5 +1,5 @@
 /** The texts of the inbox, of notifications and of mentions that notify nobody, in English and German. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   inbox: "Inbox",

@@ -1,6 +1,6 @@
 /** The texts of commands in the writing field. The sign-in page does not load them. */
 import type { BuiltIn } from "../lib/commands/syntax.js";
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   onlyYou: "Only you can see this",

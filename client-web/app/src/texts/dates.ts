@@ -1,5 +1,5 @@
 /** The texts of the menu that jumps to a date. They are loaded with it. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   weekAgo: "A week ago",

@@ -1,6 +1,6 @@
 /** Alle Texte auf Deutsch. */
 import type { Notice } from "@rookery/sdk";
-import type { Happening } from "../lib/lines.js";
+import type { Happening } from "../lib/timeline/lines.js";
 import type { Texts } from "./en.js";
 
 type Names = (user: string) => string;

@@ -1,5 +1,5 @@
 /** The texts of the search in encrypted rooms. They are loaded with its code. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const messages = (count: number): string => `${count.toLocaleString("en")} ${count === 1 ? "message" : "messages"}`;
 

@@ -1,5 +1,5 @@
 /** The texts for finding people, rooms and files. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   directory: "Directory",

@@ -1,5 +1,5 @@
 /** The texts of `<rookery-chat>`. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   chat: "Chat",

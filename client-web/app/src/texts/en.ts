@@ -1,6 +1,6 @@
 /** All texts of the application, in English. Other languages have the same names: the compiler finds what is missing. */
 import type { Notice } from "@rookery/sdk";
-import type { Happening } from "../lib/lines.js";
+import type { Happening } from "../lib/timeline/lines.js";
 
 type Names = (user: string) => string;
 

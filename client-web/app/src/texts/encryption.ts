@@ -1,5 +1,5 @@
 /** The texts of encrypted rooms. They are loaded with their code. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   // Switching on

@@ -1,5 +1,5 @@
 /** The texts about encrypted files. They load with the rooms, not with the first page. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   damaged: "This file was altered or is incomplete, so it is not opened. Ask the sender to send it again.",

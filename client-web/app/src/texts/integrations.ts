@@ -1,5 +1,5 @@
 /** The texts of the dialogs for webhooks, commands and bots. They are loaded with these. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   integrationsOf: (room: string) => `Webhooks and commands of ${room}`,

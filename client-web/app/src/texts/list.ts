@@ -1,5 +1,5 @@
 /** The texts of the room list and of the list of keys, in English and German. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   onlyUnread: "Only unread rooms",

@@ -1,5 +1,5 @@
 /** The texts for long code and dropped folders. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   showAllLines: (count: number) => `Show all ${count} lines`,

@@ -1,5 +1,5 @@
 /** The texts of reported messages, for the administrators of a room and of the server. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   earlierVersion: "Earlier version",

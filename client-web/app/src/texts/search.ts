@@ -1,5 +1,5 @@
 /** The texts of the search's filters and results. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   filters: {

@@ -1,5 +1,5 @@
 /** The texts of the status menu and the settings. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   setStatus: "Set a status…",

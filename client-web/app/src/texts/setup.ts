@@ -1,5 +1,5 @@
 /** The texts of the pages that set up a new server. They are loaded with these. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   steps: ["Account", "Server", "Team"],

@@ -1,5 +1,5 @@
 /** The texts of single sign-on and second factors, which load with `signin/`. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   // Providers

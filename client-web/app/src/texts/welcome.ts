@@ -1,5 +1,5 @@
 /** The texts of the welcome and of invitation links to the server. They are loaded with these. */
-import { inLanguage } from "../lib/language.svelte.js";
+import { inLanguage } from "../lib/settings/language.svelte.js";
 
 const en = {
   welcome: (server: string, name: string) => `Welcome to ${server}, ${name}!`,

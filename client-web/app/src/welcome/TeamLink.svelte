@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { NewServerInvite } from "@rookery/sdk";
-  import { moment, t } from "../lib/language.svelte.js";
-  import { isLocal, teamLink } from "../lib/teamlink.js";
+  import { moment, t } from "../lib/settings/language.svelte.js";
+  import { isLocal, teamLink } from "../lib/people/teamlink.js";
   import Icon from "../parts/Icon.svelte";
   import { welcomeTexts as words } from "../texts/welcome.js";
 

@@ -1,9 +1,9 @@
 <script lang="ts">
   import type { NewServerInvite } from "@rookery/sdk";
-  import { Attempt } from "../lib/attempt.svelte.js";
+  import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
-  import { isolated } from "../lib/direction.js";
-  import { t } from "../lib/language.svelte.js";
+  import { isolated } from "../lib/markup/direction.js";
+  import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
   import Failure from "../parts/Failure.svelte";
   import { welcomeTexts as words } from "../texts/welcome.js";

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { midnight } from "../../lib/calendar.js";
-  import { clockTime, dayName, inLanguage, wholeMoment } from "../../lib/language.svelte.js";
+  import { midnight } from "../../lib/time/calendar.js";
+  import { clockTime, dayName, inLanguage, wholeMoment } from "../../lib/settings/language.svelte.js";
   import Icon from "../../parts/Icon.svelte";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";

@@ -1,5 +1,5 @@
 /** Turns entries of the activity log into sentences. Functions without side effects. */
-import { midnight } from "../../lib/calendar.js";
+import { midnight } from "../../lib/time/calendar.js";
 import type { ActivityEntry } from "../resources.js";
 import type { ActionTexts } from "../texts/actions.js";
 

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { isolated } from "../../lib/direction.js";
-  import { moment, t } from "../../lib/language.svelte.js";
+  import { isolated } from "../../lib/markup/direction.js";
+  import { moment, t } from "../../lib/settings/language.svelte.js";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";
   import { date } from "../format.js";

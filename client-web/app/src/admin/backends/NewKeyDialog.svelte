@@ -1,7 +1,7 @@
 <script lang="ts">
   import { untrack } from "svelte";
   import Field from "../../integrations/Field.svelte";
-  import { isolated } from "../../lib/direction.js";
+  import { isolated } from "../../lib/markup/direction.js";
   import type { Password } from "../../signin/proof.svelte.js";
   import { api } from "../api.js";
   import ActionDialog from "../parts/ActionDialog.svelte";

@@ -1,7 +1,7 @@
 <script lang="ts">
   import Secret from "../../integrations/Secret.svelte";
-  import { t } from "../../lib/language.svelte.js";
-  import { server } from "../../lib/place.js";
+  import { t } from "../../lib/settings/language.svelte.js";
+  import { server } from "../../lib/page/place.js";
   import Code from "../../parts/Code.svelte";
   import Dialog from "../../parts/Dialog.svelte";
   import { words } from "../texts/backends.js";

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { language } from "../../lib/language.svelte.js";
+  import { language } from "../../lib/settings/language.svelte.js";
   import { number } from "../format.js";
   import { words } from "../texts/health.js";
 

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { moment } from "../../lib/language.svelte.js";
+  import { moment } from "../../lib/settings/language.svelte.js";
   import { api } from "../api.js";
   import { number } from "../format.js";
   import IntegrationRow from "../integrations/IntegrationRow.svelte";

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { language } from "../../lib/language.svelte.js";
+  import { language } from "../../lib/settings/language.svelte.js";
   import Icon from "../../parts/Icon.svelte";
   import type { Health } from "../resources.js";
   import { words } from "../texts/health.js";

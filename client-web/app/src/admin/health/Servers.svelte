@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import { number, size } from "../format.js";
   import type { ServerHealth } from "../resources.js";
   import { words } from "../texts/health.js";

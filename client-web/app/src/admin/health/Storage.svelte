@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { Attempt } from "../../lib/attempt.svelte.js";
-  import { moment } from "../../lib/language.svelte.js";
+  import { Attempt } from "../../lib/errors/attempt.svelte.js";
+  import { moment } from "../../lib/settings/language.svelte.js";
   import Failure from "../../parts/Failure.svelte";
   import { api } from "../api.js";
   import { size, whyRefused } from "../format.js";

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { Attempt } from "../../lib/attempt.svelte.js";
+  import { Attempt } from "../../lib/errors/attempt.svelte.js";
   import { chat } from "../../lib/chat.svelte.js";
   import Failure from "../../parts/Failure.svelte";
   import { api } from "../api.js";

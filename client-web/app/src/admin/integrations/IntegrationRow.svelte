@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { isolated } from "../../lib/direction.js";
-  import { t } from "../../lib/language.svelte.js";
+  import { isolated } from "../../lib/markup/direction.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import { integrationTexts } from "../../texts/integrations.js";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { moment, t } from "../../lib/language.svelte.js";
+  import { moment, t } from "../../lib/settings/language.svelte.js";
   import Icon from "../../parts/Icon.svelte";
   import { date, nameOf, roomNameOf } from "../format.js";
   import AdminIcon from "../parts/AdminIcon.svelte";

@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { moment, t } from "../../lib/language.svelte.js";
-  import { adminHref } from "../../lib/route.svelte.js";
+  import { moment, t } from "../../lib/settings/language.svelte.js";
+  import { adminHref } from "../../lib/navigation/route.svelte.js";
   import Icon from "../../parts/Icon.svelte";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";

@@ -1,6 +1,6 @@
 <script lang="ts">
   import Field from "../../integrations/Field.svelte";
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import { api } from "../api.js";
   import { roomNameOf } from "../format.js";
   import ActionDialog from "../parts/ActionDialog.svelte";

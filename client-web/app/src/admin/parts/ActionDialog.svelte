@@ -1,8 +1,8 @@
 <script lang="ts">
   import { onDestroy, type Snippet } from "svelte";
-  import { Attempt } from "../../lib/attempt.svelte.js";
+  import { Attempt } from "../../lib/errors/attempt.svelte.js";
   import { chat } from "../../lib/chat.svelte.js";
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import Dialog from "../../parts/Dialog.svelte";
   import Failure from "../../parts/Failure.svelte";
   import Confirmation from "../../signin/Confirmation.svelte";

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import Icon from "../../parts/Icon.svelte";
 
   /** Something that was chosen, with a button that removes it. */

@@ -1,7 +1,7 @@
 <script lang="ts" generics="T extends { id: Id }">
   import type { Id, List } from "@rookery/sdk";
   import type { Snippet } from "svelte";
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import Dialog from "../../parts/Dialog.svelte";
   import { Paged, type Cursor, type PageSource } from "../paged.js";
   import PagedList from "./PagedList.svelte";

@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { List, RestRoom } from "@rookery/sdk";
   import { chat } from "../../lib/chat.svelte.js";
-  import { isConversation } from "../../lib/conversations.js";
+  import { isConversation } from "../../lib/rooms/conversations.js";
   import { admin, type Choice } from "../admin.svelte.js";
   import { api } from "../api.js";
   import type { Cursor } from "../paged.js";

@@ -1,6 +1,6 @@
 <script lang="ts">
   import Secret from "../../integrations/Secret.svelte";
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import Dialog from "../../parts/Dialog.svelte";
   import { onThisPage } from "../format.js";
 

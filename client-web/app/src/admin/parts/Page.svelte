@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { Snippet } from "svelte";
-  import { adminHref, type AdminSection } from "../../lib/route.svelte.js";
+  import { adminHref, type AdminSection } from "../../lib/navigation/route.svelte.js";
   import Icon from "../../parts/Icon.svelte";
   import { words } from "../texts/common.js";
 

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
   import type { Snippet } from "svelte";
-  import { adminHref } from "../../lib/route.svelte.js";
-  import { handleOf } from "../../lib/profiles.js";
+  import { adminHref } from "../../lib/navigation/route.svelte.js";
+  import { handleOf } from "../../lib/people/profiles.js";
   import Avatar from "../../parts/Avatar.svelte";
   import AccountBadge from "../../parts/AccountBadge.svelte";
   import { nameOf } from "../format.js";

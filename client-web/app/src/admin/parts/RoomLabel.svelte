@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { RestRoom } from "@rookery/sdk";
-  import { iconOf } from "../../lib/conversations.js";
-  import { t } from "../../lib/language.svelte.js";
-  import { adminHref } from "../../lib/route.svelte.js";
+  import { iconOf } from "../../lib/rooms/conversations.js";
+  import { t } from "../../lib/settings/language.svelte.js";
+  import { adminHref } from "../../lib/navigation/route.svelte.js";
   import AvatarImage from "../../parts/AvatarImage.svelte";
   import Icon from "../../parts/Icon.svelte";
   import { roomNameOf } from "../format.js";

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
   import { chat } from "../../lib/chat.svelte.js";
-  import { moment, t } from "../../lib/language.svelte.js";
-  import { hasUserName } from "../../lib/profiles.js";
+  import { moment, t } from "../../lib/settings/language.svelte.js";
+  import { hasUserName } from "../../lib/people/profiles.js";
   import { admin, type Question } from "../admin.svelte.js";
   import { api } from "../api.js";
   import { fullNameOf, nameOf, roomNameOf } from "../format.js";

@@ -1,5 +1,5 @@
 <script lang="ts">
-  import { moment } from "../../lib/language.svelte.js";
+  import { moment } from "../../lib/settings/language.svelte.js";
   import type { Account } from "../resources.js";
   import { words } from "../texts/people.js";
 

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
-  import { moment, t } from "../../lib/language.svelte.js";
-  import { handleOf, hasUserName } from "../../lib/profiles.js";
-  import { adminHref } from "../../lib/route.svelte.js";
+  import { moment, t } from "../../lib/settings/language.svelte.js";
+  import { handleOf, hasUserName } from "../../lib/people/profiles.js";
+  import { adminHref } from "../../lib/navigation/route.svelte.js";
   import Avatar from "../../parts/Avatar.svelte";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";

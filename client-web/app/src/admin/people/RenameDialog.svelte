@@ -2,7 +2,7 @@
   import type { Profile } from "@rookery/sdk";
   import { untrack } from "svelte";
   import Field from "../../integrations/Field.svelte";
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import { api } from "../api.js";
   import { fullNameOf } from "../format.js";
   import ActionDialog from "../parts/ActionDialog.svelte";

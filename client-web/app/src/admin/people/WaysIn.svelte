@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
   import type { SignInMethods } from "@rookery/sdk/signin";
-  import { isolated } from "../../lib/direction.js";
+  import { isolated } from "../../lib/markup/direction.js";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";
   import { fullNameOf } from "../format.js";

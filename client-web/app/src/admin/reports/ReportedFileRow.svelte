@@ -1,9 +1,9 @@
 <script lang="ts">
   import { Refusal, type FileInfo } from "@rookery/sdk";
   import { onDestroy } from "svelte";
-  import { Attempt } from "../../lib/attempt.svelte.js";
-  import { kindOf, sizeName } from "../../lib/files.js";
-  import { language, t } from "../../lib/language.svelte.js";
+  import { Attempt } from "../../lib/errors/attempt.svelte.js";
+  import { kindOf, sizeName } from "../../lib/files/files.js";
+  import { language, t } from "../../lib/settings/language.svelte.js";
   import Failure from "../../parts/Failure.svelte";
   import { loadEncryption } from "../../Shell.svelte";
   import { words } from "../texts/reports.js";

@@ -1,6 +1,6 @@
 <script lang="ts">
   import { chat } from "../../lib/chat.svelte.js";
-  import { moment, t } from "../../lib/language.svelte.js";
+  import { moment, t } from "../../lib/settings/language.svelte.js";
   import ReportedTexts from "../../parts/ReportedTexts.svelte";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";

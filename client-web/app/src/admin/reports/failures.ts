@@ -1,6 +1,6 @@
 /** What to say about a reported file that can't be read. */
 import { Refusal } from "@rookery/sdk";
-import { reason } from "../../lib/reasons.js";
+import { reason } from "../../lib/errors/reasons.js";
 import { words } from "../texts/reports.js";
 
 export function whyNotRead(error: unknown): string {

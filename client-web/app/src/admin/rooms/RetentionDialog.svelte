@@ -1,6 +1,6 @@
 <script lang="ts">
   import { untrack } from "svelte";
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import { api } from "../api.js";
   import { retentionName, roomNameOf } from "../format.js";
   import ActionDialog from "../parts/ActionDialog.svelte";

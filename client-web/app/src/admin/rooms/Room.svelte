@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { Id, Profile } from "@rookery/sdk";
   import { chat } from "../../lib/chat.svelte.js";
-  import { moment, t } from "../../lib/language.svelte.js";
-  import { adminHref, router } from "../../lib/route.svelte.js";
+  import { moment, t } from "../../lib/settings/language.svelte.js";
+  import { adminHref, router } from "../../lib/navigation/route.svelte.js";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";
   import { date, fullNameOf, nameOf, number, retentionName, roomNameOf } from "../format.js";

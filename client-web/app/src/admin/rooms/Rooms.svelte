@@ -1,6 +1,6 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
-  import { language, moment, t } from "../../lib/language.svelte.js";
+  import { language, moment, t } from "../../lib/settings/language.svelte.js";
   import { api } from "../api.js";
   import { nameOf, number } from "../format.js";
   import { Paged, type PageSource } from "../paged.js";

@@ -2,9 +2,9 @@
   import { untrack } from "svelte";
   import AvatarField from "../../dialogs/AvatarField.svelte";
   import Field from "../../integrations/Field.svelte";
-  import { Attempt } from "../../lib/attempt.svelte.js";
+  import { Attempt } from "../../lib/errors/attempt.svelte.js";
   import { chat } from "../../lib/chat.svelte.js";
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import Failure from "../../parts/Failure.svelte";
   import Icon from "../../parts/Icon.svelte";
   import Logo from "../../parts/Logo.svelte";

@@ -1,8 +1,8 @@
 <script lang="ts">
   import type { ProviderCheck } from "@rookery/sdk/signin";
-  import { Attempt } from "../../lib/attempt.svelte.js";
+  import { Attempt } from "../../lib/errors/attempt.svelte.js";
   import { chat } from "../../lib/chat.svelte.js";
-  import { t } from "../../lib/language.svelte.js";
+  import { t } from "../../lib/settings/language.svelte.js";
   import Failure from "../../parts/Failure.svelte";
   import Icon from "../../parts/Icon.svelte";
   import { providerReason } from "../../signin/reasons.js";

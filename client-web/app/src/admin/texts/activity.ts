@@ -1,5 +1,5 @@
 /** The texts of the section "Activity", except for the sentences in `actions.ts`. */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 
 const en = {
   help: "Who did what: sign-ins, changes to accounts and rooms, and everything that administrators do.",

@@ -1,5 +1,5 @@
 /** The texts of the section "Backends". */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 
 const en = {
   help: "Products that have this chat inside. With its API key, a backend signs in its own users and manages its own rooms. It reaches nothing else.",

@@ -1,5 +1,5 @@
 /** The texts that several sections of the administrators' page use. */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 import { inEnglish, inGerman } from "./plural.js";
 
 const en = {

@@ -1,5 +1,5 @@
 /** The texts of the section "Bots and webhooks". */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 
 const en = {
   help: "Everybody's bots, webhooks and commands. Their tokens and secret addresses are never shown.",

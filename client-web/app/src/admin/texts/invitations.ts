@@ -1,5 +1,5 @@
 /** The texts of the section "Invitations". */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 
 const en = {
   help: "Everything that lets people in, and who has used it.",

@@ -1,5 +1,5 @@
 /** The texts of the section "People". */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 import { inEnglish, inGerman } from "./plural.js";
 
 const INCOMING_WEBHOOKS = {

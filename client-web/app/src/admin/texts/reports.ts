@@ -1,5 +1,5 @@
 /** The texts of the section "Reports". */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 
 const en = {
   help: "Messages as they were when somebody reported them. This page shows no other messages.",

@@ -1,5 +1,5 @@
 /** The texts of the section "Rooms". */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 
 const en = {
   help: "All public and private rooms. Direct messages and group conversations are not listed.",

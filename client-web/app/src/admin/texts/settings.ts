@@ -1,5 +1,5 @@
 /** The texts of the section "Settings". */
-import { inLanguage } from "../../lib/language.svelte.js";
+import { inLanguage } from "../../lib/settings/language.svelte.js";
 
 const en = {
   help: "Changes take effect on all servers, without a restart.",

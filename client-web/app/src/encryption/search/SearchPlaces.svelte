@@ -1,6 +1,6 @@
 <script lang="ts">
-  import { moment, t } from "../../lib/language.svelte.js";
-  import { reason } from "../../lib/reasons.js";
+  import { moment, t } from "../../lib/settings/language.svelte.js";
+  import { reason } from "../../lib/errors/reasons.js";
   import Icon from "../../parts/Icon.svelte";
   import { deviceSearchTexts as words } from "../../texts/devicesearch.js";
   import type { DeviceSearch } from "./devicesearch.svelte.js";

@@ -4,8 +4,8 @@
  */
 import type { FoundMessage, Id } from "@rookery/sdk";
 import { chat } from "../../lib/chat.svelte.js";
-import { router } from "../../lib/route.svelte.js";
-import { FOUND_AT_ONCE, type FoundOrder } from "../../lib/search.svelte.js";
+import { router } from "../../lib/navigation/route.svelte.js";
+import { FOUND_AT_ONCE, type FoundOrder } from "../../lib/search/search.svelte.js";
 import { keys } from "../keys.svelte.js";
 import { DeviceIndex, type Coverage } from "./deviceindex.js";
 import { BEST_OF, bestFirst, findMessages, newestFirst, type Hits } from "./hits.js";

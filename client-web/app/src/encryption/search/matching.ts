@@ -1,6 +1,6 @@
 /** What is found of a message, where it has the terms, and how well it fits: as in the server's `crates/search/src/finder.rs`. */
 import { filesOf, textOf, type Entry, type FoundMessage, type TextPart } from "@rookery/sdk";
-import { parseMarkup, plain, type Block, type Inline } from "../../lib/markup.js";
+import { parseMarkup, plain, type Block, type Inline } from "../../lib/markup/markup.js";
 import type { Term } from "./query.js";
 import { foldWord, wordsOf, type Word } from "./words.js";
 

@@ -1,6 +1,6 @@
 /** Parses the query language of docs/search.md, by the rules of the server's `crates/search/src/query.rs`. */
 import type { Millis } from "@rookery/sdk";
-import { FILTER_NAMES, QUOTES, type FilterName } from "../../lib/filters.js";
+import { FILTER_NAMES, QUOTES, type FilterName } from "../../lib/search/filters.js";
 import { wordsOf } from "./words.js";
 
 /** Most words after the first that may belong to a name without quotation marks. */

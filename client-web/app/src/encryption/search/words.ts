@@ -60,7 +60,7 @@ function pairsOf(run: string, offset: number): Word[] {
 
 const foldedChars = (text: string): string[] => foldWord(text).match(SIGNIFICANT) ?? [];
 
-/** A text without case and accents. Unlike `lib/fold.ts`, it agrees with the server in every script. */
+/** A text without case and accents. Unlike `lib/search/fold.ts`, it agrees with the server in every script. */
 export function foldWord(text: string): string {
   if (/^[\0-\x7f]*$/.test(text)) return text.toLowerCase();
   // By way of upper case, because ß and ss have the same one.

@@ -1,10 +1,10 @@
 /** Runs the commands of rooms, and has the answers that only the user sees. They are kept in memory, for one account. */
 import { Refusal, type Body, type CommandRun, type Id, type Seq } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
-import { account } from "../account.js";
-import { objectOf } from "../cards.js";
+import { account } from "../storage/account.js";
+import { objectOf } from "../messages/cards.js";
 import { chat } from "../chat.svelte.js";
-import { steadyNow } from "../steady.js";
+import { steadyNow } from "../time/steady.js";
 import type { Command } from "./catalogue.svelte.js";
 import { revised, type Answer } from "./revisions.js";
 import { pollPause } from "./syntax.js";

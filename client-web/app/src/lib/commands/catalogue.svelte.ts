@@ -3,8 +3,8 @@ import type { Id, ListedRoom, RoomCommand } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
-import { isConversation } from "../conversations.js";
-import { steadyNow } from "../steady.js";
+import { isConversation } from "../rooms/conversations.js";
+import { steadyNow } from "../time/steady.js";
 import { BUILT_IN, isBuiltIn, NOT_FOR_GUESTS, type BuiltIn } from "./syntax.js";
 
 /** A built-in command has no `bot` and no `host`. */

@@ -2,9 +2,9 @@
 import { Refusal, type ListedRoom, type Seq } from "@rookery/sdk";
 import { commandTexts as words } from "../../texts/commands.js";
 import { chat } from "../chat.svelte.js";
-import { drafts } from "../drafts.svelte.js";
-import { t } from "../language.svelte.js";
-import { fieldsOf, reason } from "../reasons.js";
+import { drafts } from "../composer/drafts.svelte.js";
+import { t } from "../settings/language.svelte.js";
+import { fieldsOf, reason } from "../errors/reasons.js";
 import { answers } from "./answers.svelte.js";
 import { BUILT_INS, Misuse } from "./builtin.js";
 import { catalogue } from "./catalogue.svelte.js";

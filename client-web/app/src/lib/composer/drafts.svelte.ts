@@ -1,0 +1,94 @@
+/** What was written and not sent, for each writing field, and what it answers or corrects. It survives a reload, and all tabs have it. */
+import type { FileInfo, Id, Mentions, Seq } from "@rookery/sdk";
+import { SvelteMap } from "svelte/reactivity";
+import { account, DRAFTS } from "../storage/account.js";
+import { steadyNow } from "../time/steady.js";
+
+/** For this long after a key, another tab does not replace the text. */
+const TYPING_MS = 3_000;
+
+/** A message that is being corrected. */
+export interface Edit {
+  seq: Seq;
+  text: string;
+  /** Those that it keeps. */
+  files: readonly FileInfo[];
+  /** Its link previews are hidden, and stay so. */
+  hidesPreviews?: boolean;
+  /** A product's own data, which stays. */
+  data?: unknown;
+  before: { text: string; files: number; mentions: Mentions };
+}
+
+export interface Draft {
+  /** Of the new message. It stays while another one is corrected. */
+  text: string;
+  reply?: { seq: Seq; from: Id } | undefined;
+  edit?: Edit | undefined;
+}
+
+/** `sent`: the text of the message that has just left this field. */
+type Stored = Draft & { sent?: string };
+
+const NONE: Draft = { text: "" };
+const isEmpty = ({ text, reply, edit }: Draft): boolean => !text && !reply && !edit;
+
+class Drafts {
+  readonly #drafts = new SvelteMap<string, Draft>();
+  readonly #changedAt = new Map<string, number>();
+
+  constructor() {
+    account.onenter(() => {
+      this.#drafts.clear();
+      for (const name of account.names(DRAFTS)) this.#put(name.slice(DRAFTS.length), account.get(name) as Stored | null);
+    });
+    account.onchange((name, value) => {
+      if (name.startsWith(DRAFTS)) this.#heard(name.slice(DRAFTS.length), value as Stored | null);
+    });
+  }
+
+  get(place: string): Draft {
+    return this.#drafts.get(place) ?? NONE;
+  }
+
+  /** Takes the stored draft. This tab has missed another tab's change if it was suspended, or if the user had just typed here. */
+  reload(place: string): void {
+    this.#changedAt.delete(place);
+    this.#put(place, account.get(DRAFTS + place) as Stored | null);
+  }
+
+  /** Whether the user has begun something there. */
+  has(place: string): boolean {
+    const { text, edit } = this.get(place);
+    return !!text.trim() || !!edit;
+  }
+
+  change(place: string, change: Partial<Draft>): void {
+    const draft = { ...this.get(place), ...change };
+    this.#put(place, draft);
+    this.#changedAt.set(place, steadyNow());
+    account.set(DRAFTS + place, isEmpty(draft) ? null : draft);
+  }
+
+  /** The text of a field has become a message, or a correction. */
+  sent(place: string): void {
+    const { text, edit } = this.get(place);
+    const left: Partial<Draft> = edit ? { edit: undefined } : { text: "", reply: undefined };
+    account.set(DRAFTS + place, { ...this.get(place), ...left, sent: edit?.text ?? text } satisfies Stored);
+    this.change(place, left);
+  }
+
+  #heard(place: string, stored: Stored | null): void {
+    const { text, edit } = this.get(place);
+    const isTyping = steadyNow() - (this.#changedAt.get(place) ?? -Infinity) < TYPING_MS;
+    if (!isTyping || stored?.sent?.startsWith(edit?.text ?? text)) this.#put(place, stored);
+  }
+
+  #put(place: string, stored: Stored | null): void {
+    const { text, reply, edit } = stored ?? NONE;
+    if (typeof text !== "string" || isEmpty({ text, reply, edit })) this.#drafts.delete(place);
+    else this.#drafts.set(place, { text, reply, edit });
+  }
+}
+
+export const drafts = new Drafts();

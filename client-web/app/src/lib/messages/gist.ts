@@ -1,0 +1,25 @@
+/** A message in one line, for lists, quotations and notifications. */
+import { filesOf, noticeOf, textOf, type Entry, type FileInfo } from "@rookery/sdk";
+import { shortcodes } from "../composer/emoji.svelte.js";
+import { kindOf } from "../files/files.js";
+import { t } from "../settings/language.svelte.js";
+import { plain } from "../markup/markup.js";
+
+/** What stands for files without a text: "Picture", "3 pictures", or the name of a file. */
+export function nameFiles(files: readonly FileInfo[]): string {
+  const [first] = files;
+  if (!first) return "";
+  const kinds = new Set(files.map(kindOf));
+  if (kinds.size === 1 && kinds.has("picture")) return t.pictures(files.length);
+  if (files.length > 1) return t.files(files.length);
+  return kinds.has("video") ? t.video : first.name;
+}
+
+/** The text of a message, or what stands for its files. */
+export const gist = (text: string, files: readonly FileInfo[] = []): string => shortcodes.replace(plain(text)) || nameFiles(files);
+
+export function gistOf(entry: Pick<Entry, "from" | "body" | "sealed">): string {
+  if (entry.sealed) return t.messageHidden;
+  const notice = noticeOf(entry);
+  return notice ? t.notice(notice) : gist(textOf(entry), filesOf(entry));
+}

@@ -1,0 +1,26 @@
+/** Opens the page in the room in which the user was last. */
+import { chat } from "../chat.svelte.js";
+import { keepLastRoom, lastRoom } from "./places.js";
+import { roomHref, router, threadHref } from "./route.svelte.js";
+
+/** Goes there unless the URL names a page, and then keeps track of it for as long as the calling component exists. */
+export function resumeLastRoom(): void {
+  const last = lastRoom();
+  // The copy of the last visit may lack a room that was just joined.
+  const exists = last && (!chat.started || chat.room(last.room)?.role);
+  if (exists && !location.hash) router.replace(last.thread ? threadHref(last.room, last.thread) : roomHref(last.room));
+
+  const route = $derived(router.current);
+  const isMember = $derived(route.page === "room" && !!chat.room(route.room)?.role);
+  const keep = () => void (route.page === "room" && isMember && keepLastRoom({ room: route.room, thread: route.thread }));
+  $effect(() => {
+    keep();
+    // Of several tabs, the one that was used last counts.
+    addEventListener("focus", keep);
+    return () => removeEventListener("focus", keep);
+  });
+  $effect(() => chat.rookery.on("rooms", (rooms) => {
+    const kept = lastRoom();
+    if (chat.started && kept && !rooms.some(({ id, role }) => id === kept.room && role)) keepLastRoom(null);
+  }));
+}

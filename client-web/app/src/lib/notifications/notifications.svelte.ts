@@ -1,0 +1,200 @@
+/** What the user wants to be notified of. The server has it for all devices, and this browser a copy. */
+import { Refusal, type Id, type Rest, type Rookery, type Seq } from "@rookery/sdk";
+import { account, UNSENT } from "../storage/account.js";
+import { isMuted, type QuietHours, type RoomChoice } from "./attention.js";
+import { ALL_ROOMS, DEFAULT_CHOICE, merge, roomSettingsFor, settingsFor, type Choices } from "./choices.js";
+import { clock } from "../time/clock.svelte.js";
+import { subscribe, unsubscribe } from "./push.js";
+import { steadyNow } from "../time/steady.js";
+import { browser, workerRegistration } from "../storage/storage.js";
+
+const CHOICES = `${UNSENT}notifications`;
+/** Whether this browser shows notifications; missing if nobody has been asked. */
+const ON = "notify";
+/** The server does not announce what was chosen on another device, so choices of this age are requested before they are used. */
+const FRESH_MS = 300_000;
+/** The page checks at this interval whether it has something to send, or a failed request to repeat. */
+const RESEND_EVERY_MS = 300_000;
+/** Longest time for which a notification waits for the choices. */
+const PATIENCE_MS = 3_000;
+
+const NO_CHOICES: Choices = { quiet: { from: 0, until: 0 }, show_text: null, rooms: {}, utc_offset: null, unsent: [], is_old: false };
+
+const utcOffset = (): number => -new Date().getTimezoneOffset();
+/** Whether the server would refuse the same request again. */
+const isFinal = (error: unknown): boolean => error instanceof Refusal && [400, 403, 422].includes(error.status);
+
+class Notifications {
+  #stored = $state.raw(NO_CHOICES);
+  #on = $state(browser.get(ON));
+  #rookery: Rookery | null = null;
+  /** Exchanges with the server follow one another. */
+  #syncing: Promise<void> = Promise.resolve();
+  /** When the last exchange began, and the UTC offset at that time. */
+  #syncedAt = -Infinity;
+  #syncedOffset = utcOffset();
+  #hasFailed = false;
+  #subscribing: Promise<void> = Promise.resolve();
+
+  constructor() {
+    account.onenter(() => ([this.#stored, this.#on] = [read(), browser.get(ON)]));
+    account.onchange((name) => {
+      if (name === CHOICES) this.#stored = read();
+    });
+    browser.onchange((name, on) => {
+      if (name === ON) this.#on = on;
+    });
+  }
+
+  /** Keeps the choices the same as the server's, and the subscription for Web Push alive. */
+  begin(rookery: Rookery): void {
+    this.#rookery = rookery;
+    const start = () => {
+      this.#sync();
+      if (this.on) this.subscribe();
+    };
+    let hasStarted = rookery.connection.state === "ready";
+    if (hasStarted) start();
+    rookery.on("state", ({ state }) => {
+      if (state !== "ready") return;
+      if (!hasStarted) start();
+      else if (this.#stored.unsent.length) this.#sync();
+      else void this.refresh();
+      hasStarted = true;
+    });
+    rookery.connection.on("awake", () => void this.refresh());
+    setInterval(() => {
+      // The server needs the new offset for the quiet hours when the clocks change.
+      if (this.#hasFailed || this.#stored.unsent.length || this.#syncedOffset !== utcOffset()) this.#sync();
+    }, RESEND_EVERY_MS);
+  }
+
+  /** Requests the choices if they are older than `age` milliseconds. Resolves when they are loaded, or after a short wait. */
+  async refresh(age = FRESH_MS): Promise<void> {
+    if (steadyNow() - this.#syncedAt >= age) this.#sync();
+    await Promise.race([this.#syncing, new Promise((resolve) => setTimeout(resolve, PATIENCE_MS))]);
+  }
+
+  /** Whether this browser shows notifications. It may not allow that any more. */
+  get on(): boolean {
+    return !!this.#on && "Notification" in globalThis && Notification.permission === "granted";
+  }
+
+  /** Whether the user may be asked for notifications. */
+  get mayAsk(): boolean {
+    return this.#on === null && "Notification" in globalThis && Notification.permission === "default";
+  }
+
+  /** Asks the browser for its permission, if that is necessary: only after a click. Returns whether they are shown. */
+  async enable(on: boolean): Promise<boolean> {
+    const allowed = on && "Notification" in globalThis && (await Notification.requestPermission()) === "granted";
+    this.#on = allowed;
+    browser.set(ON, allowed);
+    this.subscribe();
+    return allowed;
+  }
+
+  /** Subscribes this browser for Web Push, or ends that if it shows no notifications. */
+  subscribe(): void {
+    const rest = this.#rookery?.rest;
+    // Without it, notifications are shown while the application is open. The next start tries again.
+    if (rest) this.#subscribing = this.#subscribing.then(() => (this.on ? subscribe(rest) : unsubscribe(rest))).catch(() => {});
+  }
+
+  get quiet(): QuietHours {
+    return this.#stored.quiet;
+  }
+
+  changeQuiet(quiet: QuietHours): void {
+    this.#choose(ALL_ROOMS, { quiet });
+  }
+
+  /** Whether notifications have the text of the message. Those of servers that keep no choice always had it. */
+  get showText(): boolean {
+    return this.#stored.show_text ?? true;
+  }
+
+  changeShowText(show_text: boolean): void {
+    this.#choose(ALL_ROOMS, { show_text });
+  }
+
+  of(room: Id): RoomChoice {
+    return this.#stored.rooms[room] ?? DEFAULT_CHOICE;
+  }
+
+  /** Whether the user has paused the notifications of a room. */
+  isPaused(room: Id): boolean {
+    return this.of(room).muted_until > clock.now;
+  }
+
+  isMuted(room: Id): boolean {
+    return isMuted(this.of(room), clock.now);
+  }
+
+  choose(room: Id, change: Partial<RoomChoice>): void {
+    this.#choose(room, { rooms: { ...this.#stored.rooms, [room]: { ...this.of(room), ...change } } });
+  }
+
+  #choose(what: Id, change: Partial<Choices>): void {
+    this.#change({ ...change, unsent: [...new Set([...this.#stored.unsent, what])] });
+    this.#sync();
+  }
+
+  #change(change: Partial<Choices>): void {
+    this.#stored = { ...this.#stored, ...change };
+    account.set(CHOICES, this.#stored);
+  }
+
+  #sync(): void {
+    const rookery = this.#rookery;
+    if (!rookery || rookery.connection.state !== "ready") return;
+    [this.#syncedAt, this.#syncedOffset, this.#hasFailed] = [steadyNow(), utcOffset(), false];
+    // What could not be sent stays for the next time.
+    this.#syncing = this.#syncing.then(() => this.#exchange(rookery.rest)).catch((error: unknown) => {
+      this.#hasFailed = !(error instanceof Refusal && error.status === 404) && !isFinal(error);
+    });
+  }
+
+  /** Takes over what the server has, and sends what it lacks. */
+  async #exchange(rest: Rest): Promise<void> {
+    let known: Choices;
+    let theirs;
+    do {
+      known = this.#stored;
+      theirs = await rest.notifications();
+      // The user has changed something meanwhile: the answer may be from before that.
+    } while (known !== this.#stored);
+    this.#change(merge(known, theirs, utcOffset()));
+    for (const what of this.#stored.unsent) await this.#send(rest, what);
+  }
+
+  async #send(rest: Rest, what: Id): Promise<void> {
+    // Sent by another tab, or forgotten because the user has signed out.
+    if (!this.#stored.unsent.includes(what)) return;
+    const chosen = () => (what === ALL_ROOMS ? settingsFor(this.#stored, utcOffset()) : roomSettingsFor(this.#stored, what));
+    const sent = chosen();
+    await ("quiet_hours" in sent ? rest.setNotifications(sent) : rest.setRoomNotifications(what, sent)).catch((error: unknown) => {
+      // Such as for a room that the user has left.
+      if (!isFinal(error)) throw error;
+    });
+    // What was changed meanwhile is sent next.
+    if (JSON.stringify(chosen()) === JSON.stringify(sent)) this.#change({ unsent: this.#stored.unsent.filter((one) => one !== what) });
+  }
+}
+
+function read(): Choices {
+  const stored = (account.get(CHOICES) ?? {}) as Partial<Choices>;
+  return {
+    ...NO_CHOICES, ...stored,
+    quiet: { ...NO_CHOICES.quiet, ...stored.quiet }, rooms: { ...stored.rooms }, unsent: stored.unsent ?? [], is_old: stored.is_old ?? !stored.unsent,
+  };
+}
+
+/** Closes the notifications that are still shown: all, or that of a room, unless it is for a message behind `upto`. */
+export async function closeNotifications(tag?: Id, upto: Seq = Infinity): Promise<void> {
+  const registration = await workerRegistration();
+  const shown = (await registration?.getNotifications(tag === undefined ? {} : { tag })) ?? [];
+  for (const one of shown) if ((one.data as { seq: Seq }).seq <= upto) one.close();
+}
+
+export const notifications = new Notifications();

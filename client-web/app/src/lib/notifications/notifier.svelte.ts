@@ -1,0 +1,222 @@
+/**
+ * Tells the user what concerns them while the application is open. Notifications and sounds come once in each browser, though every tab
+ * receives every message. Each tab has its own announcements for screen readers.
+ */
+import { isMentioned, isOnlyInThread, threadOf, type Entry, type Id, type Millis, type MyRoom, type Seq } from "@rookery/sdk";
+import { words } from "../../texts/attention.js";
+import { isQuiet, isWanted } from "./attention.js";
+import { authorName } from "../messages/author.js";
+import { chat } from "../chat.svelte.js";
+import { gistOf } from "../messages/gist.js";
+import { t } from "../settings/language.svelte.js";
+import { closeNotifications, notifications } from "./notifications.svelte.js";
+import { ownName } from "../page/place.js";
+import { roomHref, router, threadHref } from "../navigation/route.svelte.js";
+import { playSound, wantsSound } from "./sound.js";
+import { steadyNow } from "../time/steady.js";
+import { browser, serviceWorker, workerRegistration } from "../storage/storage.js";
+
+/** The tab that has this lock shows the notifications. When it closes, the next one does. */
+const LEADER = ownName("rookery.notifier");
+/** A message that is visible in another tab or on another device is marked as read within this time, and needs no notification. */
+const GRACE_MS = 1_500;
+const MAX_LETTERS = 200;
+/** Messages in quick succession sound once. */
+const SOUND_EVERY_MS = 2_000;
+/** An announcement stays in the page this long, which is enough for screen readers to queue it. */
+const ANNOUNCED_MS = 7_000;
+
+/** What the service worker needs after a click, and the next tab to close the notification. */
+interface NotificationData {
+  open: string;
+  seq: Seq;
+  thread?: Seq;
+}
+
+/** What the service worker tells this page, or asks it. */
+interface WorkerMessage {
+  /** The user has clicked on a notification: its address. */
+  open?: string;
+  /** Whether the page shows this room. */
+  shows?: Id;
+  /** The server has sent a notification, which the worker shows. */
+  pushed?: { room: Id; seq: Seq };
+  /** The browser has ended the subscription for Web Push. */
+  expired?: true;
+}
+
+class Notifier {
+  #isLeader = false;
+  /** The last message that was shown for each room, and the first one of its thread if it is in one that the user follows. */
+  #shown = new Map<Id, { seq: Seq; thread?: Seq }>();
+  /** There was a message to show, but the user has not been asked yet: a good moment for that. */
+  missed = $state(false);
+  /** For screen readers. Without an entry, it is an invitation or a reply in a thread. */
+  announced = $state.raw<{ room: Id; entry?: Entry } | null>(null);
+  #announcedTimer: ReturnType<typeof setTimeout> | undefined;
+  /** The last entry of each room that `news` has reported. */
+  #reported = new Map<Id, Seq>();
+  #invitations = new Set<Id>();
+  #soundedAt = -Infinity;
+
+  begin(): void {
+    // Pages without HTTPS have no locks. Without site data, each tab has a session of its own.
+    if (!navigator.locks || !browser.isKept) this.#isLeader = true;
+    else void navigator.locks.request(LEADER, async () => {
+      this.#isLeader = true;
+      await this.#takeOver();
+      return new Promise(() => {});
+    });
+    chat.rookery.on("news", ({ room, entries }) => void this.#notify(room, entries));
+    this.#invitations = new Set(invitations().map(({ id }) => id));
+    chat.rookery.on("rooms", () => {
+      this.#closeRead();
+      this.#watchInvitations();
+    });
+    chat.rookery.on("threads", (heads) => {
+      for (const { room, root, head, read } of heads) {
+        if (head !== undefined) void this.#notifyFollower(room, root, head);
+        if (read !== undefined) this.#closeRead();
+      }
+    });
+    notifications.begin(chat.rookery);
+    serviceWorker()?.addEventListener("message", ({ data, ports }: MessageEvent<WorkerMessage>) => {
+      const { current } = router;
+      if (data.open) router.go(data.open);
+      if (data.shows) ports[0]?.postMessage(current.page === "room" && current.room === data.shows);
+      if (data.pushed) this.#shown.set(data.pushed.room, { seq: data.pushed.seq });
+      if (data.expired) notifications.subscribe();
+    });
+  }
+
+  /** The tab that showed them before can't close them any more. */
+  async #takeOver(): Promise<void> {
+    const registration = await workerRegistration();
+    for (const { tag, data } of (await registration?.getNotifications()) ?? []) this.#shown.set(tag, data as NotificationData);
+    this.#closeRead();
+  }
+
+  async #notify(id: Id, entries: readonly Entry[]): Promise<void> {
+    await notifications.refresh();
+    const room = chat.rookery.room(id);
+    const now = Date.now();
+    const isFollowed = (one: Entry) => !!chat.threads.find(id, threadOf(one) ?? 0);
+    const entry = room && entries.findLast((one) => isWanted(one, room, notifications.of(id), chat.rookery.me, now, isFollowed(one)));
+    if (!entry || isSilent(now)) return;
+    const thread = isOnlyInThread(entry) ? threadOf(entry)! : undefined;
+    this.#reported.set(id, entry.seq);
+    if (!isOpen(id, thread)) this.#announce({ room: id, entry });
+    await grace();
+    // A thread that the user does not follow has no read mark. A mention makes the user follow it.
+    const followed = isFollowed(entry) || isMentioned(chat.rookery.me, entry) ? thread : undefined;
+    if (isUnread(id, entry.seq, followed) && this.#alert()) await this.#show(room, entry, followed);
+  }
+
+  /** For the replies that `news` has not reported, such as the first one to a message of the user. */
+  async #notifyFollower(id: Id, root: Seq, seq: Seq): Promise<void> {
+    await notifications.refresh();
+    const room = chat.rookery.room(id);
+    if (!room || notifications.isMuted(id) || isSilent(Date.now())) return;
+    await grace();
+    if ((this.#reported.get(id) ?? 0) >= seq || !isUnread(id, seq, root)) return;
+    if (!isOpen(id, root)) this.#announce({ room: id });
+    if (!this.#alert()) return;
+    const page = await chat.rookery.rest.entries(id, { after: seq - 1 }, 1).catch(() => null);
+    const entry = page?.entries[0];
+    if (entry?.seq === seq && entry.from !== chat.rookery.me && !entry.masked) await this.#show(room, entry, root);
+  }
+
+  /** The invitations in the first list are not new. */
+  #watchInvitations(): void {
+    const all = invitations();
+    for (const room of all) if (chat.started && !this.#invitations.has(room.id)) void this.#notifyInvited(room);
+    this.#invitations = new Set(all.map(({ id }) => id));
+  }
+
+  async #notifyInvited(room: MyRoom): Promise<void> {
+    const { id, invited_by } = room;
+    if (isSilent(Date.now()) || isOpen(id)) return;
+    this.#announce({ room: id });
+    await grace();
+    if (!this.#invitations.has(id) || !this.#alert()) return;
+    const data: NotificationData = { open: roomHref(id), seq: 0 };
+    this.#shown.set(id, data);
+    await showNotification(words.invitationTo(chat.title(room)), { body: invited_by ? t.invitedBy(invited_by.display_name) : "", tag: id, data });
+  }
+
+  #announce(news: { room: Id; entry?: Entry }): void {
+    clearTimeout(this.#announcedTimer);
+    this.announced = news;
+    this.#announcedTimer = setTimeout(() => (this.announced = null), ANNOUNCED_MS);
+  }
+
+  /** Plays the sound. Returns whether this tab also shows a notification. */
+  #alert(): boolean {
+    this.missed ||= notifications.mayAsk;
+    if (this.#isLeader && wantsSound() && steadyNow() - this.#soundedAt >= SOUND_EVERY_MS) {
+      this.#soundedAt = steadyNow();
+      void playSound();
+    }
+    return this.#isLeader && notifications.on;
+  }
+
+  async #show(room: MyRoom, sent: Entry, thread?: Seq): Promise<void> {
+    const { id } = room;
+    // It may have been edited or deleted meanwhile.
+    const entry = await chat.rookery.rest.messages(id, [sent.seq]).then(({ items }) => items[0] ?? sent, () => sent);
+    if (entry.masked) return;
+    const author = chat.profiles.get(entry.from) ?? (await chat.rookery.rest.user(entry.from).catch(() => null));
+    if (!isUnread(id, entry.seq, thread) || (this.#shown.get(id)?.seq ?? 0) >= entry.seq) return;
+    const name = author ? authorName(author) : "";
+    const text = notifications.showText ? gistOf(entry) : t.withoutText[isMentioned(chat.rookery.me, entry) ? "mention" : "message"];
+    const data: NotificationData = { open: thread === undefined ? roomHref(id, entry.seq) : threadHref(id, thread, entry.seq), seq: entry.seq, ...(thread !== undefined && { thread }) };
+    this.#shown.set(id, data);
+    await showNotification(room.visibility === "direct" ? name : t.nameInRoom(name, chat.title(room)), {
+      body: [...text].length > MAX_LETTERS ? `${[...text].slice(0, MAX_LETTERS).join("")}…` : text, tag: id, data,
+    });
+  }
+
+  /** Closes what was read, here or elsewhere, or deleted. */
+  #closeRead(): void {
+    for (const [room, { seq, thread }] of this.#shown) {
+      const last = chat.rookery.room(room)?.last;
+      if (!chat.started || (isUnread(room, seq, thread) && !(last?.seq === seq && last.masked))) continue;
+      this.#shown.delete(room);
+      void closeNotifications(room, seq);
+    }
+  }
+}
+
+const grace = (): Promise<void> => new Promise((resolve) => setTimeout(resolve, GRACE_MS));
+
+const invitations = (): MyRoom[] => chat.rookery.rooms.filter(({ role }) => !role);
+
+/** Whether this tab shows a room or its thread, whose message list announces new messages itself. */
+function isOpen(room: Id, thread?: Seq): boolean {
+  const { current } = router;
+  return current.page === "room" && current.room === room && (thread === undefined || current.thread === thread);
+}
+
+/** Whether the user wants no notifications now. */
+const isSilent = (now: Millis): boolean => chat.status === "dnd" || isQuiet(notifications.quiet, new Date(now));
+
+/** Nothing is unread in a room that the user has left. Replies in a thread are read there, and an invitation stays until it is answered. */
+function isUnread(id: Id, seq: Seq, thread?: Seq): boolean {
+  const room = chat.rookery.room(id);
+  if (!room?.role) return !!room;
+  return (thread === undefined ? room.read_seq ?? Infinity : (chat.threads.find(id, thread)?.read_seq ?? 0)) < seq;
+}
+
+/** The service worker shows it, so that a click on it leads to the message even when the tab is closed. */
+export async function showNotification(title: string, options: NotificationOptions & { data: NotificationData }): Promise<void> {
+  const registration = await workerRegistration();
+  if (registration?.active) return registration.showNotification(title, { ...options, ...{ renotify: true } });
+  // While developing, there is no worker.
+  const shown = new Notification(title, options);
+  shown.onclick = () => {
+    window.focus();
+    router.go(options.data.open);
+  };
+}
+
+export const notifier = new Notifier();

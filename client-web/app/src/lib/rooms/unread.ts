@@ -1,0 +1,30 @@
+/** Whether a room is shown as unread, and marking rooms as read without opening them. */
+import type { ListedRoom } from "@rookery/sdk";
+import { words } from "../../texts/list.js";
+import { chat } from "../chat.svelte.js";
+import { notifications } from "../notifications/notifications.svelte.js";
+import { settings } from "../settings/settings.svelte.js";
+
+/** Read marks in a second. By default, the server accepts 50 frames. */
+const MARKS_PER_SECOND = 40;
+
+/** Whether a room has an invitation or unread messages, not counting its threads. */
+export const hasUnreadMessages = (room: ListedRoom): boolean => !room.role || (chat.unreadOf(room) > 0 && !notifications.isMuted(room.id));
+
+export const isUnread = (room: ListedRoom): boolean => hasUnreadMessages(room) || chat.unreadThreadsIn(room) > 0;
+
+/** Marks rooms and their threads as read. Messages that arrive meanwhile stay unread. */
+export async function markRead(rooms: readonly ListedRoom[]): Promise<void> {
+  const threads = chat.threads.followed?.filter(({ room, unread }) => unread > 0 && rooms.some(({ id }) => id === room)) ?? [];
+  for (const { id } of rooms) settings.mark(id, undefined);
+  for (const [at, { id, head }] of rooms.filter(({ role, unread }) => role && unread > 0).entries()) {
+    if (at > 0 && at % MARKS_PER_SECOND === 0) await new Promise((resolve) => setTimeout(resolve, 1_000));
+    chat.rookery.markRead(id, head);
+  }
+  for (const { room, root, last } of threads) await chat.threads.markRead(room, root.seq, last.seq);
+}
+
+export function markAllRead(): void {
+  // Before the start, the list is a copy of the last visit, and the SDK has no rooms to mark.
+  if (chat.started) markRead(chat.rooms).then(() => chat.tell(words.markedAllRead), chat.tellError);
+}

@@ -1,0 +1,102 @@
+/** The texts of the application, and times, in the user's language. */
+import { en, type Texts } from "../../texts/en.js";
+import { daysBefore, midnight } from "../time/calendar.js";
+import { isEmbedded } from "../page/host.js";
+import { ownName } from "../page/place.js";
+import { openCache } from "../storage/storage.js";
+
+/** The languages of the texts. Others than English are loaded when they are chosen. */
+export const LANGUAGES: Record<string, { name: string; load: () => Promise<Texts> }> = {
+  en: { name: "English", load: () => Promise.resolve(en) },
+  de: { name: "Deutsch", load: () => import("../../texts/de.js").then(({ de }) => de) },
+};
+
+/** Where the service worker finds the language of its notifications. */
+const FOR_WORKER = ownName("rookery.language");
+
+class Language {
+  code = $state("en");
+  /** Of dates and numbers: the browser's, if it fits the texts. */
+  locale = $state<string | undefined>(undefined);
+  texts = $state.raw<Texts>(en);
+  #wanted = "";
+
+  /** Changes the language; without `wanted`, to the first one of the browser that there are texts in. */
+  async choose(wanted: string): Promise<void> {
+    this.#wanted = wanted;
+    const codes = navigator.languages.map((locale) => locale.slice(0, 2).toLowerCase());
+    const code = [wanted, ...codes].find((one) => Object.hasOwn(LANGUAGES, one)) ?? "en";
+    // Without a connection, the texts may be missing: then it stays as it is.
+    const texts = await LANGUAGES[code]!.load().catch(() => null);
+    if (!texts || wanted !== this.#wanted) return;
+    this.code = code;
+    this.texts = texts;
+    this.locale = navigator.languages.find((locale) => locale.toLowerCase().startsWith(code)) ?? code;
+    if (isEmbedded) return;
+    document.documentElement.lang = code;
+    void openCache(FOR_WORKER).then((cache) => cache?.put("/language", new Response(code))).catch(() => {});
+  }
+}
+
+export const language = new Language();
+
+/** The texts: `t.save`. Components that use one are rendered again when the language changes. */
+export const t: Texts = new Proxy(en, { get: (_, name) => language.texts[name as keyof Texts] });
+
+/** As `t`, for texts that are loaded with the code that shows them. English stands in for a language that they lack. */
+export const inLanguage = <T extends object>(all: { en: T } & Record<string, T>): T =>
+  new Proxy(all.en, { get: (_, name) => (all[language.code] ?? all.en)[name as keyof T] });
+
+const FORMATS = {
+  time: { hour: "numeric", minute: "2-digit" },
+  weekday: { weekday: "long", day: "numeric", month: "long" },
+  fullDay: { weekday: "long", day: "numeric", month: "long", year: "numeric" },
+  shortDay: { day: "numeric", month: "short" },
+  moment: { dateStyle: "medium", timeStyle: "short" },
+  wholeMoment: { dateStyle: "full", timeStyle: "medium" },
+} satisfies Record<string, Intl.DateTimeFormatOptions>;
+
+/** Formats are slow to make, and each message needs some. */
+const made = new Map<string, Intl.DateTimeFormat>();
+
+function format(name: keyof typeof FORMATS): Intl.DateTimeFormat {
+  const key = `${language.locale} ${name}`;
+  const known = made.get(key) ?? new Intl.DateTimeFormat(language.locale, FORMATS[name]);
+  made.set(key, known);
+  return known;
+}
+
+export const clockTime = (at: number): string => format("time").format(at);
+/** Without "AM" or "PM", where there is little room. */
+export const bareTime = (at: number): string =>
+  format("time").formatToParts(at).filter((part) => part.type !== "dayPeriod").map((part) => part.value).join("").trim();
+export const moment = (at: number): string => format("moment").format(at);
+export const wholeMoment = (at: number): string => format("wholeMoment").format(at);
+
+/** The present day. Changes at midnight, and after the computer has slept. */
+class Today {
+  now = $state(Date.now());
+
+  constructor() {
+    const turn = () => {
+      if (midnight(Date.now()) !== midnight(this.now)) this.now = Date.now();
+      setTimeout(turn, Math.min(midnight(Date.now(), 1) - Date.now() + 50, 3_600_000));
+    };
+    turn();
+    document.addEventListener("visibilitychange", () => {
+      if (midnight(Date.now()) !== midnight(this.now)) this.now = Date.now();
+    });
+  }
+}
+const today = new Today();
+
+/** "Today", "Yesterday", or the date. */
+export function dayName(at: number): string {
+  const days = daysBefore(at, today.now);
+  if (days === 0) return t.today;
+  if (days === 1) return t.yesterday;
+  return format(days < 300 ? "weekday" : "fullDay").format(at);
+}
+
+/** For lists: the time if it was today, otherwise the date. */
+export const shortMoment = (at: number): string => (daysBefore(at, today.now) === 0 ? clockTime(at) : format("shortDay").format(at));

@@ -1,0 +1,418 @@
+/** The lines of the message list. They are kept up to date entry by entry, so that a message costs the same in a long list. */
+import {
+  filesOf, isChange, isMessage, isOnlyInThread, mentionsOf, MessageFold, OPERATOR, textOf, threadOf, type Body, type Entry, type FileInfo,
+  type FoldedReaction, type Hole, type Id, type MembershipChange, type Mentions, type PendingMessage, type Role, type RoomChange, type Seq,
+} from "@rookery/sdk";
+import { midnight } from "../time/calendar.js";
+import { appearanceOf } from "../messages/cards.js";
+import type { Shown } from "./past.js";
+
+/** Messages of one author share a heading for this long, and up to this many: so every screen shows who writes. */
+const TOGETHER_MS = 5 * 60_000;
+const TOGETHER_MOST = 12;
+/** Longest reaction. The longest emoji, two people with skin tones, has 15 UTF-16 units. */
+const REACTION_UNITS = 32;
+
+export interface Reaction {
+  emoji: string;
+  users: Id[];
+}
+
+export interface MessageLine {
+  type: "message";
+  key: string;
+  /** Without its changes. */
+  entry: Entry;
+  seq: Seq;
+  at: number;
+  from: Id;
+  /** That of its last edit, unchecked. */
+  body: Body;
+  text: string;
+  files: readonly FileInfo[];
+  mentions: Mentions;
+  masked: "deleted" | "erased" | null;
+  isEdited: boolean;
+  /** What it said before as far as that is loaded, oldest first, each with the time when it was written. */
+  versions: readonly { at: number; text: string; files: readonly FileInfo[] }[];
+  /** Whether it begins a group, and so shows author and time. */
+  heading: boolean;
+  reactions: readonly Reaction[];
+  replyTo: Seq | null;
+  /** The first message of the thread that it belongs to. */
+  root: Seq | null;
+  /** The thread that it begins, as far as its replies are loaded. */
+  thread: { replies: number; at: number } | null;
+}
+
+export interface PendingLine {
+  type: "pending";
+  key: string;
+  heading: boolean;
+  text: string;
+  files: readonly FileInfo[];
+  pending: PendingMessage;
+}
+
+/** Events that follow each other share a line, except those that members must not overlook. */
+export interface EventsLine {
+  type: "events";
+  key: string;
+  events: readonly RoomEvent[];
+}
+
+export interface RoomEvent {
+  seq: Seq;
+  at: number;
+  from: Id;
+  what: Happening;
+}
+
+export interface DayLine {
+  type: "day";
+  key: string;
+  at: number;
+}
+
+export type Line =
+  | MessageLine
+  | PendingLine
+  | EventsLine
+  /** The top of the list: the beginning of the room, or older messages that are being loaded. */
+  | { type: "top"; key: string; beginning: boolean }
+  | DayLine
+  /** Between the first message of a thread and its replies. */
+  | { type: "replies"; key: string }
+  | { type: "new"; key: string }
+  | { type: "hole"; key: string; hole: Hole };
+
+/** An event in a room other than a message. */
+export type Happening =
+  | { type: "membership"; change: MembershipChange["change"]; user: Id; role?: Role | undefined; authority?: "administrator" | "operator" }
+  | { type: "created" }
+  | { type: "deleted" }
+  | { type: "archived"; isArchived: boolean }
+  | { type: "renamed"; name: string }
+  | { type: "topic"; topic: string }
+  | { type: "pin"; seq: Seq; isPinned: boolean }
+  | { type: "reason"; reason: string }
+  | { type: "remark"; text(): string; hidesMessage: boolean }
+  | { type: "settings" };
+
+export interface LineOptions {
+  me: Id;
+  /** Entries that are marked as new; null for none. */
+  unread: { after: Seq; upto: Seq } | null;
+  /** In a direct room, its creation and the joins of its two members are not shown. */
+  direct: boolean;
+  /** In a group conversation, who is in it before the first message is not shown: its beginning names everybody. */
+  group?: boolean;
+  /** A backend manages the room. How it was set up is not shown, nor changes of its data, nor messages that have only data. */
+  isManaged?: boolean;
+  /** Replies in threads are shown among the other messages. */
+  isFlat?: boolean;
+  /** Shows the thread that begins with this message: its entries without those of the room. They are not consecutive. */
+  thread?: Seq | undefined;
+  /** What there is to say about an entry of an encrypted room. */
+  remarkOn?: ((entry: Entry) => RoomEvent | undefined) | undefined;
+}
+
+/** Messages by one author under one heading. */
+interface Group {
+  from: Id;
+  /** The name and picture that a bot has chosen. */
+  appearance: string;
+  since: number;
+  size: number;
+}
+
+/** See the top of this file. */
+export class Lines {
+  readonly list: Line[] = [];
+  /** Whether the newest message is left out until its key comes. */
+  awaitsKey = false;
+  /** The entries that this device can't read. They are replaced when their keys come. */
+  #sealed: Entry[] = [];
+  #options: LineOptions;
+  #base: Seq = -1;
+  #entries: readonly Entry[] = [];
+  #hole: Hole | null = null;
+  #hasOlder = false;
+  #fold = new MessageFold();
+  /** Positions of the messages in `list`. */
+  #places = new Map<Seq, number>();
+  /** Replies that are in threads, by their first messages. */
+  #threads = new Map<Seq, Seq>();
+  /** Deleted messages have no line, unless a thread hangs on them. That is known only while all newer entries are loaded. */
+  #hidesDeleted = false;
+  #hidden = new Set<Seq | null>();
+  #roots = new Set<Seq | null>();
+  #group: Group | null = null;
+  #day = { from: 0, upto: 0 };
+  #marked = false;
+  /** The first line that the current update has changed. */
+  #changed = 0;
+
+  constructor(options: LineOptions) {
+    this.#options = options;
+  }
+
+  /** Applies what is shown now. Returns the first line that is not as it was; the number of lines, if none has changed. */
+  update(shown: Shown, options: LineOptions = this.#options): number {
+    this.#changed = this.list.length;
+    const known = this.#entries.length;
+    const hidesDeleted = !!options.thread || !shown.hasNewer;
+    const grows = shown.base === this.#base && shown.hasOlder === this.#hasOlder && !shown.hole && !this.#hole && sameOptions(options, this.#options) && known > 0
+      && shown.entries.length >= known && shown.entries[known - 1]!.seq === this.#entries[known - 1]!.seq
+      && hidesDeleted === this.#hidesDeleted && !shown.entries.slice(known).some((entry) => this.#addsOrRemovesEarlierLine(entry))
+      && (options.thread ? this.#entries.every((entry, at) => shown.entries[at] === entry) : this.#sealed.every((entry) => shown.entries[entry.seq - shown.base - 1] === entry));
+    [this.#options, this.#hidesDeleted] = [options, hidesDeleted];
+    if (!grows) this.#begin(!shown.hasOlder);
+    this.#append(shown.entries.slice(grows ? known : 0));
+    if (shown.hole) {
+      this.#push({ type: "hole", key: "hole", hole: shown.hole });
+      this.#append(shown.ahead);
+    }
+    [this.#base, this.#entries, this.#hole, this.#hasOlder] = [shown.base, shown.entries, shown.hole, shown.hasOlder];
+    return this.#changed;
+  }
+
+  /** The last entry before which nothing is missing. */
+  get end(): Seq {
+    return this.#entries.at(-1)?.seq ?? this.#base;
+  }
+
+  /** The line with which the day of the line at this position begins. */
+  dayOf(position: number): DayLine | undefined {
+    for (let at = position; at >= 0; at--) {
+      const line = this.list[at];
+      if (line?.type === "day") return line;
+    }
+    return undefined;
+  }
+
+  message(seq: Seq): MessageLine | undefined {
+    const place = this.#places.get(seq);
+    return place === undefined ? undefined : (this.list[place] as MessageLine);
+  }
+
+  messages(): MessageLine[] {
+    return this.list.filter((line) => line.type === "message");
+  }
+
+  /** The lines of messages that are on their way. They are not part of `list`. */
+  pending(pending: readonly PendingMessage[]): PendingLine[] {
+    let group = this.#group && { ...this.#group };
+    const isShown = (item: PendingMessage) => isMessage(item) || item.state === "failed" || item.state === "unknown";
+    return pending.filter(isShown).map((item) => {
+      const next = join(group, { from: this.#options.me, at: item.createdAt });
+      const heading = next !== group;
+      group = next;
+      return { type: "pending", key: `p${item.local}`, heading, text: textOf(item) || emojiOf(item), files: filesOf(item), pending: item };
+    });
+  }
+
+  #addsOrRemovesEarlierLine(entry: Entry): boolean {
+    return entry.kind === "deletion" || this.#hidden.has(threadOf(entry)) || (entry.kind === "edit" && this.#hidden.has(entry.target!));
+  }
+
+  #begin(beginning: boolean): void {
+    this.list.length = 0;
+    this.list.push({ type: "top", key: "top", beginning });
+    this.#sealed = [];
+    this.#places.clear();
+    this.#threads.clear();
+    this.#hidden.clear();
+    this.#roots.clear();
+    this.#fold = new MessageFold();
+    this.#group = null;
+    this.#day = { from: 0, upto: 0 };
+    this.#marked = false;
+    this.#changed = 0;
+  }
+
+  #push(line: Line): void {
+    if (line.type === "message") this.#places.set(line.seq, this.list.length);
+    else this.#group = null;
+    this.#changed = Math.min(this.#changed, this.list.length);
+    this.list.push(line);
+  }
+
+  /** Changes come first, so that each message is folded once, however many it has. */
+  #append(entries: readonly Entry[]): void {
+    for (const entry of entries) {
+      this.#fold.add(entry);
+      this.#roots.add(threadOf(entry));
+    }
+    const changed = new Set(entries.filter(isChange).map(({ target }) => target));
+    for (const seq of changed) this.#amend(seq, (line) => ({ ...line, ...this.#content(line.entry) }));
+    for (const entry of entries) this.#add(entry);
+  }
+
+  #content(entry: Entry): Pick<MessageLine, "body" | "text" | "files" | "masked" | "isEdited" | "versions" | "reactions"> {
+    const { body, text, files, masked, edited, versions, reactions } = this.#fold.of(entry);
+    return {
+      body, text, files, masked, isEdited: edited, reactions: masked ? [] : shownReactions(reactions),
+      versions: versions.map((version) => ({ at: version.at, text: textOf(version), files: filesOf(version) })),
+    };
+  }
+
+  #add(entry: Entry): void {
+    const remark = this.#options.remarkOn?.(entry);
+    if (remark) this.#happen(remark);
+    if (isMessage(entry)) this.awaitsKey = entry.encryption === "waiting";
+    if (entry.sealed) return void this.#sealed.push(entry);
+    if (isMessage(entry)) return this.#isElsewhere(entry) ? undefined : this.#say(entry);
+    if (entry.kind === "deletion") {
+      this.#count(this.#threads.get(entry.target!), -1);
+      this.#threads.delete(entry.target!);
+    }
+    const what = happening(entry);
+    const { direct, group, isManaged } = this.#options;
+    if (isManaged && what && !isByAdministrator(what) && (what.type === "settings" || this.#places.size === 0)) return;
+    const isExpected = direct ? what && isSetUp(what) : group && this.#places.size === 0 && what && (isSetUp(what) || isInvitation(what));
+    if (what && (!isExpected || isByAdministrator(what))) this.#happen({ seq: entry.seq, at: entry.at, from: entry.from, what });
+  }
+
+  /** Counts a reply in its thread. Returns whether the room does not show it. */
+  #isElsewhere(entry: Entry): boolean {
+    if (this.#options.thread || this.#options.isFlat) return false;
+    const root = threadOf(entry);
+    // A deleted reply does not say where it was.
+    if (root === null) return !!entry.masked && entry.kind === "reply" && !!this.message(entry.target!)?.thread;
+    this.#threads.set(entry.seq, root);
+    this.#count(root, 1, entry.at);
+    return isOnlyInThread(entry);
+  }
+
+  #count(root: Seq | undefined, by: number, at?: number): void {
+    this.#amend(root, (line) => {
+      const replies = (line.thread?.replies ?? 0) + by;
+      return { ...line, thread: replies > 0 ? { replies, at: at ?? line.thread!.at } : null };
+    });
+  }
+
+  #say(entry: Entry): void {
+    const content = this.#content(entry);
+    const isRoot = this.#roots.has(entry.seq) || entry.seq === this.#options.thread;
+    if (content.masked === "deleted" && this.#hidesDeleted && !isRoot) return void this.#hidden.add(entry.seq);
+    const hasOnlyData = !content.masked && !content.text && !content.files.length && !content.body["cards"];
+    if (this.#options.isManaged && hasOnlyData && !isRoot) return void this.#hidden.add(entry.seq);
+    this.#date(entry.seq, entry.at);
+    const { unread, me } = this.#options;
+    if (!this.#marked && unread && entry.seq > unread.after && entry.seq <= unread.upto && entry.from !== me && entry.seq !== this.#options.thread) {
+      this.#push({ type: "new", key: "new" });
+      this.#marked = true;
+    }
+    const group = join(this.#group, entry);
+    const heading = group !== this.#group;
+    this.#group = group;
+    this.#push({
+      type: "message", key: `e${entry.seq}`, entry, seq: entry.seq, at: entry.at, from: entry.from, ...content, mentions: mentionsOf(entry),
+      heading, replyTo: entry.kind === "reply" && !this.#options.thread ? (entry.target ?? null) : null, root: threadOf(entry), thread: null,
+    });
+    if (entry.seq === this.#options.thread) this.#push({ type: "replies", key: "replies" });
+  }
+
+  #happen(event: RoomEvent): void {
+    this.#date(event.seq, event.at);
+    const last = this.list.at(-1);
+    const isShared = last?.type === "events" && !isByAdministrator(event.what) && !isByAdministrator(last.events[0]!.what);
+    if (!isShared) return this.#push({ type: "events", key: `e${event.seq}`, events: [event] });
+    this.#changed = Math.min(this.#changed, this.list.length - 1);
+    this.list[this.list.length - 1] = { ...last, events: [...last.events, event] };
+  }
+
+  /** Begins a new day, if this is one. */
+  #date(seq: Seq, at: number): void {
+    if (at >= this.#day.from && at < this.#day.upto) return;
+    this.#day = { from: midnight(at), upto: midnight(at, 1) };
+    // Named after the entry: the clocks of two servers may differ, so that a day can come twice.
+    this.#push({ type: "day", key: `d${seq}`, at });
+  }
+
+  #amend(seq: Seq | undefined, make: (line: MessageLine) => MessageLine): void {
+    const place = seq === undefined ? undefined : this.#places.get(seq);
+    if (place === undefined) return;
+    this.list[place] = make(this.list[place] as MessageLine);
+    this.#changed = Math.min(this.#changed, place);
+  }
+}
+
+/** New ones come last, so that the others stay in their places. Of the forms of an emoji, the longest has the colours. */
+function shownReactions(reactions: FoldedReaction[]): Reaction[] {
+  return reactions
+    .sort((a, b) => a.since - b.since)
+    .map(({ forms, users }) => ({ emoji: [...forms].reduce((a, b) => (a.length > b.length ? a : b)), users: [...users] }))
+    .filter(({ emoji }) => emoji && emoji.length <= REACTION_UNITS);
+}
+
+const sameOptions = (a: LineOptions, b: LineOptions): boolean =>
+  a.me === b.me && a.direct === b.direct && a.group === b.group && a.isManaged === b.isManaged && a.remarkOn === b.remarkOn
+  && a.unread?.after === b.unread?.after && a.unread?.upto === b.unread?.upto;
+
+/** The group that a message belongs to: the one before, or a new one. */
+function join(group: Group | null, next: Pick<Entry, "from" | "at" | "body">): Group {
+  const appearance = appearanceOf(next.body);
+  const fits = group !== null && group.from === next.from && group.appearance === appearance && next.at - group.since < TOGETHER_MS && group.size < TOGETHER_MOST;
+  if (!fits) return { from: next.from, appearance, since: next.at, size: 1 };
+  group.size += 1;
+  return group;
+}
+
+/** What a reaction that was not sent shows. */
+function emojiOf(item: PendingMessage): string {
+  const emoji = item.body?.["emoji"];
+  return typeof emoji === "string" ? emoji : "";
+}
+
+/**
+ * What the user wants to write next. `text` is what it begins with, if that is not the text of the edited message; `files`, if it begins
+ * with some.
+ */
+export type Intent = ({ type: "new" } | { type: "reply" | "edit"; line: MessageLine }) & { text?: string; files?: readonly File[] };
+
+/** How a message that was not sent can be written again; null if that is impossible. */
+export function intentOf({ pending, text }: PendingLine, message: (seq: Seq) => MessageLine | undefined): Intent | null {
+  const { kind, target } = pending;
+  if (kind === "message") return { type: "new", text };
+  if (kind !== "reply" && kind !== "edit") return null;
+  const line = target === undefined ? undefined : message(target);
+  return line ? { type: kind as "reply" | "edit", line, text } : null;
+}
+
+/** Whether an administrator of the server has changed the room's members, for which they need no rights in the room. */
+export const isByAdministrator = (what: Happening): boolean => what.type === "membership" && !!what.authority;
+
+const isSetUp = (what: Happening): boolean => what.type === "created" || (what.type === "membership" && what.change === "joined");
+const isInvitation = (what: Happening): boolean => what.type === "membership" && what.change === "invited";
+
+function happening(entry: Entry): Happening | null {
+  if (entry.kind === "membership" && entry.body) {
+    const { user, change, role, by_administrator } = entry.body as unknown as MembershipChange;
+    return { type: "membership", user, change, role, ...(by_administrator && { authority: entry.from === OPERATOR ? "operator" : "administrator" }) };
+  }
+  if (entry.kind === "pins" && entry.body) {
+    const { pins, changed } = entry.body;
+    return Array.isArray(pins) && typeof changed === "number" && changed > 0 ? { type: "pin", seq: changed, isPinned: pins.includes(changed) } : null;
+  }
+  if (entry.kind === "ban_reason") {
+    const reason = entry.body?.["reason"];
+    return typeof reason === "string" ? { type: "reason", reason } : null;
+  }
+  if (entry.kind !== "room" || !entry.body) return null;
+  const change = entry.body as RoomChange;
+  if (change.created) return { type: "created" };
+  if (change.deleted) return { type: "deleted" };
+  if (change.archived !== undefined) return { type: "archived", isArchived: change.archived };
+  if (change.name !== undefined) return { type: "renamed", name: change.name };
+  if (change.topic !== undefined) return { type: "topic", topic: change.topic };
+  return { type: "settings" };
+}
+
+/** Splits the sentence about an event into what stands before, in and after the text that a user has written for it. */
+export function splitSentence(sentence: string, what: Happening): [before: string, written: string, after: string] {
+  const written = what.type === "renamed" ? what.name : what.type === "topic" ? what.topic : what.type === "reason" ? what.reason : "";
+  const at = written ? sentence.lastIndexOf(written) : -1;
+  return at < 0 ? [sentence, "", ""] : [sentence.slice(0, at), written, sentence.slice(at + written.length)];
+}

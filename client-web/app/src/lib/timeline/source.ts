@@ -1,0 +1,107 @@
+/** Where a message list gets its entries and its read mark: from a room, or from a thread (`lib/threads/threadsource.svelte.ts`). */
+import type { ListedRoom, Seq, Timeline } from "@rookery/sdk";
+import { chat } from "../chat.svelte.js";
+import { firstSince } from "./dates.js";
+import type { RoomLog } from "./log.svelte.js";
+import type { Shown } from "./past.js";
+import { roomHref } from "../navigation/route.svelte.js";
+
+/** The entries after `after`, up to `upto`. */
+export interface Unread {
+  after: Seq;
+  upto: Seq;
+}
+
+/** All properties are reactive. The methods that load don't reject, except `firstSince`: they set `failed`. */
+export interface Source {
+  /** Names the room or thread in the browser's storage. */
+  readonly key: string;
+  readonly shown: Shown;
+  /** No entry is newer than this. */
+  readonly head: Seq;
+  /** Whether entries exist after the shown ones. */
+  readonly continues: boolean;
+  /** Whether new entries arrive, and `head` is current. */
+  readonly live: boolean;
+  readonly readSeq: Seq;
+  readonly unreadCount: number;
+  /** The last page could not be loaded. */
+  failed: boolean;
+  href(seq?: Seq): string;
+  /** What is known to be unread before anything is loaded. Removes the user's own mark. */
+  takeUnread(): Unread | null;
+  /** Loads enough to compare `readSeq` with the entries. Returns the newest one that may be unread. */
+  begin(): Promise<Seq>;
+  /** Loads the entries around a message, or the newest ones, unless they are shown already. */
+  open(target: Seq | "end"): Promise<void>;
+  older(): Promise<void>;
+  newer(): Promise<void>;
+  /** The first entry that was written at or after a time; null if all are older. */
+  firstSince(time: number): Promise<Seq | null>;
+  markRead(seq: Seq): void;
+  /** Shows everything after an entry as unread until the list is opened again. */
+  markUnread(after: Seq): void;
+}
+
+/** The entries of a room. */
+export class RoomSource implements Source {
+  readonly key: string;
+  readonly #log: RoomLog;
+
+  constructor(private readonly room: () => ListedRoom, private readonly timeline: () => Timeline) {
+    this.key = room().id;
+    this.#log = chat.log(this.key);
+  }
+
+  get shown(): Shown {
+    return this.#log.shown(this.timeline());
+  }
+
+  get head(): Seq {
+    return Math.max(this.room().head, this.timeline().head);
+  }
+
+  /** A room that is being opened ends where it did at the last visit, until the rest has come. */
+  get continues(): boolean {
+    const { base, entries, hasNewer } = this.shown;
+    return hasNewer || base + entries.length < this.head;
+  }
+
+  get live(): boolean {
+    return this.timeline().live;
+  }
+
+  get readSeq(): Seq {
+    return this.room().read_seq;
+  }
+
+  get unreadCount(): number {
+    return this.room().unread;
+  }
+
+  get failed(): boolean {
+    return this.#log.failed;
+  }
+
+  set failed(failed: boolean) {
+    this.#log.failed = failed;
+  }
+
+  href = (seq?: Seq): string => roomHref(this.key, seq);
+  takeUnread = (): Unread | null => chat.unreadIn(this.room());
+  open = (target: Seq | "end"): Promise<void> => this.#log.open(target);
+  older = (): Promise<void> => this.#log.older();
+  newer = (): Promise<void> => this.#log.newer();
+  markRead = (seq: Seq): void => chat.rookery.markRead(this.key, seq);
+  markUnread = (after: Seq): void => chat.markUnread(this.key, after);
+
+  async begin(): Promise<Seq> {
+    await this.open("end");
+    const { base, entries } = this.#log.shown(chat.rookery.timeline(this.key));
+    return base + entries.length;
+  }
+
+  firstSince(time: number): Promise<Seq | null> {
+    return firstSince(time, this.shown.entries, (from, limit) => chat.rookery.rest.entries(this.key, from, limit));
+  }
+}
