@@ -3,16 +3,16 @@
  * which the account has handled the room, and at most one answer of the account to each entry. So the position may lag behind, and
  * any request may be repeated.
  */
-import { backoff, BACKOFF_MAX_MS } from "./backoff.js";
-import { isMessage, textOf } from "./bodies.js";
-import { defined } from "./defined.js";
-import type { EntriesGap } from "./entries.js";
-import { mentionsOf } from "./mentions.js";
-import { Refusal } from "./refusal.js";
+import { backoff, BACKOFF_MAX_MS } from "./connection/backoff.js";
+import { isMessage, textOf } from "./protocol/bodies.js";
+import { defined } from "./runtime/defined.js";
+import type { EntriesGap } from "./messages/entries.js";
+import { mentionsOf } from "./protocol/mentions.js";
+import { Refusal } from "./protocol/refusal.js";
 import type { Rookery } from "./rookery.js";
-import { byteLength, refusalOf, wellFormed } from "./sendable.js";
-import { inThread, threadOf } from "./threads.js";
-import { DEFAULT_LIMITS, type Body, type Entry, type Id, type Kind, type Seq } from "./wire.js";
+import { byteLength, refusalOf, wellFormed } from "./sending/sendable.js";
+import { inThread, threadOf } from "./protocol/threads.js";
+import { DEFAULT_LIMITS, type Body, type Entry, type Id, type Kind, type Seq } from "./protocol/wire.js";
 
 /** The position is saved after so many messages: at most these are handled again after a crash. */
 const SAVE_MESSAGES = 20;

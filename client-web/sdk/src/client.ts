@@ -1,17 +1,17 @@
 /** The client as its own parts see it. They depend on this interface instead of the class in `rookery.ts`, which imports them. */
-import type { Auth } from "./auth.js";
-import type { LiveSession, SignedOutReason } from "./authtypes.js";
-import type { Connection, ConnectionState } from "./connection.js";
-import type { Emitter } from "./emitter.js";
-import type { Message } from "./messages.js";
-import type { PendingMessage } from "./pendinglist.js";
+import type { Auth } from "./auth/auth.js";
+import type { LiveSession, SignedOutReason } from "./auth/authtypes.js";
+import type { Connection, ConnectionState } from "./connection/connection.js";
+import type { Emitter } from "./runtime/emitter.js";
+import type { Message } from "./messages/messages.js";
+import type { PendingMessage } from "./sending/pendinglist.js";
 import type { People } from "./people.js";
-import type { MyRoom } from "./resources.js";
-import type { Rest } from "./rest.js";
-import type { ListedRoom } from "./roomlist.js";
-import type { Timeline } from "./timeline.js";
-import type { Timelines } from "./timelines.js";
-import type { Entry, ErrorCode, Id, PresenceStatus, Seq, ThreadHead } from "./wire.js";
+import type { MyRoom } from "./rest/resources.js";
+import type { Rest } from "./rest/rest.js";
+import type { ListedRoom } from "./rooms/roomlist.js";
+import type { Timeline } from "./messages/timeline.js";
+import type { Timelines } from "./messages/timelines.js";
+import type { Entry, ErrorCode, Id, PresenceStatus, Seq, ThreadHead } from "./protocol/wire.js";
 
 export interface RookeryEvents {
   /** `retryAt`: the time of day of the next attempt, by the local clock. */

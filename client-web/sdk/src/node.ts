@@ -1,7 +1,7 @@
 /** The entry of the package in Node. It adds what old versions lack: `WebSocket` before Node 22, and `crypto` before Node 19. */
 import { randomBytes } from "node:crypto";
-import { NodeSocket } from "./nodesocket.js";
-import type { Platform } from "./platform.js";
+import { NodeSocket } from "./runtime/nodesocket.js";
+import type { Platform } from "./runtime/platform.js";
 import { Rookery as Client, type RookeryOptions } from "./rookery.js";
 
 export * from "./index.js";

@@ -1,13 +1,13 @@
 /** Profiles, presence and typing of other users. */
-import type { Connection } from "./connection.js";
-import { defined } from "./defined.js";
-import { Emitter } from "./emitter.js";
-import type { Platform } from "./platform.js";
-import { Refreshes } from "./refreshes.js";
-import type { Profile } from "./resources.js";
-import type { Rest } from "./rest.js";
-import { isEqual, snapshots } from "./snapshots.js";
-import type { Id, ServerFrame, UserPresence } from "./wire.js";
+import type { Connection } from "./connection/connection.js";
+import { defined } from "./runtime/defined.js";
+import { Emitter } from "./runtime/emitter.js";
+import type { Platform } from "./runtime/platform.js";
+import { Refreshes } from "./rooms/refreshes.js";
+import type { Profile } from "./rest/resources.js";
+import type { Rest } from "./rest/rest.js";
+import { isEqual, snapshots } from "./runtime/snapshots.js";
+import type { Id, ServerFrame, UserPresence } from "./protocol/wire.js";
 
 /** How long somebody counts as typing: the server does not say when they stop. */
 export const TYPING_MS = 5_000;

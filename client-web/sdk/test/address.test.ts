@@ -1,7 +1,7 @@
 /** Addresses of servers that have a host for themselves, or are under a path. */
 import { expect, test } from "vitest";
-import { namespace, serverUrl, socketUrl } from "../src/address.js";
-import { advisedUrl } from "../src/advice.js";
+import { namespace, serverUrl, socketUrl } from "../src/connection/address.js";
+import { advisedUrl } from "../src/connection/advice.js";
 
 test.each([
   ["https://chat.example", "wss://chat.example/v1/socket", "/v1/socket"],

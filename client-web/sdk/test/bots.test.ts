@@ -1,7 +1,7 @@
 /** What programs without a user need: rates, the loop over entries, and waits that end. Against a fake server. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { Rookery, type EntriesGap, type EntriesOptions, type Rate, type Refusal } from "@rookery/sdk";
-import { QUEUE_FRAMES } from "../src/pacer.js";
+import { QUEUE_FRAMES } from "../src/connection/pacer.js";
 import { id, settle, World, type FakeRoom } from "./fake.js";
 
 let world: World;

@@ -32,6 +32,6 @@ test("the SDK's files have no import cycles", () => {
 });
 
 test("a cycle through a type-only import is found", () => {
-  const graph = importGraph().set("wire.ts", ["threads.ts"]);
-  expect(cyclesIn(graph).join()).toContain("threads.ts → wire.ts");
+  const graph = importGraph().set("protocol/wire.ts", ["protocol/threads.ts"]);
+  expect(cyclesIn(graph).join()).toContain("protocol/threads.ts → protocol/wire.ts");
 });

@@ -1,6 +1,6 @@
 /** A world that tests decide: a clock that stands still, and a small server that obeys the protocol's rules for rooms. */
 import { decodeClient, LocalLocks, MemoryStore, Rookery, type Body, type ClientFrame, type Entry, type MyRoom, type Platform, type Profile, type Rates, type SendFrame, type ServerFrame, type Socket } from "@rookery/sdk";
-import { DEFAULT_LIMITS } from "../src/wire.js";
+import { DEFAULT_LIMITS } from "../src/protocol/wire.js";
 
 export const id = (name: string): string => Array.from(name, (c) => c.charCodeAt(0).toString(16)).join("").padStart(32, "0").slice(-32);
 

@@ -1,7 +1,7 @@
 /** Messages with files, against a fake server in a world whose time the tests move. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { filesOf, type Rookery } from "@rookery/sdk";
-import { IN_ORDER_BYTES } from "../src/outbox.js";
+import { IN_ORDER_BYTES } from "../src/sending/outbox.js";
 import { FakeFiles } from "./fakefiles.js";
 import { id, World, type FakeRoom } from "./fake.js";
 

@@ -1,9 +1,9 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { describe, expect, test } from "vitest";
 import { decodeClient, decodeServer } from "@rookery/sdk";
-import { ERROR_CODES, TRANSIENT_CODES } from "../src/wire.js";
-import { comeBack } from "../src/close.js";
-import { CLIENT_SHAPES, SERVER_SHAPES } from "../src/decode.js";
+import { ERROR_CODES, TRANSIENT_CODES } from "../src/protocol/wire.js";
+import { comeBack } from "../src/protocol/close.js";
+import { CLIENT_SHAPES, SERVER_SHAPES } from "../src/protocol/decode.js";
 
 const folder = new URL("../../../protocol/fixtures/", import.meta.url);
 const read = (side: string) =>

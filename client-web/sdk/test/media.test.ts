@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { sunrise } from "../../demo/pictures.js";
 import { cleanMovie } from "../src/encryption/movie.js";
 import { thumbHash } from "../src/encryption/thumbhash.js";
-import { pictureHeader } from "../src/pictureheader.js";
+import { pictureHeader } from "../src/files/pictureheader.js";
 
 type Piece = string | number[] | Buffer;
 const joined = (...pieces: Piece[]): Buffer => Buffer.concat(pieces.map((piece) => (typeof piece === "string" ? Buffer.from(piece, "latin1") : Buffer.from(piece))));

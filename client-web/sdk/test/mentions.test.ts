@@ -1,7 +1,7 @@
 /** Whom messages mention, and which messages are news: the functions, and the client against the fake server. */
 import { beforeEach, expect, test } from "vitest";
 import { isMentioned, mentionsOf, withMentions, type Rookery } from "@rookery/sdk";
-import { withCheckedMentions } from "../src/mentions.js";
+import { withCheckedMentions } from "../src/protocol/mentions.js";
 import { id, World, type FakeRoom } from "./fake.js";
 
 let world: World;

@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";
 import { expect, test } from "vitest";
-import { MESSAGE_BYTES, NodeSocket } from "../src/nodesocket.js";
+import { MESSAGE_BYTES, NodeSocket } from "../src/runtime/nodesocket.js";
 
 /** Connects to a server that answers the handshake, writes these parts one by one, and ends. */
 async function talk(parts: Uint8Array[], { status = 101, suffix = "258EAFA5-E914-47DA-95CA-C5AB0DC85B11", send = [] as string[] } = {}) {

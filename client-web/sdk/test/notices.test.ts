@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { noticeOf, NOTICES_BOT } from "../src/notices.js";
+import { noticeOf, NOTICES_BOT } from "../src/protocol/notices.js";
 
 const sent = (notice: unknown, from = NOTICES_BOT) => noticeOf({ from, body: { text: "In English", notice } });
 

@@ -1,7 +1,7 @@
 /** Where a page keeps its sign-in: in a cookie of the server, or in the page. */
 import { expect, test } from "vitest";
 import { Rookery } from "@rookery/sdk";
-import { sharesCookies, type Page } from "../src/origin.js";
+import { sharesCookies, type Page } from "../src/connection/origin.js";
 import { World } from "./fake.js";
 
 /** A page at this address, in a browser that takes no cookies for public suffixes. */

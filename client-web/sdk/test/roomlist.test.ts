@@ -1,7 +1,7 @@
 import { describe, expect, test } from "vitest";
-import { applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applySettings, inOrder, listRoom, withoutLine, type RoomMap } from "../src/roomlist.js";
-import type { MyRoom } from "../src/resources.js";
-import type { Entry } from "../src/wire.js";
+import { applyEntries, applyHeads, applyOpened, applyProfiles, applyRead, applyReadMark, applySettings, inOrder, listRoom, withoutLine, type RoomMap } from "../src/rooms/roomlist.js";
+import type { MyRoom } from "../src/rest/resources.js";
+import type { Entry } from "../src/protocol/wire.js";
 
 const [me, bob, id, other] = ["a", "b", "c", "d"].map((letter) => letter.repeat(32)) as [string, string, string, string];
 const room = (more: Partial<MyRoom> = {}): MyRoom => ({

@@ -1,5 +1,5 @@
 import { afterEach, expect, test, vi } from "vitest";
-import { Rest } from "../src/rest.js";
+import { Rest } from "../src/rest/rest.js";
 
 afterEach(() => vi.unstubAllEnvs());
 

@@ -1,8 +1,8 @@
 /** Where clients connect and when they come back, so that many of them are spread over servers and time. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { Rookery } from "@rookery/sdk";
-import { advisedUrl } from "../src/advice.js";
-import { backoff, BACKOFF_FIRST_MS, BACKOFF_MAX_MS } from "../src/backoff.js";
+import { advisedUrl } from "../src/connection/advice.js";
+import { backoff, BACKOFF_FIRST_MS, BACKOFF_MAX_MS } from "../src/connection/backoff.js";
 import { World } from "./fake.js";
 
 const OWN = "ws://test/v1/socket";

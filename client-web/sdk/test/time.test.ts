@@ -1,7 +1,7 @@
 /** Requests that hang, computers that sleep, and clocks that are set. */
 import { beforeEach, describe, expect, test } from "vitest";
 import { Rookery, type Platform } from "@rookery/sdk";
-import { steadyClock } from "../src/platform.js";
+import { steadyClock } from "../src/runtime/platform.js";
 import { settle, World } from "./fake.js";
 
 let world: World;

@@ -3,7 +3,7 @@ import { randomBytes } from "node:crypto";
 import { MemoryStore, Rookery, type FileInfo, type Id, type Platform, type RookeryOptions, type Seq } from "@rookery/sdk";
 import { afterAll, afterEach, beforeAll, expect, onTestFinished, test } from "vitest";
 import { sunrise } from "../../demo/pictures.js";
-import { NodeSocket } from "../../sdk/src/nodesocket.js";
+import { NodeSocket } from "../../sdk/src/runtime/nodesocket.js";
 import { MemoryFiles } from "../../sdk/test/fakefiles.js";
 import { enter, newDevice, registerWithKeys, type KeyDevice } from "../keyusers.js";
 import { leaked, LOCATION } from "../secrets.js";

@@ -8,7 +8,7 @@ import { answerMessages } from "@rookery/sdk/bot";
 import type { MessageVersion } from "@rookery/sdk/encryption";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { FolderKeys } from "../../sdk/src/encryption/folder.js";
-import { NodeSocket } from "../../sdk/src/nodesocket.js";
+import { NodeSocket } from "../../sdk/src/runtime/nodesocket.js";
 import { enter, keyFolder, newDevice, registerWithKeys, type KeyDevice } from "../keyusers.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { PASSWORD } from "../users.js";

@@ -1,7 +1,7 @@
 /** The server sends the entries of closed rooms in `latest` frames, so the list of rooms needs no requests. */
 import { textOf, type Id, type Kind, type Platform, type Seq } from "@rookery/sdk";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { NodeSocket } from "../../sdk/src/nodesocket.js";
+import { NodeSocket } from "../../sdk/src/runtime/nodesocket.js";
 import { enter, newDevice, registerWithKeys, type KeyDevice } from "../keyusers.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 

@@ -111,7 +111,7 @@ beforeAll(async () => {
   const generated = join(server.folder, "openapi.ts");
   const document = await (await fetch(`${server.url}/v1/openapi.json`)).text();
   writeFileSync(generated, astToString(await openapiTS(JSON.parse(document), { defaultNonNullable: false, emptyObjectsUnknown: true })));
-  const files = ["rest", "integrations", "signin/flows", "signin/setup", "signin/credentials"].map(source);
+  const files = ["rest/rest", "rest/integrations", "signin/flows", "signin/setup", "signin/credentials"].map(source);
   const options = { strict: true, target: ts.ScriptTarget.ES2022, module: ts.ModuleKind.NodeNext, types: [] };
   const program = ts.createProgram([generated, ...files], options);
   checker = program.getTypeChecker();

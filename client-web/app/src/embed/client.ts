@@ -7,7 +7,7 @@ import "./embed.css";
 import { session } from "./session.svelte.js";
 
 // The SDK loads it on demand. As a file of its own, it would share code and state with all copies of this client.
-export { decryptFile } from "../../../sdk/src/download.js";
+export { decryptFile } from "../../../sdk/src/files/download.js";
 
 /** The build replaces this name with all styles. */
 declare const ROOKERY_STYLES: string;

@@ -1,8 +1,8 @@
 /** The API of a product's backend, with one method for each route. */
-import { serverUrl } from "../address.js";
-import type { List } from "../resources.js";
-import { threadOf } from "../threads.js";
-import type { Seq } from "../wire.js";
+import { serverUrl } from "../connection/address.js";
+import type { List } from "../rest/resources.js";
+import { threadOf } from "../protocol/threads.js";
+import type { Seq } from "../protocol/wire.js";
 import { withText, withTexts } from "./events.js";
 import { idText, path } from "./ids.js";
 import { Listener, type EventHandler, type ListenOptions } from "./listener.js";

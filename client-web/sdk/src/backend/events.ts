@@ -1,5 +1,5 @@
 /** Adds `text` to events as the server sends them. */
-import { textOf } from "../bodies.js";
+import { textOf } from "../protocol/bodies.js";
 import type { BackendEvent, EventBatch } from "./types.js";
 
 export const withText = (event: BackendEvent): BackendEvent => ({ ...event, text: textOf(event) });

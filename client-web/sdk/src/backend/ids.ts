@@ -1,5 +1,5 @@
 /** The product's ids in requests and tokens. */
-import { byteLength } from "../sendable.js";
+import { byteLength } from "../sending/sendable.js";
 import type { ExternalId } from "./types.js";
 
 const MAX_BYTES = 255;

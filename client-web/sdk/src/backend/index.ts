@@ -7,8 +7,8 @@
 import { verifyRequest, type WebhookBody, type WebhookHeaders } from "./signatures.js";
 import type { EventBatch } from "./types.js";
 
-export type { DataOf, OwnData } from "../owndata.js";
-export { Refusal } from "../refusal.js";
+export type { DataOf, OwnData } from "../protocol/owndata.js";
+export { Refusal } from "../protocol/refusal.js";
 export { Backend, type BackendOptions } from "./backend.js";
 export type { EventHandler, ListenOptions, ListenProblem } from "./listener.js";
 export type { WebhookBody, WebhookHeaders } from "./signatures.js";

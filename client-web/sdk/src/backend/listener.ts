@@ -2,8 +2,8 @@
  * Follows the feed from a cursor that the server stores. The cursor moves only after a batch is handled, so no event is missed. A room
  * stores one answer for each event, so handling a batch again does no harm.
  */
-import { backoff } from "../backoff.js";
-import { Refusal } from "../refusal.js";
+import { backoff } from "../connection/backoff.js";
+import { Refusal } from "../protocol/refusal.js";
 import { isTemporary, pause, type Abortable, type BackendPlatform } from "./transport.js";
 import type { Answer, BackendEvent, EventBatch } from "./types.js";
 

@@ -1,5 +1,5 @@
 /** Signs users' tokens, and checks the signatures of webhook requests. Both are HMAC-SHA256. */
-import { Refusal } from "../refusal.js";
+import { Refusal } from "../protocol/refusal.js";
 import { withTexts } from "./events.js";
 import { idText } from "./ids.js";
 import type { EventBatch, ExternalId, TokenOptions } from "./types.js";

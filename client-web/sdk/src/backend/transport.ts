@@ -1,8 +1,8 @@
 /** Sends the backend's requests, and repeats them after temporary failures. The server makes all of them idempotent. */
-import { backoff } from "../backoff.js";
-import { within } from "../deadline.js";
-import type { Clock, Platform } from "../platform.js";
-import { readAnswer, Refusal } from "../refusal.js";
+import { backoff } from "../connection/backoff.js";
+import { within } from "../runtime/deadline.js";
+import type { Clock, Platform } from "../runtime/platform.js";
+import { readAnswer, Refusal } from "../protocol/refusal.js";
 
 /** Keeps waits below 3.2 seconds, because a user of the product may be waiting for the call. */
 const MAX_DOUBLINGS = 3;

@@ -1,6 +1,6 @@
 /** The JSON objects of the backend's API. Fields that a change leaves out keep their values. */
-import type { WithOwnData } from "../owndata.js";
-import type { Body, Id, Kind, Millis, Role, Seq } from "../wire.js";
+import type { WithOwnData } from "../protocol/owndata.js";
+import type { Body, Id, Kind, Millis, Role, Seq } from "../protocol/wire.js";
 
 /** The product's own id of a user, room or message: 1 to 255 bytes. 42 and "42" are the same; responses have the text. */
 export type ExternalId = string | number | bigint;

@@ -4,8 +4,8 @@
  * Two different contents under one key would reveal both. Therefore the hash of each chunk is noted first, and `read` returns no chunk
  * with another hash.
  */
-import type { FileEncryption } from "../fileinfo.js";
-import { isEqual } from "../snapshots.js";
+import type { FileEncryption } from "../files/fileinfo.js";
+import { isEqual } from "../runtime/snapshots.js";
 import { BATCH_CHUNKS, CHUNK_BYTES, hashOfPart, HEADER, importKey, KEY_BYTES, Part, sha256, TAG_BYTES, toBase64, type Bytes } from "./fileformat.js";
 
 export interface Plaintext {

@@ -1,6 +1,6 @@
 import type { Client } from "../client.js";
-import type { Conversations } from "../conversations.js";
-import type { Platform } from "../platform.js";
+import type { Conversations } from "../messages/conversations.js";
+import type { Platform } from "../runtime/platform.js";
 import type { KeyStorage } from "./storage.js";
 
 /** The parts of the client and of its environment that encryption uses. */

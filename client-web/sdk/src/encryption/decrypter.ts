@@ -1,10 +1,10 @@
 /** Decrypts entries, and does so again for those whose keys come later. */
-import { isMessage } from "../bodies.js";
-import { within } from "../deadline.js";
-import { defined } from "../defined.js";
-import { withCheckedMentions } from "../mentions.js";
-import { isEqual } from "../snapshots.js";
-import type { Entry, Id } from "../wire.js";
+import { isMessage } from "../protocol/bodies.js";
+import { within } from "../runtime/deadline.js";
+import { defined } from "../runtime/defined.js";
+import { withCheckedMentions } from "../protocol/mentions.js";
+import { isEqual } from "../runtime/snapshots.js";
+import type { Entry, Id } from "../protocol/wire.js";
 import type { Context } from "./context.js";
 import type { Device } from "./device.js";
 import type { Keys } from "./keys.js";

@@ -1,5 +1,5 @@
 /** `Device` of the crate `crates/encryption/`, which documents its methods. `crates/encryption/wasm` is the other side of this file. */
-import type { Body, Entry, Id, Seq } from "../wire.js";
+import type { Body, Entry, Id, Seq } from "../protocol/wire.js";
 import type { AccountStatus, Draft, MessageVersion, Opened, RoomStatus, SignOutProgress } from "./status.js";
 import { StorageFailure, type CachedRecords } from "./storage.js";
 import { instantiate, type Message } from "./wasi.js";

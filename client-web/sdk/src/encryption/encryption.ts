@@ -1,9 +1,9 @@
 /** What applications do with keys. Sending and reading need none of this: the client encrypts and decrypts by itself. */
 import type { Client } from "../client.js";
-import { Emitter } from "../emitter.js";
-import type { Refusal } from "../refusal.js";
-import { isEqual } from "../snapshots.js";
-import type { Body, Entry, Id, Seq } from "../wire.js";
+import { Emitter } from "../runtime/emitter.js";
+import type { Refusal } from "../protocol/refusal.js";
+import { isEqual } from "../runtime/snapshots.js";
+import type { Body, Entry, Id, Seq } from "../protocol/wire.js";
 import type { Decrypter } from "./decrypter.js";
 import type { Device } from "./device.js";
 import type { Keys } from "./keys.js";

@@ -5,7 +5,7 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { kill, pid, platform } from "node:process";
 import { setTimeout as pause } from "node:timers/promises";
-import type { Id } from "../wire.js";
+import type { Id } from "../protocol/wire.js";
 import { ACCOUNT, type KeyStorage } from "./storage.js";
 
 /** The holder of a lock touches its file this often. One that has not done so for `ABANDONED_MS` has ended. */

@@ -1,14 +1,14 @@
 /** Stands between the client and the server, so that the rest of the client has only entries in the clear. */
-import { deviceOfToken } from "../auth.js";
-import type { SignedOutReason } from "../authtypes.js";
-import { defined } from "../defined.js";
-import type { Upload } from "../fileinfo.js";
-import type { Payload } from "../payload.js";
-import type { Pending } from "../pending.js";
-import { Refusal } from "../refusal.js";
-import type { MyRoom } from "../resources.js";
-import type { Rest } from "../rest.js";
-import type { Body, Entry, Heads, Id, ServerFrame } from "../wire.js";
+import { deviceOfToken } from "../auth/auth.js";
+import type { SignedOutReason } from "../auth/authtypes.js";
+import { defined } from "../runtime/defined.js";
+import type { Upload } from "../files/fileinfo.js";
+import type { Payload } from "../files/payload.js";
+import type { Pending } from "../sending/pending.js";
+import { Refusal } from "../protocol/refusal.js";
+import type { MyRoom } from "../rest/resources.js";
+import type { Rest } from "../rest/rest.js";
+import type { Body, Entry, Heads, Id, ServerFrame } from "../protocol/wire.js";
 import type { Context } from "./context.js";
 import { Decrypter } from "./decrypter.js";
 import { Encryption, type SignIn } from "./encryption.js";

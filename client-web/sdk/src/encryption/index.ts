@@ -7,14 +7,14 @@
  * new keys) · `upload`, `ciphertext` and `fileformat` (encrypt files) · `movie`, `thumbnail` and `thumbhash` (prepare them) · `storage`,
  * `indexeddb` and `folder` · `device` and `wasi` (call the library) · `node` (the entry in Node).
  */
-import { namespace, socketUrl } from "../address.js";
-import { Refusal } from "../refusal.js";
+import { namespace, socketUrl } from "../connection/address.js";
+import { Refusal } from "../protocol/refusal.js";
 import type { EncryptionModule } from "../rookery.js";
 import { EncryptionHooks } from "./hooks.js";
 import { IndexedDbKeys } from "./indexeddb.js";
 import { MemoryKeys } from "./storage.js";
 
-export { decryptFile, type DownloadOptions } from "../download.js";
+export { decryptFile, type DownloadOptions } from "../files/download.js";
 export type { Encryption, EncryptionEvents } from "./encryption.js";
 export type { AccountStatus, Draft, MessageVersion, PersonStatus, RoomStatus, SignOutProgress } from "./status.js";
 export type { KeyStorage } from "./storage.js";

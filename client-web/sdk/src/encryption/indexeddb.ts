@@ -1,5 +1,5 @@
 /** The keys in browsers: an IndexedDB database that all tabs share, as they share their sign-in. */
-import type { Id } from "../wire.js";
+import type { Id } from "../protocol/wire.js";
 import { REMOVALS, type CachedRecords, type KeyStorage } from "./storage.js";
 
 const VERSION = 1;

@@ -1,8 +1,8 @@
 /** The library and the storage of one sign-in, and the rooms that it has ever known as encrypted. */
-import type { LiveSession, SignedOutReason } from "../authtypes.js";
-import { within } from "../deadline.js";
-import { Refusal } from "../refusal.js";
-import type { Id } from "../wire.js";
+import type { LiveSession, SignedOutReason } from "../auth/authtypes.js";
+import { within } from "../runtime/deadline.js";
+import { Refusal } from "../protocol/refusal.js";
+import type { Id } from "../protocol/wire.js";
 import type { Context } from "./context.js";
 import { createDevice, type Device } from "./device.js";
 import { isRevoked, storeOwner } from "./revocation.js";

@@ -2,7 +2,7 @@
  * Removes the location and other metadata from MP4 and QuickTime files, as the server does in other rooms. The metadata is overwritten
  * with zeros, so everything else keeps its position. Cameras also record their position in a track, so only picture and sound tracks stay.
  */
-import type { FileInfo } from "../fileinfo.js";
+import type { FileInfo } from "../files/fileinfo.js";
 
 export type Movie = Pick<FileInfo, "width" | "height" | "duration_ms"> & { content: Blob };
 

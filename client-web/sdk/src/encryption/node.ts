@@ -1,8 +1,8 @@
 /** The entry `@rookery/sdk/encryption` in Node. */
 import { webcrypto } from "node:crypto";
 import { readFile } from "node:fs/promises";
-import { decryptFile as decrypt } from "../download.js";
-import { Refusal } from "../refusal.js";
+import { decryptFile as decrypt } from "../files/download.js";
+import { Refusal } from "../protocol/refusal.js";
 import type { EncryptionModule } from "../rookery.js";
 import { FolderKeys } from "./folder.js";
 import { EncryptionHooks } from "./hooks.js";

@@ -1,7 +1,7 @@
 /** Keys outlast a session that expires or that a restore ends. They are deleted when it is revoked: that is how people react to theft. */
-import { socketUrl } from "../address.js";
-import { REFRESH_MS, within } from "../deadline.js";
-import type { Id } from "../wire.js";
+import { socketUrl } from "../connection/address.js";
+import { REFRESH_MS, within } from "../runtime/deadline.js";
+import type { Id } from "../protocol/wire.js";
 import type { Context } from "./context.js";
 
 /**

@@ -1,5 +1,5 @@
 /** Decides when to look for new keys. Without a connection it has no timers, so that a process can end. */
-import type { Entry, Head, Id, Latest, Seq, ServerFrame } from "../wire.js";
+import type { Entry, Head, Id, Latest, Seq, ServerFrame } from "../protocol/wire.js";
 import type { Context } from "./context.js";
 import type { Encryption } from "./encryption.js";
 

@@ -1,7 +1,7 @@
 /** Encrypts what the user sends. */
-import { Refusal } from "../refusal.js";
-import { isEqual } from "../snapshots.js";
-import type { Body, Entry, Id } from "../wire.js";
+import { Refusal } from "../protocol/refusal.js";
+import { isEqual } from "../runtime/snapshots.js";
+import type { Body, Entry, Id } from "../protocol/wire.js";
 import type { Keys } from "./keys.js";
 import type { Draft } from "./status.js";
 

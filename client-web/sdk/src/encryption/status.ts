@@ -1,5 +1,5 @@
 /** What the library takes and tells: the JSON of `crates/encryption/src/status.rs`. */
-import type { Body, Id, Kind, Millis, Seq } from "../wire.js";
+import type { Body, Id, Kind, Millis, Seq } from "../protocol/wire.js";
 
 /** Whether this device has its user's keys. */
 export type AccountStatus =

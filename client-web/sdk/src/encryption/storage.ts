@@ -1,5 +1,5 @@
 /** Where a device keeps its keys. */
-import type { Id } from "../wire.js";
+import type { Id } from "../protocol/wire.js";
 
 /**
  * The record with hashes of whom the user saw removed from rooms. It outlasts a session that the server revokes: restoring a backup

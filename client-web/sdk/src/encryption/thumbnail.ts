@@ -1,5 +1,5 @@
 /** The smaller copies of a picture, which the server makes in other rooms. Needs a canvas. */
-import { THUMBNAIL_BYTES } from "../fileinfo.js";
+import { THUMBNAIL_BYTES } from "../files/fileinfo.js";
 import { toBase64 } from "./fileformat.js";
 import { thumbHash } from "./thumbhash.js";
 

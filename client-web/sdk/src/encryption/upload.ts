@@ -1,8 +1,8 @@
 /** Prepares a file for an encrypted room. The client does what the server does in other rooms: it removes metadata, and makes thumbnails. */
-import type { FileEncryption, FileInfo, Upload } from "../fileinfo.js";
-import type { Payload } from "../payload.js";
-import { pictureHeader, pictureType } from "../pictureheader.js";
-import { isEqual } from "../snapshots.js";
+import type { FileEncryption, FileInfo, Upload } from "../files/fileinfo.js";
+import type { Payload } from "../files/payload.js";
+import { pictureHeader, pictureType } from "../files/pictureheader.js";
+import { isEqual } from "../runtime/snapshots.js";
 import { encrypt, newKey, type Ciphertext, type Plaintext } from "./ciphertext.js";
 import type { Keys } from "./keys.js";
 import { cleanMovie } from "./movie.js";

@@ -1,9 +1,9 @@
 /** Hooks for users. `user` is the server's id, such as `message.from.id`. */
 import { useEffect, useMemo } from "react";
-import type { OwnProfile, Profile } from "../resources.js";
+import type { OwnProfile, Profile } from "../rest/resources.js";
 import type { Rookery } from "../rookery.js";
-import { snapshots } from "../snapshots.js";
-import type { Id, UserPresence } from "../wire.js";
+import { snapshots } from "../runtime/snapshots.js";
+import type { Id, UserPresence } from "../protocol/wire.js";
 import { useRookery } from "./provider.js";
 import { useOpenRoom } from "./rooms.js";
 import { NONE, useSnapshot } from "./snapshot.js";

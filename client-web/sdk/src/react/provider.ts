@@ -1,10 +1,10 @@
 /** Gives the hooks a client. */
 import { createContext, createElement, useContext, useEffect, useInsertionEffect, useMemo, useRef, useState, type ReactElement, type ReactNode } from "react";
-import type { ConnectionState } from "../connection.js";
-import type { Platform } from "../platform.js";
-import type { Refusal } from "../refusal.js";
+import type { ConnectionState } from "../connection/connection.js";
+import type { Platform } from "../runtime/platform.js";
+import type { Refusal } from "../protocol/refusal.js";
 import { Rookery } from "../rookery.js";
-import type { TokenSource } from "../tokens.js";
+import type { TokenSource } from "../auth/tokens.js";
 import { useSnapshot } from "./snapshot.js";
 
 interface OwnClientProps {

@@ -1,12 +1,12 @@
 /** Hooks for rooms and their messages. `room` is the product's id of a room, or the server's. */
 import { useEffect, useMemo } from "react";
-import { defined } from "../defined.js";
-import type { Message } from "../messages.js";
-import type { DataOf } from "../owndata.js";
+import { defined } from "../runtime/defined.js";
+import type { Message } from "../messages/messages.js";
+import type { DataOf } from "../protocol/owndata.js";
 import type { Rookery } from "../rookery.js";
-import type { ListedRoom } from "../roomlist.js";
-import { hasOlder } from "../timeline.js";
-import type { Id, Seq } from "../wire.js";
+import type { ListedRoom } from "../rooms/roomlist.js";
+import { hasOlder } from "../messages/timeline.js";
+import type { Id, Seq } from "../protocol/wire.js";
 import { useRookery } from "./provider.js";
 import { NONE, useSnapshot } from "./snapshot.js";
 

@@ -1,6 +1,6 @@
 /** What a signed-in user manages: second factors, linked identities, and the sign-ins of other programs. */
-import type { Auth } from "../auth.js";
-import { Refusal } from "../refusal.js";
+import type { Auth } from "../auth/auth.js";
+import { Refusal } from "../protocol/refusal.js";
 import { FactorSetup } from "./setup.js";
 import { provePasskey } from "./flows.js";
 import type { Authorization, DeviceRequest, ProviderCheck, ProviderResponse, SignInMethods } from "./types.js";

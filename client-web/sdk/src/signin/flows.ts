@@ -1,7 +1,7 @@
 /** The ways to get a session other than a password alone. */
-import type { Auth } from "../auth.js";
-import type { LiveSession, Session } from "../authtypes.js";
-import { Refusal } from "../refusal.js";
+import type { Auth } from "../auth/auth.js";
+import type { LiveSession, Session } from "../auth/authtypes.js";
+import { Refusal } from "../protocol/refusal.js";
 import { signWithPasskey, type PasskeyResponse } from "./passkeys.js";
 import { PENDING, poll } from "./polling.js";
 import type { Authorization, DeviceCode, ProviderResponse } from "./types.js";

@@ -1,5 +1,5 @@
 /** Repeats a request until the server has a result. */
-import { hasStatus, type Refusal } from "../refusal.js";
+import { hasStatus, type Refusal } from "../protocol/refusal.js";
 
 /** The status of a response that has no result yet. */
 export const PENDING = 202;

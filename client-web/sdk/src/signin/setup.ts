@@ -1,5 +1,5 @@
 /** Adds a second factor to an account. */
-import type { Auth } from "../auth.js";
+import type { Auth } from "../auth/auth.js";
 import { createPasskey } from "./passkeys.js";
 import type { AddedFactor, TotpSecret } from "./types.js";
 

@@ -1,5 +1,5 @@
 /** Apart from `passkeys.ts`, so that a sign-in page can offer passkeys without loading that. */
-import type { SignInOptions } from "../authtypes.js";
+import type { SignInOptions } from "../auth/authtypes.js";
 
 /** Whether this page can use passkeys. `options`: the field `sign_in` of `auth.accountOptions()`. */
 export const canUsePasskeys = (options: SignInOptions | undefined): boolean =>

@@ -1,5 +1,5 @@
 /** The JSON objects of single sign-on, second factors and device codes. */
-import type { Millis } from "../wire.js";
+import type { Millis } from "../protocol/wire.js";
 
 /** The start of a round trip to a provider, valid for 10 minutes. Send the browser to `url`, and keep `secret` until it returns. */
 export interface Authorization {

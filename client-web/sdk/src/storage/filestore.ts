@@ -1,5 +1,5 @@
 /** The files of messages that are being sent, in browsers: a database of its own, which versions without files leave alone. */
-import type { Id, Millis } from "../wire.js";
+import type { Id, Millis } from "../protocol/wire.js";
 
 /** A file in storage. */
 export interface StoredFile {

@@ -1,5 +1,5 @@
 /** Storage in browsers: one IndexedDB database for each server, shared by all tabs. */
-import type { Id } from "../wire.js";
+import type { Id } from "../protocol/wire.js";
 import type { Change, Store, StoredSend, StoredSendQueue } from "./store.js";
 
 const VERSION = 1;

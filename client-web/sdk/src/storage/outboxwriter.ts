@@ -1,6 +1,6 @@
 /** Writes the outbox's changes to local storage, in order. A change that fails is written again with the next one. */
-import { within } from "../deadline.js";
-import type { Clock } from "../platform.js";
+import { within } from "../runtime/deadline.js";
+import type { Clock } from "../runtime/platform.js";
 import { FallbackStore, type Change, type Store, type StoredSend, type StoredSendQueue } from "./store.js";
 
 /** Longest wait for local storage: some browsers never open a damaged database. */

@@ -1,6 +1,6 @@
 /** Local storage: writers, their counters, and messages that are not acknowledged. */
-import type { Upload } from "../fileinfo.js";
-import type { Body, Id, Kind, Seq } from "../wire.js";
+import type { Upload } from "../files/fileinfo.js";
+import type { Body, Id, Kind, Seq } from "../protocol/wire.js";
 
 /** A message in storage. */
 export interface StoredSend {

@@ -1,0 +1,69 @@
+/** What the entries of each kind contain. Applications may add fields, and anybody may send anything: so bodies are checked. */
+import { defined } from "../runtime/defined.js";
+import type { FileInfo } from "../files/fileinfo.js";
+import type { WithOwnData } from "./owndata.js";
+import type { Body, Entry, Id, MembershipChange, RoomChange } from "./wire.js";
+
+/** The users that a message mentions. */
+export interface Mentions {
+  /** At most 50 users. */
+  users: Id[];
+  /** Everybody in the room, as `@room`. In rooms of more than 20 people (bots don't count), only administrators may send it. */
+  room: boolean;
+}
+
+/** In rooms without `external_id`, anybody can write `trusted`. */
+export interface TextBody extends WithOwnData<"message"> {
+  /** May be empty if there are files. */
+  text: string;
+  /** `filesOf` checks them. An edit repeats those that the message keeps. */
+  files?: FileInfo[];
+  /** Only in messages and replies: edits mention nobody. `mentionsOf` checks it. */
+  mentions?: Partial<Mentions>;
+}
+export interface ReactionBody {
+  emoji: string;
+  /** The reaction is taken back. */
+  remove?: boolean;
+}
+/** The bodies by kind. */
+export interface Bodies {
+  message: TextBody;
+  reply: TextBody;
+  edit: TextBody;
+  deletion: object;
+  reaction: ReactionBody;
+  membership: MembershipChange;
+  room: RoomChange;
+}
+
+/** Whether people see an entry as a message of its own, unlike an edit or a reaction. */
+export const isMessage = ({ kind }: Pick<Entry, "kind">): boolean => kind === "message" || kind === "reply";
+
+/** The text of a body; other bodies have none. */
+export function textOf({ body }: Pick<Entry, "body">): string {
+  const text = body?.["text"];
+  return typeof text === "string" ? text : "";
+}
+
+/** The texts that a body of each kind must have. */
+const REQUIRED: Record<keyof Bodies, string[]> = {
+  message: ["text"], reply: ["text"], edit: ["text"], deletion: [], reaction: ["emoji"], membership: ["user", "change"], room: [],
+};
+
+/** The body of an entry, if it is of this kind and has what such a body must have. Deleted entries have none. */
+export function bodyOf<K extends keyof Bodies>(entry: Pick<Entry, "kind" | "body">, kind: K): Bodies[K] | null {
+  const { body } = entry;
+  if (entry.kind !== kind || !body) return null;
+  const isComplete = REQUIRED[kind].every((field) => typeof body[field] === "string");
+  return isComplete ? (body as unknown as Bodies[K]) : null;
+}
+
+/** The body of a message after an edit: whom it mentions and where it is shown stay as they were, and so does `trusted` if the edit has none. */
+export function editedBody(original: Body | undefined, edit: Body): Body {
+  const { mentions, thread, also_in_room, trusted } = original ?? {};
+  return defined({ trusted, ...edit, mentions, thread, also_in_room });
+}
+
+/** Reactions with the same key are one. Keyboards differ in whether they add the selector that asks for colour, as in ❤ and ❤️. */
+export const reactionKey = (emoji: string): string => emoji.replace(/[\ufe0e\ufe0f]/g, "");
