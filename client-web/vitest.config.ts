@@ -8,7 +8,7 @@ const alias = {
   "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"), "@rookery/sdk": here("sdk/src/node.ts"),
 };
 
-/** Four kinds of tests: `unit` needs nothing, `integration` a server, `services` also code generators, `browser` a server and Chromium or Firefox. */
+/** Four kinds of tests: `unit` needs only Python, `integration` a server, `services` also code generators, `browser` a server and Chromium or Firefox. */
 export default defineConfig(({ mode }) => {
   if (["integration", "services", "browser"].includes(mode)) {
     // Firefox takes about four times as long as Chromium to start.

@@ -1,11 +1,13 @@
-import { readFileSync, writeFileSync } from "node:fs";
+/** The SDK, the element and the Python package keep the public surface of all releases. */
+import { execFileSync } from "node:child_process";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import ts from "typescript";
 import { beforeAll, expect, it } from "vitest";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 /** The public surface of all releases; `make surface` adds new lines. */
-const RELEASED = here("../../../tests/surface/released/sdk.txt");
+const RELEASED = here("../../../tests/surface/released");
 
 /** Released signatures that now accept more, and therefore have another text. A `Rookery` implements the unexported interface `Client`. */
 const WIDENED: Record<string, string> = {
@@ -17,14 +19,15 @@ const WIDENED: Record<string, string> = {
 };
 
 /** Lists the SDK's exports with their members and types, one per line. */
-function surface(): Set<string> {
+function sdkSurface(): Set<string> {
   const config = ts.readConfigFile(here("../tsconfig.build.json"), ts.sys.readFile);
   const { fileNames, options } = ts.parseJsonConfigFileContent(config.config, ts.sys, here(".."));
   const program = ts.createProgram(fileNames, options);
   const checker = program.getTypeChecker();
-  const entries = ["index", "bot", "encryption/index", "backend/index", "react/index", "signin/index"]
-    .map((name) => checker.getSymbolAtLocation(program.getSourceFile(here(`../src/${name}.ts`))!)!);
-  const lines = new Set<string>();
+  const files = ["index", "bot", "encryption/index", "backend/index", "react/index", "signin/index"];
+  const entries = files.map((name) => checker.getSymbolAtLocation(program.getSourceFile(here(`../src/${name}.ts`))!)!);
+  const lines = new Set(entries.flatMap((entry, at) =>
+    checker.getExportsOfModule(entry).map(({ name }) => `${`@rookery/sdk/${files[at]}`.replace("/index", "")} exports ${name}`)));
 
   const exports = entries.flatMap((entry) => checker.getExportsOfModule(entry));
   const aimed = (exported: ts.Symbol) =>
@@ -101,8 +104,59 @@ function surface(): Set<string> {
   return lines;
 }
 
+/** Lists the element's tag, attributes, properties, methods, events, error codes, CSS parts and CSS variables. */
+function elementSurface(): Set<string> {
+  const folder = here("../../app/src/embed");
+  const read = (name: string) => readFileSync(`${folder}/${name}`, "utf8");
+  const statements = ["element.ts", "contract.ts"].flatMap((name) => ts.createSourceFile(name, read(name), ts.ScriptTarget.Latest, true).statements);
+  const matches = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map((match) => match[1]!);
+
+  const member = (node: ts.ClassElement): string[] => {
+    const name = node.name?.getText();
+    // Only the browser calls the life cycle callbacks.
+    if (!name || name.startsWith("#") || name.endsWith("Callback")) return [];
+    if (name === "observedAttributes") return matches(node.getText(), /"(.+?)"/g).map((attribute) => `attribute ${attribute}`);
+    if (ts.isSetAccessor(node)) return [`set ${name}: ${node.parameters[0]!.type!.getText()}`];
+    if (!ts.isMethodDeclaration(node)) return [`get ${name}: ${(node as ts.GetAccessorDeclaration).type!.getText()}`];
+    const parameters = node.parameters.map(({ questionToken, type }) => (questionToken ? "?" : "") + type!.getText());
+    return [`method ${name}(${parameters.join(", ")}): ${node.type!.getText()}`];
+  };
+
+  const declared = (name: string) => statements.filter(ts.isInterfaceDeclaration).find((one) => one.name.text === name);
+  /** One line per field, and per member of a union. */
+  const fields = (path: string, { members }: ts.InterfaceDeclaration | ts.TypeLiteralNode): string[] =>
+    members.filter(ts.isPropertySignature).flatMap((field) => {
+      const [name, type] = [`${path} ${field.name.getText()}${field.questionToken ? "?" : ""}`, field.type!];
+      const object = ts.isTypeLiteralNode(type) ? type : declared(type.getText());
+      if (object) return fields(name, object);
+      return ts.isUnionTypeNode(type) ? type.types.map((one) => `${name} can be ${one.getText()}`) : [`${name}: ${type.getText()}`];
+    });
+
+  const sources = readdirSync(folder).map(read).join("\n");
+  const patterns = { tag: /customElements\.define\("(.+?)"/g, part: /\bpart="(.+?)"/g, variable: /var\((--rookery-[\w-]+)/g };
+  return new Set([
+    ...statements.find(ts.isClassDeclaration)!.members.flatMap(member),
+    ...fields("event", declared("ChatEvents")!),
+    ...Object.entries(patterns).flatMap(([kind, pattern]) => matches(sources, pattern).map((name) => `${kind} ${name}`)),
+  ]);
+}
+
+function pythonSurface(): Set<string> {
+  const env = { ...process.env, PYTHONPATH: "src" };
+  return new Set(execFileSync("python3", ["tests/surface.py"], { cwd: here("../../../client-python"), env, encoding: "utf8" }).trim().split("\n"));
+}
+
+function expectReleased(name: string, present: Set<string>): void {
+  const file = `${RELEASED}/${name}.txt`;
+  const released = readFileSync(file, "utf8").split("\n").filter(Boolean);
+  expect(released.filter((line) => !present.has(WIDENED[line] ?? line))).toEqual([]);
+  if (process.env.ROOKERY_SURFACE === "add") {
+    writeFileSync(file, [...new Set([...released, ...present])].sort().join("\n") + "\n");
+  }
+}
+
 let present: Set<string>;
-beforeAll(() => void (present = surface()), 60_000);
+beforeAll(() => void (present = sdkSurface()), 60_000);
 
 it("exports what applications need to send and show files", () => {
   const needed = [
@@ -114,10 +168,10 @@ it("exports what applications need to send and show files", () => {
 });
 
 it("exports everything that a release did", () => {
-  const released = readFileSync(RELEASED, "utf8").split("\n").filter(Boolean);
-  expect(released.filter((line) => !present.has(WIDENED[line] ?? line))).toEqual([]);
-  if (process.env.ROOKERY_SURFACE === "add") {
-    writeFileSync(RELEASED, [...new Set([...released, ...present])].sort().join("\n") + "\n");
-  }
+  expectReleased("sdk", present);
   expect(present.size).toBeGreaterThan(100);
 });
+
+it("keeps everything that a release of the element had", () => expectReleased("element", elementSurface()));
+
+it("keeps everything that a release of the Python package had", () => expectReleased("python", pythonSurface()));
