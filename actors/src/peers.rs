@@ -50,15 +50,11 @@ pub enum Priority {
 #[error("the link to the peer is down or full")]
 pub struct LinkUnavailable;
 
-/// Stands for the messages between nodes that this program knows, and is announced to the other nodes. Raise it with each group of
-/// new messages, and send those only to nodes whose [`Peers::known_messages`] is at least the new number.
-pub const KNOWN_MESSAGES: u32 = 13;
-/// The [`KNOWN_MESSAGES`] from which on nodes carry out and enforce what administrators of the server decide.
-pub(crate) const ADMINISTRATION_MESSAGES: u32 = 13;
-/// The [`KNOWN_MESSAGES`] from which on nodes give each other what the room lists of their users show.
-pub(crate) const ROOM_LIST_MESSAGES: u32 = 12;
-/// The [`KNOWN_MESSAGES`] of the previous release, `8844b0a6`. Nodes that announce less don't become members of the cluster.
-pub const MIN_KNOWN_MESSAGES: u32 = 11;
+/// Stands for the messages between nodes that this program knows, and is announced to the other nodes. Raise it after each release, and
+/// with each group of new messages. Send those only to nodes whose [`Peers::known_messages`] is at least the new number.
+pub const KNOWN_MESSAGES: u32 = 14;
+/// The [`KNOWN_MESSAGES`] of the previous release, 0.2.0. Nodes that announce less don't become members of the cluster.
+pub const MIN_KNOWN_MESSAGES: u32 = 13;
 
 /// The cluster as this node sees it. Never blocks.
 pub trait Peers: Send + Sync + 'static {

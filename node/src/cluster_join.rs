@@ -162,8 +162,8 @@ pub(crate) async fn refusal(cluster: Option<&Cluster>) -> anyhow::Error {
     let Some(cluster) = cluster else { return std::future::pending().await };
     let outdated = cluster.outdated_node().await;
     anyhow!(
-        "the server {} of this cluster runs release a36f68c or d61934f, and version {} can't run beside those. Update all \
-         servers to release 8844b0a6 first, or stop all servers before you start this version. If it is the only such server, \
+        "the server {} of this cluster is older than 0.2.0, and version {} can't run beside it. Update all \
+         servers to 0.2.0 first, or stop all servers before you start this version. If it is the only such server, \
          stop only that one",
         outdated.id(),
         env!("CARGO_PKG_VERSION")

@@ -41,8 +41,8 @@ impl UserRecord {
         self.disabled && self.display_name == ERASED_NAME
     }
 
-    /// The columns `password_hash` and `disabled`. Release `8844b0a6` knows neither restricted nor protected accounts, so they are stored as
-    /// disabled, which also keeps it from resetting their password. The beginning of the hash says what they really are.
+    /// The columns `password_hash` and `disabled`. Version 0.2.0 expects restricted and protected accounts to be stored as disabled, with
+    /// their real state at the beginning of the hash.
     pub(crate) fn access_columns(&self) -> (String, bool) {
         let marks = [(self.restricted, RESTRICTED), (self.protected, PROTECTED)]
             .into_iter()
@@ -54,7 +54,7 @@ impl UserRecord {
 
     /// The account whose fields are those columns.
     pub(crate) fn decode_access(mut self) -> Self {
-        // That release leaves the hash when it erases an account.
+        // Release `8844b0a6` left the hash when it erased an account.
         let is_erased = self.is_erased();
         for (mark, is_set) in [(RESTRICTED, &mut self.restricted), (PROTECTED, &mut self.protected)] {
             let Some(rest) = self.password_hash.strip_prefix(mark) else { continue };

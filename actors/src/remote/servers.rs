@@ -14,7 +14,7 @@ use store::backends::BackendId;
 use tokio::sync::watch;
 
 use crate::{
-    peers::{ADMINISTRATION_MESSAGES, PeerId},
+    peers::PeerId,
     remote::{RemoteNodes, rpc::PendingCalls, wire::PeerMessage},
 };
 
@@ -82,7 +82,7 @@ impl Servers {
 
     fn tell_others(&self, message: &PeerMessage<'_>) {
         let others = self.0.peers().map(|peers| peers.others()).unwrap_or_default();
-        for peer in others.iter().filter(|peer| self.0.knows(**peer, ADMINISTRATION_MESSAGES)) {
+        for peer in others.iter() {
             let _ = self.0.send(*peer, message);
         }
     }
@@ -92,9 +92,8 @@ impl Servers {
         let _ = self.0.servers.reporter.set(reporter);
     }
 
-    /// The report of another server. `None` if that does not answer in time, or belongs to the previous release.
+    /// The report of another server. `None` if that does not answer in time.
     pub async fn report_of(&self, peer: PeerId) -> Option<Vec<u8>> {
-        self.0.knows(peer, ADMINISTRATION_MESSAGES).then_some(())?;
         let mut call = self.0.servers.calls.begin(peer);
         self.0.send(peer, &PeerMessage::RequestServerReport { call: call.id }).ok()?;
         tokio::time::timeout(REPORT_TIMEOUT, &mut call.answer).await.ok()?.ok()

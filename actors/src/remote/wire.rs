@@ -71,7 +71,7 @@ pub(crate) enum PeerMessage<'a> {
     Snapshot(WireSnapshot<'a>),
     /// From the owner: the newest entry of the room. Everything up to it was sent, and has arrived or is lost.
     Head { room: Room, epoch: u64, head: Seq },
-    /// As `AdmitFrom`, without `first`. Only release `8844b0a6` sends it, to a node whose gossip it lacks.
+    /// As `AdmitFrom`, without `first`. No supported version sends it. It keeps the later variants in their positions.
     Admit(WireAdmission),
     /// From the owner: a session may not receive the room.
     RoomClosed { room: Room, session: Socket, id: Option<u64>, code: ErrorCode },

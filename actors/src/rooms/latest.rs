@@ -8,7 +8,7 @@ use tokio::{sync::oneshot, time::timeout};
 use super::Rooms;
 use crate::{
     messages::{LatestEntries, LatestRequest},
-    peers::{PeerId, ROOM_LIST_MESSAGES},
+    peers::PeerId,
     remote::wire::{self, PeerMessage, RawId, WireEntry},
     room::RoomMessage,
 };
@@ -22,9 +22,6 @@ impl Rooms {
     pub(crate) async fn latest(&self, request: LatestRequest) -> Option<LatestEntries> {
         let remote = &self.context.remote;
         let Some(peer) = remote.next_owner(request.room) else { return self.latest_here(request).await };
-        if !remote.knows(peer, ROOM_LIST_MESSAGES) {
-            return None;
-        }
         let (mut call, LatestRequest { room, after, upto, users }) =
             (self.context.latest_calls.begin(peer), request);
         let users = users.into_iter().map(RawId).collect();

@@ -2,7 +2,6 @@
 
 mod administration;
 mod encrypted;
-mod manual;
 mod meeting;
 mod outdated;
 
@@ -188,19 +187,13 @@ mod from_the_previous_release {
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "builds the release: make test-update"]
     async fn encrypted_rooms_work_on_both_versions() {
-        encrypted::go_back_and_update_again().await;
+        encrypted::update_and_go_back().await;
     }
 
     #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
     #[ignore = "builds the release: make test-update"]
-    async fn administrators_add_no_restrictions_beside_it() {
-        administration::restrict_after_the_update_and_go_back().await;
-    }
-
-    #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-    #[ignore = "builds the release: make test-update"]
-    async fn the_manual_keeps_what_the_operator_did_during_a_rollback() {
-        manual::go_back_and_update_again().await;
+    async fn restrictions_hold_on_both_versions() {
+        administration::restrict_during_the_update_and_go_back().await;
     }
 }
 

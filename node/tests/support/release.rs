@@ -12,9 +12,10 @@ pub(crate) struct Release {
 
 impl Release {
     /// The one that this build runs beside.
-    pub(crate) const PREVIOUS: Self = Self { commit: "8844b0a6", copy_before_update: None };
+    pub(crate) const PREVIOUS: Self = Self { commit: "1d93bf12", copy_before_update: None };
     /// Those of which this build only opens the data.
-    pub(crate) const OLDER: [Self; 2] = [
+    pub(crate) const OLDER: [Self; 3] = [
+        Self { commit: "8844b0a6", copy_before_update: None },
         Self { commit: "a36f68c", copy_before_update: Some("rookery.schema-4.db") },
         Self { commit: "d61934f", copy_before_update: Some("rookery.schema-2.db") },
     ];

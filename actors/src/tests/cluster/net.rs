@@ -5,7 +5,7 @@ use std::{
     ops::Range,
     sync::{
         Arc, Mutex, RwLock,
-        atomic::{AtomicU32, AtomicUsize, Ordering},
+        atomic::{AtomicUsize, Ordering},
     },
     time::Duration,
 };
@@ -61,8 +61,6 @@ pub(super) struct Net {
     latency: Mutex<(SeededRandom, Range<u64>)>,
     /// How many requests and answers were delayed.
     delays: AtomicUsize,
-    /// What all nodes announce as their [`KNOWN_MESSAGES`].
-    pub(super) known_messages: AtomicU32,
 }
 
 /// The cluster as one node sees it.
@@ -87,7 +85,6 @@ impl Net {
             without_database: watch::Sender::default(),
             latency: Mutex::new((SeededRandom(0), 0..1)),
             delays: AtomicUsize::new(0),
-            known_messages: AtomicU32::new(KNOWN_MESSAGES),
         })
     }
 
@@ -291,7 +288,7 @@ impl Peers for NodeView {
     }
 
     fn known_messages(&self, _: PeerId) -> u32 {
-        self.net.known_messages.load(Ordering::Relaxed)
+        KNOWN_MESSAGES
     }
 
     fn send(

@@ -16,7 +16,7 @@ use tokio::time::timeout;
 
 use super::overviews::{Found, Overviews, READ_DEADLINE};
 use crate::{
-    peers::{PeerId, ROOM_LIST_MESSAGES},
+    peers::PeerId,
     remote::{
         RemoteNodes,
         rpc::PendingCalls,
@@ -66,7 +66,7 @@ impl OverviewCalls {
             call: call.id,
             rooms: rooms.iter().copied().map(RawId).collect(),
         };
-        if !self.remote.knows(peer, ROOM_LIST_MESSAGES) || self.remote.send(peer, &request).is_err() {
+        if self.remote.send(peer, &request).is_err() {
             return Ok(Vec::new());
         }
         let Ok(Ok(json)) = timeout(ANSWER_TIMEOUT, &mut call.answer).await else { return Ok(Vec::new()) };

@@ -30,16 +30,13 @@ impl Operations {
     /// Makes an account a guest, or an ordinary one again. A guest stays in their rooms, and loses their links and the tokens of their bots.
     ///
     /// # Errors
-    /// `conflict` for an administrator, for the user of a backend, and while a server of the previous release is in the cluster.
+    /// `conflict` for an administrator, and for the user of a backend.
     pub async fn set_guest(&self, by: Principal, user: UserId, is_guest: bool) -> Result<(), Error> {
         self.require_administrator(by).await?;
         self.person(user).await?;
         refuse_backend_user(user)?;
-        if is_guest {
-            self.rooms.require_updated_cluster()?;
-            if self.permissions(user).await?.administration.is_some() {
-                return Err(Error::new(ErrorCode::Conflict, "an administrator can't be a guest"));
-            }
+        if is_guest && self.permissions(user).await?.administration.is_some() {
+            return Err(Error::new(ErrorCode::Conflict, "an administrator can't be a guest"));
         }
         self.store.set_restricted(user, is_guest).await?;
         self.users.profile_changed(user);

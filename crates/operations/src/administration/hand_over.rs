@@ -49,7 +49,6 @@ impl Operations {
     /// `too_many` if `to` would have too many bots; then nothing has changed.
     pub async fn hand_over(&self, by: Principal, from: UserId, to: UserId) -> Result<HandOver, Error> {
         self.require_administrator(by).await?;
-        self.rooms.require_updated_cluster()?;
         let (leaver, recipient) = (self.person(from).await?, self.unrestricted_person(to).await?);
         if from == to {
             return Err(Error::field("to", "must be another user"));

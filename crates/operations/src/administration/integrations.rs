@@ -121,7 +121,7 @@ impl Operations {
 
     /// Adds the bots that earlier releases have created to the list of all bots.
     pub(crate) async fn list_all_bots(&self) -> Result<(), Error> {
-        let (is_final, mut pager) = (self.rooms.require_updated_cluster().is_ok(), Pager::default());
+        let mut pager = Pager::default();
         while pager.has_more() {
             for account in pager.advance(self.store.all_users(pager.cursor(), PAGE).await?) {
                 if is_bot(account.user) && self.bot(account.user).await?.is_some() {
@@ -133,7 +133,7 @@ impl Operations {
             }
         }
         self.change_administration(|document| {
-            document.are_bots_listed = is_final;
+            document.are_bots_listed = true;
             Ok(())
         })
         .await
@@ -163,7 +163,6 @@ impl Operations {
         found: &Integration,
         switched_off: bool,
     ) -> Result<(), Error> {
-        self.rooms.require_updated_cluster()?;
         let key = (room.as_u128(), found.id.as_u128());
         if found.kind == IntegrationKind::IncomingWebhook {
             self.records().change(key, |hook| Some(IncomingHook { switched_off, ..hook? })).await?;

@@ -64,15 +64,6 @@ impl Operations {
         if let Some(rooms) = change.default_rooms.take() {
             change.default_rooms = Some(self.rooms_for_newcomers("default_rooms", rooms).await?);
         }
-        let limited = [change.inviters, change.room_creators, change.bot_creators]
-            .contains(&Some(Allowed::Administrators));
-        let is_required = change.second_factor.is_some_and(|rule| rule != SecondFactorRule::Optional);
-        if limited
-            || is_required
-            || change.registration.is_some_and(|registration| registration != Registration::Open)
-        {
-            self.rooms.require_updated_cluster()?;
-        }
         let mut changed = Vec::new();
         self.change_administration(|document| {
             changed = change.clone().apply(&mut document.settings);
@@ -119,7 +110,6 @@ impl Operations {
         Validator::check(|rules| rules.require(is_short, field, format!("at most {MAX_FIRST_ROOMS} rooms")))?;
         let mut rooms = Vec::new();
         for room in chosen {
-            self.rooms.require_updated_cluster()?;
             match self.named_room(room).await {
                 Ok(found) if found.encryption.is_some() => {
                     return Err(Error::field(field, "must not name an encrypted room"));

@@ -44,10 +44,9 @@ impl Operations {
     /// Creates a key, and the backend if it is new.
     ///
     /// # Errors
-    /// `invalid`, `too_many`, `not_found` for the replaced key, or `conflict` while a server of the previous release is in the cluster.
+    /// `invalid`, `too_many`, or `not_found` for the replaced key.
     pub async fn create_key(&self, by: Principal, name: &str, wish: KeyWish) -> Result<NewKey, Error> {
         self.require_administrator(by).await?;
-        self.rooms.require_updated_cluster()?;
         let (name, display_name) = Validator::check(|rules| {
             rules.require(
                 wish.scopes.as_ref().is_none_or(|scopes| !scopes.is_empty()),

@@ -178,7 +178,6 @@ impl Operations {
         topic: Option<String>,
         own: &OwnData,
     ) -> Result<RoomRecord, Error> {
-        self.rooms.require_updated_cluster()?;
         let room = caller.room(id);
         // Before the room's first entry, so that the feed misses none.
         self.records().create(&FeedRoom { room, id: id.to_string(), upto: 0, checked: 0 }).await?;

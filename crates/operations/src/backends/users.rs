@@ -133,7 +133,6 @@ impl Operations {
         if let Some(account) = self.store.user(user).await? {
             return Ok(backend.subject_of(&*self.store, user).await?.map(|_| account));
         }
-        self.rooms.require_updated_cluster()?;
         let identity = ExternalIdentity { user, issuer: backend.name.clone(), subject: id.to_string() };
         self.records().create(&identity).await?;
         let account = UserRecord {

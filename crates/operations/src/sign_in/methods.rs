@@ -78,9 +78,8 @@ impl Operations {
         Err(Error::new(ErrorCode::Forbidden, reason))
     }
 
-    /// Call this before an account gets a second factor or a provider: from then on, release `8844b0a6` refuses it.
+    /// Call this before an account gets a second factor or a provider: from then on, its password alone does not sign in.
     pub(crate) async fn protect(&self, user: UserId) -> Result<(), Error> {
-        self.rooms.require_updated_cluster()?;
         self.store.set_protected(user, true).await?;
         Ok(())
     }

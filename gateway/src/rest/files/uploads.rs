@@ -153,7 +153,6 @@ impl RestContext {
             return Err(no_files("the messages of this room are not stored, and neither are files"));
         }
         match (access.room.encryption.is_some(), is_encrypted) {
-            (false, false) => {}
             (false, true) => return Err(Problem::new(ErrorCode::Invalid, "this room is not encrypted")),
             (true, false) => {
                 let message = "this room is encrypted, and takes only encrypted files: update your app";
@@ -165,8 +164,7 @@ impl RestContext {
                     "this server takes no files in encrypted rooms",
                 ));
             }
-            // Older servers refuse sealed messages with files.
-            (true, true) => self.rooms.require_updated_cluster()?,
+            (false, false) | (true, true) => {}
         }
         Ok(files)
     }

@@ -1,31 +1,29 @@
-//! Encrypted rooms while a cluster goes back to the previous release, and is updated again.
+//! Encrypted rooms while a cluster is updated from the previous release, and goes back.
 
 use protocol::RoomId;
 use serde_json::{Value, json};
 
-use super::{assert_no_errors, present, start, stop};
+use super::{NO_STOP_DELAY, assert_no_errors, present, start, stop};
 use crate::{
     files::with_bucket,
     nodes::Nodes,
     support::{
-        POLL, Release,
+        Release,
         keys::{TestDevice, device},
-        within,
     },
 };
 
-pub(super) async fn go_back_and_update_again() {
+pub(super) async fn update_and_go_back() {
     let released = Release::PREVIOUS.program();
-    let mut nodes = Nodes::three_with(&with_bucket(&[])).await;
+    let mut nodes = Nodes::three_of(&released, &with_bucket(&[NO_STOP_DELAY])).await;
     let person =
         async |place: usize, name| device(&nodes.servers[place].user(name).await).with_new_keys().await;
     let (mut ann, mut bob) = (person(0, "keys.ann").await, person(1, "keys.bob").await);
     let (mut rooms, mut sent) = (vec![ann.direct_room(bob.user).await], Vec::new());
     ann.keys.encrypt(rooms[0], &[bob.user]).await.unwrap();
-    let refusals_of_files = [[Some("conflict"), Some("encrypted")], [Some("encrypted"), None]];
-    for (program, refusals) in [&*released, present()].into_iter().zip(refusals_of_files) {
+    for program in [present(), &released] {
         // Ann's server is the last one to change.
-        for (servers, refusal) in [1..3, 0..1].into_iter().zip(refusals) {
+        for servers in [1..3, 0..1] {
             for server in &mut nodes.servers[servers] {
                 stop(server).await;
                 start(server, program);
@@ -38,12 +36,7 @@ pub(super) async fn go_back_and_update_again() {
                     .await;
             }
             let path = format!("/v1/rooms/{}/uploads?encrypted=true", rooms[0]);
-            within("encrypted files wait for all servers", async {
-                while ann.call("GET", &path, Value::Null).await.err().as_deref() != refusal {
-                    tokio::time::sleep(POLL).await;
-                }
-            })
-            .await;
+            ann.call("GET", &path, Value::Null).await.expect("encrypted files are accepted");
         }
     }
     nodes.servers.iter().for_each(assert_no_errors);

@@ -28,7 +28,7 @@ async fn assert_refuses_to_start(server: &mut Server, beside: &str) {
     let log = server.log();
     assert_eq!(status.code(), Some(1), "{log}");
     assert!(log.contains(&format!("the server {beside}")), "{log}");
-    assert!(log.contains("to release 8844b0a6 first, or stop all servers"), "{log}");
+    assert!(log.contains("to 0.2.0 first, or stop all servers"), "{log}");
     assert_eq!(printed.iter().next(), None, "it was never ready");
 }
 
@@ -51,7 +51,7 @@ pub(super) async fn update_after_a_full_stop(release: Release) {
     assert_eq!(say(&alice, room, &mut random).await, written.last().unwrap().seq + 1);
 }
 
-/// The clock and the random numbers of [`gossip_like_a36f68c`].
+/// The clock and the random numbers of [`gossip_like_8844b0a6`].
 struct System;
 
 impl Clock for System {
@@ -71,7 +71,7 @@ impl SecureRandom for System {
 }
 
 /// Announces what a server of that release announces, without the minutes that it takes to build one.
-fn gossip_like_a36f68c(secret: &[u8]) -> Gossip {
+fn gossip_like_8844b0a6(secret: &[u8]) -> Gossip {
     let address = SocketAddr::from((Ipv4Addr::LOCALHOST, 0));
     let meta = NodeMetadata {
         protocol: PROTOCOL,
@@ -81,7 +81,7 @@ fn gossip_like_a36f68c(secret: &[u8]) -> Gossip {
         public: None,
         socket: None,
         zone: None,
-        messages: 4,
+        messages: 11,
     };
     let settings = GossipSettings {
         name: NodeName::new("old", 1).unwrap(),
@@ -105,7 +105,7 @@ fn gossip_like_a36f68c(secret: &[u8]) -> Gossip {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_server_refuses_to_start_until_an_outdated_one_has_stopped() {
     let nodes = Nodes::none().await;
-    let old = gossip_like_a36f68c(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
+    let old = gossip_like_8844b0a6(&std::fs::read(secret(nodes.folder(), "secret")).unwrap());
     let mut server = nodes.another("new", &[("CLUSTER__SEEDS", &old.address().to_string())]);
     assert_refuses_to_start(&mut server, "old").await;
     within("the end of its gossip", old.stop()).await;

@@ -25,7 +25,7 @@ const PACE: Duration = Duration::from_millis(300);
 const RETRY_DELAY: Duration = Duration::from_millis(250);
 /// Longest wait for one response.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(12);
-/// Longest time for a call with all its repetitions. A server of the previous release makes all of them fail while it runs.
+/// Longest time for a call with all its repetitions.
 const PATIENCE: Duration = Duration::from_secs(240);
 /// Longest time for an erasure after the faults: the queue's longest wait between two attempts, and a lease.
 const ERASURE_TIMEOUT: Duration = Duration::from_secs(11 * 60);

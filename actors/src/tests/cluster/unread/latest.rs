@@ -1,11 +1,8 @@
 //! The entries that sessions get with the heads of rooms that they don't have open.
 
-use std::sync::atomic::Ordering;
-
 use protocol::{Entry, entry::HistoryAccess};
 
 use super::{super::net::Cut, *};
-use crate::peers::MIN_KNOWN_MESSAGES;
 
 const CAROL: UserId = UserId::from_u128(3);
 
@@ -153,15 +150,6 @@ async fn heads_arrive_alone_if_the_owner_does_not_answer() {
     cluster.net.refuse_silently(peer(other), peer(owner));
     let seq = cluster.post(owner, room(0), draft(ANN, 1, "hello")).await;
     bob.await_head(seq).await;
-    assert_eq!(bob.seqs(), [0; 0]);
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_owner_of_the_previous_release_is_not_asked_for_entries() {
-    let cluster = Cluster::with_active_room().await;
-    cluster.net.known_messages.store(MIN_KNOWN_MESSAGES, Ordering::Relaxed);
-    let bob = cluster.browser(cluster.owner_and_other().1, BOB).await;
-    bob.await_head(cluster.say(room(0), json!({ "text": "hello" })).await).await;
     assert_eq!(bob.seqs(), [0; 0]);
 }
 

@@ -1,12 +1,10 @@
 //! What the list of rooms costs the store, and that it shows what the store would, although it comes from memory.
 
-use std::sync::atomic::Ordering;
-
 use protocol::entry::HistoryAccess;
 use store::{Members, RoomLog};
 
 use super::*;
-use crate::{SecureRandom, peers::MIN_KNOWN_MESSAGES, rooms::ListedRoom, test_support::SeededRandom};
+use crate::{SecureRandom, rooms::ListedRoom, test_support::SeededRandom};
 
 const CAROL: UserId = UserId::from_u128(3);
 /// A user's memberships twice, read marks and mentions.
@@ -94,15 +92,6 @@ async fn other_rooms_are_read_once_for_all_lists() {
         costs.push(reads - all.len() * READS_OF_A_LIST);
     }
     assert!(costs[0] == costs[1] && costs[0] >= ROOMS, "{costs:?}");
-}
-
-#[tokio::test(start_paused = true)]
-async fn rooms_on_nodes_of_the_previous_release_are_read_from_the_store() {
-    let cluster = Cluster::with_rooms(9).await;
-    cluster.net.known_messages.store(MIN_KNOWN_MESSAGES, Ordering::Relaxed);
-    let (list, reads) = cluster.reads(cluster.list(2, BOB, 100)).await;
-    assert_eq!(list, cluster.stored_list(BOB).await);
-    assert!(list.len() == 9 && reads > READS_OF_A_LIST, "{reads}");
 }
 
 #[tokio::test(start_paused = true)]

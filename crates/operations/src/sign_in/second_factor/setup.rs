@@ -54,7 +54,7 @@ impl Operations {
     /// Creates a setup token for the caller.
     ///
     /// # Errors
-    /// `conflict` for an account that does not sign in with a password, and while a server of the previous release is in the cluster.
+    /// `conflict` for an account that does not sign in with a password.
     pub async fn begin_factor_setup(
         &self,
         caller: SignedIn,
@@ -66,7 +66,6 @@ impl Operations {
                 "a second factor is for accounts that sign in with a password",
             ));
         }
-        self.rooms.require_updated_cluster()?;
         self.confirm_unless_new(caller, password).await?;
         self.begin_setup(&self.own_record(caller.user).await?, Some(caller.device)).await
     }

@@ -102,7 +102,6 @@ impl Operations {
         if self.store.member(room, user).await?.is_some_and(|member| member.state == MemberState::Joined) {
             return Ok(());
         }
-        self.rooms.require_updated_cluster()?;
         self.change_access(user, |access| _ = access.owned.rooms.insert(room)).await?;
         let added = self.rooms.administer(room, OPERATOR, AdminCommand::Add(user)).await;
         self.audit_membership(added.map(drop), Action::MemberAdded, user, room).await

@@ -163,7 +163,6 @@ impl Operations {
     ) -> Result<(), Error> {
         let (user, issuer, subject) =
             (caller.user, provider.settings.issuer.clone(), login.claims.subject().to_owned());
-        self.rooms.require_updated_cluster()?;
         let key = IdentityOwner::key_of(&issuer, &subject);
         let seen: Option<IdentityOwner> = self.records().get(key).await?;
         let holder = self.store.user(seen.as_ref().map_or(user, |owner| owner.user)).await?;
@@ -235,7 +234,6 @@ impl Operations {
         claims: &Claims,
         address: IpAddr,
     ) -> Result<UserRecord, Error> {
-        self.rooms.require_updated_cluster()?;
         if provider.settings.admits_the_public() && self.settings().await?.registration != Registration::Open
         {
             return Err(Error::new(
