@@ -8,7 +8,7 @@ mod counters;
 mod event_loop;
 
 use std::{
-    collections::HashMap,
+    collections::{BTreeSet, HashMap},
     net::{IpAddr, SocketAddr},
     sync::{Arc, PoisonError, atomic::Ordering},
     time::Duration,
@@ -31,7 +31,7 @@ use crate::{
     advice::{GatewayEndpoint, gateway_endpoints},
     database_watch::DatabaseWatch,
     early_states::EarlyStates,
-    gossip::{self, ClusterSecrets, Gossip, MembershipView, NodeMetadata, NodeRole, NodeState},
+    gossip::{self, ClusterSecrets, Gossip, KnownNode, MembershipView, NodeMetadata, NodeRole, NodeState},
     link::{LinkSettings, Links, LinksStats, NodeTls},
     presence::Directory,
     readiness::ReadinessPolicy,
@@ -164,6 +164,11 @@ impl Cluster {
     /// The current members as this node sees them.
     pub fn view(&self) -> Arc<MembershipView> {
         self.gossip.view()
+    }
+
+    /// The nodes that are alive, and those that have died in the last minutes.
+    pub fn known_nodes(&self) -> BTreeSet<KnownNode> {
+        self.gossip.known_nodes()
     }
 
     /// State and counters of the links; `None` before they start and after they stop.

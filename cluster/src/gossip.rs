@@ -44,7 +44,7 @@ mod thread;
 mod transport;
 mod unanswered;
 
-use std::{net::SocketAddr, sync::Arc, time::Duration};
+use std::{collections::BTreeSet, net::SocketAddr, sync::Arc, time::Duration};
 
 use actors::PeerId;
 use tokio::sync::{mpsc, watch};
@@ -54,7 +54,7 @@ pub use self::{
     announcement::{NodeLoad, NodeMetadata, NodeRole, NodeState, PROTOCOL},
     events::{EVENTS, GossipEvent},
     local_keys::InvalidEntry,
-    membership::{ClusterMember, IsolationReason, MembershipChange, MembershipView},
+    membership::{ClusterMember, IsolationReason, KnownNode, MembershipChange, MembershipView},
     metrics::GossipMetrics,
     seal::RejectReason,
     secrets::{ClusterSecret, ClusterSecrets, SecretTooShort},
@@ -126,6 +126,11 @@ impl Gossip {
     /// The current membership view.
     pub fn view(&self) -> Arc<MembershipView> {
         self.view.borrow().clone()
+    }
+
+    /// The nodes that are alive, and those that have died in the last minutes.
+    pub fn known_nodes(&self) -> BTreeSet<KnownNode> {
+        self.shared.known_nodes().clone()
     }
 
     /// The latest heartbeat of a node, which grows while the node is alive; 0 if it is not.

@@ -13,6 +13,8 @@ use gateway::session::reports::SocketReports;
 use serde_json::{Value, json};
 use tokio_util::sync::CancellationToken;
 
+use crate::finalisation::Finalisation;
+
 /// Reads the state of this server and its cluster. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct ClusterView {
@@ -25,6 +27,7 @@ pub(crate) struct ClusterView {
     pub(crate) public: String,
     /// Cancelled to stop this server, as a signal does.
     pub(crate) stop: CancellationToken,
+    pub(crate) finalisation: Arc<Finalisation>,
 }
 
 /// The state at one moment.

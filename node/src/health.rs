@@ -37,11 +37,8 @@ impl HealthSource for Metrics {
             (self.node.config.store.kind == StoreKind::Sqlite, self.node.config.store.folder.clone());
         let last_backup =
             tokio::task::spawn_blocking(move || folder::last_backup(&data).filter(|_| is_embedded));
-        ClusterHealth {
-            is_embedded,
-            servers: self.servers().await,
-            last_backup: last_backup.await.ok().flatten(),
-        }
+        let (servers, update) = tokio::join!(self.servers(), self.cluster.finalisation.status());
+        ClusterHealth { is_embedded, servers, update, last_backup: last_backup.await.ok().flatten() }
     }
 
     async fn send_now(&self, mail: Mail) -> Result<(), String> {

@@ -10,7 +10,7 @@
 //!   operators and metrics, and `advice`: which server clients should use;
 //! * `mail`: sends mails to users; `file_storage`: opens the storage for files; `message_search`: search in messages;
 //! * `environment`: the clock and the source of random numbers; `clock_check`: whether the clock can be trusted;
-//! * `cleanup`: deletes old records;
+//! * `cleanup`: deletes old records; `finalisation`: ends an update from the previous release;
 //! * `admin`: commands and HTTP endpoints for operators;
 //! * `metrics`: all metrics, for Prometheus and OpenTelemetry; `health`: what the administrators' page shows of the servers.
 
@@ -27,6 +27,7 @@ mod console;
 mod context;
 mod environment;
 mod file_storage;
+mod finalisation;
 mod health;
 mod identity_providers;
 mod integrations;

@@ -19,7 +19,7 @@ use telemetry::{LogThrottle, Tracer, metrics::Exporter, output};
 use tokio::{
     runtime::Handle,
     signal::unix::SignalKind,
-    time::{Instant, sleep, sleep_until, timeout, timeout_at},
+    time::{Instant, sleep, sleep_until, timeout_at},
 };
 
 use crate::{
@@ -32,7 +32,9 @@ use crate::{
     cluster_view::ClusterView,
     config::Config,
     context::NodeContext,
-    file_storage, health, identity_providers, mail, message_search,
+    file_storage,
+    finalisation::Finalisation,
+    health, identity_providers, mail, message_search,
     metrics::{Disks, Metrics},
     notifications::Notifications,
     open_files,
@@ -55,8 +57,6 @@ const ROOMS_STOP_TIMEOUT: Duration = Duration::from_secs(5);
 const STOP_TIMEOUT: Duration = Duration::from_secs(10);
 /// The part of it for closing connections and finishing requests.
 const CLIENTS_STOP_TIMEOUT: Duration = Duration::from_secs(8);
-/// How long a server waits for the removal of erased names before it is ready. That is enough for a small one to show none at all.
-const ERASURE_HEAD_START: Duration = Duration::from_millis(250);
 
 /// Runs the server until a signal stops it.
 ///
@@ -84,7 +84,8 @@ pub(crate) async fn serve(mut config: Config, tracer: Tracer, repeats: &LogThrot
     let metrics = server.start_metrics(&gateway, repeats, clock_check)?;
     health::offer(&metrics);
     server.open_admin(metrics.clone()).await?;
-    server.start_maintenance(repeats).await;
+    server.start_maintenance(repeats);
+    server.node.spawn_until_stop(metrics.cluster.finalisation.clone().run());
     let stop_delay = server.run(&gateway, &manager, &mut signals).await?;
     drop(metrics);
     server.announce_stop(&manager);
@@ -241,6 +242,7 @@ impl Server {
             cluster: self.cluster.clone(),
             public: settings::public_url(&config.listen),
             stop: leaving.clone(),
+            finalisation: Finalisation::new(&self.node, self.operations.clone(), self.cluster.clone()),
         };
         let metrics = Arc::new(Metrics {
             node: self.node.clone(),
@@ -289,9 +291,8 @@ impl Server {
         Ok(())
     }
 
-    /// Starts the summaries in the log, the deletion of old records, the job queue, the usage counts, the checks at identity providers, and
-    /// the removal of erased names.
-    async fn start_maintenance(&self, repeats: &LogThrottle) {
+    /// Starts the summaries in the log, the deletion of old records, the job queue, the usage counts, and the checks at identity providers.
+    fn start_maintenance(&self, repeats: &LogThrottle) {
         let node = &self.node;
         node.spawn_until_stop(log_repeats(repeats.clone()));
         node.spawn_until_stop(cleanup::run(node.clone()));
@@ -301,11 +302,6 @@ impl Server {
             let period = Duration::from_secs(node.config.auth.provider_check_s.into());
             node.tasks.spawn(self.operations.clone().watch_provider_sessions(period, node.leaving.clone()));
         }
-        let operations = self.operations.clone();
-        let erasing = async move { operations.erase_leftover_names_once().await };
-        let erasing = node.tasks.spawn(node.leaving.clone().run_until_cancelled_owned(erasing));
-        // It goes on in the background if it takes longer.
-        let _ = timeout(ERASURE_HEAD_START, erasing).await;
     }
 
     /// Gets ready, and serves until a signal or `rookery admin drain`. Returns how long load balancers need to notice the stop.

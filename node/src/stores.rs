@@ -151,6 +151,11 @@ pub(crate) async fn migrate(config: &Config, choices: MigrationChoices, nonce: u
             };
             let done = scylla::migrate(&options, nonce, &mut progress).await?;
             told?;
+            if done.to < scylla::SCHEMA_VERSION {
+                return say(
+                    "the tables are ready for this version, and the previous release can use them until the update is finalised",
+                );
+            }
             if done.from == done.to {
                 return say(&format!("the tables already have version {}", done.to));
             }

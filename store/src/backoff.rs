@@ -1,6 +1,9 @@
 //! Exponential backoff with jitter.
 
-use std::time::Duration;
+use std::{
+    hash::{BuildHasher, RandomState},
+    time::Duration,
+};
 
 const BASE_DELAY: Duration = Duration::from_millis(20);
 const MAX_DELAY: Duration = Duration::from_secs(1);
@@ -13,6 +16,11 @@ pub(crate) struct Backoff {
 }
 
 impl Backoff {
+    /// For changes that collide: they have nothing that tells them apart, and have to wait for different times.
+    pub(crate) fn unseeded() -> Self {
+        Self::new(RandomState::new().hash_one(()).into())
+    }
+
     /// The jitter depends on `seed`: callers that collided wait differently if they use different random ids.
     pub(crate) const fn new(seed: u128) -> Self {
         Self { seed: (seed >> 64) as u64 ^ seed as u64, tries: 0 }

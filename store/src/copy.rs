@@ -23,6 +23,7 @@ use crate::{
     pins,
     reader::room_members_for_owner,
     threads::ThreadEntry,
+    updates::{repeat_conversions, require_finalised},
 };
 
 /// Items per query.
@@ -61,12 +62,15 @@ pub trait Progress: Send {
 /// # Errors
 /// * [`StoreError::Invalid`]: the target holds different data under the same id or name;
 /// * [`StoreError::Corrupt`]: the copy differs from the source, or the source is inconsistent;
+/// * [`StoreError::NotFinalised`]: the previous release may still use the target;
 /// * those of the stores. Call it again to resume.
 pub async fn copy(
     from: &dyn Store,
     to: &dyn Store,
     progress: &mut dyn Progress,
 ) -> Result<CopyReport, StoreError> {
+    require_finalised(to, "copying into this database").await?;
+    repeat_conversions(to).await?;
     let mut copied = CopyReport::default();
     accounts::copy(from, to, &mut copied).await?;
     let mut checksum = crc32fast::Hasher::new();

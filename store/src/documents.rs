@@ -1,9 +1,6 @@
 //! JSON documents that change by compare-and-set. One table holds all their [kinds](crate::kinds).
 
-use std::{
-    hash::{BuildHasher, RandomState},
-    marker::PhantomData,
-};
+use std::marker::PhantomData;
 
 use async_trait::async_trait;
 use protocol::Millis;
@@ -122,8 +119,7 @@ impl<'a, R: Record> Records<'a, R> {
         key: (u128, u128),
         mut change: impl FnMut(Option<R>) -> Option<R> + Send,
     ) -> Result<Option<R>, StoreError> {
-        // Changes that collide have the same key, and have to wait for different times.
-        let mut backoff = Backoff::new(u128::from(RandomState::new().hash_one(key)));
+        let mut backoff = Backoff::unseeded();
         while backoff.tries() < TRIES {
             let old = self.store.document(Self::named(key)).await?;
             let Some(new) = change(old.as_deref().map(Self::decode).transpose()?) else { return Ok(None) };

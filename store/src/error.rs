@@ -38,6 +38,9 @@ pub enum StoreError {
     /// An older version of the program has created the tables, and this one needs more of them.
     #[error("the store lacks tables or columns of this version: run `rookery migrate`")]
     MissingTables,
+    /// This action would write data that the previous release can't read.
+    #[error("{0} has to wait until the update of the servers is finalised")]
+    NotFinalised(&'static str),
     /// An argument is invalid, such as a cursor of another list.
     #[error("invalid argument: {0}")]
     Invalid(String),

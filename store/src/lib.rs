@@ -14,7 +14,7 @@
 //! * [`readable`]: whether a user may read an entry, and messages as they are now, by way of the [`log_index`];
 //! * [`paging`]: pages of what somebody may see;
 //! * [`accounts`], [`emails`]: accounts and sign-ins; confirmed e-mail addresses, and links in mails;
-//! * [`restores`]: the login sessions from before a restore;
+//! * [`restores`]: the login sessions from before a restore; [`updates`]: finalisation, and conversions of old data;
 //! * [`marks`], [`audit`]: read marks and last-seen times; the audit log;
 //! * [`people`]: status texts, and reports of messages;
 //! * [`unread`]: unread messages, without deleted ones; [`preferences`]: what clients keep for a user;
@@ -88,6 +88,7 @@ pub mod sqlite;
 pub mod strangers;
 pub mod threads;
 pub mod unread;
+pub mod updates;
 
 pub use accounts::Accounts;
 pub use audit::Audit;
@@ -104,6 +105,7 @@ pub use notifications::Notifications;
 pub use people::People;
 pub use preferences::Preferences;
 pub use threads::Threads;
+pub use updates::Updates;
 
 /// Everything that a server needs to store.
 pub trait Store:
@@ -120,6 +122,7 @@ pub trait Store:
     + Marks
     + Notifications
     + Audit
+    + Updates
 {
 }
 
@@ -137,6 +140,7 @@ impl<T> Store for T where
         + Marks
         + Notifications
         + Audit
+        + Updates
 {
 }
 

@@ -12,6 +12,7 @@ mod notifications;
 mod people;
 mod preferences;
 mod threads;
+mod updates;
 
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
@@ -92,6 +93,8 @@ struct State {
     documents: BTreeMap<DocumentKey, (String, Option<Lifetime>)>,
     server_keys: HashMap<String, Vec<u8>>,
     audit: Vec<AuditRecord>,
+    is_updating: bool,
+    conversions: HashMap<&'static str, bool>,
     accesses: usize,
 }
 

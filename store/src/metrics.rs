@@ -57,6 +57,7 @@ impl From<&StoreError> for ErrorClass {
             StoreError::NewerSchema { .. }
             | StoreError::OlderSchema { .. }
             | StoreError::MissingTables
+            | StoreError::NotFinalised(_)
             | StoreError::Invalid(_) => Self::Invalid,
         }
     }

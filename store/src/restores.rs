@@ -13,6 +13,7 @@ use crate::{
     documents::{Record, Records},
     kinds::Kind,
     paging::Pager,
+    updates::repeat_conversions,
 };
 
 /// Users that are read at once.
@@ -55,6 +56,7 @@ impl Record for ResumedSession {
 /// # Errors
 /// Those of the store.
 pub async fn expire_sessions(store: &dyn Store, now: Millis) -> Result<u64, StoreError> {
+    repeat_conversions(store).await?;
     let (mut count, mut last_activity, mut pager) = (0, None, Pager::default());
     while pager.has_more() {
         for user in pager.advance(store.all_users(pager.cursor(), PAGE).await?) {

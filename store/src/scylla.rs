@@ -5,7 +5,7 @@
 //! * `data_centres`: the data centre that all requests go to; `risks`: properties of the database with which it can lose
 //!   messages;
 //! * `schema`: the tables, created by [`migrate`] and checked by [`ScyllaStore::open`]; `lease`: which cluster uses
-//!   them;
+//!   them; `updates`: raises their version;
 //! * `statements`: all prepared statements; `response`, `errors`: results;
 //! * `log`: room logs with conditional writes; `shared_reads`: equal reads share a query; `limiter`: limits concurrent
 //!   appends; `retention`: deletes old rows;
@@ -60,11 +60,12 @@ mod shared_rooms;
 mod statements;
 mod threads;
 mod tls;
+mod updates;
 
 use std::{
     sync::{
         Arc,
-        atomic::{AtomicU64, Ordering::Relaxed},
+        atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
     time::Instant,
 };
@@ -104,6 +105,7 @@ pub use self::{
     options::{Credentials, MigrationOptions, Replication, ScyllaOptions, TlsOptions},
     risks::Risk,
     schema::{MigrationReport, VERSION as SCHEMA_VERSION},
+    updates::{OldServer, PendingUpdate, UpdateDecision, UpdateOutcome},
 };
 use crate::{StoreError, metrics::StoreMetrics};
 
@@ -124,6 +126,8 @@ pub struct ScyllaStore {
     rules: RulesCache,
     /// Number of audit records written by this process.
     audit_count: AtomicU64,
+    /// Whether the update is known to be finalised.
+    is_finalised: AtomicBool,
 }
 
 /// The session, statements and counters, shared with background tasks.
@@ -201,7 +205,8 @@ impl ScyllaStore {
         let placement = Placement::read(&session, options).await?.unwrap_or_default();
         let data_centre = placement.route(options)?;
         let profiles = Profiles::new(options, data_centre.as_deref());
-        Schema { session: &session, profiles: &profiles, options, dialect: &dialect }.check().await?;
+        let version =
+            Schema { session: &session, profiles: &profiles, options, dialect: &dialect }.check().await?;
         tracing::info!(?dialect, keyspace = options.keyspace, data_centre, "connected to the database");
         let risks = KnownRisks::default();
         risks.update(Findings::collect(&session, &dialect, options, &placement).await?, &dialect);
@@ -227,6 +232,7 @@ impl ScyllaStore {
             shared_reads: Arc::default(),
             rules: RulesCache::new(),
             audit_count: AtomicU64::new(0),
+            is_finalised: AtomicBool::new(version == SCHEMA_VERSION),
         })
     }
 
@@ -252,7 +258,7 @@ impl ScyllaStore {
     }
 }
 
-/// Creates the keyspace and its tables, or migrates them to this program's version. `nonce` is random; `progress`
+/// Creates the keyspace and its tables, or adds those that this program needs. `nonce` is random; `progress`
 /// receives a line per step.
 ///
 /// # Errors

@@ -41,6 +41,7 @@ mod row_cache;
 mod schema;
 mod threads;
 pub mod update_copies;
+mod updates;
 mod write_buffer;
 mod write_thread;
 

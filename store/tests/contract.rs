@@ -3,7 +3,7 @@
 //! * [`stores`]: creates the stores;
 //! * [`check`]: checks a log's invariants from its rows;
 //! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`strangers`], [`threads`], [`files`], [`copying`],
-//!   [`counts`], [`derived`], [`documents`], [`ownership`], [`marks`], [`notifications`], [`preferences`]: the tests;
+//!   [`counts`], [`derived`], [`documents`], [`ownership`], [`marks`], [`notifications`], [`preferences`], [`updates`]: the tests;
 //! * [`rivals`]: two owners on a log with [`faults`]; [`lease`]: what only the CQL store has.
 //!
 //! The CQL store runs against a database with ScyllaDB's rules, and each of its prepared statements has to pass these.
@@ -37,6 +37,7 @@ mod rivals;
 mod stores;
 mod strangers;
 mod threads;
+mod updates;
 
 /// Creates a test for each function, with a store of its own. With `start_paused`, timers elapse at once.
 macro_rules! cases {
@@ -248,6 +249,9 @@ macro_rules! suite {
                 a_copy_goes_on_where_it_ended,
                 what_is_something_else_is_left_alone,
             }
+            updates {
+                copied_and_restored_data_gets_the_conversions_that_it_lacks,
+            }
             marks {
                 read_marks_only_move_forward,
                 last_seen_only_moves_forward,
@@ -282,6 +286,7 @@ mod scylla {
 async fn scylla_statements_all_pass_the_rules_of_scylladb() {
     scylla::run_remaining().await;
     lease::a_lease_is_kept_from_other_clusters().await;
+    updates::only_finalisation_raises_the_schema_version().await;
     let database = rookery_test_cassandra::Scylla::shared();
     assert_eq!(database.refusals(), [""; 0]);
     if let Some(mut statements) = database.prepared_statements() {

@@ -12,8 +12,7 @@ use tokio_util::task::AbortOnDropHandle;
 use super::{
     GossipEvent, PUBLISHED,
     announcement::{self, NodeAnnouncement},
-    membership::GossipSnapshot,
-    membership::ObservedNode,
+    membership::{GossipSnapshot, KnownNode, ObservedNode},
     metrics::count,
     seeds,
     state::GossipCore,
@@ -134,11 +133,18 @@ impl GossipInstance {
             let chitchat = chitchat.lock().await;
             gauge(&metrics.dead, chitchat.dead_nodes().count() as u128);
             gauge(&metrics.known, chitchat.node_states().len() as u128);
+            let alive: Vec<_> =
+                chitchat.live_nodes().filter_map(|node| observed_node(&chitchat, node)).collect();
+            let dead = chitchat
+                .dead_nodes()
+                .filter_map(|node| KnownNode::of(&observed_node(&chitchat, node)?, false));
+            *self.core.shared.known_nodes() =
+                alive.iter().filter_map(|node| KnownNode::of(node, true)).chain(dead).collect();
             GossipSnapshot {
                 at: self.core.uptime(),
                 late,
                 detection_time: detection_time(&chitchat, self.core.settings.interval),
-                alive: chitchat.live_nodes().filter_map(|node| observed_node(&chitchat, node)).collect(),
+                alive,
             }
         };
         gauge(&metrics.live, snapshot.alive.len() as u128);

@@ -35,7 +35,7 @@ use std::{
     time::Duration,
 };
 
-use actors::peers::MIN_KNOWN_MESSAGES;
+use actors::peers::{KNOWN_MESSAGES, MIN_KNOWN_MESSAGES};
 
 use super::announcement::{NodeAnnouncement, NodeLoad, NodeMetadata, NodeRole, NodeState};
 use crate::NodeName;
@@ -126,7 +126,7 @@ pub enum MembershipChange {
     Rejoined,
 }
 
-/// A node that gossip considers alive.
+/// A node as gossip sees it.
 #[derive(Debug, Clone)]
 pub(crate) struct ObservedNode {
     pub(crate) name: NodeName,
@@ -134,6 +134,32 @@ pub(crate) struct ObservedNode {
     pub(crate) heartbeat: u64,
     /// Its announcement; `None` until that has arrived and could be decoded.
     pub(crate) announcement: Option<NodeAnnouncement>,
+}
+
+/// A generation of a node that gossip remembers. It need not be a member: it may have died before this node joined.
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub struct KnownNode {
+    /// Its name.
+    pub name: NodeName,
+    /// Whether it runs an earlier release than this node.
+    pub is_older: bool,
+    /// Whether it sends heartbeats.
+    pub is_alive: bool,
+    /// Whether it has announced that it leaves.
+    pub has_left: bool,
+}
+
+impl KnownNode {
+    /// `None` until its announcement has arrived.
+    pub(crate) fn of(node: &ObservedNode, is_alive: bool) -> Option<Self> {
+        let NodeAnnouncement { state, meta, .. } = node.announcement.as_ref()?;
+        Some(Self {
+            name: node.name.clone(),
+            is_older: meta.messages < KNOWN_MESSAGES,
+            is_alive,
+            has_left: *state == NodeState::Leaving,
+        })
+    }
 }
 
 /// What gossip observes at one moment.

@@ -2,7 +2,7 @@
 //! rest of the node.
 
 use std::{
-    collections::{HashMap, VecDeque},
+    collections::{BTreeSet, HashMap, VecDeque},
     sync::{Arc, Mutex, MutexGuard, PoisonError},
     time::Duration,
 };
@@ -17,7 +17,7 @@ use tokio_util::sync::CancellationToken;
 use super::{
     GossipEvent, GossipMetrics, GossipSettings, InvalidEntry, MembershipChange, MembershipView, PUBLISHED,
     local_keys::LocalKeys,
-    membership::{GossipSnapshot, Membership},
+    membership::{GossipSnapshot, KnownNode, Membership},
     metrics::count,
     transport::{self, GossipSocket},
 };
@@ -33,6 +33,7 @@ pub(super) struct GossipShared {
     local_keys: Mutex<LocalKeys>,
     /// The latest heartbeats of the nodes that are alive.
     heartbeats: Mutex<HashMap<PeerId, u64>>,
+    known_nodes: Mutex<BTreeSet<KnownNode>>,
     /// Notified when `local_keys` changed.
     pub(super) keys_changed: Notify,
     pub(super) stop: CancellationToken,
@@ -51,6 +52,10 @@ impl GossipShared {
 
     fn local_keys(&self) -> MutexGuard<'_, LocalKeys> {
         self.local_keys.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    pub(super) fn known_nodes(&self) -> MutexGuard<'_, BTreeSet<KnownNode>> {
+        self.known_nodes.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// The keys written after the write `known`, and the sequence number of the last write.

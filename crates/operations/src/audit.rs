@@ -105,6 +105,10 @@ actions! {
     StorageMeasured = "storage.measured", "The files of all users were counted.";
     FilesCleaned = "files.cleaned", "Files that the database does not name were deleted.";
     NodeDrained = "node.drained", "A server was told to stop.";
+    NodeStopConfirmed = "node.stop_confirmed", "The operator confirmed that a server of the previous release has stopped.";
+    UpdateHeld = "update.held", "The automatic finalisation of an update was switched off.";
+    UpdateResumed = "update.resumed", "The automatic finalisation was switched on again.";
+    UpdateFinalised = "update.finalised", "An update was finalised.";
     TimeConfirmed = "time.confirmed", "The operator confirmed the date.";
 }
 

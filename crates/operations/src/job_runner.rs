@@ -28,6 +28,7 @@ impl Operations {
                 self.delete_reset_links(|link| link.expires_at <= self.clock.now()).await
             }
             Job::ListAllBots => self.list_all_bots().await,
+            Job::ConvertKeyChecks => Ok(self.jobs.convert_key_checks().await?),
             Job::Unknown => Ok(()),
         }
     }

@@ -5,7 +5,8 @@
 //! runs. Of several servers with a timer for the same job, only one wins the claim. If that server crashes, the lease expires, and
 //! another server's timer fires. A job that fails is repeated with exponential backoff until it succeeds.
 //!
-//! * `job`: the kinds of jobs; `timers`: the jobs that this server knows of; `scans`: finds those of other processes.
+//! * `job`: the kinds of jobs; `timers`: the jobs that this server knows of; `scans`: finds those of other processes;
+//! * `conversions`: the jobs that bring old data up to date.
 //!
 //! ```text
 //!   enqueue ──▶ stored ──timer, claim──▶ leased ──success──▶ deleted, or stored for its next interval
@@ -13,6 +14,7 @@
 //!                 └──── failure, crash ─────┘
 //! ```
 
+mod conversions;
 mod job;
 mod scans;
 #[cfg(test)]
@@ -21,7 +23,10 @@ mod timers;
 
 use std::{
     convert::Infallible,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{
+        Arc, Mutex, MutexGuard, PoisonError,
+        atomic::{AtomicBool, Ordering::Relaxed},
+    },
     time::Duration,
 };
 
@@ -65,6 +70,8 @@ pub struct JobQueue {
     timers: Mutex<Timers>,
     /// Wakes the runner when a timer was set.
     changed: Notify,
+    /// Whether the update is finalised. Until then, conversions get no timer.
+    may_convert: AtomicBool,
     /// Attempts on this server that have succeeded.
     pub succeeded: Counter,
     /// Attempts on this server that have failed.
@@ -73,8 +80,8 @@ pub struct JobQueue {
 
 impl JobQueue {
     pub(crate) fn new(store: Arc<dyn Store>, clock: Arc<dyn Clock>, random: Arc<dyn SecureRandom>) -> Self {
-        let (timers, changed, succeeded, failed) = Default::default();
-        Self { store, clock, random, timers, changed, succeeded, failed }
+        let (timers, changed, may_convert, succeeded, failed) = Default::default();
+        Self { store, clock, random, timers, changed, may_convert, succeeded, failed }
     }
 
     /// The number of jobs that this server knows to be overdue, or to wait for another attempt.
@@ -139,7 +146,7 @@ impl JobQueue {
     /// Runs `work` under the lease, and then deletes the job or stores its next due time.
     async fn attempt(&self, leased: StoredJob, work: Work<'_>) -> Result<(), Error> {
         let result = tokio::select! {
-            result = work => result,
+            result = self.unless_converted(leased.job, work) => result,
             never = self.renew_forever(leased) => match never {},
         };
         let finished = match (&result, leased.job.interval()) {
@@ -204,7 +211,8 @@ impl JobQueue {
     }
 
     fn set_timer_after(&self, stored: StoredJob, wait: Duration) {
-        if stored.job != Job::Unknown {
+        if stored.job != Job::Unknown && (stored.job.conversion().is_none() || self.may_convert.load(Relaxed))
+        {
             self.timers().set(stored, Instant::now() + wait);
             self.changed.notify_one();
         }

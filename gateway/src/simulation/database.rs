@@ -11,7 +11,7 @@ use async_trait::async_trait;
 use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId};
 use store::{
     Accounts, Audit, Documents, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People,
-    Preferences, RoomLog, StoreError, Threads,
+    Preferences, RoomLog, StoreError, Threads, Updates,
     accounts::{Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
     audit::AuditRecord,
     documents::{DocumentKey, Lifetime},
@@ -29,6 +29,7 @@ use store::{
     preferences::{PreferenceChanges, PreferenceValues},
     retention::RetentionPolicy,
     threads::{FollowedThread, ThreadEntry},
+    updates::Conversion,
 };
 use tokio::time::{Instant, sleep, sleep_until};
 
@@ -381,6 +382,12 @@ pass_on! { People:
 pass_on! { Preferences:
     fn preferences(user: UserId) -> PreferenceValues;
     fn change_preferences(user: UserId, changes: &PreferenceChanges) -> Option<PreferenceValues>;
+}
+
+pass_on! { Updates:
+    fn is_finalised() -> bool;
+    fn is_converted(conversion: Conversion) -> bool;
+    fn set_converted(conversion: Conversion, is_done: bool) -> ();
 }
 
 pass_on! { Documents:

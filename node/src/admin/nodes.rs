@@ -1,4 +1,4 @@
-//! Commands about the cluster: its nodes, where rooms and users are placed, and draining this node.
+//! Commands about the cluster: its nodes, where rooms and users are placed, updates, and draining this node.
 
 use anyhow::{Context, Result, bail};
 use cluster::NodeName;
@@ -11,10 +11,23 @@ use crate::cluster_view::ClusterView;
 
 impl AdminService {
     pub(super) async fn nodes(&self, output: &OutputSender) -> Result<()> {
-        for node in self.cluster()?.snapshot().nodes() {
+        let cluster = self.cluster()?;
+        let update = json!(cluster.finalisation.status().await);
+        for mut node in cluster.snapshot().nodes() {
+            node["update"] = update.clone();
             send_item(output, node).await?;
         }
         Ok(())
+    }
+
+    /// Waits for a `change` to the update, and shows the state after it.
+    pub(super) async fn change_update(
+        &self,
+        change: impl Future<Output = Result<()>>,
+        output: &OutputSender,
+    ) -> Result<()> {
+        change.await?;
+        send_item(output, json!(self.cluster()?.finalisation.status().await)).await
     }
 
     pub(super) async fn place(&self, room: RoomId, output: &OutputSender) -> Result<()> {

@@ -280,8 +280,22 @@ pub(crate) enum AdminRequest {
         /// Name or id of the user.
         user: String,
     },
-    /// List the nodes of the cluster as this server sees them, with its links to them.
+    /// List the nodes of the cluster as this server sees them, with its links to them and the state of the update.
     Nodes,
+    /// Finalise the update now, even if it is held. Afterwards, the previous release can't start. Can't be undone.
+    #[command(alias = "finalize-update")]
+    FinaliseUpdate,
+    /// Keep the update from being finalised automatically, so that you can still go back to the previous release.
+    HoldUpdate {
+        /// Let it be finalised automatically again.
+        #[arg(long)]
+        undo: bool,
+    },
+    /// Confirm that a server of the previous release has stopped, after it vanished without leaving. It no longer blocks the update.
+    ConfirmStopped {
+        /// Name of that server.
+        node: String,
+    },
     /// Show which node a room is placed on, and whether it is active on this server.
     Where {
         /// Id of the room.

@@ -167,6 +167,15 @@ impl AdminService {
             AdminRequest::Activity { room, filter } => self.activity(room.as_deref(), filter, output).await,
             AdminRequest::Sockets { user } => self.sockets(&user, output).await,
             AdminRequest::Nodes => self.nodes(output).await,
+            AdminRequest::FinaliseUpdate => {
+                self.change_update(self.cluster()?.finalisation.finalise(), output).await
+            }
+            AdminRequest::HoldUpdate { undo } => {
+                self.change_update(self.cluster()?.finalisation.hold(!undo), output).await
+            }
+            AdminRequest::ConfirmStopped { node } => {
+                self.change_update(self.cluster()?.finalisation.confirm_stopped(&node), output).await
+            }
             AdminRequest::Where { room } => self.place(room, output).await,
             AdminRequest::Rooms => self.active_rooms(output).await,
             AdminRequest::Users { user } => self.users(user.as_deref(), output).await,

@@ -33,6 +33,7 @@ pub(crate) struct ClusterConfig {
     pub(crate) development_tls: PathBuf,
     pub(crate) interval_ms: u32,
     pub(crate) zone: String,
+    pub(crate) finalise_after_s: u32,
 }
 
 impl ClusterConfig {

@@ -4,8 +4,9 @@ use client::rest::{HttpMethod, Rest};
 use protocol::{Kind, RoomId, UserId};
 use serde_json::{Value, json};
 use store::{
-    Accounts,
+    Accounts, Updates,
     sqlite::{SqliteOptions, SqliteStore},
+    updates::Conversion,
 };
 
 use crate::support::{POLL, Server, on, within};
@@ -70,6 +71,7 @@ async fn a_server_that_starts_removes_names_of_users_who_were_erased_earlier() {
     // What release `a36f68c` did with the account.
     let store = SqliteStore::open(&server.data(), SqliteOptions::default()).unwrap();
     assert!(store.erase_profile(zoe.session().user.id).await.unwrap());
+    store.set_converted(Conversion::ErasedNames, false).await.unwrap();
     store.close();
     drop(store);
     server.run();

@@ -2,6 +2,7 @@
 
 mod administration;
 mod encrypted;
+mod finalisation;
 mod meeting;
 mod outdated;
 
@@ -154,17 +155,14 @@ async fn update_a_single_server_and_go_back(release: Release) {
     assert!(report.violations.is_empty(), "{report}");
 
     stop(&mut server).await;
-    if let Some(copy) = release.copy_before_update {
-        // A release can't open newer tables, so an operator can only go back to the copy from before the update.
-        server.set_program(&released);
-        let refusal = server.error(&["serve"], "");
-        assert!(refusal.contains("use a newer program"), "{refusal}");
-        fs::rename(server.data().join(copy), server.data().join("rookery.db")).unwrap();
-    }
+    // A release can't open newer tables, so an operator can only go back to the copy from before the update.
+    server.set_program(&released);
+    let refusal = server.error(&["serve"], "");
+    assert!(refusal.contains("use a newer program"), "{refusal}");
+    fs::rename(server.data().join(release.copy_before_update), server.data().join("rookery.db")).unwrap();
     start(&mut server, &released);
     let back = alice.log(room).await.unwrap();
-    let kept = if release.copy_before_update.is_some() { written.len() } else { log.len() };
-    assert!(back.len() >= kept && log.starts_with(&back), "{} of {} entries", back.len(), log.len());
+    assert!(back.len() >= written.len() && log.starts_with(&back), "{} of {} entries", back.len(), log.len());
     assert_no_errors(&server);
     server.assert_quiet(&[alice]);
 }

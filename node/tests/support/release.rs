@@ -6,18 +6,18 @@ use std::{path::PathBuf, process::Command};
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Release {
     commit: &'static str,
-    /// The copy that an update makes of its SQLite database; `None` if the tables are still the same.
-    pub(crate) copy_before_update: Option<&'static str>,
+    /// The copy that an update makes of its SQLite database.
+    pub(crate) copy_before_update: &'static str,
 }
 
 impl Release {
     /// The one that this build runs beside.
-    pub(crate) const PREVIOUS: Self = Self { commit: "1d93bf12", copy_before_update: None };
+    pub(crate) const PREVIOUS: Self = Self { commit: "1d93bf12", copy_before_update: "rookery.schema-7.db" };
     /// Those of which this build only opens the data.
     pub(crate) const OLDER: [Self; 3] = [
-        Self { commit: "8844b0a6", copy_before_update: None },
-        Self { commit: "a36f68c", copy_before_update: Some("rookery.schema-4.db") },
-        Self { commit: "d61934f", copy_before_update: Some("rookery.schema-2.db") },
+        Self { commit: "8844b0a6", copy_before_update: "rookery.schema-7.db" },
+        Self { commit: "a36f68c", copy_before_update: "rookery.schema-4.db" },
+        Self { commit: "d61934f", copy_before_update: "rookery.schema-2.db" },
     ];
 
     /// Builds its server unless that was done before, which takes minutes; gives its path.

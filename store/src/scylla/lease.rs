@@ -9,8 +9,8 @@
 
 use std::time::Duration;
 
-use super::{ScyllaStore, errors, response};
-use crate::StoreError;
+use super::{ScyllaStore, errors, response, schema::VERSION, updates::UpdateDecision};
+use crate::{StoreError, Updates};
 
 /// How long a keyspace stays reserved for a cluster that does not renew its lease.
 pub const LEASE_DURATION: Duration = Duration::from_secs(60);
@@ -54,6 +54,7 @@ impl ScyllaStore {
         also: Option<LeaseMark>,
     ) -> Result<bool, StoreError> {
         let own: LeaseMark = mark.into();
+        self.count_old_renewal().await?;
         // The last attempt is for servers that start at the same time: another one may have written the mark meanwhile.
         let is_held = self.renew_lease(own, also).await?
             || self.create_mark(SLOT, own.mark).await?
@@ -72,6 +73,25 @@ impl ScyllaStore {
             self.core.check_home().await?;
         }
         Ok(is_acquired)
+    }
+
+    /// Notes in a pending update that a server of an earlier release has renewed the lease last. Version 0.2.0 writes the holder alone.
+    async fn count_old_renewal(&self) -> Result<(), StoreError> {
+        if self.is_finalised().await? {
+            return Ok(());
+        }
+        let lease: Option<(Option<i64>, Option<i64>, Option<i32>)> =
+            self.core.first(&self.core.statements.lease_written, (SLOT,)).await?;
+        if lease.is_some_and(|(holder_at, version_at, version)| {
+            holder_at != version_at || version < Some(VERSION.cast_signed())
+        }) {
+            let counted = self.change_update(|update| {
+                update.old_renewals += 1;
+                UpdateDecision::Wait
+            });
+            counted.await?;
+        }
+        Ok(())
     }
 
     async fn renew_lease(&self, own: LeaseMark, also: Option<LeaseMark>) -> Result<bool, StoreError> {
@@ -100,13 +120,13 @@ impl ScyllaStore {
     }
 
     async fn replace_mark(&self, slot: i32, mark: u128, held: u128) -> Result<bool, StoreError> {
-        let values = (seconds(), mark.to_be_bytes(), slot, held.to_be_bytes());
+        let values = (seconds(), mark.to_be_bytes(), VERSION.cast_signed(), slot, held.to_be_bytes());
         let done = self.core.session().execute_unpaged(&self.core.statements.renew_lease, values).await;
         response::is_applied(done.map_err(|error| errors::of_write(&error))?)
     }
 
     async fn create_mark(&self, slot: i32, mark: u128) -> Result<bool, StoreError> {
-        let values = (slot, mark.to_be_bytes(), seconds());
+        let values = (slot, mark.to_be_bytes(), VERSION.cast_signed(), seconds());
         let done = self.core.session().execute_unpaged(&self.core.statements.create_lease, values).await;
         response::is_applied(done.map_err(|error| errors::of_write(&error))?)
     }

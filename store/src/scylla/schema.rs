@@ -1,8 +1,7 @@
-//! The tables, and the migrations between their versions. Only `rookery migrate` changes them; servers check the
-//! version.
+//! The tables. Only `rookery migrate` changes them; servers check that they are complete.
 //!
-//! The previous release accepts only version 1. So tables and columns are added without changing it, and counted in a row of
-//! their own.
+//! A migration adds tables and columns, which the previous release ignores, and counts these additions in a row of their own. It leaves
+//! the schema version, which only the finalisation of the update raises. A release refuses a higher version than its own.
 
 use std::time::Duration;
 
@@ -23,15 +22,15 @@ use super::{
 };
 use crate::{StoreError, backoff::Backoff, search::display_name_keys};
 
-/// One migration per version. Released ones must never change.
-const STEPS: &[&str] = &[include_str!("schema/1.cql")];
+/// The tables of the first release. They must never change.
+const FIRST_TABLES: &str = include_str!("schema/1.cql");
 
-/// The schema version that this program needs.
-pub const VERSION: u32 = STEPS.len() as u32;
+/// The schema version of a new keyspace, and of one whose update to this release is finalised.
+pub const VERSION: u32 = 2;
 
 /// Number of additions: tables, columns and rows that earlier releases ignore. 1: the home data centre; 2: the display names
-/// of accounts, by which people are found; 3 to 12: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
-const ADDITIONS: u32 = 12;
+/// of accounts, by which people are found; 3 to 13: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
+const ADDITIONS: u32 = 13;
 const ADDED_TABLES: &str = include_str!("schema/additions.cql");
 /// Table, column and type.
 const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
@@ -41,6 +40,8 @@ const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
     ("room", "avatar", "blob"),
     ("room", "encryption", "text"),
     ("member", "locked_by", "text"),
+    ("schema_version", "pending_update", "text"),
+    ("schema_lock", "version", "int"),
 ];
 
 /// The rows of `schema_version`.
@@ -77,21 +78,21 @@ pub(super) struct Schema<'a> {
 }
 
 impl Schema<'_> {
-    /// Checks the tables' version, and that conditional writes are safe in the keyspace.
-    pub(super) async fn check(&self) -> Result<(), StoreError> {
+    /// Checks the tables' version, and that conditional writes are safe in the keyspace. Returns the version.
+    pub(super) async fn check(&self) -> Result<u32, StoreError> {
         let known = VERSION;
-        match self.version(VERSION_SLOT).await? {
+        let version = match self.version(VERSION_SLOT).await? {
             found if found > known => return Err(StoreError::NewerSchema { found, known }),
-            found if found < known => return Err(StoreError::OlderSchema { found, known }),
-            _ => {}
-        }
+            found @ 0 => return Err(StoreError::OlderSchema { found, known }),
+            found => found,
+        };
         if self.version(ADDITIONS_SLOT).await? < ADDITIONS {
             return Err(StoreError::MissingTables);
         }
         if let Some(warning) = self.check_version().await? {
             tracing::warn!("{warning}");
         }
-        Ok(())
+        Ok(version)
     }
 
     /// Checks that the database's version supports the keyspace. Returns a warning for operators, if there is one.
@@ -120,8 +121,9 @@ impl Schema<'_> {
         }
         self.check_risks(placement, from == 0, progress).await?;
         let home = placement.next_home(self.options, from == 0)?;
-        if from == VERSION && home.is_none() && self.version(ADDITIONS_SLOT).await? >= ADDITIONS {
-            return Ok(MigrationReport { from, to: VERSION });
+        let report = MigrationReport { from, to: if from == 0 { VERSION } else { from } };
+        if from > 0 && home.is_none() && self.version(ADDITIONS_SLOT).await? >= ADDITIONS {
+            return Ok(report);
         }
         // Even with `IF NOT EXISTS`, the statement needs the right to create keyspaces.
         if !has_keyspace(self.session, keyspace).await? {
@@ -147,7 +149,7 @@ impl Schema<'_> {
         };
         let done = done.await;
         self.unlock(nonce).await?;
-        done.map(|()| MigrationReport { from, to: VERSION })
+        done.map(|()| report)
     }
 
     /// Refuses to create a keyspace on a database that can lose acknowledged writes, unless the operator accepts that.
@@ -205,15 +207,14 @@ impl Schema<'_> {
 
     async fn steps(&self, nonce: u128, progress: &mut (dyn FnMut(&str) + Send)) -> Result<(), StoreError> {
         // Read again with the lock: another migration may have finished meanwhile.
-        let from = repeat(|| self.version(VERSION_SLOT)).await?;
-        for (step, version) in STEPS.iter().zip(1u32..).skip_while(|(_, version)| *version <= from) {
-            let statements: Vec<String> = statements(&self.dialect.fill(step)).collect();
+        if repeat(|| self.version(VERSION_SLOT)).await? == 0 {
+            let statements: Vec<String> = statements(&self.dialect.fill(FIRST_TABLES)).collect();
             for (done, statement) in statements.iter().enumerate() {
-                progress(&format!("version {version}: {} of {}", done + 1, statements.len()));
+                progress(&format!("version {VERSION}: {} of {}", done + 1, statements.len()));
                 self.renew(nonce).await?;
                 self.change(&in_keyspace(statement, &self.options.keyspace)).await?;
             }
-            self.set_version(VERSION_SLOT, version - 1, version).await?;
+            self.set_version(VERSION_SLOT, 0, VERSION).await?;
         }
         let from = repeat(|| self.version(ADDITIONS_SLOT)).await?;
         if from >= ADDITIONS {

@@ -71,9 +71,17 @@ async fn prepare(
 statements! {
     // Which cluster uses the keyspace.
     lease_holder: Serial = "SELECT holder FROM {ks}.schema_lock WHERE slot = ?";
-    renew_lease: Conditional = "UPDATE {ks}.schema_lock USING TTL ? SET holder = ? WHERE slot = ? IF holder = ?";
+    lease_written: Read = "SELECT writetime(holder), writetime(version), version FROM {ks}.schema_lock WHERE slot = ?";
+    renew_lease: Conditional = "UPDATE {ks}.schema_lock USING TTL ? SET holder = ?, version = ? WHERE slot = ? IF holder = ?";
     create_lease: Conditional =
-        "INSERT INTO {ks}.schema_lock (slot, holder) VALUES (?, ?) IF NOT EXISTS USING TTL ?";
+        "INSERT INTO {ks}.schema_lock (slot, holder, version) VALUES (?, ?, ?) IF NOT EXISTS USING TTL ?";
+    // Updates.
+    update_state: Serial = "SELECT version, pending_update FROM {ks}.schema_version WHERE slot = 0";
+    replace_update_state: Conditional =
+        "UPDATE {ks}.schema_version SET version = ?, pending_update = ? WHERE slot = 0 IF version = ? AND pending_update = ?";
+    conversion: Read = "SELECT name FROM {ks}.conversion WHERE name = ?";
+    put_conversion: Conditional = "INSERT INTO {ks}.conversion (name) VALUES (?) IF NOT EXISTS";
+    drop_conversion: Conditional = "DELETE FROM {ks}.conversion WHERE name = ? IF EXISTS";
     // The log.
     log_create: Conditional =
         "INSERT INTO {ks}.room_log (room, bucket, epoch, last_seq, owner, write_id, dev_upto, member_seq)

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId};
 use rookery_store::{
     Accounts, Audit, Documents, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People,
-    Preferences, RoomLog, Store, StoreError, Threads,
+    Preferences, RoomLog, Store, StoreError, Threads, Updates,
     accounts::{Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
     audit::AuditRecord,
     documents::{DocumentKey, Lifetime},
@@ -23,6 +23,7 @@ use rookery_store::{
     preferences::{PreferenceChanges, PreferenceValues},
     retention::RetentionPolicy,
     threads::{FollowedThread, ThreadEntry},
+    updates::Conversion,
 };
 
 /// Hides deletions after `upto`.
@@ -150,6 +151,12 @@ pass_on! { People:
 pass_on! { Preferences:
     fn preferences(user: UserId) -> PreferenceValues;
     fn change_preferences(user: UserId, changes: &PreferenceChanges) -> Option<PreferenceValues>;
+}
+
+pass_on! { Updates:
+    fn is_finalised() -> bool;
+    fn is_converted(conversion: Conversion) -> bool;
+    fn set_converted(conversion: Conversion, is_done: bool) -> ();
 }
 
 pass_on! { Documents:

@@ -55,6 +55,6 @@ async fn a_data_folder_with_schema_4_is_migrated_and_used() {
 }
 
 #[tokio::test]
-async fn a_data_folder_with_schema_7_is_used() {
+async fn a_data_folder_with_schema_7_is_migrated_and_used() {
     assert_migrated_and_used(Release::R8844b0a6, 7, 6, &[17, 14, 125, 22, 110, 123]).await;
 }

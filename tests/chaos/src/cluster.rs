@@ -143,7 +143,10 @@ impl Cluster {
             }
         }
         if database.is_some() {
-            servers[0].migrate()?;
+            // The release runs only on tables that it has created, and only until the update is finalised.
+            for program in released.iter().chain([&common.program]) {
+                servers[0].migrate(program)?;
+            }
         }
         let starting = servers.iter_mut().map(Server::start);
         for started in join_all(starting).await {

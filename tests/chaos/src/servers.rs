@@ -163,12 +163,12 @@ impl Server {
         command
     }
 
-    /// Creates the tables of the database.
+    /// Creates the tables of the database with this program.
     ///
     /// # Errors
     /// When `rookery migrate` fails.
-    pub fn migrate(&self) -> Result<()> {
-        let output = self.command(&self.common.program, "migrate").output()?;
+    pub fn migrate(&self, program: &Path) -> Result<()> {
+        let output = self.command(program, "migrate").output()?;
         ensure!(output.status.success(), "rookery migrate: {}", String::from_utf8_lossy(&output.stderr));
         Ok(())
     }

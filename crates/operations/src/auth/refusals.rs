@@ -19,6 +19,7 @@ pub fn refusal_text(code: ErrorCode) -> &'static str {
 pub fn store_failed(error: StoreError) -> Refusal {
     match error {
         StoreError::Invalid(message) => Refusal::new(ErrorCode::Invalid, message),
+        StoreError::NotFinalised(_) => Refusal::new(ErrorCode::Conflict, error.to_string()),
         StoreError::Unavailable(_) | StoreError::Full(_) | StoreError::InUse(_) => {
             tracing::warn!(%error, "the database is unavailable");
             Refusal::new(ErrorCode::Unavailable, "the database is unavailable").retry_after(1_000)

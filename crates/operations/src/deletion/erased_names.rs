@@ -7,7 +7,7 @@ use protocol::{ErrorCode, RoomId, Seq, UserId};
 use store::{group_names, paging::Pager, strangers::rooms_ever_of};
 use tokio::time::sleep;
 
-use crate::{context::Operations, error::Error, jobs::Job};
+use crate::{context::Operations, error::Error};
 
 /// Accounts per query.
 const PAGE: usize = 500;
@@ -17,16 +17,7 @@ const PAUSE: Duration = Duration::from_millis(50);
 const NOBODY: UserId = UserId::from_u128(0);
 
 impl Operations {
-    /// Removes the names that releases before `8844b0a6` have left. Call it at every start, because the database may come from such a
-    /// release, also through a restore. After a failure, a job repeats it.
-    pub async fn erase_leftover_names_once(&self) {
-        if let Err(error) = self.erase_leftover_names().await {
-            tracing::info!(%error, "groups may still have names of erased users: trying again later");
-            // If that fails too, the next start tries again.
-            _ = self.jobs.enqueue(Job::EraseLeftoverNames, Duration::ZERO).await;
-        }
-    }
-
+    /// Removes the names that releases before `8844b0a6` have left.
     pub(crate) async fn erase_leftover_names(&self) -> Result<(), Error> {
         let (mut result, mut pager) = (Ok(()), Pager::default());
         while pager.has_more() {

@@ -9,6 +9,7 @@ use store::{
     encryption::CheckSubject,
     integrations::RecordId,
     kinds::{Kind, SLOTS},
+    updates::Conversion,
 };
 
 const HOUR: u64 = 60 * 60;
@@ -40,18 +41,18 @@ pub(crate) enum Job {
     CleanUpLinks,
     /// Adds the bots that earlier releases have created to the list of all bots.
     ListAllBots,
+    /// Turns the key checks of earlier releases into jobs.
+    ConvertKeyChecks,
     /// A job of a newer version, which is left to the servers that know it.
     #[serde(other)]
     Unknown,
 }
 
-/// The jobs that repeat, with their intervals. The id of each is its position in this list, so add new ones at the end.
-pub(super) const RECURRING: [(Job, Duration); 5] = [
-    (Job::CheckAllKeys, Duration::from_secs(HOUR)),
-    (Job::ApplyRetention, Duration::from_secs(24 * HOUR)),
-    (Job::CleanUpAllRooms, Duration::from_secs(30 * 24 * HOUR)),
-    (Job::CleanUpLinks, Duration::from_secs(24 * HOUR)),
-    (Job::ListAllBots, Duration::from_secs(7 * 24 * HOUR)),
+/// The jobs that repeat, with their ids and intervals. Version 0.2.0 also uses the ids 2 and 4.
+pub(super) const RECURRING: [(u128, Job, Duration); 3] = [
+    (0, Job::CheckAllKeys, Duration::from_secs(HOUR)),
+    (1, Job::ApplyRetention, Duration::from_secs(24 * HOUR)),
+    (3, Job::CleanUpLinks, Duration::from_secs(24 * HOUR)),
 ];
 
 impl Job {
@@ -62,7 +63,23 @@ impl Job {
 
     /// `None` for a job that runs once.
     pub(super) fn interval(self) -> Option<Duration> {
-        RECURRING.iter().find(|(job, _)| *job == self).map(|(_, interval)| *interval)
+        RECURRING.iter().find(|(_, job, _)| *job == self).map(|(.., interval)| *interval)
+    }
+
+    /// The conversion that it carries out, if any.
+    pub(super) fn conversion(self) -> Option<Conversion> {
+        Conversion::ALL.iter().copied().find(|conversion| Self::from(*conversion) == self)
+    }
+}
+
+impl From<Conversion> for Job {
+    fn from(conversion: Conversion) -> Self {
+        match conversion {
+            Conversion::ErasedNames => Self::EraseLeftoverNames,
+            Conversion::DeletedRooms => Self::CleanUpAllRooms,
+            Conversion::BotList => Self::ListAllBots,
+            Conversion::KeyChecks => Self::ConvertKeyChecks,
+        }
     }
 }
 

@@ -10,6 +10,7 @@ use store::{
     encryption::{CheckSubject, KeyCheck},
     kinds::{Kind, SLOTS},
     memory::MemoryStore,
+    updates::Conversion,
 };
 use tokio::task::JoinHandle;
 
@@ -54,7 +55,10 @@ impl Cluster {
     fn new(trusted_after: Duration) -> Self {
         let (random, attempts, failures) = Default::default();
         let clock = Arc::new(PausedClock { started: Instant::now(), trusted_after });
-        Self { store: Arc::new(MemoryStore::new()), clock, random, attempts, failures }
+        let store = Arc::new(MemoryStore::new());
+        // So that no conversions run.
+        store.set_finalised(false);
+        Self { store, clock, random, attempts, failures }
     }
 
     fn queue(&self) -> Arc<JobQueue> {
@@ -67,10 +71,12 @@ impl Cluster {
             (self.queue(), self.clock.clone(), self.attempts.clone(), self.failures.clone());
         queue.scan((0..SLOTS).collect()).await.unwrap();
         let perform = move |job| -> Work<'static> {
-            attempts.lock().unwrap().push((job, clock.uptime().as_secs()));
-            let fails =
-                failures.fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1)).is_ok();
+            let (attempts, failures, clock) = (attempts.clone(), failures.clone(), clock.clone());
             Box::pin(async move {
+                attempts.lock().unwrap().push((job, clock.uptime().as_secs()));
+                let fails = failures
+                    .fetch_update(Ordering::SeqCst, Ordering::SeqCst, |left| left.checked_sub(1))
+                    .is_ok();
                 sleep(duration).await;
                 if fails { Err(Error::new(ErrorCode::Unavailable, "as asked")) } else { Ok(()) }
             })
@@ -140,11 +146,31 @@ async fn key_checks_of_release_8844b0a6_are_carried_out_and_jobs_of_later_ones_a
     let unknown = r#"{"id":"00000000000000000000000000000005","job":{"type":"remind","at":1},"due_at":0,"failures":0,"version":1}"#;
     let store: &dyn Store = &*cluster.store;
     store.replace_document(key, None, unknown, None).await.unwrap();
+    cluster.queue().convert_key_checks().await.unwrap();
     let _server = cluster.start(SECOND).await;
     sleep(100 * SECOND).await;
-    assert_eq!(*cluster.attempts.lock().unwrap(), [(Job::CleanUpRoom { room }, 15)]);
+    assert_eq!(*cluster.attempts.lock().unwrap(), [(Job::CleanUpRoom { room }, 0)]);
     assert!(checks.get(check.key()).await.unwrap().is_none());
     assert_eq!(store.document(key).await.unwrap().as_deref(), Some(unknown));
+}
+
+#[tokio::test(start_paused = true)]
+async fn each_conversion_runs_once_for_all_servers_and_starts_and_only_after_finalisation() {
+    let cluster = Cluster::new(Duration::ZERO);
+    // Version 0.2.0 repeats this one every week.
+    cluster.queue().enqueue(Job::ListAllBots, 7 * DAY).await.unwrap();
+    let servers = [cluster.start(SECOND).await, cluster.start(SECOND).await];
+    sleep(DAY).await;
+    cluster.store.set_finalised(true);
+    for (queue, _) in &servers {
+        queue.scan((0..SLOTS).collect()).await.unwrap();
+    }
+    sleep(DAY).await;
+    let _restarted = cluster.start(SECOND).await;
+    sleep(40 * DAY).await;
+    for conversion in Conversion::ALL {
+        assert_eq!(cluster.times_of((*conversion).into()), [DAY.as_secs()], "{conversion:?}");
+    }
 }
 
 #[test]

@@ -30,6 +30,38 @@ pub struct ClusterHealth {
     pub last_backup: Option<Millis>,
     /// The servers, by name.
     pub servers: Vec<ServerHealth>,
+    /// The update from the previous release.
+    pub update: UpdateStatus,
+}
+
+/// How far the update from the previous release has come.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
+pub struct UpdateStatus {
+    /// Whether it is finalised, or why not.
+    pub state: UpdateState,
+    /// The servers that run an earlier release.
+    pub old_servers: Vec<String>,
+    /// The servers that ran an earlier release and vanished without leaving. They may still run.
+    pub vanished_servers: Vec<String>,
+    /// While the state is `Waiting`: the seconds until this server finalises the update. Another server may do that earlier.
+    pub finalises_in_s: Option<u64>,
+}
+
+/// Whether an update is finalised, or why not.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum UpdateState {
+    /// The previous release can no longer start.
+    #[default]
+    Finalised,
+    /// Servers of an earlier release run, or may run.
+    Blocked,
+    /// All servers run this release, but not for long enough.
+    Waiting,
+    /// The operator has switched automatic finalisation off.
+    Held,
+    /// The database has not responded.
+    Unknown,
 }
 
 /// One server.
@@ -117,7 +149,10 @@ problems! {
     OldBackup = "old_backup", "The last backup is more than a week old.", "Check the scheduled task that runs `rookery admin backup`.";
     FailingWebhooks = "failing_webhooks", "Outgoing webhooks are failing.", "Ask their creators to repair the receivers, or switch the webhooks off.";
     Unreachable = "server_unreachable", "The server does not answer.", "Check that it runs, and that the other servers can reach it.";
-    Outdated = "outdated_server", "The server runs the previous release.", "Update it. Until then, administrators can't change rooms or add restrictions.";
+    Outdated = "outdated_server", "The server runs the previous release.", "Update it.";
+    OldServerVanished = "old_server_vanished", "The server vanished while it ran the previous release, so the update can't be finalised.", "Start it with this version, or make sure that it has stopped and run `rookery admin confirm-stopped NAME`.";
+    UpdatePending = "update_pending", "The update is not finalised, so some new features are waiting.", "That happens automatically once all servers have run this version for a while. To do it now, run `rookery admin finalise-update`.";
+    UpdateHeld = "update_held", "The update is held back, so some new features are waiting.", "Once you no longer need the way back, run `rookery admin finalise-update`.";
     DiskFull = "disk_full", "A disk is almost full.", "Enlarge it, or set a retention for large rooms.";
     JobBacklog = "job_backlog", "Background jobs are overdue or have failed.", "They are repeated automatically. If this lasts, look at the server's errors and at the database.";
     MailFailing = "mail_failing", "The last mail could not be sent.", "Send a test mail to see the reason, and check the section `mail` of the configuration.";
@@ -131,20 +166,31 @@ impl ClusterHealth {
             (Problem::NoBackup, self.is_embedded && self.last_backup.is_none()),
             (Problem::OldBackup, self.last_backup.is_some_and(|at| at + OLD_BACKUP < now)),
             (Problem::FailingWebhooks, has_failing_webhooks),
+            (
+                Problem::UpdatePending,
+                matches!(self.update.state, UpdateState::Blocked | UpdateState::Waiting),
+            ),
+            (Problem::UpdateHeld, self.update.state == UpdateState::Held),
         ];
         let of_servers = self.servers.iter().flat_map(|server| {
             server.problems().into_iter().map(|problem| (problem, server.name.as_deref()))
         });
-        of_servers.chain(present(general).into_iter().map(|problem| (problem, None))).collect()
+        let vanished =
+            self.update.vanished_servers.iter().map(|name| (Problem::OldServerVanished, Some(name.as_str())));
+        of_servers
+            .chain(vanished)
+            .chain(present(general).into_iter().map(|problem| (problem, None)))
+            .collect()
     }
 }
 
 impl ServerHealth {
     fn problems(&self) -> Vec<Problem> {
         let Some(report) = &self.report else {
-            return vec![if self.is_outdated { Problem::Outdated } else { Problem::Unreachable }];
+            return vec![Problem::Unreachable];
         };
         present([
+            (Problem::Outdated, self.is_outdated),
             (
                 Problem::DiskFull,
                 report.disks.iter().any(|disk| disk.free_bytes < AMPLE_BYTES.min(disk.size_bytes / 10)),
@@ -186,7 +232,7 @@ mod tests {
             server("full", with_disk(9, 100)),
             server("huge", with_disk(90, 1_000)),
             server("silent", None),
-            ServerHealth { is_outdated: true, ..server("old", None) },
+            ServerHealth { is_outdated: true, ..server("old", with_disk(50, 100)) },
             server("troubled", Some(troubled)),
         ];
         let expected = [
@@ -203,7 +249,8 @@ mod tests {
 
     #[test]
     fn the_embedded_database_needs_a_backup_from_the_last_week() {
-        let health = |last_backup| ClusterHealth { is_embedded: true, last_backup, servers: Vec::new() };
+        let health =
+            |last_backup| ClusterHealth { is_embedded: true, last_backup, ..ClusterHealth::default() };
         assert_eq!(health(None).problems(false, 0), [(Problem::NoBackup, None)]);
         assert_eq!(health(Some(0)).problems(false, OLD_BACKUP), []);
         assert_eq!(health(Some(0)).problems(false, OLD_BACKUP + 1), [(Problem::OldBackup, None)]);

@@ -4,7 +4,7 @@ use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{
     SignedIn,
-    server::health::{self, Disk, LoggedError, ServerHealth, ServerReport},
+    server::health::{self, Disk, LoggedError, ServerHealth, ServerReport, UpdateState, UpdateStatus},
 };
 use protocol::Millis;
 use serde::{Deserialize, Serialize};
@@ -45,6 +45,24 @@ struct ClusterHealth {
     servers: Vec<ServerState>,
     /// What needs attention.
     problems: Vec<HealthProblem>,
+    /// The update from the previous release. Absent on servers of version 0.2.0.
+    #[schema(required = false)]
+    update: ClusterUpdate,
+}
+
+/// How far the update from the previous release has come.
+#[derive(Serialize, ToSchema)]
+struct ClusterUpdate {
+    /// `finalised`, `blocked` by older servers, `waiting` for the automatic finalisation, `held` by the operator, or `unknown`.
+    #[schema(value_type = String)]
+    state: UpdateState,
+    /// The servers that run an earlier release.
+    old_servers: Vec<String>,
+    /// The servers that ran an earlier release and vanished without leaving.
+    vanished_servers: Vec<String>,
+    /// While it is `waiting`: the most seconds until it is finalised.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    finalises_in_s: Option<u64>,
 }
 
 /// One server.
@@ -148,6 +166,7 @@ async fn show(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<Clust
     };
     let problems = cluster.problems(!failing.is_empty(), rest.clock.now()).into_iter().map(problem).collect();
     let backlogs = cluster.servers.iter().filter_map(|server| Some(server.report.as_ref()?.job_backlog));
+    let UpdateStatus { state, old_servers, vanished_servers, finalises_in_s } = cluster.update;
     Ok(Answer(ClusterHealth {
         version: env!("CARGO_PKG_VERSION"),
         database: if cluster.is_embedded { "sqlite" } else { "cql" },
@@ -157,6 +176,7 @@ async fn show(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<Clust
         mail: rest.mailer.is_some(),
         servers: cluster.servers.into_iter().map(ServerState::from).collect(),
         problems,
+        update: ClusterUpdate { state, old_servers, vanished_servers, finalises_in_s },
     }))
 }
 

@@ -219,3 +219,8 @@ CREATE TABLE IF NOT EXISTS document (
     content text,
     PRIMARY KEY ((kind, parent), id)
 ) WITH {overwritten} AND gc_grace_seconds = 864000;
+
+-- The conversions of old data that have finished. Conditional.
+CREATE TABLE IF NOT EXISTS conversion (
+    name text PRIMARY KEY
+) WITH {small} AND gc_grace_seconds = 864000;

@@ -15,7 +15,19 @@ const en = {
     failing_webhooks: { text: "Webhooks are failing.", advice: "Ask their owners to check the receivers, or switch the webhooks off below." },
     mail_failing: { text: "Mail can't be sent.", advice: "Send a test mail below to see the reason, and check `[mail]` in the configuration." },
     server_unreachable: { text: "The server does not respond.", advice: "Check that it is running and that the other servers can reach it, and read its log." },
-    outdated_server: { text: "The server runs an older version.", advice: "Update it. Some actions on this page are refused until all servers are updated." },
+    outdated_server: { text: "The server runs an older version.", advice: "Update it." },
+    old_server_vanished: {
+      text: "The server vanished while it ran the previous release, so the update can't be finalised.",
+      advice: "Start it with this version, or make sure that it has stopped and run `rookery admin confirm-stopped NAME`.",
+    },
+    update_pending: {
+      text: "The update is not finalised, so some new features are waiting.",
+      advice: "That happens automatically once all servers have run this version for a while. To do it now, run `rookery admin finalise-update`.",
+    },
+    update_held: {
+      text: "The update is held back, so some new features are waiting.",
+      advice: "Once you no longer need the way back, run `rookery admin finalise-update`.",
+    },
     clock_untrusted: {
       text: "The server does not trust its clock yet.",
       advice: "Nothing is deleted by age meanwhile. This ends after a week, or when you confirm today's date with `rookery admin confirm-time YYYY-MM-DD`.",
@@ -76,7 +88,19 @@ const de: typeof en = {
     failing_webhooks: { text: "Webhooks schlagen fehl.", advice: "Bitte ihre Besitzer, die Empfänger zu prüfen, oder schalte die Webhooks unten aus." },
     mail_failing: { text: "Mails lassen sich nicht senden.", advice: "Sende unten eine Testmail, um den Grund zu sehen, und prüfe `[mail]` in der Konfiguration." },
     server_unreachable: { text: "Der Server antwortet nicht.", advice: "Prüfe, ob er läuft und die anderen Server ihn erreichen, und lies sein Log." },
-    outdated_server: { text: "Der Server hat eine ältere Version.", advice: "Aktualisiere ihn. Manche Aktionen dieser Seite werden abgelehnt, bis alle Server aktuell sind." },
+    outdated_server: { text: "Der Server hat eine ältere Version.", advice: "Aktualisiere ihn." },
+    old_server_vanished: {
+      text: "Der Server ist mit der vorigen Version verschwunden, deshalb lässt sich das Update nicht abschließen.",
+      advice: "Starte ihn mit dieser Version, oder stelle sicher, dass er angehalten ist, und führe `rookery admin confirm-stopped NAME` aus.",
+    },
+    update_pending: {
+      text: "Das Update ist nicht abgeschlossen, deshalb warten manche neuen Funktionen.",
+      advice: "Das geschieht automatisch, wenn alle Server eine Weile mit dieser Version gelaufen sind. Sofort geht es mit `rookery admin finalise-update`.",
+    },
+    update_held: {
+      text: "Der Abschluss des Updates ist aufgeschoben, deshalb warten manche neuen Funktionen.",
+      advice: "Führe `rookery admin finalise-update` aus, sobald du nicht mehr zur vorigen Version zurückkehren musst.",
+    },
     clock_untrusted: {
       text: "Der Server vertraut seiner Uhr noch nicht.",
       advice: "Solange wird nichts wegen seines Alters gelöscht. Das endet nach einer Woche, oder wenn du das heutige Datum mit `rookery admin confirm-time JJJJ-MM-TT` bestätigst.",

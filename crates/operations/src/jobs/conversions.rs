@@ -1,0 +1,58 @@
+//! Runs each [`Conversion`] of old data once for each database, after the update is finalised.
+
+use std::{sync::atomic::Ordering::Relaxed, time::Duration};
+
+use store::{
+    StoreError,
+    documents::{Record, Records},
+    encryption::KeyCheck,
+    integrations::RecordId,
+    kinds::SLOTS,
+    updates::Conversion,
+};
+
+use super::{Job, JobQueue, Work};
+use crate::error::Error;
+
+/// The id of the first conversion's job. With fixed ids, servers that start together store each job once.
+const FIRST_ID: u128 = 1_000;
+
+impl JobQueue {
+    /// Stores a job for each conversion that the database lacks, unless the update is pending or this server has done so before.
+    pub(super) async fn start_conversions(&self) -> Result<(), StoreError> {
+        if self.may_convert.load(Relaxed) || !self.store.is_finalised().await? {
+            return Ok(());
+        }
+        for (id, conversion) in (FIRST_ID..).zip(Conversion::ALL.iter().copied()) {
+            if !self.store.is_converted(conversion).await? {
+                self.records()
+                    .create(&self.new_job(RecordId::from_u128(id), conversion.into(), Duration::ZERO))
+                    .await?;
+            }
+        }
+        self.may_convert.store(true, Relaxed);
+        Ok(())
+    }
+
+    /// Runs the `work` of a job, unless that is a conversion that has finished.
+    pub(super) async fn unless_converted(&self, job: Job, work: Work<'_>) -> Result<(), Error> {
+        let Some(conversion) = job.conversion() else { return work.await };
+        if !self.store.is_converted(conversion).await? {
+            work.await?;
+            self.store.set_converted(conversion, true).await?;
+        }
+        Ok(())
+    }
+
+    /// Turns the key checks that release `8844b0a6` has stored into jobs.
+    pub(crate) async fn convert_key_checks(&self) -> Result<(), StoreError> {
+        let checks = Records::<KeyCheck>::new(&*self.store);
+        for slot in 0..SLOTS {
+            for check in checks.list(slot).await? {
+                self.insert(check.id, check.subject.into(), Duration::ZERO).await?;
+                checks.delete(check.key()).await?;
+            }
+        }
+        Ok(())
+    }
+}

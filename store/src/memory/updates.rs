@@ -1,0 +1,29 @@
+//! The state of an update in memory.
+
+use async_trait::async_trait;
+
+use super::MemoryStore;
+use crate::{StoreError, Updates, updates::Conversion};
+
+impl MemoryStore {
+    /// Begins or finalises an update. A new store is finalised.
+    pub fn set_finalised(&self, is_finalised: bool) {
+        self.state().is_updating = !is_finalised;
+    }
+}
+
+#[async_trait]
+impl Updates for MemoryStore {
+    async fn is_finalised(&self) -> Result<bool, StoreError> {
+        Ok(!self.state().is_updating)
+    }
+
+    async fn is_converted(&self, conversion: Conversion) -> Result<bool, StoreError> {
+        Ok(self.state().conversions.get(conversion.name()) == Some(&true))
+    }
+
+    async fn set_converted(&self, conversion: Conversion, is_done: bool) -> Result<(), StoreError> {
+        self.state().conversions.insert(conversion.name(), is_done);
+        Ok(())
+    }
+}

@@ -1,0 +1,28 @@
+//! The state of an update in SQLite.
+
+use async_trait::async_trait;
+
+use super::SqliteStore;
+use crate::{StoreError, Updates, updates::Conversion};
+
+#[async_trait]
+impl Updates for SqliteStore {
+    /// Opening the database has raised its schema version.
+    async fn is_finalised(&self) -> Result<bool, StoreError> {
+        Ok(true)
+    }
+
+    async fn is_converted(&self, conversion: Conversion) -> Result<bool, StoreError> {
+        let sql = "SELECT 1 FROM conversion WHERE name = ?1";
+        Ok(self.first(sql, (conversion.name(),), |_| Ok(())).await?.is_some())
+    }
+
+    async fn set_converted(&self, conversion: Conversion, is_done: bool) -> Result<(), StoreError> {
+        let sql = if is_done {
+            "INSERT OR IGNORE INTO conversion (name) VALUES (?1)"
+        } else {
+            "DELETE FROM conversion WHERE name = ?1"
+        };
+        self.modify(sql, (conversion.name(),)).await.map(drop)
+    }
+}
