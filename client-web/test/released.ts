@@ -1,11 +1,11 @@
-/** The encrypted room in the data folder that release 8844b0a6 has written, and the keys of one of its devices. */
+/** The encrypted room in the data folder that a release has written, and the keys of one of its devices. */
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Id, Seq } from "@rookery/sdk";
 import { Server } from "./server.js";
 
-const FIXTURES = fileURLToPath(new URL("../../store/fixtures/8844b0a6/", import.meta.url));
+const fixtures = (release: string) => fileURLToPath(new URL(`../../store/fixtures/${release}/`, import.meta.url));
 
 interface Shown {
   users: Record<string, { password: string }>;
@@ -13,16 +13,17 @@ interface Shown {
     room: Id;
     recovery_codes: Record<string, string>;
     entries: [seq: Seq, kind: string, author: Id, target: Seq | null, state: string, body: object | null][];
+    files?: [seq: Seq, sha256: string][];
     /** `files` has the records in base64, by their paths: the id of the device or user, and the name. */
     device: { refresh_token: string; files: Record<string, string> };
   };
 }
 
-export const { users, encrypted } = JSON.parse(readFileSync(join(FIXTURES, "shows.json"), "utf8")) as Shown;
+export const shownBy = (release: string) => JSON.parse(readFileSync(join(fixtures(release), "shows.json"), "utf8")) as Shown;
 
 /** Starts a server with a copy of that folder. */
-export function startWithReleasedData(): Promise<Server> {
+export function startWithReleasedData(release: string): Promise<Server> {
   const server = new Server({ ROOKERY__STORE__KIND: "sqlite", ROOKERY__AUTH__SIGN_IN_DAYS: "36500" });
-  cpSync(join(FIXTURES, "data"), join(server.folder, "data"), { recursive: true });
+  cpSync(join(fixtures(release), "data"), join(server.folder, "data"), { recursive: true });
   return server.start();
 }

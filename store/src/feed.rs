@@ -100,7 +100,7 @@ impl Record for FeedPage {
 
 /// The number of the next page, or a little less. It stays when all pages have expired, so that no number is used again.
 #[derive(Debug, Clone, Serialize, Deserialize)]
-struct FeedEnd {
+pub struct FeedEnd {
     backend: BackendId,
     next: u64,
 }

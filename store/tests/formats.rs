@@ -24,6 +24,8 @@ enum Release {
     D61934f,
     A36f68c,
     R8844b0a6,
+    /// 0.2.0, which has the same tables.
+    R1d93bf12,
 }
 
 impl Release {

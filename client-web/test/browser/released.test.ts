@@ -1,8 +1,10 @@
 /** A browser that has the keys where release 8844b0a6 has stored them reads on without being asked for anything. */
 import { expect, onTestFinished, test } from "vitest";
-import { encrypted, startWithReleasedData } from "../released.js";
+import { shownBy, startWithReleasedData } from "../released.js";
 import { openRoom } from "./encrypting.js";
 import { Person } from "./person.js";
+
+const { encrypted } = shownBy("8844b0a6");
 
 async function storeKeys(files: Record<string, string>): Promise<void> {
   const opening = indexedDB.open("rookery.keys", 1);
@@ -17,7 +19,7 @@ async function storeKeys(files: Record<string, string>): Promise<void> {
 }
 
 test("keys in IndexedDB open an encrypted room", async () => {
-  const server = await (await startWithReleasedData()).serveDist();
+  const server = await (await startWithReleasedData("8844b0a6")).serveDist();
   onTestFinished(() => server.stop());
   const bob = await Person.arrive("bob", server.page);
   onTestFinished(() => bob.leave());

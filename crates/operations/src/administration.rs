@@ -6,21 +6,21 @@
 //! * `health`, with `storage` and `usage`; [`names`]: names for ids, in output.
 
 mod accounts;
-mod evidence;
+pub(crate) mod evidence;
 mod hand_over;
 mod health;
 mod integrations;
 pub mod names;
 mod people;
 mod reports;
-mod reset_links;
+pub(crate) mod reset_links;
 mod roles;
 mod room_invites;
 mod rooms;
 mod settings;
 mod setup;
-mod storage;
-mod usage;
+pub(crate) mod storage;
+pub(crate) mod usage;
 
 pub use evidence::{Evidence, MAX_VERSIONS};
 pub use hand_over::HandOver;

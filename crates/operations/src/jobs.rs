@@ -15,7 +15,7 @@
 //! ```
 
 mod conversions;
-mod job;
+pub(crate) mod job;
 mod scans;
 #[cfg(test)]
 mod tests;

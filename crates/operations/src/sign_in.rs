@@ -5,11 +5,11 @@
 //! * `pending`: the steps that wait for the next request; `code_guesses`: the limit for short codes; `confirmation`: before grave actions.
 
 mod code_guesses;
-mod confirmation;
+pub(crate) mod confirmation;
 pub mod device_codes;
 pub mod methods;
-mod pending;
+pub(crate) mod pending;
 pub mod second_factor;
 pub mod sessions;
 pub mod sso;
-mod tokens;
+pub(crate) mod tokens;

@@ -1,62 +1,117 @@
 //! Every kind of document is read and written as the releases have stored it.
 
-use std::collections::BTreeSet;
-
 use store::{
-    bots::{Bot, BotToken, OwnedBot, Position},
+    backends::{Backend, ExternalIdentity, RoomDetails, UserDetails},
+    bots::{Bot, BotToken, DeletedBot, ListedBot, OwnedBot, Position},
     documents::Record,
-    encryption::{KeyCheck, KeyOwner},
+    encryption::{KeyCheck, KeyOwner, OwedKeys},
+    feed::{FeedEnd, FeedPage, FeedRoom, FeedWebhook, StoredCursors},
+    inbox::InboxRecord,
     integrations::{
         CachedPreview, Command, CommandRun, IncomingHook, ListedHook, OutgoingHook, PreviewPicture,
         PreviewSetting,
     },
+    restores::{Restore, ResumedSession},
 };
 
-use crate::key_service::records::{
-    CommitRecord, DevicePackages, GroupRecord, PendingApproval, RoomBackup, SummaryRecord, UserKeys,
+use crate::{
+    accounts::server_invites::InviteDetails,
+    administration::{
+        evidence::ReportedKeys, reset_links::ResetLink, storage::StorageUsage, usage::DailyUsage,
+    },
+    jobs::job::StoredJob,
+    key_service::records::{
+        CommitRecord, DevicePackages, GroupRecord, PendingApproval, RoomBackup, SummaryRecord, UserKeys,
+    },
+    server::settings::Administration,
+    sign_in::{
+        confirmation::Confirmation,
+        device_codes::{DeviceRequest, UserGuesses},
+        pending::Pending,
+        second_factor::{passkeys::Challenge, record::SecondFactors, setup::Setup},
+        sso::{Authorization, access::ProviderAccess, identities::IdentityOwner},
+        tokens::SignInToken,
+    },
 };
 
 /// A line for each document: its kind, parent, id and content.
-const DOCUMENTS: &str = include_str!("../../../store/fixtures/8844b0a6/documents.txt");
+const DOCUMENTS: [&str; 2] = [
+    include_str!("../../../store/fixtures/8844b0a6/documents.txt"),
+    include_str!("../../../store/fixtures/1d93bf12/documents.txt"),
+];
 
-fn kind_of(line: &str) -> &str {
-    line.split_once(' ').unwrap().0
-}
-
-/// Returns the kind that it has checked.
-fn assert_unchanged<R: Record>() -> &'static str {
-    for line in DOCUMENTS.lines().filter(|line| kind_of(line) == R::KIND.name()) {
-        let record: R = serde_json::from_str(line.splitn(4, ' ').last().unwrap()).unwrap();
+/// Whether a line can be read as this type, and is then written the same.
+fn is_unchanged<R: Record>(line: &str) -> bool {
+    serde_json::from_str(line.splitn(4, ' ').last().unwrap()).is_ok_and(|record: R| {
         let ((parent, id), content) = (record.key(), serde_json::to_string(&record).unwrap());
-        assert_eq!(format!("{} {parent:032x} {id:032x} {content}", R::KIND.name()), line);
-    }
-    R::KIND.name()
+        format!("{} {parent:032x} {id:032x} {content}", R::KIND.name()) == line
+    })
 }
 
 #[test]
-fn documents_of_release_8844b0a6_keep_their_keys_and_contents() {
-    let checked = BTreeSet::from([
-        assert_unchanged::<Bot>(),
-        assert_unchanged::<BotToken>(),
-        assert_unchanged::<CachedPreview>(),
-        assert_unchanged::<Command>(),
-        assert_unchanged::<CommandRun>(),
-        assert_unchanged::<CommitRecord>(),
-        assert_unchanged::<DevicePackages>(),
-        assert_unchanged::<GroupRecord>(),
-        assert_unchanged::<IncomingHook>(),
-        assert_unchanged::<KeyCheck>(),
-        assert_unchanged::<KeyOwner>(),
-        assert_unchanged::<ListedHook>(),
-        assert_unchanged::<OutgoingHook>(),
-        assert_unchanged::<OwnedBot>(),
-        assert_unchanged::<PendingApproval>(),
-        assert_unchanged::<Position>(),
-        assert_unchanged::<PreviewPicture>(),
-        assert_unchanged::<PreviewSetting>(),
-        assert_unchanged::<RoomBackup>(),
-        assert_unchanged::<SummaryRecord>(),
-        assert_unchanged::<UserKeys>(),
-    ]);
-    assert_eq!(checked, DOCUMENTS.lines().map(kind_of).collect());
+fn released_documents_keep_their_keys_and_contents() {
+    let types = [
+        is_unchanged::<Administration>,
+        is_unchanged::<Backend>,
+        is_unchanged::<Bot>,
+        is_unchanged::<BotToken>,
+        is_unchanged::<CachedPreview>,
+        is_unchanged::<Command>,
+        is_unchanged::<CommandRun>,
+        is_unchanged::<CommitRecord>,
+        is_unchanged::<Confirmation>,
+        is_unchanged::<DailyUsage>,
+        is_unchanged::<DeletedBot>,
+        is_unchanged::<DevicePackages>,
+        is_unchanged::<ExternalIdentity>,
+        is_unchanged::<FeedEnd>,
+        is_unchanged::<FeedPage>,
+        is_unchanged::<FeedRoom>,
+        is_unchanged::<FeedWebhook>,
+        is_unchanged::<GroupRecord>,
+        is_unchanged::<IdentityOwner>,
+        is_unchanged::<InboxRecord>,
+        is_unchanged::<IncomingHook>,
+        is_unchanged::<InviteDetails>,
+        is_unchanged::<KeyCheck>,
+        is_unchanged::<KeyOwner>,
+        is_unchanged::<ListedBot>,
+        is_unchanged::<ListedHook>,
+        is_unchanged::<OutgoingHook>,
+        is_unchanged::<OwedKeys>,
+        is_unchanged::<OwnedBot>,
+        is_unchanged::<Pending<Authorization>>,
+        is_unchanged::<Pending<Challenge>>,
+        is_unchanged::<Pending<DeviceRequest>>,
+        is_unchanged::<Pending<Setup>>,
+        is_unchanged::<Pending<SignInToken>>,
+        is_unchanged::<PendingApproval>,
+        is_unchanged::<Position>,
+        is_unchanged::<PreviewPicture>,
+        is_unchanged::<PreviewSetting>,
+        is_unchanged::<ProviderAccess>,
+        is_unchanged::<ReportedKeys>,
+        is_unchanged::<ResetLink>,
+        is_unchanged::<Restore>,
+        is_unchanged::<ResumedSession>,
+        is_unchanged::<RoomBackup>,
+        is_unchanged::<RoomDetails>,
+        is_unchanged::<SecondFactors>,
+        is_unchanged::<StorageUsage>,
+        is_unchanged::<StoredCursors>,
+        is_unchanged::<StoredJob>,
+        is_unchanged::<SummaryRecord>,
+        is_unchanged::<UserDetails>,
+        is_unchanged::<UserGuesses>,
+        is_unchanged::<UserKeys>,
+    ];
+    let lines = || DOCUMENTS.into_iter().flat_map(str::lines);
+    for line in lines() {
+        assert!(types.iter().any(|is_unchanged| is_unchanged(line)), "{line}");
+    }
+    assert_eq!(
+        types.iter().position(|is_unchanged| !lines().any(is_unchanged)),
+        None,
+        "a type has no fixture"
+    );
 }

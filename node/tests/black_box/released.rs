@@ -1,10 +1,12 @@
 //! Data folders written by released servers: all users sign in, find their data, and continue to use it.
 
+mod backends;
 mod integrations;
 
 use std::{collections::BTreeMap, fs, path::Path, time::UNIX_EPOCH};
 
 use client::{Rest, rest::HttpMethod};
+use identity::totp::TotpSecret;
 use protocol::{Kind, threads::ThreadReply};
 use serde_json::{Value, json};
 
@@ -15,10 +17,13 @@ use crate::support::{
 };
 
 const FIXTURES: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/../store/fixtures");
+const INBOX_LIFETIME: u64 = 30 * 24 * 60 * 60_000;
 
 /// Whether a response contains the expected fields. It may have others, because later versions add fields.
 fn contains(answer: &Value, expected: &Value) -> bool {
     match (answer, expected) {
+        // Webhooks answer with plain text, of which nothing is expected.
+        (Value::String(_), Value::Object(expected)) => expected.is_empty(),
         (Value::Object(answer), Value::Object(expected)) => expected
             .iter()
             .all(|(field, expected)| answer.get(field).is_some_and(|answer| contains(answer, expected))),
@@ -30,10 +35,17 @@ fn contains(answer: &Value, expected: &Value) -> bool {
     }
 }
 
-/// Leaves out invitations that have expired since the data was written.
-fn without_expired(mut expected: Value, now: u128) -> Value {
+/// Leaves out invitations, reports and entries of the inbox that have expired since the data was written.
+fn without_expired(path: &str, mut expected: Value, now: u128) -> Value {
     if let Some(items) = expected.get_mut("items").and_then(Value::as_array_mut) {
-        items.retain(|item| item["expires_at"].as_u64().is_none_or(|at| u128::from(at) > now));
+        let expiry = |item: &Value| {
+            if path.starts_with("/v1/inbox") {
+                item["entry"]["at"].as_u64().map(|at| at + INBOX_LIFETIME)
+            } else {
+                item["expires_at"].as_u64()
+            }
+        };
+        items.retain(|item| expiry(item).is_none_or(|at| u128::from(at) > now));
     }
     expected
 }
@@ -130,7 +142,7 @@ async fn assert_act(act: &Value, caller: impl Fn(&str) -> Rest) {
     let [_, who, method, path, body, status, expected] = &act.as_array().unwrap()[..] else {
         panic!("{act} is no request")
     };
-    let who = caller(who.as_str().unwrap());
+    let who = caller(who.as_str().unwrap_or_default());
     assert_answer(&who, method.as_str().unwrap(), path.as_str().unwrap(), body, status, expected).await;
 }
 
@@ -147,7 +159,7 @@ async fn assert_served_and_continued(release: &str) {
     let now = UNIX_EPOCH.elapsed().unwrap().as_millis();
     for show in told["shows"].as_array().unwrap() {
         let (who, path) = (&people[show[0].as_str().unwrap()], show[1].as_str().unwrap());
-        let (status, expected) = corrected(release, &show[2], without_expired(show[3].clone(), now));
+        let (status, expected) = corrected(release, &show[2], without_expired(path, show[3].clone(), now));
         let expected = with_corrected_rooms(release, who, expected).await;
         assert_answer(who, "GET", path, &Value::Null, &status, &expected).await;
     }
@@ -161,7 +173,7 @@ async fn assert_served_and_continued(release: &str) {
         |act: &&Value| act[3].as_str().unwrap().ends_with("/read") || !act[6]["read_seq"].is_null();
     let (marks, others): (Vec<_>, Vec<_>) = told["acts"].as_array().unwrap().iter().partition(is_about_marks);
     for act in marks.into_iter().chain(others) {
-        assert_act(act, |name| people[name].clone()).await;
+        assert_act(act, |name| people.get(name).cloned().unwrap_or_else(|| server.rest())).await;
     }
     let people: Vec<Rest> = people.into_values().collect();
     server.assert_quiet(&people);
@@ -180,4 +192,27 @@ async fn data_of_release_a36f68c_is_served_unchanged_and_can_be_continued() {
 #[tokio::test]
 async fn data_of_release_8844b0a6_is_served_unchanged_and_can_be_continued() {
     assert_served_and_continued("8844b0a6").await;
+}
+
+#[tokio::test]
+async fn data_of_release_1d93bf12_is_served_unchanged_and_can_be_continued() {
+    assert_served_and_continued("1d93bf12").await;
+}
+
+#[tokio::test]
+async fn a_second_factor_of_release_1d93bf12_is_still_needed_and_accepted() {
+    let (mut server, told) = prepare("1d93bf12", &[]);
+    server.run();
+    let user = &told["second_factor"];
+    let secret = data_encoding::BASE32_NOPAD.decode(user["secret"].as_str().unwrap().as_bytes()).unwrap();
+    let present = json!(
+        TotpSecret(secret.try_into().unwrap()).code_at(UNIX_EPOCH.elapsed().unwrap().as_millis() as u64)
+    );
+    for (code, signs_in) in
+        [(&present, true), (&Value::Null, false), (&user["used_code"], false), (&user["recovery_code"], true)]
+    {
+        let request = json!({ "name": user["name"], "password": user["password"], "code": code });
+        let answer = server.rest().call(HttpMethod::POST, "/v1/sessions", Some(request)).await.unwrap();
+        assert_eq!(answer.status == 200, signs_in, "{code}: {}", answer.body);
+    }
 }

@@ -195,14 +195,19 @@ pub(crate) fn create_key(server: &Server) -> String {
     server.admin(&["create-key", "shop"], "")[0]["key"].as_str().unwrap().to_owned()
 }
 
-/// Signs in a user of that backend, and returns the access token.
-pub(crate) async fn sign_in_customer(server: &Server, key: &str, subject: &str) -> String {
+/// The token that this backend gives one of its users.
+pub(crate) fn customer_token(key: &str, subject: &str) -> String {
     let exp = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs() + 600;
     let parts =
         [json!({ "alg": "HS256" }), json!({ "iss": "shop", "aud": "rookery", "sub": subject, "exp": exp })];
     let signed = parts.map(|part| BASE64URL_NOPAD.encode(part.to_string().as_bytes())).join(".");
     let signature = hmac::sign(&hmac::Key::new(hmac::HMAC_SHA256, key.as_bytes()), signed.as_bytes());
-    let token = json!({ "token": format!("{signed}.{}", BASE64URL_NOPAD.encode(signature.as_ref())) });
+    format!("{signed}.{}", BASE64URL_NOPAD.encode(signature.as_ref()))
+}
+
+/// Signs in a user of that backend, and returns the access token.
+pub(crate) async fn sign_in_customer(server: &Server, key: &str, subject: &str) -> String {
+    let token = json!({ "token": customer_token(key, subject) });
     ask_until_done(server, "", "POST /v1/sessions/external", &token).await["access_token"]
         .as_str()
         .unwrap()

@@ -35,7 +35,7 @@ pub struct Evidence {
 
 /// The keys of the reported versions of a message that have files.
 #[derive(Clone, Serialize, Deserialize)]
-struct ReportedKeys {
+pub(crate) struct ReportedKeys {
     room: RoomId,
     seq: Seq,
     keys: BTreeMap<Seq, MessageKey>,

@@ -37,7 +37,7 @@ pub struct DayOfUsage {
 }
 
 #[derive(Clone, Default, Serialize, Deserialize)]
-struct DailyUsage {
+pub(crate) struct DailyUsage {
     /// Since 1970.
     day: u64,
     users: UserSketch,

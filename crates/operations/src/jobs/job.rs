@@ -94,7 +94,7 @@ impl From<CheckSubject> for Job {
 
 /// A job in the store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct StoredJob {
+pub(crate) struct StoredJob {
     pub(super) id: RecordId,
     pub(super) job: Job,
     /// When a server may claim it. While it runs, this is the end of the lease.

@@ -19,7 +19,7 @@ use crate::{
 pub(crate) const RECENT: Millis = 5 * 60_000;
 
 #[derive(Clone, Serialize, Deserialize)]
-struct Confirmation {
+pub(crate) struct Confirmation {
     user: UserId,
     device: DeviceId,
     lifetime: Lifetime,

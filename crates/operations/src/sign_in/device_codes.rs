@@ -62,7 +62,7 @@ impl Step for DeviceRequest {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-struct UserGuesses {
+pub(crate) struct UserGuesses {
     user: UserId,
     guesses: CodeGuesses,
     lifetime: Lifetime,

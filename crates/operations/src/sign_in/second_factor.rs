@@ -2,9 +2,9 @@
 //!
 //! * `record`: what is stored of a user, and whether a code is right; `setup`: adds a factor; `passkeys`: signs in and confirms with one.
 
-mod passkeys;
-mod record;
-mod setup;
+pub(crate) mod passkeys;
+pub(crate) mod record;
+pub(crate) mod setup;
 
 use std::net::IpAddr;
 

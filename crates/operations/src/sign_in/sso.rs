@@ -8,10 +8,10 @@
 //!   authorize ──▶ provider ──▶ sign_in_with_provider ──▶ account, grants, session ◀── checks, logout
 //! ```
 
-mod access;
+pub(crate) mod access;
 mod checks;
 mod grants;
-mod identities;
+pub(crate) mod identities;
 
 use identity::oidc::{Attempt, Login, OidcError, Provider};
 pub use identity::oidc::{Check, Outcome};
@@ -63,7 +63,7 @@ pub struct ProviderResponse<'a> {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-struct Authorization {
+pub(crate) struct Authorization {
     provider: String,
     /// `None` for a sign-in.
     caller: Option<(DeviceId, Purpose)>,

@@ -21,7 +21,7 @@ use crate::{
 const CONFIRMED: Millis = 60 * 60_000;
 
 #[derive(Clone, Serialize, Deserialize)]
-struct SignInToken {
+pub(crate) struct SignInToken {
     user: UserId,
     /// A new password makes the token invalid.
     account_state: [u8; 32],

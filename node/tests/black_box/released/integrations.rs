@@ -1,4 +1,4 @@
-//! The tokens, webhooks and commands that release `8844b0a6` has stored keep working.
+//! The tokens, webhooks and commands that releases have stored keep working.
 
 use std::net::Ipv4Addr;
 
@@ -18,21 +18,24 @@ use crate::support::{
     within,
 };
 
-fn text(value: &Value) -> &str {
+const RELEASES: [&str; 2] = ["8844b0a6", "1d93bf12"];
+
+pub(super) fn text(value: &Value) -> &str {
     value.as_str().unwrap()
 }
 
-/// Listens on a free port, and puts that into the stored URLs of receivers.
-async fn replace_receiver(server: &Server, url: &str) -> TcpListener {
+/// Listens on a free port, and puts that into the stored URLs of receivers: of backends, or of rooms. The others get a closed port.
+pub(super) async fn replace_receiver(server: &Server, url: &str, is_of_backend: bool) -> TcpListener {
     let receiver = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let own = format!("http://{}", receiver.local_addr().unwrap());
     let db = rusqlite::Connection::open(server.data().join("rookery.db")).unwrap();
-    db.execute("UPDATE document SET content = replace(content, ?1, ?2)", [url, &own]).unwrap();
+    let sql = "UPDATE document SET content = replace(content, ?1, iif((kind = 'feed_webhook') = ?2, ?3, 'http://127.0.0.1:1'))";
+    db.execute(sql, (url, is_of_backend, own)).unwrap();
     receiver
 }
 
 /// Answers the next request, which has to be signed with this secret.
-async fn receive(receiver: &TcpListener, secret: &Value) -> ReceivedRequest {
+pub(super) async fn receive(receiver: &TcpListener, secret: &Value) -> ReceivedRequest {
     let mut stream = BufReader::new(within("a request", receiver.accept()).await.unwrap().0);
     let request = within("its content", ReceivedRequest::read(&mut stream)).await.unwrap();
     stream.write_all(NO_CONTENT).await.unwrap();
@@ -46,7 +49,13 @@ async fn receive(receiver: &TcpListener, secret: &Value) -> ReceivedRequest {
 
 #[tokio::test]
 async fn bot_tokens_and_urls_of_incoming_webhooks_keep_their_rights() {
-    let (mut server, told) = prepare("8844b0a6", &[]);
+    for release in RELEASES {
+        assert_rights(release).await;
+    }
+}
+
+async fn assert_rights(release: &str) {
+    let (mut server, told) = prepare(release, &[]);
     let told = &told["integrations"];
     server.run();
     let with_token = |name: &str| server.rest().with_token(text(&told["bot"]["tokens"][name]));
@@ -64,9 +73,16 @@ async fn bot_tokens_and_urls_of_incoming_webhooks_keep_their_rights() {
 
 #[tokio::test]
 async fn an_outgoing_webhook_continues_where_it_failed_and_a_command_calls_its_receiver() {
-    let (mut server, told) = prepare("8844b0a6", &[ALLOW_LOOPBACK]);
+    for release in RELEASES {
+        assert_calls(release).await;
+    }
+}
+
+async fn assert_calls(release: &str) {
+    let (mut server, told) = prepare(release, &[ALLOW_LOOPBACK]);
     let (password, told) = (text(&told["users"]["bob"]["password"]), &told["integrations"]);
-    let (receiver, outgoing) = (replace_receiver(&server, text(&told["receiver"])).await, &told["outgoing"]);
+    let (receiver, outgoing) =
+        (replace_receiver(&server, text(&told["receiver"]), false).await, &told["outgoing"]);
     server.run();
     for (place, seq) in outgoing["waiting"].as_array().unwrap().iter().enumerate() {
         let request = receive(&receiver, &outgoing["secret"]).await;

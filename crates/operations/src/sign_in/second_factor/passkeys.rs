@@ -14,7 +14,7 @@ use crate::{
 };
 
 #[derive(Clone, Serialize, Deserialize)]
-struct Challenge(AuthenticationState);
+pub(crate) struct Challenge(AuthenticationState);
 
 impl Step for Challenge {
     const NAME: &'static str = "challenge";

@@ -35,7 +35,7 @@ pub struct AddedFactor {
 }
 
 #[derive(Clone, Serialize, Deserialize)]
-struct Setup {
+pub(crate) struct Setup {
     user: UserId,
     /// `None` if the user has only shown their password.
     device: Option<DeviceId>,

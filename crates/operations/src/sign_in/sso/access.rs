@@ -20,7 +20,7 @@ use crate::{auth::vault::Sealed, context::Operations, error::Error};
 const MAX_SESSIONS: usize = 20;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct ProviderAccess {
+pub(crate) struct ProviderAccess {
     pub(super) user: UserId,
     /// Oldest first.
     pub(super) sessions: Vec<ProviderSession>,

@@ -32,7 +32,7 @@ const NAME_TRIES: u32 = 10;
 const NUMBER_CHARS: usize = 6;
 
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
-struct IdentityOwner {
+pub(crate) struct IdentityOwner {
     /// A hash of issuer and subject.
     id: u128,
     user: UserId,
