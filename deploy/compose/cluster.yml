@@ -10,7 +10,7 @@
 name: rookery-cluster
 
 x-server: &server
-  image: rookery:0.2.0
+  image: rookery:0.3.0
   build: ../..
   depends_on:
     migrate:
@@ -77,7 +77,7 @@ services:
         ipv4_address: 172.30.77.13
 
   migrate:
-    image: rookery:0.2.0
+    image: rookery:0.3.0
     build: ../..
     command: [migrate]
     environment:

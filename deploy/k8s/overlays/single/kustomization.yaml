@@ -16,6 +16,6 @@ configMapGenerator:
 images:
   - name: rookery
     newName: rookery
-    newTag: 0.2.0
+    newTag: 0.3.0
 patches:
   - path: volume.yaml
