@@ -97,7 +97,7 @@ macro_rules! suite {
                 a_range_of_a_file_is_read,
                 a_deleted_file_is_gone_with_its_thumbnails,
                 files_are_listed_in_pages,
-                a_file_is_copied_to_another_storage,
+                a_file_is_copied_to_a_folder,
                 equal_files_have_equal_hashes,
             }
         }

@@ -68,24 +68,32 @@ pub(crate) async fn files_are_listed_in_pages(home: Home) {
     assert_eq!(found, expected);
 }
 
-pub(crate) async fn a_file_is_copied_to_another_storage(home: Home) {
+pub(crate) async fn a_file_is_copied_to_a_folder(home: Home) {
+    assert_copied(home, in_a_folder().await).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+#[ignore = "needs an S3 store: make test-services"]
+async fn a_file_is_copied_to_s3() {
+    for home in [in_a_folder().await, in_s3().await] {
+        assert_copied(home, in_s3().await).await;
+    }
+}
+
+async fn assert_copied(home: Home, other: Home) {
     let picture = pictures::png(&pictures::quarters(2_000, 1_000));
     let large = noise(9_000_000);
-    for other in [in_a_folder().await, in_s3().await] {
-        for bytes in [&picture, &large] {
-            let content = upload(&home.storage, bytes).await.unwrap().content;
-            home.storage.copy_to(content, &other.storage).await.unwrap();
-            for variant in Variant::ALL {
-                let (copy, original) = tokio::join!(
-                    read(&other.storage, content, variant),
-                    read(&home.storage, content, variant)
-                );
-                assert!(copy == original);
-            }
-            home.storage.delete(content).await.unwrap();
-            let gone = home.storage.copy_to(content, &other.storage).await;
-            assert_eq!(gone, Err(FileError::NotFound));
+    for bytes in [&picture, &large] {
+        let content = upload(&home.storage, bytes).await.unwrap().content;
+        home.storage.copy_to(content, &other.storage).await.unwrap();
+        for variant in Variant::ALL {
+            let (copy, original) =
+                tokio::join!(read(&other.storage, content, variant), read(&home.storage, content, variant));
+            assert!(copy == original);
         }
+        home.storage.delete(content).await.unwrap();
+        let gone = home.storage.copy_to(content, &other.storage).await;
+        assert_eq!(gone, Err(FileError::NotFound));
     }
 }
 
