@@ -653,8 +653,8 @@ components:
     Rates:
       type: object
       description: >-
-        The rate limits of the server. Beyond them, the answer is `rate_limited` and says how long to wait. Servers of release
-        d61934f don't send them.
+        The rate limits of the server. Beyond them, the answer is `rate_limited` and says how long to wait. Servers of the first
+        release don't send them.
       properties:
         frames: { $ref: '#/components/schemas/Rate' }
         sends: { $ref: '#/components/schemas/Rate' }

@@ -1,4 +1,4 @@
-# Replaces the SQLite database of `single` by the copy from before an update. Everything since the update is lost: read docs/kubernetes.md.
+# Replaces the SQLite database of `single` by the copy from before an update. Everything since the update is lost: read docs/updating.md.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -25,7 +25,7 @@ spec:
           env: &copy
             # Set this to the copy that the update has made.
             - name: COPY
-              value: rookery.schema-4.db
+              value: rookery.schema-7.db
           securityContext: &rights
             allowPrivilegeEscalation: false
             readOnlyRootFilesystem: true

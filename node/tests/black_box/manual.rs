@@ -20,10 +20,12 @@ async fn a_rollback_restores_the_copy_into_the_data_folder_and_keeps_the_files()
     server.signal("TERM");
     assert!(server.ended().await.0.success());
 
-    let [rollback] = &code_blocks("install.md", "To older releases")[..] else {
+    let [rollback] = &code_blocks("updating.md", "Roll back with SQLite")[..] else {
         panic!("expected one block")
     };
-    let restored: Value = serde_json::from_str(&paste(&server.data(), rollback)).unwrap();
+    // Readers use the name of their release's copy, too.
+    let rollback = rollback.replace("schema-7", "schema-4");
+    let restored: Value = serde_json::from_str(&paste(&server.data(), &rollback)).unwrap();
     assert_eq!(restored["missing_files"], 0);
     server.run();
     server.rest().sign_in("ada", told["users"]["ada"]["password"].as_str().unwrap()).await.unwrap();
