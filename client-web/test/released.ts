@@ -1,8 +1,9 @@
-/** The encrypted room in the data folder that a release has written, and the keys of one of its devices. */
+/** Data of releases: the encrypted room in a data folder, the keys of one of its devices, and browser storage of 0.2.0. */
 import { cpSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import type { Id, Seq } from "@rookery/sdk";
+import storage from "./fixtures/storage-0.2.0.json";
 import { Server } from "./server.js";
 
 const fixtures = (release: string) => fileURLToPath(new URL(`../../store/fixtures/${release}/`, import.meta.url));
@@ -27,3 +28,7 @@ export function startWithReleasedData(release: string): Promise<Server> {
   cpSync(join(fixtures(release), "data"), join(server.folder, "data"), { recursive: true });
   return server.start();
 }
+
+/** What 0.2.0 keeps in `localStorage` for the application, or in `sessionStorage` for the element, with these ids. */
+export const releasedStorage = (of: "application" | "element", ids: Record<string, string>): Record<string, string> =>
+  JSON.parse(JSON.stringify(storage[of]).replace(/\{(\w+)\}/g, (_, name: string) => ids[name]!)) as Record<string, string>;

@@ -1,6 +1,7 @@
 /** `<rookery-chat>` in the page of another product. The tests share a server and a browser, and each has its own rooms. */
 import type { Locator, Page } from "playwright-core";
 import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
+import { releasedStorage } from "../released.js";
 import { Server, until, WITHOUT_LIMITS } from "../server.js";
 import { HostPage } from "./hostpage.js";
 import { isFirefox, Person } from "./person.js";
@@ -209,4 +210,13 @@ test("it says what is wrong, and opens a room that is created later", async () =
   // The browser reports the refused requests, and the SDK the refused tokens. Of a logged error, Firefox reports only the type.
   const refusal = isFirefox ? /^error: Error http\S+\/embed\/client\.js/ : /Refusal/;
   expect(person.complaints.splice(0).filter((text) => !/status of 40[134]|CORS|Cross-Origin|ERR_FAILED/.test(text) && !refusal.test(text))).toEqual([]);
+});
+
+test("a draft that 0.2.0 has stored is in the field", async () => {
+  const { room_id: room } = await shop.call<{ room_id: string }>("PUT", "rooms/released", { members: ["ada"] });
+  const { user_id: user } = await shop.call<{ user_id: string }>("GET", "users/ada");
+  await visit("released");
+  await page.evaluate((values) => void Object.assign(sessionStorage, values), releasedStorage("element", { server: server.page, user, room }));
+  await page.reload();
+  expect(await field().inputValue()).toBe("a draft of 0.2.0");
 });
