@@ -126,7 +126,6 @@
       <div class="state soft" role="status">
         {#if isWaiting}{t.moment}
         {:else if isFromServer && pages.failure}{reason(pages.failure)}
-        {:else if isFromServer && pages.isUnsupported}{words.partial}
         {:else if !items.length}{filter === "saved" ? t.nothingSaved : filter === "thread" ? t.noThreads : words.nothing}{/if}
         {#if isLoaded && isFromServer && (pages.next || pages.failure)}
           <button class="button small" type="button" onclick={() => pages.loadMore()}>{pages.failure ? t.tryAgain : t.showMore}</button>

@@ -1,5 +1,5 @@
 /** Loads the server's part of the inbox, page by page. */
-import { Refusal, type InboxItem, type Rest } from "@rookery/sdk";
+import type { InboxItem, Rest } from "@rookery/sdk";
 
 /** Pages that one call requests while all of them are empty. */
 const MOST_EMPTY_PAGES = 5;
@@ -10,8 +10,6 @@ export class InboxPages {
   /** Undefined before the first page, and null after the last. */
   next = $state<string | null>();
   isLoading = $state(false);
-  /** The server is of a version without an inbox. */
-  isUnsupported = $state(false);
   failure = $state.raw<unknown>(null);
 
   constructor(private readonly rest: Rest) {}
@@ -26,8 +24,7 @@ export class InboxPages {
         [this.items, this.next] = [[...this.items, ...items], next ?? null];
       }
     } catch (error) {
-      if (error instanceof Refusal && error.status === 404) this.isUnsupported = true;
-      else this.failure = error;
+      this.failure = error;
     }
     this.isLoading = false;
   }

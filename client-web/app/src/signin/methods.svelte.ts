@@ -6,7 +6,7 @@ import { chat } from "../lib/chat.svelte.js";
 export const credentials = new Credentials(chat.rookery);
 
 class Own {
-  /** Null until the server has answered. Older servers never do. */
+  /** Null until the server has answered. */
   methods = $state.raw<SignInMethods | null>(null);
   /** What the server offers. */
   offered = $state.raw<SignInOptions>();
@@ -24,7 +24,7 @@ class Own {
 
   async reload(): Promise<void> {
     this.offered ??= (await chat.rookery.auth.accountOptions()).sign_in;
-    if (this.offered) this.methods = await credentials.methods();
+    this.methods = await credentials.methods();
   }
 }
 

@@ -15,7 +15,6 @@ const en = {
   newMessages: (count: number) => (count === 1 ? "1 new message for you" : `${count} new messages for you`),
   inRoom: (room: string) => `in ${room}`,
   markRead: "Mark as read",
-  partial: "This server does not list earlier mentions, replies and reactions.",
   invitationTo: (room: string) => `Invitation to ${room}`,
   newReplyIn: (room: string) => `New reply in a thread in ${room}`,
 
@@ -57,7 +56,6 @@ const de: typeof en = {
   newMessages: (count) => (count === 1 ? "1 neue Nachricht für dich" : `${count} neue Nachrichten für dich`),
   inRoom: (room) => `in ${room}`,
   markRead: "Als gelesen markieren",
-  partial: "Dieser Server listet frühere Erwähnungen, Antworten und Reaktionen nicht auf.",
   invitationTo: (room) => `Einladung zu ${room}`,
   newReplyIn: (room) => `Neue Antwort in einem Thread in ${room}`,
 

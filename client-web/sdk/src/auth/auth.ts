@@ -453,7 +453,7 @@ export class Auth extends Emitter<AuthEvents> {
   }
 }
 
-/** Tabs with release `8844b0a6` name no `server`. */
+/** Tabs with a release before 0.2.0 name no `server`. */
 type TabMessage = { server?: string } & (
   | { type: "session"; session: LiveSession; replaced: string | undefined }
   | { type: "signed_out"; device: Id; reason: SignedOutReason }

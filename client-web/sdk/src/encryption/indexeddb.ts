@@ -74,7 +74,7 @@ export class IndexedDbKeys implements KeyStorage {
     else for (const key of [this.#revisionKey, `${this.name}.servers`, this.name]) localStorage.removeItem(key);
   }
 
-  /** By device, the oldest first. Release `8844b0a6` has stored only its one device. */
+  /** By device, the oldest first. Releases before 0.2.0 stored only one device. */
   get #servers(): Record<Id, string> {
     const [device, known] = [localStorage.getItem(this.name), JSON.parse(localStorage.getItem(`${this.name}.servers`) ?? "{}") as Record<Id, string>];
     return device && !known[device] ? { ...known, [device]: this.server } : known;

@@ -27,7 +27,7 @@ export function isRevoked({ platform: { clock, fetch }, server }: Context, devic
   const ask = async (signal: AbortSignal) => {
     const response = await fetch(`${server}/v1/sessions/${device}/state`, { method: "GET", signal });
     const { state, code } = (await response.json()) as { state?: string; code?: string };
-    // Release `8844b0a6` lacks the route, and resumes no session. The error page of a proxy has no code.
+    // Servers before 0.2.0 lack the route, and resume no session. The error page of a proxy has no code.
     return state === "revoked" || code === "not_found";
   };
   return within(clock, REFRESH_MS, ask).catch(() => false);

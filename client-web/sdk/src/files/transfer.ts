@@ -145,14 +145,11 @@ export class Transfer {
     return this.link.ask(method, path, body, { ...options, interrupt: this.#interrupt.signal });
   }
 
-  async #create({ isEncrypted, size, metadata, created }: Payload): Promise<string> {
+  async #create({ size, metadata, created }: Payload): Promise<string> {
     const serverId = await this.#request<string>("POST", `/v1/rooms/${this.room}/uploads`, {
       headers: { ...TUS, "upload-length": String(size), "upload-metadata": metadata },
       // Only its last part counts: the way to it is that of all requests.
       read: async (answer, standard) => (answer.ok ? (answer.headers.get("location") ?? "").split("/").at(-1)! : standard(answer)),
-    }).catch((error: Refusal) => {
-      // Not all servers know encrypted files yet. That may take long, and later messages would wait.
-      throw isEncrypted && ["conflict", "encrypted"].includes(error.code) ? new Refusal("encrypted", error.message, 422) : error;
     });
     if (!/^[\w-]+$/.test(serverId)) throw new Refusal("invalid", "the server does not say where the upload is", 422);
     this.tell({ ...created(serverId), sent: 0 });

@@ -148,7 +148,7 @@ export class Rest {
   fileLinks = (room: Id, files: { seq: Seq; file: string }[]) => this.ask<FileLinkList>("POST", `/v1/rooms/${room}/links`, { files });
   /** What may be uploaded to a room. Refused with `not_found` by servers that accept no files. */
   uploadLimits = (room: Id) => this.ask<UploadLimits>("GET", `/v1/rooms/${room}/uploads`);
-  /** The same for an encrypted room. Refused with `forbidden` if the operator allows no files there, and with `conflict` or `encrypted` until all servers are updated. */
+  /** The same for an encrypted room. Refused with `forbidden` if the operator allows no files there. */
   encryptedUploadLimits = (room: Id) => this.ask<UploadLimits>("GET", `/v1/rooms/${room}/uploads?encrypted=true`);
   /**
    * Makes a message's file available in another room, without uploading it again. Put the result into `files` of a message there.

@@ -128,7 +128,7 @@ class Attachments {
       const refusal = chat.room(room)?.encrypted && whyNoEncryptedFiles(code);
       if (refusal) return refusal;
       limits = this.#limits.get(room)?.limits;
-      // It may take a while, such as an update of all servers, and the messages behind these files would wait.
+      // It may take a while, and the messages behind these files would wait.
       if (!limits && code === "unavailable") return t.noFilesNow;
     }
     return !this.areAllowed || limits === null ? t.noFilesHere : limits;

@@ -7,8 +7,7 @@ import { reason, reasonOf } from "../errors/reasons.js";
 export const isDamaged = (error: unknown): boolean => error instanceof Refusal && error.code === "damaged";
 
 /** Why an encrypted room takes no files at all; undefined for other codes. */
-export const whyNoEncryptedFiles = (code: string): string | undefined =>
-  (code === "forbidden" ? words.forbidden : code === "conflict" || code === "encrypted" ? words.notUpdated : undefined);
+export const whyNoEncryptedFiles = (code: string): string | undefined => (code === "forbidden" ? words.forbidden : undefined);
 
 /** Why a file was not taken. */
 export const fileReasonOf = (code: string, isEncrypted: boolean): string => (isEncrypted && whyNoEncryptedFiles(code)) || (t.fileReasons[code] ?? reasonOf(code));
