@@ -1,5 +1,7 @@
+import { existsSync } from "node:fs";
+import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
-import { defineConfig } from "vitest/config";
+import { defineConfig, type ViteUserConfig } from "vitest/config";
 
 const here = (path: string) => fileURLToPath(new URL(path, import.meta.url));
 // The longer names first: the last one is their prefix.
@@ -8,23 +10,44 @@ const alias = {
   "@rookery/sdk/bot": here("sdk/src/bot.ts"), "@rookery/sdk/encryption": here("sdk/src/encryption/node.ts"), "@rookery/sdk": here("sdk/src/node.ts"),
 };
 
+/** Files that run alone, after the others. */
+const ALONE: Record<string, string[]> = {
+  // They depend on the timing of requests, scrolling or notifications.
+  browser: ["attention", "idle", "list", "load-profile", "push"],
+  // It compiles the SDK into `sdk/dist/`, as `install` does.
+  integration: ["readmes"],
+};
+
+/** Chromium's engine without the browser's user interface, which saves CPU time. */
+const HEADLESS_SHELL = "/usr/bin/chromium-headless-shell";
+
+function withServer(mode: string): ViteUserConfig {
+  const isFirefox = process.env["BROWSER"] === "firefox";
+  // Firefox takes about four times as long as Chromium to start.
+  const patience = isFirefox ? 300_000 : 180_000;
+  const env = { CHROMIUM_SHELL: process.env["CHROMIUM_SHELL"] ?? (!process.env["CHROMIUM"] && existsSync(HEADLESS_SHELL) ? HEADLESS_SHELL : "") };
+  const path = (name: string) => `test/${mode}/**/${name}.test.ts`;
+  const project = (name: string, groupOrder: number, files: string, except: string[] = []) => ({
+    resolve: { alias },
+    test: {
+      name, env, include: [path(files)], exclude: except.map(path), sequence: { groupOrder },
+      testTimeout: patience, hookTimeout: patience, setupFiles: ["test/node.ts"],
+    },
+  });
+  const alone = ALONE[mode] ?? [];
+  return {
+    test: {
+      // Each file has its own server and browsers.
+      minWorkers: 1,
+      maxWorkers: isFirefox ? 1 : Math.min(2, availableParallelism()),
+      projects: [project(mode, 0, "*", alone), ...alone.map((name, at) => project(name, at + 1, name))],
+    },
+  };
+}
+
 /** Four kinds of tests: `unit` needs only Python, `integration` a server, `services` also code generators, `browser` a server and Chromium or Firefox. */
 export default defineConfig(({ mode }) => {
-  if (["integration", "services", "browser"].includes(mode)) {
-    // Firefox takes about four times as long as Chromium to start.
-    const patience = process.env["BROWSER"] === "firefox" ? 300_000 : 120_000;
-    return {
-      resolve: { alias },
-      test: {
-        include: [`test/${mode}/**/*.test.ts`],
-        testTimeout: patience,
-        hookTimeout: patience,
-        fileParallelism: false,
-        pool: "forks" as const,
-        setupFiles: ["test/node.ts"],
-      },
-    };
-  }
+  if (["integration", "services", "browser"].includes(mode)) return withServer(mode);
   return {
     resolve: { alias },
     // For `npm run echo-bot`.

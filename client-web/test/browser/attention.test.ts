@@ -14,7 +14,7 @@ beforeAll(async () => {
   server = await (await new Server().start()).serveDist();
   grace = await connectUser(server, "grace");
   await grace.rest.changeMe({ display_name: "Rear Admiral" });
-  ada = await Person.arrive("ada", server.page);
+  ada = await Person.arrive("ada", server.page, { fullBrowser: true });
   await ada.register();
   id = await ada.createRoom("Harbour");
   grace.learnRoom(await grace.rest.join(id));

@@ -18,6 +18,12 @@ const FLAGS = [
 /** The value of a content setting that forbids. */
 const BLOCK = 2;
 
+/** `vitest.config.ts` names the headless shell, so measurements and screenshots use the whole browser. The shell has no content settings. */
+function executable({ fullBrowser, blockSiteData }: Options): string {
+  const full = process.env["CHROMIUM"] ?? "/usr/bin/chromium";
+  return fullBrowser || blockSiteData ? full : process.env["CHROMIUM_SHELL"] || full;
+}
+
 export class Chromium implements Driver {
   readonly #sessions = new Map<Page, Promise<CDPSession>>();
   #registration: Promise<string> | undefined;
@@ -32,7 +38,7 @@ export class Chromium implements Driver {
     }
     return new Chromium(await chromium.launchPersistentContext(folder, {
       ...common(options),
-      executablePath: process.env["CHROMIUM"] ?? "/usr/bin/chromium",
+      executablePath: executable(options),
       args: FLAGS,
       hasTouch: options.phone ?? false,
       isMobile: options.phone ?? false,

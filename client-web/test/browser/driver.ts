@@ -14,6 +14,8 @@ export interface Options {
   reducedMotion?: boolean;
   /** The browser's own setting that blocks cookies and all other site data. */
   blockSiteData?: boolean;
+  /** For notifications, Web Push and passkeys: the whole Chromium instead of its headless shell. */
+  fullBrowser?: boolean;
 }
 
 export interface Point {

@@ -42,7 +42,7 @@ afterEach(async ({ task }) => {
 });
 
 async function arrive(name: string, options?: Options): Promise<Person> {
-  const person = await Person.arrive(name, server.page, options);
+  const person = await Person.arrive(name, server.page, { fullBrowser: true, ...options });
   person.context.on("request", (request) => sent.push(`${request.url()} ${request.postData()}`));
   person.page.on("websocket", (socket) => socket.on("framesent", ({ payload }) => sent.push(String(payload))));
   people.push(person);

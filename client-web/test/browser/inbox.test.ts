@@ -15,7 +15,7 @@ let adaId: Id;
 beforeAll(async () => {
   server = await (await new Server(WITHOUT_LIMITS).start()).serveDist();
   linus = await connectUser(server, "linus");
-  [ada, grace] = [await Person.arrive("ada", server.page), await Person.arrive("grace", server.page)];
+  [ada, grace] = [await Person.arrive("ada", server.page, { fullBrowser: true }), await Person.arrive("grace", server.page)];
   await Promise.all([ada.register(), grace.register()]);
   yard = await ada.createRoom("Yard");
   await grace.joinRoom("Yard");

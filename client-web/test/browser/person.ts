@@ -5,6 +5,7 @@ import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
+import type Axe from "axe-core";
 import type { BrowserContext, Locator, Page } from "playwright-core";
 import { until } from "../server.js";
 import { PASSWORD } from "../users.js";
@@ -229,11 +230,12 @@ export class Person {
   async isAccessible(what: string): Promise<void> {
     const axe = readFileSync(createRequire(import.meta.url).resolve("axe-core/axe.min.js"), "utf8");
     // Evaluated by the debugger, which the page's policy does not bind.
-    await this.page.evaluate(axe);
+    if (!(await this.page.evaluate(() => "axe" in window))) await this.page.evaluate(axe);
     // What still fades has other colours. The promise of its end is not always kept.
     await this.page.evaluate(() => document.getAnimations().forEach((animation) => animation.finish()));
     const found = await this.page.evaluate(async () => {
-      const { violations } = await (window as unknown as { axe: { run(): Promise<{ violations: { id: string; nodes: { html: string; failureSummary?: string }[] }[] }> } }).axe.run();
+      // All rules run, but axe does not describe each element that passes them.
+      const { violations } = await (window as unknown as { axe: typeof Axe }).axe.run({ resultTypes: ["violations"] });
       return violations.map(({ id, nodes }) => `${id}: ${nodes.map((node) => `${node.html.slice(0, 160)} ${node.failureSummary ?? ""}`).join(" | ")}`);
     });
     // Measurements use this file, too, without the test runner.

@@ -17,7 +17,7 @@ let harbour: string;
 
 beforeAll(async () => {
   server = await (await new Server().start()).serveDist();
-  ada = await Person.arrive("ada", server.page);
+  ada = await Person.arrive("ada", server.page, { fullBrowser: true });
   await ada.context.grantPermissions(["notifications"]);
   await ada.context.addInitScript(({ endpoint, keys }) => {
     if (!("PushManager" in globalThis)) return;

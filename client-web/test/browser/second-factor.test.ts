@@ -21,7 +21,7 @@ beforeAll(async () => {
   await ada.register({ name: "ada", display_name: "Ada", password: PASSWORD, setup_token: await server.setupToken() });
   await bob.register({ name: "bob", display_name: "Bob", password: PASSWORD });
   // Passkeys need a host name.
-  person = await Person.arrive("ada", server.page.replace("127.0.0.1", "localhost"));
+  person = await Person.arrive("ada", server.page.replace("127.0.0.1", "localhost"), { fullBrowser: true });
   page = person.page;
 });
 
