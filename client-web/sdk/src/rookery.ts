@@ -1,5 +1,5 @@
 /** The client that applications use. It connects the other parts. */
-import { serverUrl, socketUrl } from "./connection/address.js";
+import { serverUrl, socketUrl, withOrigin } from "./connection/address.js";
 import { askWhere } from "./connection/advice.js";
 import { Auth, otherUser } from "./auth/auth.js";
 import type { LiveSession, Registration, RegistrationPolicy, SignedOutReason } from "./auth/authtypes.js";
@@ -140,7 +140,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     const resumable = () => this.#encryption?.then((hooks) => hooks.storedDevices()).catch(() => []);
     this.auth = new Auth(this.#platform, { ...options, server, client, resumable });
     this.rest = new Rest((method, path, body) => this.#ask(method, path, body));
-    const url = socketUrl(server);
+    const url = socketUrl(withOrigin(server));
     this.connection = new Connection(this.#platform, this.auth, {
       url, client: `rookery-sdk/${client}`, resume: () => this.#rooms.resume(),
       latest: true, prepare: () => this.#externalUser?.prepare?.(),

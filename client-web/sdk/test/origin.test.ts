@@ -1,7 +1,8 @@
 /** Where a page keeps its sign-in: in a cookie of the server, or in the page. */
-import { expect, test } from "vitest";
+import { expect, onTestFinished, test, vi } from "vitest";
 import { Rookery } from "@rookery/sdk";
 import { sharesCookies, type Page } from "../src/connection/origin.js";
+import { absoluteUrl } from "../src/files/links.js";
 import { World } from "./fake.js";
 
 /** A page at this address, in a browser that takes no cookies for public suffixes. */
@@ -22,6 +23,7 @@ function page(address: string): Page {
 
 test.each<[page: string, server: string, shares: boolean]>([
   ["https://chat.example.com", "", true],
+  ["https://example.com", "/chat", true],
   ["http://localhost:5173", "http://localhost:8080", true],
   ["https://www.example.com", "https://chat.example.com", true],
   ["https://example.com", "https://chat.eu.example.com", true],
@@ -62,4 +64,19 @@ test.each<[shares: boolean, client: string, credentials: string, token: string |
   await world.clock.until(() => refreshed, "the new token");
   expect(asked.map((request) => request.credentials)).toEqual([credentials, credentials]);
   expect(asked[1]!.body).toEqual({ client, ...(token && { refresh_token: token }) });
+});
+
+test("a server that is given as a path has its socket and its files on the page's origin", async () => {
+  vi.stubGlobal("location", new URL("http://test/orders/17"));
+  onTestFinished(() => void vi.unstubAllGlobals());
+  const world = new World();
+  const platform = world.platform({ fetch: (url, init) => world.server.fetch(url.replace("/chat", "http://test"), init) });
+  const socket = vi.fn(platform.socket);
+  const rookery = new Rookery({ server: "/chat", platform: { ...platform, socket } });
+  await rookery.signIn("alice", "password");
+  await rookery.start();
+  await world.clock.until(() => socket.mock.calls.length > 0);
+  rookery.close();
+  expect(socket.mock.calls[0]![0]).toBe("ws://test/chat/v1/socket");
+  expect(absoluteUrl("/chat", "/chat/v1/files/a")).toBe("http://test/chat/v1/files/a");
 });

@@ -26,6 +26,9 @@ export function serverUrl(server: string): string {
   return url;
 }
 
+/** The server's URL, also if it is given as a path. Names in storage are made from the given form, and must not change. */
+export const withOrigin = (server: string): string => (server.startsWith("/") ? (globalThis.location?.origin ?? "") + server : server);
+
 /** The WebSocket URL of the server at this origin; without one, of the page's own server. */
 export function socketUrl(server: string): string {
   const base = server || globalThis.location?.origin || "";

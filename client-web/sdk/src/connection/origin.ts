@@ -9,9 +9,9 @@ export interface Page {
 
 const PROBE = "rookery_site";
 
-/** Whether pages here may keep their sign-in in a cookie of the server at this address, which is empty for the page's own. */
+/** Whether pages here may keep their sign-in in a cookie of the server at this address, which is empty or a path for the page's own. */
 export function sharesCookies(server: string, page: Page): boolean {
-  if (server === "") return true;
+  if (server === "" || server.startsWith("/")) return true;
   const { protocol, hostname = "" } = parseUrl(server) ?? {};
   const { location, document } = page;
   if (protocol !== location.protocol) return false;

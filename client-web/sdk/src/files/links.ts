@@ -1,4 +1,5 @@
 /** The addresses of files. They end after some minutes, so that this asks for them when they are needed: for many at once. */
+import { withOrigin } from "../connection/address.js";
 import type { FileLink, FilePlace } from "./fileinfo.js";
 import type { Clock } from "../runtime/platform.js";
 import type { Rest } from "../rest/rest.js";
@@ -14,7 +15,7 @@ const LEFT_MS = 45_000;
 const MOST = 2_000;
 
 /** An address from an answer of this server, which may be only a path there. */
-export const absoluteUrl = (server: string, url: string): string => new URL(url, server || globalThis.location?.href).href;
+export const absoluteUrl = (server: string, url: string): string => new URL(url, withOrigin(server) || globalThis.location?.href).href;
 
 interface Known {
   link: Promise<FileLink | null>;

@@ -10,7 +10,7 @@ const path = location.pathname.slice(0, location.pathname.lastIndexOf("/"));
 export const server = isEmbedded ? new URL(import.meta.url).searchParams.get("server")! : path && location.origin + path;
 
 /** The URL of a path that the server has returned. */
-export const onServer = (path: string): string => (isEmbedded ? new URL(path, server).href : path);
+export const onServer = (path: string): string => (isEmbedded ? new URL(path, new URL(server, location.href)).href : path);
 
 /** The name under which this page keeps something in the browser. No path has a space, so no name begins with another one. */
 export const ownName = (name: string): string => (isEmbedded ? `${server}/ ${name}` : path ? `${path}/ ${name}` : name);
