@@ -29,6 +29,7 @@ mod normalize;
 mod otel;
 mod scylla;
 mod search;
+mod source;
 mod sso;
 mod telemetry;
 #[cfg(test)]
@@ -254,8 +255,7 @@ impl Config {
     fn merge(file: Option<&Path>, variables: &Variables) -> Result<Self> {
         let mut chosen = config::Config::builder();
         if let Some(file) = file {
-            check_encoding(file)?;
-            chosen = chosen.add_source(File::from(file).format(FileFormat::Toml));
+            chosen = chosen.add_source(source::ConfigFile::read(file)?);
         }
         for (key, value) in variables::of_keys(variables) {
             chosen = chosen.set_override(&key, value).with_context(|| format!("unknown key {key}"))?;
@@ -369,19 +369,6 @@ impl PushConfig {
         }
         Ok(())
     }
-}
-
-/// Some editors and shells on Windows save text as UTF-16 or in an old encoding. The error says so, because such a file looks
-/// right to whoever opens it.
-fn check_encoding(file: &Path) -> Result<()> {
-    let bytes = std::fs::read(file).with_context(|| format!("can't read {}", file.display()))?;
-    let Err(error) = std::str::from_utf8(&bytes) else { return Ok(()) };
-    let file = file.display();
-    if bytes.starts_with(&[0xff, 0xfe]) || bytes.starts_with(&[0xfe, 0xff]) {
-        bail!("{file} is encoded as UTF-16: save it as UTF-8");
-    }
-    let line = 1 + bytes[..error.valid_up_to()].iter().filter(|byte| **byte == b'\n').count();
-    bail!("{file} is not encoded as UTF-8: save it as UTF-8. The first wrong character is in line {line}");
 }
 
 fn refuse_unknown(path: &str, known: &Value, chosen: &Value) -> Result<()> {

@@ -31,9 +31,7 @@ pub(crate) enum MissingFiles {
 impl MissingFiles {
     /// For `check-config`: as its option or the file's comment says.
     pub(crate) fn of(file: &Path, is_asked: bool) -> Self {
-        // A pipe can be read only once.
-        let text =
-            if file.is_file() { std::fs::read_to_string(file).unwrap_or_default() } else { String::new() };
+        let text = credentials::read_text(file).unwrap_or_default();
         if is_asked || text.lines().any(|line| line.trim() == SKIP_COMMENT) {
             Self::Skip
         } else {

@@ -15,10 +15,13 @@ mod secret;
 mod text;
 
 use std::{
+    collections::BTreeMap,
     fmt::Display,
     fs::File,
     io::Read,
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
+    sync::{Mutex, PoisonError},
 };
 
 pub use client::client_config;
@@ -46,7 +49,28 @@ impl CredentialError {
     }
 }
 
-fn read(path: &Path) -> Result<Vec<u8>, CredentialError> {
+/// The bytes of a file. A pipe has its content only once, so later calls return the bytes of the first.
+///
+/// # Errors
+/// When the file can't be read, or is larger than 4 MiB.
+pub fn read(path: &Path) -> Result<Vec<u8>, CredentialError> {
+    /// A failure is kept, too: another read would take the rest of the pipe for the whole.
+    type Content = Result<Vec<u8>, String>;
+    /// By device and inode. It holds only pipes that the operator has named.
+    static PIPES: Mutex<BTreeMap<(u64, u64), Content>> = Mutex::new(BTreeMap::new());
+
+    let found = path.metadata().map_err(|error| CredentialError::new(path, error))?;
+    if found.is_file() || found.is_dir() {
+        return read_to_end(path);
+    }
+    let id = (found.dev(), found.ino());
+    // Locked during the read, because two readers would each get a part.
+    let mut pipes = PIPES.lock().unwrap_or_else(PoisonError::into_inner);
+    let content = pipes.entry(id).or_insert_with(|| read_to_end(path).map_err(|error| error.reason));
+    content.clone().map_err(|reason| CredentialError::new(path, reason))
+}
+
+fn read_to_end(path: &Path) -> Result<Vec<u8>, CredentialError> {
     let mut bytes = Vec::new();
     let read = File::open(path).and_then(|file| file.take(MAX_FILE_BYTES + 1).read_to_end(&mut bytes));
     read.map_err(|error| CredentialError::new(path, error))?;

@@ -97,6 +97,15 @@ fn a_secret_can_come_through_a_pipe() {
     server.run();
 }
 
+#[test]
+fn the_configuration_can_come_through_a_pipe() {
+    let server = Server::prepare(&[]);
+    let (check, text) = (["check-config", "/dev/stdin"], "auth.seal_secret_file = 'seal'");
+    assert!(server.error(&check, text).contains("auth.seal_secret_file"));
+    assert!(server.output(&check, &format!("# check-config: skip-missing-files\n{text}")).status.success());
+    assert!(server.error(&["check-config", "/dev/zero"], "").contains("larger than 4 MiB"));
+}
+
 fn toml_files(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let files = paths.flat_map(|path| if path.is_dir() { toml_files(&path) } else { vec![path] });

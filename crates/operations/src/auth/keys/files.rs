@@ -1,10 +1,14 @@
 //! Signing keys from files that the operator rotates: PKCS #8 in PEM, as `openssl genpkey -algorithm ed25519` writes
 //! them.
 
-use std::path::{Path, PathBuf};
+use std::{
+    io,
+    path::{Path, PathBuf},
+};
 
 use ed25519_dalek::{SigningKey, pkcs8::DecodePrivateKey};
 use rustls::pki_types::{PrivatePkcs8KeyDer, pem::PemObject};
+use tokio::task::spawn_blocking;
 
 use super::key::Key;
 
@@ -17,7 +21,7 @@ pub enum KeyFileError {
         /// The file.
         path: String,
         /// The cause.
-        source: std::io::Error,
+        source: io::Error,
     },
     /// It holds no `PRIVATE KEY` in PEM format.
     #[error("the signing key {path} is not a PKCS #8 private key in PEM format")]
@@ -58,7 +62,14 @@ pub(super) async fn read(paths: &[PathBuf]) -> Result<Vec<Key>, KeyFileError> {
 
 async fn key(path: &Path) -> Result<Key, KeyFileError> {
     let shown = || path.display().to_string();
-    let text = tokio::fs::read(path).await.map_err(|source| KeyFileError::Read { path: shown(), source })?;
+    let file = path.to_owned();
+    let read =
+        spawn_blocking(move || credentials::read(&file).map_err(|error| io::Error::other(error.reason)));
+    let text = read
+        .await
+        .map_err(io::Error::from)
+        .flatten()
+        .map_err(|source| KeyFileError::Read { path: shown(), source })?;
     let text = credentials::decode(&text).map_or(text, String::into_bytes);
     // The parsers' errors are dropped: one of them quotes the line that it can't parse.
     let der = PrivatePkcs8KeyDer::from_pem_slice(&text).map_err(|_| KeyFileError::Pem { path: shown() })?;
