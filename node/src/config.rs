@@ -27,6 +27,7 @@ mod misreadings;
 mod names;
 mod normalize;
 mod otel;
+mod paths;
 mod scylla;
 mod search;
 mod source;
@@ -265,15 +266,16 @@ impl Config {
         let known = config::Config::builder().add_source(defaults.clone()).build()?;
         refuse_unknown("", &known.cache, &chosen.cache)?;
         let told = misreadings::flatten(&chosen.cache);
-        let wrong_types = misreadings::wrong_types(&misreadings::flatten(&known.cache), &told);
+        let mut corrections = misreadings::wrong_types(&misreadings::flatten(&known.cache), &told);
+        corrections.extend(paths::corrections(&told));
         let mut merged = config::Config::builder().add_source(defaults).add_source(chosen);
-        for wrong in &wrong_types {
+        for wrong in &corrections {
             merged = merged.set_override(&wrong.key, wrong.used.clone())?;
         }
         let merged = merged.build()?;
         let of_variables = misreadings::of_variables(variables, &misreadings::flatten(&merged.cache));
         let mut config: Self = merged.try_deserialize()?;
-        config.warnings.extend(wrong_types.into_iter().map(|wrong| wrong.warning).chain(of_variables));
+        config.warnings.extend(corrections.into_iter().map(|wrong| wrong.warning).chain(of_variables));
         config.warnings.extend(misreadings::of_paths(&told).into_iter().chain(config.sso.warnings()));
         config.chosen = told.into_iter().map(without_secret).collect();
         config.normalize();

@@ -26,8 +26,8 @@ pub(super) fn flatten(table: &Value) -> Values {
     table.iter().flat_map(below).collect()
 }
 
-/// A value of another type than its key has.
-pub(super) struct WrongType {
+/// A value that is probably not meant as it is written.
+pub(super) struct Correction {
     pub(super) key: String,
     /// What the server uses.
     pub(super) used: Value,
@@ -35,7 +35,7 @@ pub(super) struct WrongType {
 }
 
 /// The chosen values that can only be read by converting them.
-pub(super) fn wrong_types(defaults: &Values, chosen: &Values) -> Vec<WrongType> {
+pub(super) fn wrong_types(defaults: &Values, chosen: &Values) -> Vec<Correction> {
     let check = |(key, value): (&String, &Value)| {
         let (expected, used) = convert(key, defaults.get(key)?, value)?;
         let warning = format!(
@@ -43,7 +43,7 @@ pub(super) fn wrong_types(defaults: &Values, chosen: &Values) -> Vec<WrongType> 
             shown(key, value),
             shown(key, &used)
         );
-        Some(WrongType { key: key.clone(), used, warning })
+        Some(Correction { key: key.clone(), used, warning })
     };
     chosen.iter().filter_map(check).collect()
 }

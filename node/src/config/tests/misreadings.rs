@@ -68,3 +68,24 @@ fn values_with_a_clear_meaning_and_the_variables_of_other_programs_get_no_warnin
     ];
     assert_eq!(load(text, &variables).unwrap().warnings, [""; 0]);
 }
+
+#[test]
+fn white_space_around_a_path_is_removed_unless_that_path_exists() {
+    let parent = tempfile::tempdir().unwrap();
+    let meant = parent.path().join("volume").display().to_string();
+    let used = |written: &str| {
+        let config = load("", &[("ROOKERY__STORE__FOLDER", written)]).unwrap();
+        names_all(&config.warnings.concat(), &["store.folder", "white space"]);
+        config.store.folder.display().to_string()
+    };
+    let spaced = format!("{meant} ");
+    std::fs::create_dir(&meant).unwrap();
+    assert_eq!(used(&spaced), meant);
+    assert_eq!(used(&format!("\t{meant}\r")), meant);
+    std::fs::create_dir(&spaced).unwrap();
+    assert_eq!(used(&spaced), spaced);
+
+    let config = load("auth.signing_key_files = ['a', 'b ']\noutbound.ca_file = ' c'", &[]).unwrap();
+    assert_eq!(config.auth.signing_key_files[1].to_str(), Some("b"));
+    assert_eq!(config.outbound.ca_file.to_str(), Some("c"));
+}
