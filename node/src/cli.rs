@@ -102,7 +102,9 @@ impl Cli {
             Command::CheckConfig { file, skip_missing_files } => check(&file, skip_missing_files),
             Command::Admin { config, offline, request } => {
                 let config = load_and_warn(config.as_deref())?;
-                runtime(ONE_EACH)?.block_on(caller::run(&config, request, offline))
+                runtime(ONE_EACH)?
+                    .block_on(caller::run(&config, request, offline))
+                    .map_err(|error| config.redaction.error(error))
             }
             Command::Health { config } => {
                 let config = Config::load(config.as_deref())?;
@@ -111,7 +113,9 @@ impl Cli {
             }
             Command::Migrate { config, choices } => {
                 let config = load_and_warn(config.as_deref())?;
-                runtime(ONE_EACH)?.block_on(stores::migrate(&config, choices, SystemRandom.bits()))
+                runtime(ONE_EACH)?
+                    .block_on(stores::migrate(&config, choices, SystemRandom.bits()))
+                    .map_err(|error| config.redaction.error(error))
             }
             Command::Version => say(concat!("rookery ", env!("CARGO_PKG_VERSION"))),
         }?;

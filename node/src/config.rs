@@ -4,7 +4,7 @@
 //! mirrors the default file, which explains each field.
 
 use std::{
-    collections::BTreeMap,
+    collections::{BTreeMap, BTreeSet},
     fmt,
     path::{Path, PathBuf},
 };
@@ -28,6 +28,7 @@ mod names;
 mod normalize;
 mod otel;
 mod paths;
+mod redaction;
 mod scylla;
 mod search;
 mod source;
@@ -47,6 +48,7 @@ pub(crate) use limits::LimitsConfig;
 pub(crate) use listen::{ListenConfig, reachable};
 pub(crate) use mail::{MailConfig, Sender};
 pub(crate) use names::HostName;
+use redaction::Redaction;
 pub(crate) use scylla::ScyllaConfig;
 pub(crate) use search::{OpenSearchConfig, SearchConfig};
 pub(crate) use sso::{ProviderConfig, SsoConfig};
@@ -88,6 +90,9 @@ const SECRETS: &[&str] = &[
     "telemetry.headers",
     "sso.example.client_secret",
 ];
+
+/// What is shown in place of a secret.
+const HIDDEN: &str = "(secret)";
 
 fn is_list(key: &str) -> bool {
     LISTS.contains(&&*sso::generic_key(key))
@@ -164,6 +169,9 @@ pub(crate) struct Config {
     /// What is set, but has no effect, may be misread or was not checked.
     #[serde(skip)]
     pub(crate) warnings: Vec<String>,
+    /// Removes secrets from messages that quote values.
+    #[serde(skip)]
+    pub(crate) redaction: Redaction,
 }
 
 #[derive(Debug, Clone, Deserialize)]
@@ -262,6 +270,15 @@ impl Config {
             chosen = chosen.set_override(&key, value).with_context(|| format!("unknown key {key}"))?;
         }
         let chosen = chosen.build()?;
+        let redaction = Redaction::of(&misreadings::flatten(&chosen.cache));
+        let mut config = Self::with_defaults(chosen, variables).map_err(|error| redaction.error(error))?;
+        for text in config.warnings.iter_mut().chain(config.chosen.values_mut()) {
+            *text = redaction.text(text);
+        }
+        Ok(Self { redaction, ..config })
+    }
+
+    fn with_defaults(chosen: config::Config, variables: &Variables) -> Result<Self> {
         let defaults = File::from_str(&sso::defaults_for(&chosen)?, FileFormat::Toml);
         let known = config::Config::builder().add_source(defaults.clone()).build()?;
         refuse_unknown("", &known.cache, &chosen.cache)?;
@@ -374,27 +391,39 @@ impl PushConfig {
 }
 
 fn refuse_unknown(path: &str, known: &Value, chosen: &Value) -> Result<()> {
-    let (ValueKind::Table(known), ValueKind::Table(chosen)) = (&known.kind, &chosen.kind) else {
-        return Ok(());
+    let ValueKind::Table(known) = &known.kind else { return Ok(()) };
+    let ValueKind::Table(table) = &chosen.kind else {
+        bail!("{path}{} is a section, and can't have a value: its keys are {}", place(chosen), names(known));
     };
-    for (key, value) in chosen {
-        let path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
-        match known.get(key) {
-            Some(known) => refuse_unknown(&path, known, value)?,
-            None => bail!("unknown key {path} with value {}: known keys are {}", shown(value), names(known)),
-        }
+    let path_of = |key: &str| if path.is_empty() { key.to_owned() } else { format!("{path}.{key}") };
+    for (key, value) in table {
+        let Some(default) = known.get(key) else {
+            // The value may be a secret, unless the key is a misspelling of one that holds none.
+            let meant = known.keys().find(|name| letters(name) == letters(key)).map(|name| path_of(name));
+            let is_public = !path.is_empty()
+                && !matches!(value.kind, ValueKind::Table(_) | ValueKind::Array(_))
+                && meant.is_some_and(|meant| !is_secret(&meant) && !paths::is_path(&meant));
+            let shown =
+                if is_public { format!(" with value {:?}", value.to_string()) } else { String::new() };
+            bail!("unknown key {}{shown}{}: known keys are {}", path_of(key), place(value), names(known));
+        };
+        refuse_unknown(&path_of(key), default, value)?;
     }
     Ok(())
 }
 
+/// What stays the same if letters of a name are swapped or doubled.
+fn letters(name: &str) -> BTreeSet<char> {
+    name.chars().collect()
+}
+
 fn without_secret((key, value): (String, Value)) -> (String, String) {
-    let text = if is_secret(&key) { "(secret)".to_owned() } else { value.to_string() };
+    let text = if is_secret(&key) { HIDDEN.to_owned() } else { value.to_string() };
     (key, text)
 }
 
-fn shown(value: &Value) -> String {
-    let place = value.origin().map(|origin| format!(" (in {origin})")).unwrap_or_default();
-    format!("{value:?}{place}", value = value.to_string())
+fn place(value: &Value) -> String {
+    value.origin().map(|origin| format!(" (in {origin})")).unwrap_or_default()
 }
 
 fn names(table: &Map<String, Value>) -> String {

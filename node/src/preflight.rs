@@ -46,17 +46,24 @@ impl MissingFiles {
 /// When a server can't start with it.
 pub(crate) fn load(file: Option<&Path>, missing: MissingFiles) -> Result<Config> {
     let mut config = Config::load(file)?;
-    log_filter(&config)?;
-    let mut preflight = Preflight { config: &config, missing, warnings: Vec::new() };
+    let warnings = check(&config, missing).map_err(|error| config.redaction.error(error))?;
+    for warning in warnings {
+        config.warnings.push(config.redaction.text(&warning));
+    }
+    Ok(config)
+}
+
+/// Returns the warnings.
+fn check(config: &Config, missing: MissingFiles) -> Result<Vec<String>> {
+    log_filter(config)?;
+    let mut preflight = Preflight { config, missing, warnings: Vec::new() };
     preflight.ports()?;
     preflight.queues()?;
     preflight.folders()?;
     preflight.clients()?;
     preflight.cluster()?;
     preflight.services()?;
-    let warnings = preflight.warnings;
-    config.warnings.extend(warnings);
-    Ok(config)
+    Ok(preflight.warnings)
 }
 
 /// The parsed `log.level`.

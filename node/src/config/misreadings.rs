@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use config::{Value, ValueKind};
 
 use super::{
-    is_secret,
+    HIDDEN, is_secret,
     variables::{OWN, Variables, is_own},
 };
 
@@ -123,7 +123,7 @@ fn is_quoted(text: &str) -> bool {
 
 fn shown(key: &str, value: &Value) -> String {
     match &value.kind {
-        _ if is_secret(key) => "(secret)".to_owned(),
+        _ if is_secret(key) => HIDDEN.to_owned(),
         ValueKind::String(text) => format!("{text:?}"),
         _ => value.to_string(),
     }

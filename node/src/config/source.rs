@@ -14,7 +14,7 @@ impl ConfigFile {
         let name = file.display().to_string();
         let bytes = credentials::read(file).map_err(|error| anyhow!("can't read {error}"))?;
         let values = Format::parse(&FileFormat::Toml, Some(&name), decode(&name, &bytes)?);
-        values.map(Self).map_err(|error| anyhow!("{name}: {error}"))
+        values.map(Self).map_err(|error| anyhow!("{name}: {}", without_excerpt(&error.to_string())))
     }
 }
 
@@ -26,6 +26,14 @@ impl Source for ConfigFile {
     fn collect(&self) -> Result<Map<String, Value>, ConfigError> {
         Ok(self.0.clone())
     }
+}
+
+/// The position and the reason in an error of the parser. Its excerpt, such as `4 | password = …`, may hold a secret.
+fn without_excerpt(error: &str) -> String {
+    let is_excerpt = |line: &str| {
+        line.trim_start_matches(|char: char| char.is_ascii_digit() || char == ' ').starts_with('|')
+    };
+    error.lines().filter(|line| !is_excerpt(line)).collect::<Vec<_>>().join(": ")
 }
 
 /// Some editors and shells on Windows save text as UTF-16 or in an old encoding. The error says so, because such a file looks

@@ -3,6 +3,7 @@ use super::*;
 mod misreadings;
 mod normalize;
 mod otel;
+mod redaction;
 mod sso;
 
 fn load(text: &str, environment: &[(&str, &str)]) -> Result<Config> {

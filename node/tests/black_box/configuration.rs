@@ -106,6 +106,16 @@ fn the_configuration_can_come_through_a_pipe() {
     assert!(server.error(&["check-config", "/dev/zero"], "").contains("larger than 4 MiB"));
 }
 
+#[test]
+fn a_secret_in_place_of_its_file_is_not_shown() {
+    let server = Server::prepare(&[]);
+    for secret in ["7Qx/canary+Zk=", r"-----BEGIN PRIVATE KEY-----\ncanary\n"] {
+        server.write_file("rookery.toml", &format!("auth.seal_secret_file = \"{secret}\""));
+        let error = server.error(&["check-config", "rookery.toml"], "");
+        assert!(error.contains("auth.seal_secret_file") && !error.contains("canary"), "{error}");
+    }
+}
+
 fn toml_files(folder: &Path) -> Vec<PathBuf> {
     let paths = fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().path());
     let files = paths.flat_map(|path| if path.is_dir() { toml_files(&path) } else { vec![path] });
