@@ -8,6 +8,7 @@
 //! * [`slack`]: incoming webhooks and answers to commands in Slack's format, and in those of Discord and Teams;
 //! * [`github`]: the events that repositories on GitHub, Gitea and Forgejo post;
 //! * `people`: the [`People`] that a payload may mention;
+//! * [`charset`]: the text of a body;
 //! * `payload`: finds the JSON in a request; `json`: reads it as tolerantly as Slack does;
 //! * `markdown`: writes the Markdown of messages; `plain`: names and titles, which have no markup;
 //! * `post`: a [`Post`], and how it is made to fit into an entry;
@@ -19,6 +20,7 @@
 //!   HTML ─ page ─▶ Page
 //! ```
 
+pub mod charset;
 pub mod github;
 mod json;
 mod markdown;

@@ -5,7 +5,10 @@ use std::collections::BTreeMap;
 use encoding_rs::{Encoding, UTF_8, WINDOWS_1252};
 use html5gum::{DefaultEmitter, StartTag, Token, Tokenizer};
 
-use crate::plain;
+use crate::{
+    charset::{charset_in, valid_utf8},
+    plain,
+};
 
 const TITLE_CHARS: usize = 200;
 const TEXT_CHARS: usize = 400;
@@ -58,20 +61,12 @@ pub fn parse(content_type: Option<&str>, html: &[u8]) -> Option<Page> {
 
 /// Many servers declare Latin-1 for everything, while hardly any text in another encoding is valid UTF-8 by chance.
 fn encoding_of(content_type: &str, html: &[u8]) -> &'static Encoding {
-    let valid = match std::str::from_utf8(html) {
-        Ok(_) => Some(html),
-        Err(error) => error.error_len().is_none().then(|| &html[..error.valid_up_to()]),
-    };
+    let valid = valid_utf8(html);
     if valid.is_some_and(|valid| !valid.is_ascii()) {
         return UTF_8;
     }
     let otherwise = if valid.is_some() { UTF_8 } else { WINDOWS_1252 };
     charset_in(content_type).or_else(|| declared_in(html)).unwrap_or(otherwise)
-}
-
-fn charset_in(content_type: &str) -> Option<&'static Encoding> {
-    let value = content_type.split_once("charset")?.1.trim_start().strip_prefix('=')?;
-    Encoding::for_label_no_replacement(value.split(';').next()?.trim_matches([' ', '"', '\'']).as_bytes())
 }
 
 /// The encoding that a `<meta>` element names. One that can be read as ASCII is not in UTF-16, whatever it says.

@@ -2,7 +2,9 @@
 
 mod multipart;
 
-use crate::json::Json;
+use percent_encoding::percent_decode_str;
+
+use crate::{charset, json::Json};
 
 /// The fields of a form that hold the whole payload as JSON.
 const PAYLOAD_FIELDS: [&str; 2] = ["payload", "payload_json"];
@@ -40,18 +42,18 @@ pub enum PayloadError {
 
 /// The object that is the body, or the field `payload` of a form. Discord's senders call that field `payload_json`.
 pub(crate) fn read(content_type: Option<&str>, body: &[u8]) -> Result<Json, PayloadError> {
-    let text = decode(body);
+    let text = decode(content_type, body);
     object(&text)
-        .or_else(|| object(&form_field(&text)?))
+        .or_else(|| object(&form_field(content_type, &text)?))
         // `curl --data` does not encode, so an ampersand in the text ends the field too early.
         .or_else(|| object(text.strip_prefix("payload=").or(text.strip_prefix("payload_json="))?))
-        .or_else(|| object(multipart_field(content_type?, &text)?))
+        .or_else(|| object(&multipart_field(content_type?, body)?))
         .ok_or(PayloadError::InvalidPayload)
 }
 
 /// Like [`read`], but also accepts Discord's forms, which have a `content` or files instead of a payload.
 pub(crate) fn read_request(content_type: Option<&str>, body: &[u8]) -> Result<Request, PayloadError> {
-    let (fields, files) = form(content_type.unwrap_or_default(), &decode(body));
+    let (fields, files) = form(content_type.unwrap_or_default(), body);
     let has_content = fields.iter().any(|(name, value)| name == "content" && !value.is_empty());
     let has_payload = fields.iter().any(|(name, _)| PAYLOAD_FIELDS.contains(&name.as_str()));
     match read(content_type, body) {
@@ -62,18 +64,19 @@ pub(crate) fn read_request(content_type: Option<&str>, body: &[u8]) -> Result<Re
 }
 
 /// The fields and the file names of a body that is declared as a form. Any plain text would pass for a form without that check.
-fn form(content_type: &str, text: &str) -> (Vec<(String, String)>, Vec<String>) {
+fn form(content_type: &str, body: &[u8]) -> (Vec<(String, String)>, Vec<String>) {
+    let text = decode(Some(content_type), body);
     // `curl --data` declares JSON as a form, too.
     if content_type.to_ascii_lowercase().contains("x-www-form-urlencoded") && !text.starts_with('{') {
-        return (form_urlencoded::parse(text.as_bytes()).into_owned().collect(), Vec::new());
+        return (form_fields(Some(content_type), &text).collect(), Vec::new());
     }
     let (mut fields, mut files) = (Vec::new(), Vec::new());
-    for part in multipart::parts(content_type, text) {
-        match part.filename.filter(|_| !PAYLOAD_FIELDS.contains(&part.name)) {
+    for part in multipart::parts(content_type, body) {
+        match part.filename.as_deref().filter(|_| !PAYLOAD_FIELDS.contains(&part.name.as_str())) {
             // Browsers send this for an input without a chosen file.
             Some("") if part.value.is_empty() => {}
             Some(name) => files.push(name.to_owned()),
-            None => fields.push((part.name.to_owned(), part.value.to_owned())),
+            None => fields.push((part.name, part.value)),
         }
     }
     (fields, files)
@@ -95,23 +98,36 @@ fn request_of(fields: Vec<(String, String)>, files: Vec<String>) -> Request {
     Request { message: Json::Object(members), files, is_incomplete }
 }
 
-/// The body as text, without a byte order mark. It is UTF-8, unless that mark says UTF-16.
-pub(crate) fn decode(body: &[u8]) -> String {
-    encoding_rs::UTF_8.decode(body).0.trim().to_owned()
+/// The body as text, without a byte order mark.
+pub(crate) fn decode(content_type: Option<&str>, body: &[u8]) -> String {
+    charset::decode(content_type, body).trim().to_owned()
 }
 
 fn object(text: &str) -> Option<Json> {
     Json::parse(text.trim_start_matches('\u{feff}')).filter(|json| matches!(json, Json::Object(_)))
 }
 
-fn form_field(form: &str) -> Option<String> {
-    let (_, value) =
-        form_urlencoded::parse(form.as_bytes()).find(|(name, _)| PAYLOAD_FIELDS.contains(&name.as_ref()))?;
-    Some(value.into_owned())
+fn form_field(content_type: Option<&str>, form: &str) -> Option<String> {
+    form_fields(content_type, form)
+        .find(|(name, _)| PAYLOAD_FIELDS.contains(&name.as_str()))
+        .map(|(_, value)| value)
+}
+
+/// The names and values of a URL-encoded form. Its escapes stand for bytes in the declared charset.
+fn form_fields(content_type: Option<&str>, form: &str) -> impl Iterator<Item = (String, String)> {
+    let declared = charset::declared(content_type);
+    let unescape = move |text: &str| {
+        let bytes: Vec<u8> = percent_decode_str(&text.replace('+', " ")).collect();
+        charset::decode_as(declared, &bytes).into_owned()
+    };
+    form.split('&').filter(|field| !field.is_empty()).map(move |field| {
+        let (name, value) = field.split_once('=').unwrap_or((field, ""));
+        (unescape(name), unescape(value))
+    })
 }
 
 /// What `curl --form` and PHP's arrays of fields send.
-fn multipart_field<'a>(content_type: &str, form: &'a str) -> Option<&'a str> {
+fn multipart_field(content_type: &str, form: &[u8]) -> Option<String> {
     let mut parts = multipart::parts(content_type, form).into_iter();
-    parts.find(|part| PAYLOAD_FIELDS.contains(&part.name)).map(|part| part.value)
+    parts.find(|part| PAYLOAD_FIELDS.contains(&part.name.as_str())).map(|part| part.value)
 }

@@ -107,7 +107,7 @@ pub fn escape(text: &str) -> String {
 
 /// The message that an answer stands for if it is no object.
 fn plain_answer(content_type: Option<&str>, body: &[u8]) -> Result<Json, PayloadError> {
-    let mut text = payload::decode(body);
+    let mut text = payload::decode(content_type, body);
     if content_type.is_some_and(|name| name.to_ascii_lowercase().contains("json")) {
         match Json::parse(&text) {
             Some(value) => text = value.as_text().to_owned(),

@@ -29,9 +29,9 @@ impl<T: DeserializeOwned> FromRequest<Rest> for Json<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, rest: &Rest) -> Result<Self, Problem> {
-        let is_json = is_json_declared(request.headers());
+        let json_type = json_type(request.headers());
         let bytes = Bytes::from_request(request, rest).await.map_err(unreadable)?;
-        parse(is_json, &bytes).map(Self)
+        parse(json_type, &bytes).map(Self)
     }
 }
 
@@ -42,12 +42,12 @@ impl<T: DeserializeOwned + Default> FromRequest<Rest> for MaybeJson<T> {
     type Rejection = Problem;
 
     async fn from_request(request: Request, rest: &Rest) -> Result<Self, Problem> {
-        let is_json = is_json_declared(request.headers());
+        let json_type = json_type(request.headers());
         let bytes = Bytes::from_request(request, rest).await.map_err(unreadable)?;
-        if bytes.is_empty() || (is_json && bytes.trim_ascii() == b"null") {
+        if bytes.is_empty() || (json_type.is_some() && bytes.trim_ascii() == b"null") {
             return Ok(Self(T::default()));
         }
-        parse(is_json, &bytes).map(Self)
+        parse(json_type, &bytes).map(Self)
     }
 }
 
@@ -65,12 +65,12 @@ impl<T: DeserializeOwned, const MOST: usize> FromRequest<Rest> for LargeJson<T, 
     type Rejection = Problem;
 
     async fn from_request(mut request: Request, rest: &Rest) -> Result<Self, Problem> {
-        let is_json = is_json_declared(request.headers());
+        let json_type = json_type(request.headers());
         DefaultBodyLimit::max(MOST).apply(&mut request);
         let read = timeout(rest.settings.request_timeout, Bytes::from_request(request, rest)).await;
         let read = read.map_err(|_| Problem::new(ErrorCode::Unavailable, "the body came too slowly"))?;
         let bytes = read.map_err(|rejection| unreadable_within(&rejection, MOST))?;
-        Ok(Self(parse(is_json, &bytes)?, bytes.len()))
+        Ok(Self(parse(json_type, &bytes)?, bytes.len()))
     }
 }
 
@@ -86,11 +86,15 @@ pub(crate) fn not_json() -> Problem {
         .with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE)
 }
 
-fn parse<T: DeserializeOwned>(is_json: bool, bytes: &[u8]) -> Result<T, Problem> {
-    if !is_json {
-        return Err(not_json());
-    }
-    input::from_json(bytes).map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))
+/// The content type, if it is that of JSON.
+fn json_type(headers: &HeaderMap) -> Option<header::HeaderValue> {
+    headers.get(header::CONTENT_TYPE).filter(|_| is_json_declared(headers)).cloned()
+}
+
+fn parse<T: DeserializeOwned>(json_type: Option<header::HeaderValue>, bytes: &[u8]) -> Result<T, Problem> {
+    let json_type = json_type.ok_or_else(not_json)?;
+    let bytes = cards::charset::to_utf8(json_type.to_str().ok(), bytes);
+    input::from_json(&bytes).map_err(|error| Problem::new(ErrorCode::Invalid, error.to_string()))
 }
 
 /// For `deserialize_with` of an optional object: it is absent if none of its fields has a value.

@@ -56,6 +56,16 @@ async fn invalid_requests_get_a_problem() {
 }
 
 #[tokio::test]
+async fn json_is_read_in_its_declared_charset() {
+    let server = server().await;
+    let ann = server.sign_up("ann").await;
+    for (content_type, status) in [("application/json", 400), ("application/json; charset=iso-8859-1", 201)] {
+        let request = server.post("/v1/rooms").by(&ann).header("content-type", content_type);
+        request.raw(b"{\"name\":\"T\xfcr\",\"visibility\":\"public\"}".to_vec()).send().await.expect(status);
+    }
+}
+
+#[tokio::test]
 async fn only_named_origins_may_read_answers_and_only_if_some_are_named() {
     let preflight = async |server: &RestServer, origin: &str| {
         let ask = server.request(Method::OPTIONS, "/v1/rooms").header("origin", origin);

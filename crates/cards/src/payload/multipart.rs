@@ -1,26 +1,40 @@
 //! Splits `multipart/form-data` into its parts.
 
+use encoding_rs::{
+    Encoding,
+    mem::{decode_latin1, encode_latin1_lossy},
+};
+
+use crate::charset;
+
 /// A field or a file.
-pub(super) struct Part<'a> {
-    pub(super) name: &'a str,
-    pub(super) filename: Option<&'a str>,
-    pub(super) value: &'a str,
+pub(super) struct Part {
+    pub(super) name: String,
+    pub(super) filename: Option<String>,
+    pub(super) value: String,
 }
 
 /// The parts of a form; empty if the content type names no boundary.
-pub(super) fn parts<'a>(content_type: &str, form: &'a str) -> Vec<Part<'a>> {
+pub(super) fn parts(content_type: &str, form: &[u8]) -> Vec<Part> {
     let Some(boundary) = parameter(content_type, "boundary") else { return Vec::new() };
-    form.split(&format!("--{boundary}")).filter_map(part).collect()
+    let declared = charset::declared(Some(content_type));
+    // Each part may have its own charset. Until that is known, each character stands for one byte.
+    let form = decode_latin1(form);
+    form.split(&format!("--{boundary}")).filter_map(|text| part(text, declared)).collect()
 }
 
-fn part(text: &str) -> Option<Part<'_>> {
+fn part(text: &str, of_form: Option<&'static Encoding>) -> Option<Part> {
     let (head, value) = text.split_once("\r\n\r\n")?;
-    let disposition =
-        head.lines().find(|line| line.to_ascii_lowercase().starts_with("content-disposition:"))?;
+    let head = charset::decode_as(of_form, &encode_latin1_lossy(head)).into_owned();
+    let header = |name: &str| head.lines().find(|line| line.to_ascii_lowercase().starts_with(name));
+    let disposition = header("content-disposition:")?;
+    let filename = parameter(disposition, "filename").or_else(|| parameter(disposition, "filename*"));
+    let value = encode_latin1_lossy(value.strip_suffix("\r\n").unwrap_or(value));
     Some(Part {
-        name: parameter(disposition, "name").unwrap_or_default(),
-        filename: parameter(disposition, "filename").or_else(|| parameter(disposition, "filename*")),
-        value: value.strip_suffix("\r\n").unwrap_or(value),
+        name: parameter(disposition, "name").unwrap_or_default().to_owned(),
+        filename: filename.map(str::to_owned),
+        value: charset::decode_as(charset::declared(header("content-type:")).or(of_form), &value)
+            .into_owned(),
     })
 }
 

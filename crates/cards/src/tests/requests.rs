@@ -155,3 +155,28 @@ fn a_plain_reply_is_not_read_as_a_form() {
     let response = slack::parse_command_answer(None, reply.as_bytes(), &People::default()).unwrap();
     assert_eq!(response.answer.unwrap().post.message.text, reply);
 }
+
+#[test]
+fn a_body_is_read_in_its_declared_charset() {
+    let utf16: Vec<u8> = r#"{"text":"Tür"}"#.encode_utf16().flat_map(u16::to_be_bytes).collect();
+    let part = b"--b\r\nContent-Disposition: form-data; name=content\r\n\
+                 Content-Type: text/plain; charset=ISO-8859-1\r\n\r\nT\xfcr\r\n--b--";
+    let cases: [(&str, &[u8]); 9] = [
+        ("application/json; Charset=\"ISO-8859-1\"", b"{\"text\":\"T\xfcr\"}"),
+        ("application/json; charset=utf-16be", &utf16),
+        ("application/x-www-form-urlencoded; charset=latin1", b"payload=%7B%22text%22:%22T%FCr%22%7D"),
+        ("application/x-www-form-urlencoded; charset=latin1", b"content=T\xfcr"),
+        ("multipart/form-data; boundary=b", part),
+        // These declarations are wrong.
+        ("application/x-www-form-urlencoded; charset=latin1", b"content=T%C3%BCr"),
+        ("application/json; charset=latin1", r#"{"text":"Tür"}"#.as_bytes()),
+        ("application/json; charset=utf-16", r#"{"text":"Tür"}"#.as_bytes()),
+        ("application/json; charset=unknown", r#"{"text":"Tür"}"#.as_bytes()),
+    ];
+    for (content_type, body) in cases {
+        assert_eq!(text(Some(content_type), body), "Tür", "{content_type}");
+    }
+    let response =
+        slack::parse_command_answer(Some("text/plain; charset=latin1"), b"caf\xe9", &People::default());
+    assert_eq!(response.unwrap().answer.unwrap().post.message.text, "café");
+}

@@ -159,7 +159,11 @@ impl HookWorker {
         let (status, answer, asked) = match receivers.post(hook.created_by, &hook.receiver, request).await {
             Ok(response) => (
                 Some(response.status().as_u16()),
-                String::from_utf8_lossy(response.body()).into_owned(),
+                cards::charset::decode(
+                    response.headers().get("content-type").and_then(|name| name.to_str().ok()),
+                    response.body(),
+                )
+                .into_owned(),
                 retry_after(response.headers(), clock.now()),
             ),
             Err(RequestError::Busy) => return None,
