@@ -77,7 +77,7 @@ pub struct CommandAnswer {
 
 /// Reads the response to a slash command, or a request to its `response_url`. Plain text is a private answer. An empty body, `ok`,
 /// and JSON with nothing to show have no answer. Mattermost's `extra_responses` are appended, except that a reply to the room
-/// leaves out the private ones.
+/// leaves out the private ones. JSON that is declared as text and is not in Slack's format counts as plain text.
 ///
 /// # Errors
 /// When an object that is declared as JSON is malformed.
@@ -86,8 +86,10 @@ pub fn parse_command_answer(
     body: &[u8],
     people: &People,
 ) -> Result<CommandResponse, PayloadError> {
-    let request = payload::read_request(content_type, body)
-        .or_else(|_| plain_answer(content_type, body).map(Request::from))?;
+    let request = match payload::read_request(content_type, body) {
+        Ok(request) if !is_text(content_type) || is_response(&request, people) => request,
+        Ok(_) | Err(_) => Request::from(plain_answer(content_type, body)?),
+    };
     let message = &request.message;
     let deletes = message.flag("delete_original") == Some(true);
     let in_channel = is_in_channel(first_shown(message, people));
@@ -105,7 +107,24 @@ pub fn escape(text: &str) -> String {
     text.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;")
 }
 
-/// The message that an answer stands for if it is no object.
+fn is_text(content_type: Option<&str>) -> bool {
+    let name = content_type.unwrap_or_default().trim_start().to_ascii_lowercase();
+    name.starts_with("text/") && !name.contains("json")
+}
+
+/// Whether an object is a message, an instruction or an acknowledgement. Many programs declare these as text, too.
+fn is_response(request: &Request, people: &People) -> bool {
+    let message = &request.message;
+    let instructions = ["response_type", "replace_original", "delete_original", "goto_location"];
+    let contents = ["text", "blocks", "attachments", "extra_responses"];
+    let members = message.members();
+    members.iter().all(|(name, value)| name == "ok" && value.as_text() == "true")
+        || instructions.iter().any(|name| message.has(name))
+        || members.iter().any(|(name, value)| contents.contains(&name.as_str()) && value.is_blank())
+        || post_of(request, false, people).is_some()
+}
+
+/// The message that an answer stands for if it is not in Slack's format.
 fn plain_answer(content_type: Option<&str>, body: &[u8]) -> Result<Json, PayloadError> {
     let mut text = payload::decode(content_type, body);
     if content_type.is_some_and(|name| name.to_ascii_lowercase().contains("json")) {

@@ -180,3 +180,18 @@ fn a_body_is_read_in_its_declared_charset() {
         slack::parse_command_answer(Some("text/plain; charset=latin1"), b"caf\xe9", &People::default());
     assert_eq!(response.unwrap().answer.unwrap().post.message.text, "café");
 }
+
+#[test]
+fn a_plain_reply_may_look_like_json() {
+    let reply = |body: &str| {
+        let response = slack::parse_command_answer(Some("text/plain"), body.as_bytes(), &People::default());
+        response.unwrap().answer.map(|answer| answer.post.message.text)
+    };
+    for body in [r#"{"oven": "green"}"#, "{'ok': false}", "[1, 2]", "null"] {
+        assert_eq!(reply(body).as_deref(), Some(body));
+    }
+    assert_eq!(reply(r#"{"text":"a"}"#).as_deref(), Some("a"));
+    for body in ["{}", r#"{"ok":true}"#, r#"{"text":""}"#, r#"{"delete_original":true}"#] {
+        assert_eq!(reply(body), None, "{body}");
+    }
+}
