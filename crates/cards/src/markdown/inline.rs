@@ -11,6 +11,8 @@ use super::address;
 const PAIRED: [char; 4] = ['*', '_', '~', '`'];
 /// Signs that mean something at the beginning of a line.
 const LEADING: [char; 3] = ['#', '>', '-'];
+/// Most attempts to keep a style in some parts of a line. Each parses the whole line, so more parts are tried in groups.
+const ATTEMPTS: usize = 8;
 
 /// A set of bold, italic and struck.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -80,20 +82,47 @@ enum Escape {
     Code,
 }
 
-/// The Markdown of a line. Its words matter more than its formatting, which is dropped if both can't be kept.
+/// The Markdown of a line. Its words matter more than its formatting, which is dropped where both can't be kept.
 pub(crate) fn inline(runs: &[Run]) -> String {
     let parts: Vec<Part> = runs.iter().filter_map(Part::of).collect();
-    let spellings = [
-        (Escape::Not, true),
-        (Escape::Backslash, true),
-        (Escape::Not, false),
-        (Escape::Backslash, false),
-        (Escape::Code, true),
-    ];
-    let attempt = |(escape, is_styled)| {
-        Some(write(&parts, escape, is_styled)).filter(|text| Reading::of(text).is(&parts, is_styled))
+    let styles: Vec<Style> = parts.iter().map(|part| part.style).collect();
+    let attempt =
+        |escapes: &[Escape]| spell(&parts, &styles, escapes).or_else(|| partly_styled(&parts, escapes));
+    attempt(&[Escape::Not, Escape::Backslash])
+        .or_else(|| attempt(&[Escape::Code]))
+        .unwrap_or_else(|| write(&parts, Escape::Code, &vec![Style::NONE; parts.len()]))
+}
+
+/// The first spelling that is read as these parts with these styles.
+fn spell(parts: &[Part], styles: &[Style], escapes: &[Escape]) -> Option<String> {
+    escapes
+        .iter()
+        .map(|escape| write(parts, *escape, styles))
+        .find(|line| Reading::of(line).is(parts, styles))
+}
+
+/// Begins without formatting, and adds each style where it works: to all of its parts at once, or else to one after the other.
+fn partly_styled(parts: &[Part], escapes: &[Escape]) -> Option<String> {
+    let mut styles = vec![Style::NONE; parts.len()];
+    let mut line = spell(parts, &styles, escapes)?;
+    let mut try_add = |style: Style, places: &[usize]| {
+        let mut more = styles.clone();
+        for &place in places {
+            more[place] = more[place].with(style);
+        }
+        let Some(spelled) = spell(parts, &more, escapes) else { return false };
+        (line, styles) = (spelled, more);
+        true
     };
-    spellings.into_iter().find_map(attempt).unwrap_or_else(|| write(&parts, Escape::Code, false))
+    for (style, _) in Style::SIGNS {
+        let places: Vec<usize> = (0..parts.len()).filter(|place| parts[*place].style.has(style)).collect();
+        if !places.is_empty() && !try_add(style, &places) && places.len() > 1 {
+            for group in places.chunks(places.len().div_ceil(ATTEMPTS)) {
+                try_add(style, group);
+            }
+        }
+    }
+    Some(line)
 }
 
 /// A run, with what all spellings have in common.
@@ -146,15 +175,14 @@ fn label(text: &str) -> String {
     inline(&[Run::text(text.trim())])
 }
 
-fn write(parts: &[Part], escape: Escape, is_styled: bool) -> String {
+fn write(parts: &[Part], escape: Escape, styles: &[Style]) -> String {
     let mut writer = Writer { escape, line: String::new(), open: Vec::new(), escaped: Vec::new() };
-    for part in parts {
+    for (part, &style) in parts.iter().zip(styles) {
         let text = part.shown.trim_start();
         if part.markdown.is_none() && text.is_empty() {
             writer.line.push_str(&part.shown);
             continue;
         }
-        let style = if is_styled { part.style } else { Style::NONE };
         writer.close(style);
         if part.markdown.is_none() {
             writer.line.push_str(&part.shown[..part.shown.len() - text.len()]);
@@ -277,10 +305,13 @@ impl Reading {
     }
 
     /// Whether the parts were read. An address within a text may have become a link.
-    fn is(&self, parts: &[Part], is_styled: bool) -> bool {
-        let style = |part: &Part| if is_styled { part.style } else { Style::NONE };
+    fn is(&self, parts: &[Part], styles: &[Style]) -> bool {
         let mut links = self.links.iter();
-        parts.iter().flat_map(|part| inked(&part.shown, style(part))).eq(self.chars.iter().copied())
+        parts
+            .iter()
+            .zip(styles)
+            .flat_map(|(part, style)| inked(&part.shown, *style))
+            .eq(self.chars.iter().copied())
             && parts.iter().filter_map(|part| part.target.as_ref()).all(|url| links.any(|link| link == url))
     }
 }

@@ -118,3 +118,11 @@ fn only_a_real_mention_mentions_the_room() {
         assert_eq!(post(&payload).mentions_room, mentions, "{payload}");
     }
 }
+
+#[test]
+fn formatting_that_cannot_be_written_does_not_affect_the_rest_of_its_line() {
+    check(&[
+        ("(_/var_), *disk full*", "(/var), {bold disk full}"),
+        ("_now_ (_/var_), ~fine~", "{italic now} (/var), {struck fine}"),
+    ]);
+}
