@@ -24,7 +24,7 @@ use axum::{
 };
 use http::{HeaderName, HeaderValue, Method, StatusCode, header};
 use protocol::{ErrorCode, limits};
-use tower_http::cors::{AllowOrigin, CorsLayer};
+use tower_http::cors::{AllowHeaders, AllowOrigin, CorsLayer};
 use utoipa::OpenApi;
 use utoipa_axum::router::OpenApiRouter;
 
@@ -146,13 +146,6 @@ fn cors(parts: &RestParts) -> Option<CorsLayer> {
     let origins = settings.allowed_origins.iter().map(String::as_str).chain(own);
     let origins: Vec<String> = origins.map(str::to_owned).collect();
     let methods = [Method::GET, Method::HEAD, Method::POST, Method::PUT, Method::PATCH, Method::DELETE];
-    let headers = [
-        header::AUTHORIZATION,
-        header::CONTENT_TYPE,
-        header::RANGE,
-        HeaderName::from_static("traceparent"),
-        HeaderName::from_static("tracestate"),
-    ];
     let shown = [header::RETRY_AFTER, header::CONTENT_RANGE];
     (!origins.is_empty()).then(|| {
         let is_allowed = move |origin: &HeaderValue, _: &_| {
@@ -161,7 +154,8 @@ fn cors(parts: &RestParts) -> Option<CorsLayer> {
         CorsLayer::new()
             .allow_origin(AllowOrigin::predicate(is_allowed))
             .allow_methods(methods)
-            .allow_headers(headers.into_iter().chain(uploads::REQUEST_HEADERS).collect::<Vec<_>>())
+            // Each tracing library adds its own headers, and one that is not allowed blocks the whole request.
+            .allow_headers(AllowHeaders::mirror_request())
             .expose_headers(shown.into_iter().chain(uploads::RESPONSE_HEADERS).collect::<Vec<_>>())
             .allow_credentials(true)
     })

@@ -67,8 +67,10 @@ async fn json_is_read_in_its_declared_charset() {
 
 #[tokio::test]
 async fn only_named_origins_may_read_answers_and_only_if_some_are_named() {
+    const ASKED: &str = "authorization,b3,baggage,sentry-trace,traceparent,upload-offset";
     let preflight = async |server: &RestServer, origin: &str| {
         let ask = server.request(Method::OPTIONS, "/v1/rooms").header("origin", origin);
+        let ask = ask.header("access-control-request-headers", ASKED);
         ask.header("access-control-request-method", "POST").send().await.headers
     };
     let closed = server().await;
@@ -79,6 +81,7 @@ async fn only_named_origins_may_read_answers_and_only_if_some_are_named() {
     let open = server_with(auth, rest).await;
     let headers = preflight(&open, "https://app.example").await;
     assert_eq!(headers[header::ACCESS_CONTROL_ALLOW_ORIGIN], "https://app.example");
+    assert_eq!(headers[header::ACCESS_CONTROL_ALLOW_HEADERS], ASKED);
     for foreign in ["https://evil.example", "https://app.example.evil", "null"] {
         let headers = preflight(&open, foreign).await;
         assert!(!headers.contains_key(header::ACCESS_CONTROL_ALLOW_ORIGIN), "{foreign}");

@@ -21,16 +21,13 @@ use store::{
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
-use crate::{
-    request::METHOD_OVERRIDE,
-    rest::{
-        context::{Rest, RestContext, Routes},
-        extract::{Path, Query},
-        file_descriptor::FileDescriptor,
-        problem::Problem,
-        routes::{Access, Permission},
-        schema,
-    },
+use crate::rest::{
+    context::{Rest, RestContext, Routes},
+    extract::{Path, Query},
+    file_descriptor::FileDescriptor,
+    problem::Problem,
+    routes::{Access, Permission},
+    schema,
 };
 
 /// The version of the protocol.
@@ -44,10 +41,7 @@ const TUS_MAX_SIZE: HeaderName = HeaderName::from_static("tus-max-size");
 const UPLOAD_LENGTH: HeaderName = HeaderName::from_static("upload-length");
 const UPLOAD_METADATA: HeaderName = HeaderName::from_static("upload-metadata");
 const UPLOAD_OFFSET: HeaderName = HeaderName::from_static("upload-offset");
-/// Headers that pages of other origins may send.
-pub(crate) const REQUEST_HEADERS: [HeaderName; 5] =
-    [TUS_RESUMABLE, UPLOAD_LENGTH, UPLOAD_METADATA, UPLOAD_OFFSET, METHOD_OVERRIDE];
-/// Headers that they may read.
+/// Headers that pages of other origins may read.
 pub(crate) const RESPONSE_HEADERS: [HeaderName; 4] =
     [header::LOCATION, TUS_RESUMABLE, UPLOAD_LENGTH, UPLOAD_OFFSET];
 /// The content type of a part of an upload.
