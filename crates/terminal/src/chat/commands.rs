@@ -54,6 +54,10 @@ impl ChatState {
         let Some(room) = self.current else { return self.notice("Open a room first: Ctrl K", now) };
         // Two slashes stand for one at the beginning of a message.
         let text = text.strip_prefix('/').filter(|rest| rest.starts_with('/')).unwrap_or(&text).to_owned();
+        // An edit repeats the rest of the body, so without the message it would remove its files.
+        if matches!(self.action, Action::Edit(seq) if self.message(MessageKey::Stored(seq)).is_none()) {
+            return self.notice("The message is no longer loaded. Scroll back to it first.", now);
+        }
         match self.entry_of(&text) {
             Ok((kind, target, body)) => self.send(room, kind, target, body, now),
             Err(BodyError::TooLarge) => self.notice("The message is too long.", now),

@@ -230,6 +230,15 @@ fn a_reaction_is_taken_back_however_it_is_spelled() {
 }
 
 #[test]
+fn a_message_that_is_no_longer_loaded_is_not_edited() {
+    let mut screen = Screen::new();
+    screen.state.action = super::state::Action::Edit(1);
+    screen.enter("typo");
+    assert!(screen.sent().is_empty());
+    screen.assert_shows("edit> typo");
+}
+
+#[test]
 fn a_selected_message_is_answered_changed_and_deleted() {
     let mut screen = Screen::new();
     screen.entries(vec![message(1, BOB, "one"), message(2, ADA, "two")]);
