@@ -89,8 +89,9 @@ impl Server {
     /// # Errors
     /// When the URL does not begin with `http://`, or has more than a host, a port and a path.
     pub fn at(url: &str) -> Result<Self> {
-        let rest =
-            url.strip_prefix("http://").with_context(|| format!("{url} does not begin with http://"))?;
+        let rest = url
+            .strip_prefix("http://")
+            .with_context(|| format!("{} does not begin with http://", shown(url)))?;
         let (host, port, path_prefix) = host_port_and_path(rest, 80)?;
         Ok(Self { host, port, path_prefix, tls: None, connector: None })
     }
@@ -135,8 +136,9 @@ impl Server {
     }
 
     fn with_roots(url: &str, store: RootCertStore) -> Result<Self> {
-        let rest =
-            url.strip_prefix("https://").with_context(|| format!("{url} does not begin with https://"))?;
+        let rest = url
+            .strip_prefix("https://")
+            .with_context(|| format!("{} does not begin with https://", shown(url)))?;
         let (host, port, path_prefix) = host_port_and_path(rest, 443)?;
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let config = ClientConfig::builder_with_provider(provider)
@@ -227,13 +229,18 @@ fn host_port_and_path(rest: &str, default: u16) -> Result<(String, u16, String)>
     let rest = rest.trim_end_matches('/');
     let (authority, path) = rest.split_at(rest.find('/').unwrap_or(rest.len()));
     if authority.is_empty() || rest.contains(['@', '?', '#', ' ']) {
-        bail!("{rest} is not a host with an optional port and path");
+        bail!("{} is not a host with an optional port and path", shown(rest));
     }
     let (host, port) = match authority.rsplit_once(':') {
         Some((host, port)) if !port.ends_with(']') => (host, port.parse().context("no port")?),
         _ => (authority, default),
     };
     Ok((host.to_owned(), port, path.to_owned()))
+}
+
+/// A URL for an error message, unless it may hold a password or a token.
+fn shown(url: &str) -> &str {
+    if url.contains(['@', '?', '#']) { "a URL with a user name, a query or a fragment" } else { url }
 }
 
 /// What [`Socket::receive`] returns.
@@ -469,6 +476,13 @@ mod tests {
         assert_eq!(other.url(), "http://a.example.com:80/team");
         for url in ["http:///chat", "http://a/chat?x", "http://me@a/chat"] {
             assert!(Server::at(url).is_err(), "{url}");
+        }
+    }
+
+    #[test]
+    fn an_error_does_not_show_the_credentials_of_a_url() {
+        for url in ["http://me:canary@a", "ftp://me:canary@a", "http://a/?token=canary"] {
+            assert!(Server::at(url).is_err_and(|error| !format!("{error:#}").contains("canary")), "{url}");
         }
     }
 
