@@ -63,6 +63,20 @@ def test_a_bot_answers_what_users_have_written_since_it_joined_also_in_threads_a
     assert [entry["body"]["text"] for entry in ada.answers(later, id)] == ["THREE"]
 
 
+def test_a_generator_is_refused_and_an_async_handler_answers(ada):
+    async def shout(message):
+        return message.text.upper()
+
+    id, token = ada.create_bot()
+    room = ada.create_room(id)
+    seq = ada.say(room, "one")
+    with pytest.raises(TypeError, match="yield"):
+        Bot(ada.url, token).listen(lambda message: (word for word in message.text))
+    with running(Bot(ada.url, token).listen, shout, interval=0.2):
+        ada.wait_until_handled(room, token, seq)
+    assert [entry["body"]["text"] for entry in ada.answers(room, id)] == ["ONE"]
+
+
 def test_a_failing_handler_holds_up_only_its_room_until_the_message_is_deleted(ada):
     id, token = ada.create_bot()
     stuck, other = ada.create_room(id), ada.create_room(id)

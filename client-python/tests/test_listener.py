@@ -1,5 +1,6 @@
 """When `listen` answers, repeats, skips and stores its cursor."""
 
+import asyncio
 from threading import Event as Flag
 
 import pytest
@@ -83,3 +84,39 @@ def test_a_result_that_is_no_answer_is_ignored():
 def test_a_gap_is_logged(caplog):
     Source(gap=True).listen()
     assert "events are missing" in caplog.text
+
+
+@pytest.mark.parametrize("is_in_loop", [False, True])
+def test_an_async_handler_is_awaited_and_repeated_on_one_loop(is_in_loop):
+    source, loops = Source(message("a"), message("b"), handle=KeyError()), set()
+
+    async def handle(event):
+        await asyncio.sleep(0)
+        loops.add(asyncio.get_running_loop())
+        return source.step("handle", event.id) or "Thanks"
+
+    async def main():
+        return source.listen(lambda event: asyncio.sleep(0, handle(event)))
+
+    assert (asyncio.run(main()) if is_in_loop else source.listen(handle)) == ALL_STEPS
+    assert [loop.is_closed() for loop in loops] == [True]
+
+
+def generator(_):
+    yield "Thanks"
+
+
+async def async_generator(_):
+    yield "Thanks"
+
+
+async def exiting(_):
+    raise SystemExit
+
+
+@pytest.mark.parametrize(("handler", "error"), [(generator, TypeError), (async_generator, TypeError), (exiting, SystemExit)])
+def test_a_handler_that_cannot_finish_keeps_the_cursor(handler, error):
+    source = Source(message("a"))
+    with pytest.raises(error):
+        source.listen(handler)
+    assert source.steps == ["read stored"]

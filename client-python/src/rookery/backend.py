@@ -167,6 +167,7 @@ class Backend:
 
         Raises:
             Refusal: The key is wrong, was revoked, or lacks a scope.
+            TypeError: The handler is a generator.
         """
         listener.listen(self, handler, name, wait, stop or Flag())
 

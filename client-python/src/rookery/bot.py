@@ -7,13 +7,15 @@ behind, and any request may be repeated.
 import logging
 import ssl
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import closing
 from dataclasses import dataclass, field
 from threading import Event as Flag
 from typing import TypeAlias
 from uuid import uuid4
 
 from .errors import Refusal
+from .handlers import Runner, UnusableHandler
 from .models import Json, text_of
 from .transport import Transport, backoff, path
 
@@ -44,7 +46,7 @@ class Message:
     body: Json
 
 
-BotHandler: TypeAlias = Callable[[Message], str | Json | None]
+BotHandler: TypeAlias = Callable[[Message], str | Json | Awaitable[str | Json | None] | None]
 """Returns the text or the body of a reply, or `None`."""
 
 
@@ -77,8 +79,10 @@ class Bot:
 
         Raises:
             Refusal: The token is wrong, was revoked, has expired, or lacks the scope `read`.
+            TypeError: The handler is a generator.
         """
-        _Listener(self._transport, handler, include_bots, stop or Flag()).run(interval)
+        with closing(Runner()) as runner:
+            _Listener(self._transport, lambda message: runner.call(handler, message), include_bots, stop or Flag()).run(interval)
 
 
 @dataclass
@@ -91,7 +95,7 @@ class _Room:
 
 
 class _Listener:
-    def __init__(self, transport: Transport, handler: BotHandler, include_bots: bool, stop: Flag) -> None:
+    def __init__(self, transport: Transport, handler: Callable[[Message], str | Json | None], include_bots: bool, stop: Flag) -> None:
         self._transport, self._handler, self._include_bots, self._stop = transport, handler, include_bots, stop
         self._me = ""
         self._rooms: dict[str, _Room] = {}
@@ -137,6 +141,8 @@ class _Listener:
         """After a failure, the feed returns the rest again, without the bodies of messages that were deleted in the meantime."""
         try:
             self._handle_page(room, page)
+        except UnusableHandler:
+            raise
         except Exception as error:
             log.exception("room %s: can't continue after entry %d, trying again", room.id, room.handled)
             asked = error.retry_after if isinstance(error, Refusal) else None

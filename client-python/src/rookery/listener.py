@@ -1,13 +1,14 @@
 """Follows a backend's feed, through outages of the server and failures of the handler."""
 
 import logging
-from collections.abc import Callable, Iterator
-from contextlib import suppress
+from collections.abc import Awaitable, Callable, Iterator
+from contextlib import closing, suppress
 from functools import partial
 from threading import Event as Flag
 from typing import Protocol, TypeAlias, TypeVar
 
 from .errors import Refusal
+from .handlers import Runner, UnusableHandler
 from .models import Answer, Batch, Event
 from .transport import backoff
 
@@ -16,7 +17,7 @@ log = logging.getLogger("rookery")
 # The most seconds for which the server holds a request for the feed.
 MAX_WAIT = 25
 
-Handler: TypeAlias = Callable[[Event], str | Answer | None]
+Handler: TypeAlias = Callable[[Event], str | Answer | Awaitable[str | Answer | None] | None]
 Result = TypeVar("Result")
 
 
@@ -43,7 +44,7 @@ def batches(source: Source, after: str | None, wait: int, stop: Flag) -> Iterato
 
 
 def listen(source: Source, handler: Handler, name: str, wait: int, stop: Flag) -> None:
-    with suppress(_Stopped):
+    with suppress(_Stopped), closing(Runner()) as runner:
         for batch in batches(source, _repeat(partial(source.get_cursor, name), stop), wait, stop):
             if batch.gap:
                 log.warning("events are missing: they have expired, or the server was restored from a backup")
@@ -51,18 +52,20 @@ def listen(source: Source, handler: Handler, name: str, wait: int, stop: Flag) -
                 # A handler would answer its own answers.
                 if event.system and event.type != "unread":
                     continue
-                answer = _call(handler, event, stop)
+                answer = _call(runner, handler, event, stop)
                 # A lambda returns the result of its call, whatever that is.
                 if answer and isinstance(answer, str | Answer):
                     _answer(source, event, answer, stop)
             _repeat(partial(source.put_cursor, name, batch.cursor), stop)
 
 
-def _call(handler: Handler, event: Event, stop: Flag) -> str | Answer | None:
+def _call(runner: Runner, handler: Handler, event: Event, stop: Flag) -> str | Answer | None:
     pauses = backoff()
     while not stop.is_set():
         try:
-            return handler(event)
+            return runner.call(handler, event)
+        except UnusableHandler:
+            raise
         except Exception:
             log.exception("the handler has failed for the event %s, trying again", event.id)
         stop.wait(next(pauses))

@@ -16,6 +16,10 @@ const WIDENED: Record<string, string> = {
   "RookeryOptions.token?: string | undefined": "RookeryOptions.token?: string | TokenSource | undefined",
   "new Encryption(Rookery, () => _, (report: (error: unknown) => void) => void) => Encryption":
     "new Encryption(_, () => _, (report: (error: unknown) => void) => void) => Encryption",
+  "Backend.listen(handler): Callable[[Event], str | Answer | None]":
+    "Backend.listen(handler): Callable[[Event], str | Answer | Awaitable[str | Answer | None] | None]",
+  "Bot.listen(handler): Callable[[Message], str | dict[str, Any] | None]":
+    "Bot.listen(handler): Callable[[Message], str | dict[str, Any] | Awaitable[str | dict[str, Any] | None] | None]",
 };
 
 /** Lists the SDK's exports with their members and types, one per line. */
