@@ -28,6 +28,8 @@ import type { MyRoom, OwnProfile, Room } from "./rest/resources.js";
 import { Rest } from "./rest/rest.js";
 import type { ListedRoom } from "./rooms/roomlist.js";
 import { Rooms } from "./rooms/rooms.js";
+import { completeEdit } from "./protocol/bodies.js";
+import { knowsEdits, readTarget } from "./sending/edits.js";
 import { Sender } from "./sending/sender.js";
 import type { Timeline } from "./messages/timeline.js";
 import { inThread } from "./protocol/threads.js";
@@ -381,13 +383,16 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
     return this.send(room, inThread({ text }, alsoInRoom), { kind: "reply", target: root });
   }
 
-  /** Replaces the text of one of the user's messages. It keeps its files and own data, if it is loaded. */
+  /** Replaces the text of one of the user's messages. It keeps its files and own data, which are read from the server if necessary. */
   edit(room: Id, message: Seq, text: string): string;
   /** Replaces the own data, too. */
   edit(room: Id, message: Seq, text: string, options: { data: DataOf<"message"> }): string;
   edit(room: Id, message: Seq, text: string, options?: { data: unknown }): string {
-    const { files, data } = this.messages(room).find(({ seq }) => seq === message)?.body ?? {};
-    return this.send(room, defined({ text, files, data: options?.data ?? data }), { kind: "edit", target: message });
+    const change = defined({ text, data: options?.data ?? undefined });
+    const isCurrent = knowsEdits(this.timeline(room), message);
+    const current = isCurrent && this.messages(room).find(({ seq }) => seq === message)?.body;
+    const edit = { kind: "edit", target: message };
+    return current ? this.send(room, completeEdit(current, change), edit) : this.#enqueue(room, change, { ...edit, partial: true });
   }
 
   /** Adds a reaction to a message, or removes it. */
@@ -477,9 +482,10 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
   #enqueue(room: Id, body: Body | string, options: Partial<Draft>, files?: readonly Blob[]): string {
     if (!this.#sender) throw new Error("start() comes before send()");
     const local = this.#platform.randomId();
-    const { target, traceparent, uploads, kind = target === undefined ? "message" : "reply" } = options;
+    const { target, partial, traceparent, uploads, kind = target === undefined ? "message" : "reply" } = options;
     this.#sender.enqueue(defined({
-      local, room, kind, body: typeof body === "string" ? { text: body } : body, target, traceparent, uploads: uploads?.length ? uploads : undefined,
+      local, room, kind, body: typeof body === "string" ? { text: body } : body, partial, target, traceparent,
+      uploads: uploads?.length ? uploads : undefined,
     }), files);
     this.#typedAt.delete(room);
     return local;
@@ -538,6 +544,7 @@ export class Rookery extends Emitter<RookeryEvents> implements Client {
       head: (room) => (this.room(room)?.durability === "durable" ? this.room(room)!.head : 0),
       isEncrypted: (room) => this.#plainRooms.isEncrypted(room),
       trySeal: (pending) => this.#attached?.trySeal(pending),
+      readTarget: (pending) => readTarget(this.rest, pending),
       seal: (pending) => this.#seal(pending),
     });
     sender.on("changed", ({ room }) => this.#pendingChanged(room));

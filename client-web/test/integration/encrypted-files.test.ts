@@ -112,6 +112,16 @@ test("the server gets neither the bytes, the name nor the location of a picture,
   expect([leaked(server, traffic, secrets), leaked(server, [], secrets)]).toEqual([["bytes", "name", "location"], expect.arrayContaining(["bytes", "name"])]);
 });
 
+test("a file outlasts an edit of a message that is not loaded", async () => {
+  const [room, content] = [await newRoom(ada), randomBytes(1_000)];
+  ada.rookery.files.send(room, named("plan.bin", content), "tpyo");
+  const { seq } = (await received(ada, room, "tpyo")).place;
+  ada.rookery.timelines.set(room, { ...ada.rookery.timeline(room), base: seq, entries: [] });
+  ada.rookery.edit(room, seq, "typo");
+  expect(ada.rookery.pending(room).at(-1)).toMatchObject({ partial: true });
+  await expectToRead(grace, room, "typo", content);
+});
+
 test("a file in a thread outlasts an edit, and a new device opens it with the recovery code", async () => {
   const [room, content] = [await newRoom(ada), randomBytes(200_000)];
   ada.rookery.send(room, "root");

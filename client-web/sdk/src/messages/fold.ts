@@ -1,5 +1,5 @@
 /** Applies edits, reactions and deletions to the messages that they are about. The log has each of them as an entry of its own. */
-import { bodyOf, editedBody, reactionKey, textOf } from "../protocol/bodies.js";
+import { bodyOf, completeEdit, editedBody, reactionKey, textOf } from "../protocol/bodies.js";
 import { filesOf, type FileInfo } from "../files/fileinfo.js";
 import type { Body, Entry, Id, Seq } from "../protocol/wire.js";
 
@@ -53,7 +53,8 @@ export class MessageFold {
     const changes = [...stored.filter(counts), ...unsent];
     const masked = message.masked ?? (changes.some(({ kind }) => kind === "deletion") ? "deleted" : null);
     const versions = masked ? [] : [message, ...changes.filter(({ kind, body }) => kind === "edit" && body)];
-    const last = versions.pop()?.body ?? {};
+    const last = versions.reduce<Body>((before, one) => ("partial" in one ? completeEdit(before, one.body!) : one.body ?? {}), {});
+    versions.pop();
     const trusted = versions[0]?.body?.["trusted"];
     const body = trusted ? { trusted, ...last } : last;
     const edited = !masked && (versions.length > 0 || message.edited_at !== undefined);

@@ -65,5 +65,8 @@ export function editedBody(original: Body | undefined, edit: Body): Body {
   return defined({ trusted, ...edit, mentions, thread, also_in_room });
 }
 
+/** The body of an edit that changes some fields, and keeps the message's files, own data and hidden previews. */
+export const completeEdit = ({ files, data, previews }: Body, change: Body): Body => defined({ files, data, previews, ...change });
+
 /** Reactions with the same key are one. Keyboards differ in whether they add the selector that asks for colour, as in ❤ and ❤️. */
 export const reactionKey = (emoji: string): string => emoji.replace(/[\ufe0e\ufe0f]/g, "");

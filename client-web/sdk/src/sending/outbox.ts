@@ -5,12 +5,12 @@
  * One rule decides everything: once a number may have been sent, it belongs to its content, until the server says
  * definitely that nothing was or will be stored under it.
  */
-import { isMessage } from "../protocol/bodies.js";
+import { completeEdit, isMessage } from "../protocol/bodies.js";
 import { defined } from "../runtime/defined.js";
 import type { Upload } from "../files/fileinfo.js";
 import { Buckets, ratesOf } from "../connection/pacer.js";
 import { SendQueue } from "./sendqueue.js";
-import { fromDraft, isEntryOf, isFailed, isNumberUsed, isUploaded, setUploads, toFrame, type Draft, type Pending } from "./pending.js";
+import { fromDraft, isEntryOf, isFailed, isNumberUsed, isUploaded, setBody, setUploads, toFrame, type Draft, type Pending } from "./pending.js";
 import { refusalOf } from "./sendable.js";
 import type { StoredSendQueue } from "../storage/store.js";
 import { DEFAULT_LIMITS, TRANSIENT_CODES, type Ack, type Body, type Entry, type Id, type Limits, type Millis, type Rates, type Refused, type SendFrame, type Seq, type Welcome } from "../protocol/wire.js";
@@ -43,6 +43,8 @@ export type OutboxOutput =
   | { type: "send"; frame: SendFrame }
   /** Encrypt the message, or find out that its room is not encrypted, and call `sealed`. Repeated until then. */
   | { type: "seal"; pending: Pending }
+  /** Read the message that a partial edit is about, and call `targetRead`. Repeated until then. */
+  | { type: "read_target"; pending: Pending }
   /** Upload the files that the message lacks, and call `uploading`. */
   | { type: "upload"; pending: Pending }
   /** Delete the local copies of these files. Unless `isSent`, delete their uploads on the server, too. */
@@ -227,6 +229,17 @@ export class Outbox {
     return this.pump(now);
   }
 
+  /** The answer to `read_target`: the message's body, or an error code, which counts as in `sealed`. */
+  targetRead(item: Pending, result: Body | string, now: number): OutboxOutput[] {
+    if (typeof result === "string") return this.sealed(item, result, now);
+    if (this.queue(item.writer!, item.room)?.live.includes(item)) {
+      delete item.partial;
+      setBody(item, completeEdit(result, item.body));
+      this.#commit({ sends: [item], saved: [item] });
+    }
+    return this.pump(now);
+  }
+
   /** The answer to `locate`: the entry with the message's number, `absent` if there is none after `after`, or null if that can't be told. */
   located(local: string, found: Entry | "absent" | null, now: number): OutboxOutput[] {
     const item = this.get(local);
@@ -274,10 +287,10 @@ export class Outbox {
     const item = this.get(local);
     if (!item || !isFailed(item)) return [];
     this.#detach(item);
-    const { room, kind, target, body } = item;
+    const { room, kind, target, body, partial } = item;
     // The server may have removed files that nobody can read yet. Those that it still has are not sent again.
     const uploads = item.uploads?.map(({ file: _, code: __, ...one }) => one);
-    this.#submit(fromDraft(defined({ local, room, kind, body, target, uploads }), createdAt));
+    this.#submit(fromDraft(defined({ local, room, kind, body, partial, target, uploads }), createdAt));
     return this.#take();
   }
 
@@ -427,7 +440,7 @@ export class Outbox {
       const queue = this.#queue(writer, item.room);
       queue.push(item);
       // That saves a second write. A message that has to wait is sealed later, with the keys of that time.
-      const sealed = this.#rates && !item.sealed && !queue.live[1] && this.rooms.isEncrypted(item.room) && this.rooms.trySeal(item);
+      const sealed = this.#rates && !item.sealed && !item.partial && !queue.live[1] && this.rooms.isEncrypted(item.room) && this.rooms.trySeal(item);
       if (sealed) item.sealed = sealed;
       this.#commit({ queues: [queue], sends: [item], saved: [item] });
     } else {
@@ -456,6 +469,9 @@ export class Outbox {
       // The number may turn out to be another message's, and then none may be stored after it.
       if (item.state === "locating") return;
       if (now < item.notBefore) return void this.#out.push({ type: "wake", at: item.notBefore });
+      // Only as the first of its queue, because an earlier edit may change the same message.
+      if (item.partial && item === queue.live[0]) this.#out.push({ type: "read_target", pending: item });
+      if (item.partial) return;
       if (!item.sealed && (item.code === "encrypted" || this.rooms.isEncrypted(item.room) !== false)) return void this.#out.push({ type: "seal", pending: item });
       const wait = this.#buckets.take("send", this.#rates!, now);
       if (wait) return void this.#out.push({ type: "wake", at: now + wait });

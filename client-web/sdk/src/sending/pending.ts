@@ -20,6 +20,8 @@ export interface Pending {
   readonly kind: Kind;
   readonly target?: Seq;
   body: Body;
+  /** An edit whose body lacks what its message keeps. That is read from the server before the edit is sent. */
+  partial?: true;
   /** In an encrypted room: what is sent instead of the body. It stays the same until the server refuses it. */
   sealed?: Body;
   uploads?: readonly Upload[];
@@ -54,6 +56,7 @@ export interface Draft {
   kind: Kind;
   target?: Seq;
   body: Body;
+  partial?: true;
   /** Its files; then the body needs no `files`. */
   uploads?: readonly Upload[];
   traceparent?: string;
@@ -73,11 +76,16 @@ export function fromDraft(draft: Draft, createdAt: Millis): Pending {
   return pending;
 }
 
+/** Changes the body of a message that has not been sent. */
+export function setBody(pending: Pending, body: Body): void {
+  pending.body = wellFormed(body);
+  pending.bytes = byteLength(JSON.stringify(pending.body));
+}
+
 /** Changes the files of a message, and its body with them. */
 export function setUploads(pending: Pending, uploads: readonly Upload[] | undefined): void {
   const files = uploads?.map(({ id, name, type, size, file }) => file ?? { id, name, type, size });
-  pending.body = wellFormed(files ? { ...pending.body, files } : pending.body);
-  pending.bytes = byteLength(JSON.stringify(pending.body));
+  setBody(pending, files ? { ...pending.body, files } : pending.body);
   if (uploads) pending.uploads = uploads;
 }
 
@@ -119,10 +127,10 @@ export function fromStored(stored: StoredSend): Pending {
 
 /** A message for storage. `owner`: the writer of the tab that has it, until it has a number. */
 export function toStored(pending: Pending, user: Id, owner: Id | null): StoredSend {
-  const { local, room, kind, body, sealed, createdAt, target, writer, n, uploads, code } = pending;
+  const { local, room, kind, body, partial, sealed, createdAt, target, writer, n, uploads, code } = pending;
   const state = isFailed(pending) ? pending.state : "queued";
   return defined({
-    local, user, room, kind, body, sealed, createdAt, state, target, writer, n, uploads, code, owner: (pending.state === "waiting" && owner) || undefined,
+    local, user, room, kind, body, partial, sealed, createdAt, state, target, writer, n, uploads, code, owner: (pending.state === "waiting" && owner) || undefined,
   });
 }
 

@@ -33,6 +33,8 @@ export interface SenderLink extends OutboxRooms, UploadLink {
   requests: Requests;
   /** What to send, an error code, or null if the room turns out not to be encrypted. */
   seal(pending: Pending): Promise<Body | string | null>;
+  /** The current body of the message that an edit is about, or an error code. */
+  readTarget(pending: Pending): Promise<Body | string>;
 }
 
 /** See the top of this file. */
@@ -48,7 +50,8 @@ export class Sender extends Emitter<SenderEvents> {
   #uploads: Uploads | null = null;
   /** Chosen files, until they are in storage. */
   #files = new Map<string, Blob>();
-  #sealing = new Set<Pending>();
+  /** Messages that are being sealed, or whose target is being read. */
+  #preparing = new Set<Pending>();
   #stopped = false;
   #storage: OutboxWriter;
   #writeAgain: unknown = null;
@@ -153,6 +156,7 @@ export class Sender extends Emitter<SenderEvents> {
       case "commit": return this.#commit(output);
       case "send": return this.link.send(output.frame);
       case "seal": return void this.#seal(output.pending);
+      case "read_target": return void this.#readTarget(output.pending);
       case "upload": return void this.#upload(output.pending);
       case "drop_files": return this.#uploader().drop(output.uploads, output.isSent);
       case "acked": return this.#acked(output);
@@ -197,11 +201,19 @@ export class Sender extends Emitter<SenderEvents> {
 
   /** The outbox asks again and again until it has the result. */
   async #seal(pending: Pending): Promise<void> {
-    if (this.#sealing.has(pending)) return;
-    this.#sealing.add(pending);
+    if (this.#preparing.has(pending)) return;
+    this.#preparing.add(pending);
     const result = await this.link.seal(pending);
-    this.#sealing.delete(pending);
+    this.#preparing.delete(pending);
     if (!this.#stopped) this.#do(this.outbox.sealed(pending, result, this.#now()));
+  }
+
+  async #readTarget(pending: Pending): Promise<void> {
+    if (this.#preparing.has(pending)) return;
+    this.#preparing.add(pending);
+    const result = await this.link.readTarget(pending);
+    this.#preparing.delete(pending);
+    if (!this.#stopped) this.#do(this.outbox.targetRead(pending, result, this.#now()));
   }
 
   async #locate(pending: Pending, seq?: Seq): Promise<void> {
