@@ -1,8 +1,8 @@
 //! Opens the configured database.
 
-use std::{path::PathBuf, sync::Arc, time::Duration};
+use std::{os::unix::net::UnixStream, path::PathBuf, sync::Arc, time::Duration};
 
-use anyhow::{Context, Result, bail};
+use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use store::{
     Store, StoreError,
@@ -75,6 +75,18 @@ impl OpenStore {
         }
     }
 
+    /// Fails if a server runs in the data folder, or in a cluster with this database.
+    pub(crate) async fn ensure_unused(&self, config: &Config) -> Result<()> {
+        let Self::Scylla(store) = self else { return Ok(()) };
+        let is_served_here = config.admin_socket().is_some_and(|socket| UnixStream::connect(socket).is_ok());
+        ensure!(
+            !is_served_here && !store.is_in_use().await?,
+            "servers use {}: stop all of them first",
+            describe(config)
+        );
+        Ok(())
+    }
+
     /// Finishes writes that have begun and closes the database; later requests are refused. Dropping it is not enough when the
     /// server stops, because tasks that nobody waits for may still hold it.
     pub(crate) async fn close(self) {
@@ -101,6 +113,14 @@ impl OpenStore {
             Self::Sqlite(store) => store.clone(),
             Self::Scylla(store) => store.clone(),
         }
+    }
+}
+
+/// Names the configured database in messages.
+pub(crate) fn describe(config: &Config) -> String {
+    match config.store.kind {
+        StoreKind::Sqlite => format!("the database in {}", config.store.folder.display()),
+        StoreKind::Scylla => format!("the keyspace {}", config.scylla.keyspace),
     }
 }
 

@@ -248,7 +248,7 @@ pub trait Accounts: Send + Sync {
     /// After an error, repeat the call.
     async fn rename_user(&self, user: UserId, name: &str) -> Result<bool, StoreError>;
 
-    /// All accounts including disabled ones, in an order that depends on the store.
+    /// All accounts, including disabled ones and the users of backends, in an order that depends on the store.
     async fn all_users(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<UserRecord>, StoreError>;
 
     /// Changes a profile; `None` if the account does not exist.

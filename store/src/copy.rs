@@ -5,20 +5,22 @@
 //! refused. At the end, both stores are read again and compared.
 
 mod accounts;
+mod documents;
 mod files;
 
 use async_trait::async_trait;
-use protocol::{RoomId, Seq};
+use protocol::{DeviceId, Millis, RoomId, Seq, UserId};
 
 use crate::{
     Store, StoreError,
+    accounts::Ticket,
     files::FileUse,
+    inventory::RowCounts,
     log::{
         Append, BUCKET_ROWS, BucketHeader, CasOutcome, MAX_APPEND_BYTES, MAX_APPEND_ROWS, Row, newest_bucket,
     },
-    members::{DerivedUpdates, RoomRecord},
+    members::DerivedUpdates,
     owner::derive_again,
-    ownership::Partition,
     paging::Pager,
     pins,
     reader::room_members_for_owner,
@@ -57,18 +59,20 @@ pub trait Progress: Send {
     async fn room(&mut self, room: RoomId, entries: u64);
 }
 
-/// Copies everything except what expires: connection tickets, links in mails, runs of commands and previews of links.
+/// Copies everything except connection tickets and unfinished uploads.
 ///
 /// # Errors
-/// * [`StoreError::Invalid`]: the target holds different data under the same id or name;
+/// * [`StoreError::Invalid`]: the target is the source, or holds different data under the same id or name;
 /// * [`StoreError::Corrupt`]: the copy differs from the source, or the source is inconsistent;
 /// * [`StoreError::NotFinalised`]: the previous release may still use the target;
 /// * those of the stores. Call it again to resume.
 pub async fn copy(
     from: &dyn Store,
     to: &dyn Store,
+    now: Millis,
     progress: &mut dyn Progress,
 ) -> Result<CopyReport, StoreError> {
+    ensure_distinct(from, to).await?;
     require_finalised(to, "copying into this database").await?;
     repeat_conversions(to).await?;
     let mut copied = CopyReport::default();
@@ -87,9 +91,50 @@ pub async fn copy(
             progress.room(room, entries).await;
         }
     }
-    accounts::copy_marks(from, to, &mut copied).await?;
+    accounts::copy_marks(from, to).await?;
+    let left_out = files::copy(from, to, now, &mut copied).await?;
+    // After the rooms, which complete the inboxes.
+    documents::copy(from, to, now).await?;
+    let source = from.row_counts().await?;
+    compare_counts(
+        RowCounts { files: source.files.saturating_sub(left_out), ..source },
+        to.row_counts().await?,
+    )?;
     copied.checksum = checksum.finalize();
     Ok(copied)
+}
+
+/// Checks that two stores are not one database. Their configurations can't show that, because a database has many addresses.
+///
+/// # Errors
+/// [`StoreError::Invalid`] if they are, and those of the stores.
+pub async fn ensure_distinct(one: &dyn Store, other: &dyn Store) -> Result<(), StoreError> {
+    // No secret has this hash.
+    let (hash, probe) =
+        ([0; 32], Ticket { user: UserId::from_u128(0), device: DeviceId::from_u128(0), expires_at: 1 });
+    other.put_ticket(hash, probe).await?;
+    one.take_ticket(hash, 0).await?;
+    let is_untouched = other.take_ticket(hash, 0).await?.is_some();
+    is_untouched
+        .then_some(())
+        .ok_or_else(|| StoreError::Invalid("both configurations name the same database".to_owned()))
+}
+
+/// Finds what a listing has left out.
+fn compare_counts(source: RowCounts, target: RowCounts) -> Result<(), StoreError> {
+    for (what, expected, found) in [
+        ("accounts", source.accounts, target.accounts),
+        ("rooms", source.rooms, target.rooms),
+        ("files", source.files, target.files),
+        ("documents", source.documents, target.documents),
+    ] {
+        if found < expected {
+            return Err(StoreError::Corrupt(format!(
+                "the source has {expected} {what}, and the copy only {found}"
+            )));
+        }
+    }
+    Ok(())
 }
 
 fn differs(what: impl std::fmt::Display) -> StoreError {
@@ -248,9 +293,6 @@ impl RoomCopy<'_> {
             pins::set_position(to, room, pinned).await?;
         }
         let record = from.room(room).await?;
-        for partition in Partition::of_room(room, record.as_ref().map_or(0, RoomRecord::commits)) {
-            partition.copy(from, to).await?;
-        }
         let openings = from.openings(room).await?;
         to.put_derived(room, &DerivedUpdates { room: record, openings, ..DerivedUpdates::default() }).await?;
         Ok(count)

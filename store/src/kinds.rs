@@ -1,4 +1,4 @@
-//! All kinds of [documents](crate::documents), and who owns them. Copying a store, erasing a user and deleting a room follow from
+//! All kinds of [documents](crate::documents), and who owns them. Erasing a user and deleting a room follow from
 //! this table: see [`crate::ownership`]. A [`Record`](crate::documents::Record) can't be stored without a line in it.
 
 /// Lists of the whole server are spread over so many parents, from 0.
@@ -30,7 +30,7 @@ pub enum Owner {
 pub enum Retention {
     /// Until they are deleted.
     Permanent,
-    /// Until their [`Lifetime`](crate::documents::Lifetime) is over. A copy of the store leaves them out.
+    /// Until their [`Lifetime`](crate::documents::Lifetime) is over.
     Expiring,
 }
 

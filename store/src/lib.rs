@@ -23,10 +23,10 @@
 //! * [`files`]: files and pictures;
 //! * [`notifications`]: what users want to be notified of, and where;
 //! * [`bots`], [`integrations`]: bots, webhooks, commands and previews, which are stored as [`documents`];
-//! * [`kinds`]: who owns each kind of document; [`ownership`]: deletes and copies documents with their owner;
+//! * [`kinds`]: who owns each kind of document; [`ownership`]: deletes documents with their owner;
 //! * [`encryption`]: the newest commit of an encrypted room, and where its documents are;
 //! * `search`: how people find rooms and each other, with [`fold()`], which makes texts comparable;
-//! * [`copy`]: copies everything from one store to another;
+//! * [`copy`]: copies everything from one store to another, with the [`inventory`] of whole tables;
 //! * [`backends`]: the users and rooms of other products; [`feed`]: the journal of their rooms;
 //! * [`folder`]: the data folder and its lock; [`metrics`]: response times and errors;
 //! * [`memory`], [`sqlite`] and [`scylla`]: the implementations. All pass the suite in `tests/contract`.
@@ -59,6 +59,7 @@ pub mod groups;
 pub mod history;
 pub mod inbox;
 pub mod integrations;
+pub mod inventory;
 pub mod kinds;
 mod listing;
 pub mod log;
@@ -97,6 +98,7 @@ pub use emails::Emails;
 pub use error::StoreError;
 pub use files::Files;
 pub use fold::fold;
+pub use inventory::Inventory;
 pub use log::RoomLog;
 pub use log_index::LogIndex;
 pub use marks::Marks;
@@ -122,6 +124,7 @@ pub trait Store:
     + Marks
     + Notifications
     + Audit
+    + Inventory
     + Updates
 {
 }
@@ -140,6 +143,7 @@ impl<T> Store for T where
         + Marks
         + Notifications
         + Audit
+        + Inventory
         + Updates
 {
 }

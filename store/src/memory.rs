@@ -5,6 +5,7 @@ mod accounts;
 mod documents;
 mod emails;
 mod files;
+mod inventory;
 mod log;
 mod log_index;
 mod members;

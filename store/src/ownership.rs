@@ -1,13 +1,13 @@
-//! Deletes and copies all documents of a user, of a room or of the server, as [`crate::kinds`] declares them. Every function can be
+//! Deletes all documents of a user or of a room, as [`crate::kinds`] declares them. Every function can be
 //! repeated after a failure, and fails only when a store does.
 
-use protocol::{RoomId, UserId};
+use protocol::UserId;
 
 use crate::{
     Store, StoreError,
     documents::{DocumentKey, MAX_DOCUMENTS},
     encryption::commit_parent,
-    kinds::{Kind, Owner, Retention, SLOTS},
+    kinds::{Kind, Owner, SLOTS},
     members::RoomRecord,
     paging::Pager,
     strangers::rooms_ever_of,
@@ -42,51 +42,6 @@ pub async fn delete_of_room(store: &dyn Store, room: &RoomRecord) -> Result<(), 
         }
     }
     Ok(())
-}
-
-/// The documents with one parent, of the kinds that have one of these owners.
-pub(crate) struct Partition(&'static [Owner], u128);
-
-impl Partition {
-    pub(crate) fn of_user(user: UserId) -> Self {
-        Self(&[Owner::User, Owner::UserAndRoom], user.as_u128())
-    }
-
-    pub(crate) fn of_room(room: RoomId, commits: u64) -> impl Iterator<Item = Self> {
-        let of_commits = (1..=commits).map(move |number| Self(&[Owner::Commit], commit_parent(room, number)));
-        of_commits.chain([Self(&[Owner::Room, Owner::RoomAndUser], room.as_u128())])
-    }
-
-    pub(crate) fn of_server() -> impl Iterator<Item = Self> {
-        (0..SLOTS).map(|slot| Self(&[Owner::Server, Owner::ListedUser], slot))
-    }
-
-    /// Copies the documents that don't expire.
-    ///
-    /// # Errors
-    /// Also [`StoreError::Invalid`] if the target has another document under one of the keys.
-    pub(crate) async fn copy(&self, from: &dyn Store, to: &dyn Store) -> Result<(), StoreError> {
-        let &Self(owners, parent) = self;
-        for kind in kinds_of(owners).into_iter().filter(|kind| kind.retention() == Retention::Permanent) {
-            let (kind, mut next) = (kind.name(), Some(0));
-            while let Some(first) = next {
-                let page = from.documents(kind, parent, first).await?;
-                next = page.get(MAX_DOCUMENTS - 1).and_then(|(last, _)| last.checked_add(1));
-                for (id, json) in page {
-                    copy_document(to, DocumentKey { kind, parent, id }, json).await?;
-                }
-            }
-        }
-        Ok(())
-    }
-}
-
-async fn copy_document(to: &dyn Store, key: DocumentKey, json: String) -> Result<(), StoreError> {
-    // An earlier attempt may have copied it.
-    if to.replace_document(key, None, &json, None).await? || to.document(key).await? == Some(json) {
-        return Ok(());
-    }
-    Err(StoreError::Invalid(format!("{} {:032x}: the target store holds different data", key.kind, key.id)))
 }
 
 fn kinds_of(owners: &[Owner]) -> Vec<Kind> {

@@ -35,6 +35,7 @@ mod documents;
 mod emails;
 mod errors;
 mod files;
+mod inventory;
 mod lease;
 mod limiter;
 mod log;

@@ -26,6 +26,7 @@ mod codec;
 mod documents;
 mod emails;
 mod files;
+mod inventory;
 mod log;
 mod log_index;
 mod log_tables;

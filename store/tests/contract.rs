@@ -3,7 +3,7 @@
 //! * [`stores`]: creates the stores;
 //! * [`check`]: checks a log's invariants from its rows;
 //! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`strangers`], [`threads`], [`files`], [`copying`],
-//!   [`counts`], [`derived`], [`documents`], [`ownership`], [`marks`], [`notifications`], [`preferences`], [`updates`]: the tests;
+//!   [`counts`], [`derived`], [`documents`], [`ownership`], [`marks`], [`notifications`], [`preferences`], [`updates`], [`inventory`]: the tests;
 //! * [`rivals`]: two owners on a log with [`faults`]; [`lease`]: what only the CQL store has.
 //!
 //! The CQL store runs against a database with ScyllaDB's rules, and each of its prepared statements has to pass these.
@@ -21,6 +21,7 @@ mod emails;
 mod erasure;
 mod faults;
 mod files;
+mod inventory;
 mod lagging;
 mod lease;
 mod log;
@@ -248,6 +249,11 @@ macro_rules! suite {
                 there_and_back_everything_is_the_same,
                 a_copy_goes_on_where_it_ended,
                 what_is_something_else_is_left_alone,
+            }
+            inventory {
+                a_store_is_not_copied_onto_itself,
+                a_copied_document_keeps_its_remaining_time,
+                the_users_of_backends_are_listed_and_counted,
             }
             updates {
                 copied_and_restored_data_gets_the_conversions_that_it_lacks,

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use actors::Clock;
 use anyhow::{Context, Result, bail};
 use async_trait::async_trait;
 use protocol::RoomId;
@@ -12,8 +13,9 @@ use super::files;
 use crate::{
     config::Config,
     console::print,
+    environment::SteadyClock,
     file_storage,
-    stores::{self, OpenStore},
+    stores::{self, OpenStore, describe},
 };
 
 /// Prints each room when it is copied, and at last the totals.
@@ -21,10 +23,14 @@ pub(super) async fn run(from: &Config, to_file: &Path) -> Result<()> {
     stores::ensure_database(from)?;
     let target = Config::load(Some(to_file)).with_context(|| format!("{}", to_file.display()))?;
     let storages = (file_storage::open(from).await?, file_storage::open(&target).await?);
-    let from = OpenStore::open(from).await.context("can't open the source database")?.store();
-    let to = OpenStore::open(&target).await.context("can't open the target database")?.store();
     let mut printer = RoomPrinter(Ok(()));
-    let copied = copy(&*from, &*to, &mut printer).await?;
+    let copied = copy_database(from, &target, &mut printer).await.with_context(|| {
+        format!(
+            "can't copy {} to {} (variables that begin with ROOKERY__ override both configuration files)",
+            describe(from),
+            describe(&target)
+        )
+    })?;
     printer.0?;
     let contents = match &storages {
         (Some(from), Some(to)) => files::copy_contents(from, to).await?,
@@ -46,6 +52,14 @@ pub(super) async fn run(from: &Config, to_file: &Path) -> Result<()> {
         "checksum": format!("{checksum:08x}"),
         "same": true,
     }))
+}
+
+async fn copy_database(source: &Config, target: &Config, printer: &mut RoomPrinter) -> Result<CopyReport> {
+    let from = OpenStore::open(source).await.context("can't open the source database")?;
+    let to = OpenStore::open(target).await.context("can't open the target database")?;
+    from.ensure_unused(source).await?;
+    to.ensure_unused(target).await?;
+    Ok(copy(&*from.store(), &*to.store(), SteadyClock::start().now(), printer).await?)
 }
 
 /// Prints finished rooms. Copying continues when printing fails; the error is reported at the end.

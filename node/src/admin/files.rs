@@ -14,11 +14,7 @@ use operations::{
     file_service::key_of,
 };
 use serde_json::json;
-use store::{
-    accounts::UserRecord,
-    files::{FileOwner, FileState},
-    paging::Pager,
-};
+use store::{files::FileState, paging::Pager};
 
 use super::service::{AdminService, OutputSender, PAGE, send_item};
 
@@ -51,9 +47,19 @@ impl AdminService {
         let stored: HashSet<ContentKey> = contents.iter().map(|content| content.key).collect();
         contents.retain(|content| content.modified < before);
         // After the listing: what is in neither was unused all the time.
-        let used = self.used_contents(&stored, output).await?;
+        let used = self.used_contents(Some(&stored), output).await?;
+        contents.retain(|content| !used.contains(&content.key));
+        ensure!(
+            contents.is_empty() || !self.is_new_server().await?,
+            "the database has no accounts, so these files belong to another database"
+        );
+        if !contents.is_empty() {
+            // A file that is forwarded and then deleted during a scan can pass its bytes to a record that the scan has already passed.
+            let used = self.used_contents(None, output).await?;
+            contents.retain(|content| !used.contains(&content.key));
+        }
         let (mut removed, mut bytes) = (0_u64, 0);
-        for content in contents.into_iter().filter(|content| !used.contains(&content.key)) {
+        for content in contents {
             ensure!(
                 trusted_now.is_some(),
                 "the clock is not trusted, so unused bytes may belong to new uploads: run `rookery admin confirm-time` first"
@@ -65,30 +71,26 @@ impl AdminService {
         send_item(output, json!({ "stored": stored.len(), "removed": removed, "removed_bytes": bytes })).await
     }
 
-    /// The bytes that files use. Sends the files whose bytes are not among `stored`.
+    /// The bytes that files use, from the table of files itself. Sends the files whose bytes are not among `stored`.
     async fn used_contents(
         &self,
-        stored: &HashSet<ContentKey>,
+        stored: Option<&HashSet<ContentKey>>,
         output: &OutputSender,
     ) -> Result<HashSet<ContentKey>> {
         let mut used = HashSet::new();
         let mut pager = Pager::default();
         while pager.has_more() {
-            for UserRecord { user, .. } in pager.advance(self.store.all_users(pager.cursor(), PAGE).await?) {
-                let owner = FileOwner::User(user);
-                let mut of_user = Pager::default();
-                while of_user.has_more() {
-                    let ids = of_user.advance(self.store.files_of(owner, of_user.cursor(), PAGE).await?);
-                    for file in self.store.files(&ids).await?.into_iter().flatten() {
-                        used.insert(key_of(file.file));
-                        let FileState::Ready(content) = &file.state else { continue };
-                        let key = key_of(content.key);
-                        used.insert(key);
-                        if !stored.contains(&key) && file.created_at + SETTLED < self.clock.now() {
-                            let line = json!({ "missing": file.file, "room": file.room, "user": user });
-                            send_item(output, line).await?;
-                        }
-                    }
+            let ids = pager.advance(self.store.all_files(pager.cursor()).await?);
+            for file in self.store.files(&ids).await?.into_iter().flatten() {
+                used.insert(key_of(file.file));
+                let FileState::Ready(content) = &file.state else { continue };
+                let key = key_of(content.key);
+                used.insert(key);
+                if stored.is_some_and(|stored| !stored.contains(&key))
+                    && file.created_at + SETTLED < self.clock.now()
+                {
+                    send_item(output, json!({ "missing": file.file, "room": file.room, "user": file.user }))
+                        .await?;
                 }
             }
         }

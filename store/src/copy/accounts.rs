@@ -2,14 +2,13 @@
 
 use protocol::{RoomId, UserId};
 
-use super::{CopyReport, PAGE_ITEMS, differs, files};
+use super::{CopyReport, PAGE_ITEMS, differs};
 use crate::{
     Store, StoreError,
     accounts::{NewUser, SERVER_INVITES, UserRecord},
     emails::{EmailConfirmation, confirmed_email},
     members::{DerivedUpdates, Mention},
     notifications::{SERVER_KEYS, UserNotifications},
-    ownership::Partition,
     paging::Pager,
     people::SERVER_REPORTS,
     threads::FollowedThread,
@@ -46,7 +45,6 @@ pub(super) async fn copy(
             }
             copy_notifications(from, to, user.user).await?;
             copy_preferences(from, to, user.user).await?;
-            Partition::of_user(user.user).copy(from, to).await?;
         }
         let ids: Vec<UserId> = items.iter().map(|user| user.user).collect();
         for (user, status) in ids.iter().zip(from.status_texts(&ids).await?) {
@@ -61,8 +59,10 @@ pub(super) async fn copy(
         }
     }
     copy_reports(from, to, SERVER_REPORTS).await?;
-    for partition in Partition::of_server() {
-        partition.copy(from, to).await?;
+    for (hash, _) in from.all_mail_links().await? {
+        if let Some(link) = from.mail_link(hash, 0).await? {
+            to.put_mail_link(hash, &link).await?;
+        }
     }
     copied.acts = copy_acts(from, to).await?;
     Ok(())
@@ -137,19 +137,14 @@ async fn copy_notifications(from: &dyn Store, to: &dyn Store, user: UserId) -> R
     Ok(())
 }
 
-/// Copies read marks, unread mentions, followed threads and files. The memberships must be copied before, because they list the
+/// Copies read marks, unread mentions and followed threads. The memberships must be copied before, because they list the
 /// rooms.
-pub(super) async fn copy_marks(
-    from: &dyn Store,
-    to: &dyn Store,
-    copied: &mut CopyReport,
-) -> Result<(), StoreError> {
+pub(super) async fn copy_marks(from: &dyn Store, to: &dyn Store) -> Result<(), StoreError> {
     let mut pager = Pager::default();
     while pager.has_more() {
         let items = pager.advance(from.all_users(pager.cursor(), PAGE_ITEMS).await?);
         for user in items.iter().map(|user| user.user) {
             copy_read_marks(from, to, user).await?;
-            files::copy(from, to, user, copied).await?;
         }
     }
     Ok(())

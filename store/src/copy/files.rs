@@ -1,30 +1,40 @@
 //! Copies the records of files. Their bytes are not in the store.
 
-use protocol::UserId;
+use protocol::Millis;
 
-use super::{CopyReport, PAGE_ITEMS};
+use super::CopyReport;
 use crate::{
     Store, StoreError,
-    files::{FileOwner, FileState, UNUSED},
+    files::{FileState, UNUSED},
     paging::Pager,
 };
 
-/// Copies the files of a user. Unfinished uploads are left out: their clients begin again.
+/// Further files are removed a little later, by the check that each file gets for its age.
+const MAX_CHECKS: usize = 5_000;
+
+/// Copies all finished files, and returns the number of the others. Clients begin unfinished uploads again.
 pub(super) async fn copy(
     from: &dyn Store,
     to: &dyn Store,
-    user: UserId,
+    now: Millis,
     copied: &mut CopyReport,
-) -> Result<(), StoreError> {
-    let mut pager = Pager::default();
+) -> Result<u64, StoreError> {
+    let (mut left_out, mut pager) = (0, Pager::default());
     while pager.has_more() {
-        let items = pager.advance(from.files_of(FileOwner::User(user), pager.cursor(), PAGE_ITEMS).await?);
-        for file in from.files(&items).await?.into_iter().flatten() {
-            let FileState::Ready(content) = &file.state else { continue };
+        let ids = pager.advance(from.all_files(pager.cursor()).await?);
+        for file in from.files(&ids).await?.into_iter().flatten() {
+            let FileState::Ready(content) = &file.state else {
+                left_out += 1;
+                continue;
+            };
             to.share_content(content.hash, file.file, content.key).await?;
             to.create_file(&file, file.created_at.saturating_add(UNUSED)).await?;
             copied.files += 1;
         }
     }
-    Ok(())
+    // Removals that the source has not carried out yet.
+    for check in from.due_file_checks(now, MAX_CHECKS).await? {
+        to.put_file_checks(&[check.subject], check.at).await?;
+    }
+    Ok(left_out)
 }

@@ -276,7 +276,20 @@ impl Accounts for ScyllaStore {
     }
 
     async fn all_users(&self, cursor: Option<&str>, limit: usize) -> Result<Listing<UserRecord>, StoreError> {
-        self.core.users_by_name("", cursor, limit, Among::All).await
+        // From the table itself: the list of names lacks the users of backends.
+        let mut cursor = cursor.map(str::to_owned);
+        loop {
+            let Listing { items, next } = self
+                .core
+                .scan::<Account>(&self.core.statements.all_accounts, cursor.as_deref(), limit)
+                .await?;
+            let items: Vec<_> =
+                items.into_iter().filter(|account| account.is_ready).map(|account| account.record).collect();
+            if !items.is_empty() || next.is_none() {
+                return Ok(Listing { items, next });
+            }
+            cursor = next;
+        }
     }
 
     async fn update_profile(
@@ -486,7 +499,7 @@ impl Accounts for ScyllaStore {
 
     /// The tables have a time to live.
     async fn delete_expired(&self, now: Millis) -> Result<bool, StoreError> {
-        self.core.delete_ephemeral_reports(now).await?;
+        self.core.delete_expired_reports(now).await?;
         Ok(false)
     }
 

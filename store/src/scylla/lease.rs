@@ -75,6 +75,26 @@ impl ScyllaStore {
         Ok(is_acquired)
     }
 
+    /// Whether servers of a cluster run. They renew the lease after a third of its duration, so this waits until either that has happened,
+    /// or half of the duration is over.
+    ///
+    /// # Errors
+    /// Those of the database.
+    pub async fn is_in_use(&self) -> Result<bool, StoreError> {
+        let mut first_seen = None;
+        loop {
+            let lease: Option<(Option<i64>, Option<i32>)> =
+                self.core.first(&self.core.statements.lease_seconds, (SLOT,)).await?;
+            let Some((written, _)) = lease.filter(|(_, left)| *left > Some(seconds() / 2)) else {
+                return Ok(false);
+            };
+            if *first_seen.get_or_insert(written) != written {
+                return Ok(true);
+            }
+            tokio::time::sleep(Duration::from_secs(1)).await;
+        }
+    }
+
     /// Notes in a pending update that a server of an earlier release has renewed the lease last. Version 0.2.0 writes the holder alone.
     async fn count_old_renewal(&self) -> Result<(), StoreError> {
         if self.is_finalised().await? {

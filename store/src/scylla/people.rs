@@ -31,8 +31,8 @@ impl Core {
         pages.map_err(unavailable)?.rows_stream().map_err(super::errors::corrupt)
     }
 
-    /// Deletes the expired reports from ephemeral rooms. The table's time to live is that of the others.
-    pub(super) async fn delete_ephemeral_reports(&self, now: Millis) -> Result<(), StoreError> {
+    /// Deletes the expired reports from ephemeral rooms, and those whose time to live began again when they were copied.
+    pub(super) async fn delete_expired_reports(&self, now: Millis) -> Result<(), StoreError> {
         let mut rooms: HashMap<RoomId, bool> = HashMap::new();
         let mut reports = self.all_reports().await?;
         while let Some(report) = reports.next().await {
@@ -47,7 +47,7 @@ impl Core {
                     *new.insert(record.is_some_and(|room| room.durability == Durability::Ephemeral))
                 }
             };
-            if is_ephemeral {
+            if is_ephemeral || at.cast_unsigned() < oldest_report(Durability::Durable, now) {
                 self.upsert(&self.statements.drop_report, (to, room, seq, reporter)).await?;
             }
         }

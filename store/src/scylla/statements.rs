@@ -72,6 +72,7 @@ statements! {
     // Which cluster uses the keyspace.
     lease_holder: Serial = "SELECT holder FROM {ks}.schema_lock WHERE slot = ?";
     lease_written: Read = "SELECT writetime(holder), writetime(version), version FROM {ks}.schema_lock WHERE slot = ?";
+    lease_seconds: Read = "SELECT writetime(holder), ttl(holder) FROM {ks}.schema_lock WHERE slot = ?";
     renew_lease: Conditional = "UPDATE {ks}.schema_lock USING TTL ? SET holder = ?, version = ? WHERE slot = ? IF holder = ?";
     create_lease: Conditional =
         "INSERT INTO {ks}.schema_lock (slot, holder, version) VALUES (?, ?, ?) IF NOT EXISTS USING TTL ?";
@@ -82,6 +83,17 @@ statements! {
     conversion: Read = "SELECT name FROM {ks}.conversion WHERE name = ?";
     put_conversion: Conditional = "INSERT INTO {ks}.conversion (name) VALUES (?) IF NOT EXISTS";
     drop_conversion: Conditional = "DELETE FROM {ks}.conversion WHERE name = ? IF EXISTS";
+    // Whole tables.
+    all_accounts: Read =
+        "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
+         avatar FROM {ks}.account";
+    all_files: Read = "SELECT file FROM {ks}.file";
+    all_documents: Read = "SELECT kind, parent, id, content, ttl(content) FROM {ks}.document";
+    all_mail_links: Read = "SELECT hash, user FROM {ks}.mail_link";
+    count_accounts: Read = "SELECT ready FROM {ks}.account";
+    count_rooms: Read = "SELECT room FROM {ks}.room";
+    count_files: Read = "SELECT version FROM {ks}.file";
+    count_documents: Read = "SELECT ttl(content) FROM {ks}.document";
     // The log.
     log_create: Conditional =
         "INSERT INTO {ks}.room_log (room, bucket, epoch, last_seq, owner, write_id, dev_upto, member_seq)

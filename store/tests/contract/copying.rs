@@ -224,7 +224,7 @@ pub(crate) async fn there_and_back_everything_is_the_same(store: Arc<dyn Store>)
     let (first, last) = (memory().await, memory().await);
     furnish(&first.store()).await;
     let mut told = Told::default();
-    let there = copy(&*first.store(), &*store, &mut told).await.unwrap();
+    let there = copy(&*first.store(), &*store, 0, &mut told).await.unwrap();
     let counts = CopyReport {
         accounts: 2,
         sign_ins: 1,
@@ -237,7 +237,7 @@ pub(crate) async fn there_and_back_everything_is_the_same(store: Arc<dyn Store>)
     };
     assert_eq!(there, counts);
     assert_eq!(told.0, [(ROOM, BUCKET_ROWS + 38), (QUIET, 0)]);
-    let back = copy(&*store, &*last.store(), &mut Told::default()).await.unwrap();
+    let back = copy(&*store, &*last.store(), 0, &mut Told::default()).await.unwrap();
     assert_eq!(back, there, "the same counts, the same checksum");
     assert_eq!(all_rows(&*last.store(), ROOM).await, all_rows(&*first.store(), ROOM).await);
     assert_furnished(&last.store()).await;
@@ -247,11 +247,11 @@ pub(crate) async fn there_and_back_everything_is_the_same(store: Arc<dyn Store>)
 pub(crate) async fn a_copy_goes_on_where_it_ended(store: Arc<dyn Store>) {
     let first = memory().await;
     furnish(&first.store()).await;
-    let whole = copy(&*first.store(), &*store, &mut Told::default()).await.unwrap();
+    let whole = copy(&*first.store(), &*store, 0, &mut Told::default()).await.unwrap();
     let owner = claimed(&*first.store(), ROOM, &mut SeededRandom(5)).await.ownership;
     fill(&*first.store(), owner, 300, &mut SeededRandom(6)).await;
     first.store().record(&act(6)).await.unwrap();
-    let again = copy(&*first.store(), &*store, &mut Told::default()).await.unwrap();
+    let again = copy(&*first.store(), &*store, 0, &mut Told::default()).await.unwrap();
     assert_eq!((again.entries, again.acts), (whole.entries + 300, 6));
     assert_eq!(store.audit(None, 10).await.unwrap().items.len(), 6, "none twice");
 }
@@ -261,7 +261,7 @@ pub(crate) async fn what_is_something_else_is_left_alone(store: Arc<dyn Store>) 
     furnish(&first.store()).await;
     let other = UserRecord { user: UserId::from_u128(77), email: None, ..account(ALICE, "alice") };
     store.create_user(&other).await.unwrap();
-    let error = copy(&*first.store(), &*store, &mut Told::default()).await.unwrap_err();
+    let error = copy(&*first.store(), &*store, 0, &mut Told::default()).await.unwrap_err();
     assert!(matches!(&error, StoreError::Invalid(what) if what.contains("alice")), "{error}");
     assert_eq!(store.user_by_name("alice").await.unwrap(), Some(other));
 }

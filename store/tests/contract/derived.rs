@@ -124,7 +124,7 @@ pub(crate) async fn so_does_a_copy(store: Arc<dyn Store>) {
     store.put_derived(ROOM, &room).await.unwrap();
     store.create_user(&account(CAROL, "carol")).await.unwrap();
     let target = MemoryStore::new();
-    copy::copy(&*store, &target, &mut Quiet).await.unwrap();
+    copy::copy(&*store, &target, 0, &mut Quiet).await.unwrap();
     assert_eq!(state(&target).await.1, [CAROL], "the only one with an account");
 }
 

@@ -5,13 +5,14 @@ use std::sync::Arc;
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId};
 use rookery_store::{
-    Accounts, Audit, Documents, Emails, Files, Listing, LogIndex, Marks, Members, Notifications, People,
-    Preferences, RoomLog, Store, StoreError, Threads, Updates,
+    Accounts, Audit, Documents, Emails, Files, Inventory, Listing, LogIndex, Marks, Members, Notifications,
+    People, Preferences, RoomLog, Store, StoreError, Threads, Updates,
     accounts::{Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
     audit::AuditRecord,
     documents::{DocumentKey, Lifetime},
     emails::{Digest, EmailConfirmation, MailLink},
     files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
+    inventory::{RowCounts, StoredDocument},
     log::{Append, Appended, BucketHeader, CasOutcome, LogCounts, RetentionState, Row, WriterMark},
     log_index::{BucketIndex, EditRecord},
     members::{
@@ -151,6 +152,13 @@ pass_on! { People:
 pass_on! { Preferences:
     fn preferences(user: UserId) -> PreferenceValues;
     fn change_preferences(user: UserId, changes: &PreferenceChanges) -> Option<PreferenceValues>;
+}
+
+pass_on! { Inventory:
+    fn all_files(cursor: Option<&str>) -> Listing<FileId>;
+    fn all_documents(cursor: Option<&str>, now: Millis) -> Listing<StoredDocument>;
+    fn all_mail_links() -> Vec<([u8; 32], UserId)>;
+    fn row_counts() -> RowCounts;
 }
 
 pass_on! { Updates:

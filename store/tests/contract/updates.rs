@@ -15,7 +15,7 @@ use rookery_store::{
 
 use crate::support::keyspaces::{Keyspace, session};
 
-struct Silent;
+pub(super) struct Silent;
 
 #[async_trait]
 impl Progress for Silent {
@@ -27,7 +27,7 @@ pub(super) async fn copied_and_restored_data_gets_the_conversions_that_it_lacks(
         async || [store.is_converted(BotList).await.unwrap(), store.is_converted(ErasedNames).await.unwrap()];
     store.set_converted(BotList, true).await.unwrap();
     assert_eq!(converted().await, [true, false]);
-    copy(&MemoryStore::new(), &*store, &mut Silent).await.unwrap();
+    copy(&MemoryStore::new(), &*store, 0, &mut Silent).await.unwrap();
     assert_eq!(converted().await, [false, false]);
     store.set_converted(ErasedNames, true).await.unwrap();
     restores::expire_sessions(&*store, 0).await.unwrap();
@@ -60,7 +60,10 @@ pub(super) async fn only_finalisation_raises_the_schema_version() {
         assert_eq!(store.acquire_lease(1, None).await, Ok(true));
     }
     assert_eq!(other.change_update(|_| UpdateDecision::Wait).await, Ok(UpdateOutcome::Pending(held)));
-    assert!(matches!(copy(&MemoryStore::new(), &other, &mut Silent).await, Err(StoreError::NotFinalised(_))));
+    assert!(matches!(
+        copy(&MemoryStore::new(), &other, 0, &mut Silent).await,
+        Err(StoreError::NotFinalised(_))
+    ));
 
     assert_eq!(one.change_update(|_| UpdateDecision::Finalise).await, Ok(UpdateOutcome::FinalisedNow));
     assert_eq!(other.change_update(hold).await, Ok(UpdateOutcome::FinalisedBefore), "it is too late to hold");
