@@ -52,6 +52,16 @@ struct Countdown {
     old_renewals: u64,
 }
 
+/// Finalises while all servers are stopped, for example after a restore.
+pub(crate) async fn finalise_offline(node: &NodeContext, operations: &Operations) -> Result<()> {
+    let OpenStore::Scylla(store) = &node.opened else { return Ok(()) };
+    node.opened.ensure_unused(&node.config).await?;
+    if store.change_update(|_| UpdateDecision::Finalise).await? == UpdateOutcome::FinalisedNow {
+        operations.try_audit(Operator.action(Action::UpdateFinalised, VERSION)).await?;
+    }
+    Ok(())
+}
+
 impl Finalisation {
     pub(crate) fn new(
         node: &NodeContext,

@@ -2,19 +2,23 @@
 
 use std::{os::unix::net::UnixStream, path::PathBuf, sync::Arc, time::Duration};
 
+use actors::Clock;
 use anyhow::{Context, Result, bail, ensure};
 use clap::Args;
 use store::{
     Store, StoreError,
     folder::FolderLock,
+    restores,
     scylla::{self, MigrationOptions, ScyllaStore},
     sqlite::SqliteStore,
+    updates::require_finalised,
 };
 use tokio::time::sleep;
 
 use crate::{
     config::{Config, StoreKind},
     console::{say, warn},
+    environment::SteadyClock,
     settings,
 };
 
@@ -161,6 +165,7 @@ pub(crate) async fn migrate(config: &Config, choices: MigrationChoices, nonce: u
         }
         StoreKind::Scylla => {
             let MigrationChoices { home_data_centre, while_running, accept_risks } = choices;
+            let chooses_home = home_data_centre.is_some() && !while_running;
             let mut options = settings::scylla(&config.scylla)?;
             options.migration = MigrationOptions { home_data_centre, while_running, accept_risks };
             let mut told = Ok(());
@@ -171,6 +176,9 @@ pub(crate) async fn migrate(config: &Config, choices: MigrationChoices, nonce: u
             };
             let done = scylla::migrate(&options, nonce, &mut progress).await?;
             told?;
+            if chooses_home {
+                announce_new_home(&ScyllaStore::open(&options).await?).await?;
+            }
             if done.to < scylla::SCHEMA_VERSION {
                 return say(
                     "the tables are ready for this version, and the previous release can use them until the update is finalised",
@@ -182,6 +190,21 @@ pub(crate) async fn migrate(config: &Config, choices: MigrationChoices, nonce: u
             say(&format!("updated the tables from version {} to {}", done.from, done.to))
         }
     }
+}
+
+/// A new home data centre may lack the last messages. This also runs when the command is repeated, which may follow an interruption.
+async fn announce_new_home(store: &ScyllaStore) -> Result<()> {
+    if store.has_changed_home() && !store.is_in_use().await? {
+        ensure_finalised(store).await?;
+        restores::begin_incarnation(store, SteadyClock::start().now()).await?;
+        say("clients will reload their rooms, and backends will be told of a gap")?;
+    }
+    Ok(())
+}
+
+/// For commands that need a finalised update while no server runs.
+pub(crate) async fn ensure_finalised(store: &dyn Store) -> Result<()> {
+    require_finalised(store, "this command").await.context("run `rookery admin --offline finalise-update`, which rules out the previous release, and repeat the command")
 }
 
 /// Decisions about an external database.

@@ -75,6 +75,7 @@ pub async fn copy(
     ensure_distinct(from, to).await?;
     require_finalised(to, "copying into this database").await?;
     repeat_conversions(to).await?;
+    to.set_incarnation_offset(from.incarnation_offset()).await?;
     let mut copied = CopyReport::default();
     accounts::copy(from, to, &mut copied).await?;
     let mut checksum = crc32fast::Hasher::new();

@@ -4,7 +4,7 @@
 //! the one before, so any server can append. A room's [`FeedRoom::upto`] moves only after its page is stored. So a range may be listed
 //! twice, but never before all earlier entries of its room.
 
-use std::{collections::BTreeMap, fmt, str::FromStr};
+use std::{collections::BTreeMap, fmt, num::NonZeroU64, str::FromStr};
 
 use protocol::{Millis, RoomId, Seq, UserId};
 use serde::{Deserialize, Serialize};
@@ -80,6 +80,9 @@ pub struct FeedPage {
     at: Millis,
     /// At least one.
     pub items: Vec<FeedItem>,
+    /// [`FeedCursor::incarnation`] when it was written. `None` before the first restore, and in pages of version 0.2.0.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    incarnation: Option<NonZeroU64>,
 }
 
 const fn page_key(backend: BackendId, number: u64) -> (u128, u128) {
@@ -230,8 +233,13 @@ impl<'a> Journal<'a> {
     async fn append_page(&self, items: &[FeedItem], at: Millis) -> Result<u64, StoreError> {
         let mut backoff = Backoff::new(items[0].room.as_u128());
         while backoff.tries() < TRIES {
-            let page =
-                FeedPage { backend: self.backend, number: self.end().await?.page, at, items: items.to_vec() };
+            let page = FeedPage {
+                backend: self.backend,
+                number: self.end().await?.page,
+                at,
+                items: items.to_vec(),
+                incarnation: NonZeroU64::new(self.store.incarnation_offset()),
+            };
             if self.pages().create(&page).await? {
                 return Ok(page.number);
             }
@@ -252,26 +260,44 @@ impl<'a> Journal<'a> {
 
     /// Some pages from a place on; without one, from the oldest page that is kept.
     pub async fn read(&self, cursor: Option<FeedCursor>) -> Result<JournalPart, StoreError> {
-        let wanted = cursor.unwrap_or(self.start());
+        let mut wanted = cursor.unwrap_or(self.start());
+        if wanted.incarnation < self.start().incarnation {
+            wanted = self.after_restore(wanted).await?;
+        }
+        let has_gap = |from| cursor.is_some_and(|cursor| cursor != from);
         let is_current = wanted.incarnation == self.start().incarnation;
         let pages = self.pages_from(wanted.page).await?;
         if is_current && !pages.is_empty() {
-            return Ok(JournalPart { from: wanted, has_gap: false, pages });
+            return Ok(JournalPart { from: wanted, has_gap: has_gap(wanted), pages });
         }
         let end = self.end().await?;
         let is_known = is_current && wanted.page <= end.page;
-        let first = self.first_kept(if is_known { wanted.page } else { 0 }, end.page).await?;
+        let first = self.first_page(if is_known { wanted.page } else { 0 }, end.page, |_| true).await?;
         // The page may have been added a moment ago.
         let from = if is_known && first == wanted.page { wanted } else { end.at_page(first) };
         let pages = if first < end.page { self.pages_from(first).await? } else { Vec::new() };
-        Ok(JournalPart { from, has_gap: cursor.is_some() && from != wanted, pages })
+        Ok(JournalPart { from, has_gap: has_gap(from), pages })
     }
 
-    /// The first page in a range that exists, or the range's end. Pages expire in their order.
-    async fn first_kept(&self, mut low: u64, mut high: u64) -> Result<u64, StoreError> {
+    /// Where a cursor from before a restore continues: at its own place if the backup had that, and otherwise at the end of the backup.
+    async fn after_restore(&self, cursor: FeedCursor) -> Result<FeedCursor, StoreError> {
+        let end = self.end().await?;
+        let is_newer = |page: &FeedPage| page.incarnation > NonZeroU64::new(cursor.incarnation);
+        let backup_end = end.at_page(self.first_page(0, end.page, is_newer).await?);
+        Ok(backup_end.min(FeedCursor { incarnation: end.incarnation, ..cursor }))
+    }
+
+    /// The first page in a range that exists and is wanted, or the range's end. All later pages must be wanted, too. Pages expire in
+    /// their order.
+    async fn first_page(
+        &self,
+        mut low: u64,
+        mut high: u64,
+        is_wanted: impl Fn(&FeedPage) -> bool,
+    ) -> Result<u64, StoreError> {
         while low < high {
             let middle = low.midpoint(high);
-            match self.pages().get(page_key(self.backend, middle)).await? {
+            match self.pages().get(page_key(self.backend, middle)).await?.filter(&is_wanted) {
                 Some(_) => high = middle,
                 None => low = middle + 1,
             }
@@ -344,6 +370,27 @@ mod tests {
         all.sort_unstable();
         assert_eq!((all, has_gap), (Vec::from_iter(1..=40), false));
         assert_eq!(read_all(Journal::of(&store, BackendId(8)), None).await, (vec![], false));
+    }
+
+    #[tokio::test]
+    async fn after_restores_a_reader_gets_nothing_old_again_and_skips_nothing_new() {
+        let store = MemoryStore::new();
+        let (journal, mut ends) = (Journal::of(&store, SHOP), Vec::new());
+        for pages in [0..3, 3..5, 5..6] {
+            for upto in pages {
+                journal.append(&[item(upto)], 0).await.unwrap();
+            }
+            ends.push(journal.end().await.unwrap());
+            crate::restores::begin_incarnation(&store, 0).await.unwrap();
+        }
+        assert_eq!(read_all(journal, at(2)).await, (vec![2, 3, 4, 5], true));
+        assert_eq!(
+            read_all(journal, at(5)).await,
+            (vec![3, 4, 5], true),
+            "it had read two pages that are lost"
+        );
+        assert_eq!(read_all(journal, Some(ends[1].at_page(9))).await, (vec![5], true));
+        assert_eq!(read_all(journal, Some(ends[2])).await, (vec![], true));
     }
 
     #[tokio::test]

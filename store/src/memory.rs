@@ -18,7 +18,7 @@ mod updates;
 use std::{
     collections::{BTreeMap, BTreeSet, HashMap},
     pin::Pin,
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::AtomicU64},
 };
 
 use async_trait::async_trait;
@@ -52,6 +52,7 @@ pub struct MemoryStore {
     state: Arc<Mutex<State>>,
     /// Set if several servers share the data.
     delay: Option<Delay>,
+    incarnation_offset: Arc<AtomicU64>,
 }
 
 #[derive(Default)]
@@ -108,7 +109,11 @@ impl MemoryStore {
     /// The same data as another server sees it. `delay` is awaited before and after each of its requests that claims,
     /// confirms or extends a room's log, or asks whom to notify.
     pub fn shared(&self, delay: Delay) -> Self {
-        Self { state: Arc::clone(&self.state), delay: Some(delay) }
+        Self {
+            state: Arc::clone(&self.state),
+            delay: Some(delay),
+            incarnation_offset: Arc::clone(&self.incarnation_offset),
+        }
     }
 
     /// How often all servers have read or written the data. Each room of [`crate::Members::rooms`] counts.

@@ -13,7 +13,7 @@ use crate::{
     documents::{Record, Records},
     kinds::Kind,
     paging::Pager,
-    updates::repeat_conversions,
+    updates::{repeat_conversions, require_finalised},
 };
 
 /// Users that are read at once.
@@ -51,11 +51,28 @@ impl Record for ResumedSession {
     }
 }
 
-/// Lets all sessions expire, in a database that was restored with its own tools. Returns their number. It can be repeated.
+/// The [`incarnation_offset`](crate::RoomLog::incarnation_offset) after a restore: its hour from bit 32 on, and its second from bit 20 on.
+/// A counter would not do: restored twice, the same backup would get the same offset.
+pub(crate) fn next_incarnation_offset(before: u64, now: Millis) -> u64 {
+    let (hour, second) = (now / 3_600_000, now / 1_000 % 3_600);
+    (hour << 32 | second << 20).max(before + (1 << 20))
+}
+
+/// Tells clients and backends that the logs may have lost their ends: their positions lead to `reset` and `gap`. No server may run.
+///
+/// # Errors
+/// [`StoreError::NotFinalised`], and those of the store.
+pub async fn begin_incarnation(store: &dyn Store, now: Millis) -> Result<(), StoreError> {
+    require_finalised(store, "telling clients of lost messages").await?;
+    store.set_incarnation_offset(next_incarnation_offset(store.incarnation_offset(), now)).await
+}
+
+/// Lets all sessions expire and begins an incarnation, in a database that was restored with its own tools. Returns their number. It can be repeated.
 ///
 /// # Errors
 /// Those of the store.
 pub async fn expire_sessions(store: &dyn Store, now: Millis) -> Result<u64, StoreError> {
+    begin_incarnation(store, now).await?;
     repeat_conversions(store).await?;
     let (mut count, mut last_activity, mut pager) = (0, None, Pager::default());
     while pager.has_more() {

@@ -129,6 +129,8 @@ pub struct ScyllaStore {
     audit_count: AtomicU64,
     /// Whether the update is known to be finalised.
     is_finalised: AtomicBool,
+    incarnation_offset: u64,
+    has_changed_home: bool,
 }
 
 /// The session, statements and counters, shared with background tasks.
@@ -222,6 +224,7 @@ impl ScyllaStore {
             has_several_data_centres: placement.data_centres.len() > 1,
             risks,
         });
+        let offset: Option<(Option<u64>,)> = core.first(&core.statements.incarnation_offset, ()).await?;
         tokio::spawn(connection::keep_connected(Arc::downgrade(&core)));
         let (derived_writer, limiter) =
             (DerivedWriter::new(core.clone()), AppendLimiter::new(options.appends_in_flight));
@@ -234,7 +237,14 @@ impl ScyllaStore {
             rules: RulesCache::new(),
             audit_count: AtomicU64::new(0),
             is_finalised: AtomicBool::new(version == SCHEMA_VERSION),
+            incarnation_offset: offset.and_then(|(offset,)| offset).unwrap_or(0),
+            has_changed_home: placement.home.is_some_and(|(changes, _)| changes > 0),
         })
+    }
+
+    /// Whether the keyspace has had another home data centre before.
+    pub fn has_changed_home(&self) -> bool {
+        self.has_changed_home
     }
 
     /// The current counters.

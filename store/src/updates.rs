@@ -46,6 +46,10 @@ pub trait Updates: Send + Sync {
     /// Whether the previous release can no longer use the database. Each call reads the database until that is so, and none afterwards.
     async fn is_finalised(&self) -> Result<bool, StoreError>;
 
+    /// Stores the [`incarnation_offset`](crate::RoomLog::incarnation_offset) for stores that are opened from now on. The previous release
+    /// ignores it.
+    async fn set_incarnation_offset(&self, offset: u64) -> Result<(), StoreError>;
+
     /// Whether a conversion has finished.
     async fn is_converted(&self, conversion: Conversion) -> Result<bool, StoreError>;
 

@@ -21,8 +21,8 @@ use tokio::sync::mpsc;
 
 use super::request::{AdminRequest, OutputLine};
 use crate::{
-    clock_check::ClockCheck, cluster_view::ClusterView, config::Config, context::NodeContext,
-    metrics::Metrics, settings,
+    clock_check::ClockCheck, cluster_view::ClusterView, context::NodeContext, finalisation::finalise_offline,
+    metrics::Metrics, settings, stores,
 };
 
 /// Output lines queued for the client. When the queue is full, reading from the database waits.
@@ -33,7 +33,7 @@ pub(super) const PAGE: usize = 200;
 /// Runs admin commands. Cheap to clone.
 #[derive(Clone)]
 pub(crate) struct AdminService {
-    pub(crate) config: Arc<Config>,
+    pub(crate) node: NodeContext,
     pub(crate) operations: Arc<Operations>,
     pub(crate) clock_check: Arc<ClockCheck>,
     /// People's files.
@@ -63,7 +63,7 @@ impl AdminService {
         operations: Arc<Operations>,
         files: FileAccess,
     ) -> Self {
-        Self { config: node.config.clone(), operations, clock_check, files, cluster: None, metrics: None }
+        Self { node: node.clone(), operations, clock_check, files, cluster: None, metrics: None }
     }
 
     /// Carries out a command; sends its output, and at last whether it succeeded.
@@ -167,6 +167,9 @@ impl AdminService {
             AdminRequest::Activity { room, filter } => self.activity(room.as_deref(), filter, output).await,
             AdminRequest::Sockets { user } => self.sockets(&user, output).await,
             AdminRequest::Nodes => self.nodes(output).await,
+            AdminRequest::FinaliseUpdate if self.cluster.is_none() => {
+                finalise_offline(&self.node, self).await
+            }
             AdminRequest::FinaliseUpdate => {
                 self.change_update(self.cluster()?.finalisation.finalise(), output).await
             }
@@ -189,6 +192,8 @@ impl AdminService {
         if self.cluster.is_some() {
             bail!("stop all servers, and use --offline");
         }
+        self.node.opened.ensure_unused(&self.node.config).await?;
+        stores::ensure_finalised(&*self.store).await?;
         send_item(output, json!({ "expired": self.expire_sessions(Operator).await? })).await
     }
 

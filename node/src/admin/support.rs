@@ -17,7 +17,7 @@ impl AdminService {
             "version": env!("CARGO_PKG_VERSION"), "at": now, "kernel": kernel.trim_end(), "cores": cores,
         });
         send_item(output, json!({ "server": about })).await?;
-        send_item(output, json!({ "configuration": self.config.chosen })).await?;
+        send_item(output, json!({ "configuration": self.node.config.chosen })).await?;
         let problems = metrics.repeats.problems().into_iter().map(|problem| {
             json!({
                 "level": if problem.is_error { "error" } else { "warn" }, "at": problem.at,

@@ -77,6 +77,10 @@ impl State {
 
 #[async_trait]
 impl RoomLog for MemoryStore {
+    fn incarnation_offset(&self) -> u64 {
+        self.incarnation_offset.load(std::sync::atomic::Ordering::Relaxed)
+    }
+
     fn is_shared(&self) -> bool {
         self.delay.is_some()
     }

@@ -1,5 +1,7 @@
 //! The state of an update in memory.
 
+use std::sync::atomic::Ordering::Relaxed;
+
 use async_trait::async_trait;
 
 use super::MemoryStore;
@@ -16,6 +18,11 @@ impl MemoryStore {
 impl Updates for MemoryStore {
     async fn is_finalised(&self) -> Result<bool, StoreError> {
         Ok(!self.state().is_updating)
+    }
+
+    async fn set_incarnation_offset(&self, offset: u64) -> Result<(), StoreError> {
+        self.incarnation_offset.store(offset, Relaxed);
+        Ok(())
     }
 
     async fn is_converted(&self, conversion: Conversion) -> Result<bool, StoreError> {

@@ -203,6 +203,10 @@ impl Core {
 
 #[async_trait]
 impl RoomLog for ScyllaStore {
+    fn incarnation_offset(&self) -> u64 {
+        self.incarnation_offset
+    }
+
     /// The semantic conventions have no name for ScyllaDB, which uses the same protocol.
     fn db_system(&self) -> &'static str {
         "cassandra"

@@ -41,6 +41,7 @@ const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
     ("room", "encryption", "text"),
     ("member", "locked_by", "text"),
     ("schema_version", "pending_update", "text"),
+    ("schema_version", "incarnation_offset", "bigint"),
     ("schema_lock", "version", "int"),
 ];
 

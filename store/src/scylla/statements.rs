@@ -80,6 +80,8 @@ statements! {
     update_state: Serial = "SELECT version, pending_update FROM {ks}.schema_version WHERE slot = 0";
     replace_update_state: Conditional =
         "UPDATE {ks}.schema_version SET version = ?, pending_update = ? WHERE slot = 0 IF version = ? AND pending_update = ?";
+    incarnation_offset: Read = "SELECT incarnation_offset FROM {ks}.schema_version WHERE slot = 0";
+    set_incarnation_offset: Conditional = "UPDATE {ks}.schema_version SET incarnation_offset = ? WHERE slot = 0 IF EXISTS";
     conversion: Read = "SELECT name FROM {ks}.conversion WHERE name = ?";
     put_conversion: Conditional = "INSERT INTO {ks}.conversion (name) VALUES (?) IF NOT EXISTS";
     drop_conversion: Conditional = "DELETE FROM {ks}.conversion WHERE name = ? IF EXISTS";

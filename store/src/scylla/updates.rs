@@ -5,7 +5,7 @@ use std::{collections::BTreeMap, sync::atomic::Ordering::Relaxed};
 use async_trait::async_trait;
 use serde::{Deserialize, Serialize};
 
-use super::{ScyllaStore, errors, schema::VERSION};
+use super::{ScyllaStore, codec::int, errors, schema::VERSION};
 use crate::{StoreError, Updates, backoff::Backoff, updates::Conversion};
 
 /// How often a change is repeated after that of another server came first.
@@ -104,6 +104,10 @@ impl ScyllaStore {
 impl Updates for ScyllaStore {
     async fn is_finalised(&self) -> Result<bool, StoreError> {
         Ok(self.change_update(|_| UpdateDecision::Wait).await? == UpdateOutcome::FinalisedBefore)
+    }
+
+    async fn set_incarnation_offset(&self, offset: u64) -> Result<(), StoreError> {
+        self.core.cas(&self.core.statements.set_incarnation_offset, (int(offset),)).await.map(drop)
     }
 
     async fn is_converted(&self, conversion: Conversion) -> Result<bool, StoreError> {

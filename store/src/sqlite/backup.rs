@@ -26,7 +26,7 @@ use crate::{
     documents::Record,
     files::{FileRecord, FileState},
     folder::{self, FolderLock},
-    restores::Restore,
+    restores::{Restore, next_incarnation_offset},
 };
 
 /// Pages that are copied between two syncs: 4 MiB. Larger syncs would hold up those of the server's commits.
@@ -157,13 +157,28 @@ fn used_contents(db: &Connection) -> Result<UsedContents, SqliteError> {
 /// What a restored database adds to the incarnations of its rooms. Epochs, which are the incarnations of ephemeral rooms,
 /// stay far below.
 pub(super) fn incarnation_offset(db: &Connection) -> Result<u64, SqliteError> {
+    if has_offset_column(db)?
+        && let Some(offset) = db.query_row("SELECT incarnation_offset FROM schema_version", [], |row| {
+            Ok(row.optional_number(0))
+        })??
+    {
+        return Ok(offset);
+    }
     let restored: u32 = db.query_row("PRAGMA user_version", [], |row| row.get(0))?;
     Ok(u64::from(restored) << 32)
 }
 
-/// Changes [`incarnation_offset`] to the hour of the restoration. A counter would not do: restored twice, the same backup
-/// would get the same one.
+fn has_offset_column(db: &Connection) -> Result<bool, SqliteError> {
+    Ok(db.column_exists(None, "schema_version", "incarnation_offset")?)
+}
+
+/// Raises [`incarnation_offset`]. A backup of an earlier release keeps its schema, and gets the hour of the restore, as that release expects.
 fn begin_incarnations(copy: &Connection, at: Millis) -> Result<(), SqliteError> {
+    if has_offset_column(copy)? {
+        let offset = next_incarnation_offset(incarnation_offset(copy)?, at);
+        copy.execute("UPDATE schema_version SET incarnation_offset = ?1", [int(offset)])?;
+        return Ok(());
+    }
     let before: i64 = copy.query_row("PRAGMA user_version", [], |row| row.get(0))?;
     copy.pragma_update(None, "user_version", int(at / HOUR).max(before + 1))?;
     Ok(())

@@ -2,7 +2,7 @@
 
 use async_trait::async_trait;
 
-use super::SqliteStore;
+use super::{SqliteStore, codec::int};
 use crate::{StoreError, Updates, updates::Conversion};
 
 #[async_trait]
@@ -10,6 +10,10 @@ impl Updates for SqliteStore {
     /// Opening the database has raised its schema version.
     async fn is_finalised(&self) -> Result<bool, StoreError> {
         Ok(true)
+    }
+
+    async fn set_incarnation_offset(&self, offset: u64) -> Result<(), StoreError> {
+        self.run("UPDATE schema_version SET incarnation_offset = ?1", [int(offset)]).await
     }
 
     async fn is_converted(&self, conversion: Conversion) -> Result<bool, StoreError> {

@@ -162,6 +162,7 @@ pass_on! { Inventory:
 }
 
 pass_on! { Updates:
+    fn set_incarnation_offset(offset: u64) -> ();
     fn is_finalised() -> bool;
     fn is_converted(conversion: Conversion) -> bool;
     fn set_converted(conversion: Conversion, is_done: bool) -> ();

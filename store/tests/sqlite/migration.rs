@@ -45,6 +45,7 @@ pub(crate) fn age(folder: &Path) {
          ALTER TABLE account DROP COLUMN avatar;
          ALTER TABLE room DROP COLUMN avatar;
          ALTER TABLE room DROP COLUMN encryption;
+         ALTER TABLE schema_version DROP COLUMN incarnation_offset;
          UPDATE schema_version SET version = 1",
     )
     .unwrap();

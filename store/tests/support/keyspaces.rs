@@ -89,6 +89,9 @@ const OWN_TIMESTAMPS: [&str; 4] = ["bucket_index", "file_use", "file_in_bucket",
 
 /// Truncates all tables. Safe here, because there is a single node and nothing is being written.
 async fn empty(session: &Session, keyspace: &str) {
+    let unrestored =
+        format!("UPDATE {keyspace}.schema_version SET incarnation_offset = 0 WHERE slot = 0 IF EXISTS");
+    session.query_unpaged(unrestored, ()).await.expect("the first incarnation");
     let tables = "SELECT table_name FROM system_schema.tables WHERE keyspace_name = ?";
     let tables =
         session.query_unpaged(tables, (keyspace,)).await.expect("tables").into_rows_result().expect("rows");

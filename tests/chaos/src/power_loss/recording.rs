@@ -391,7 +391,8 @@ impl Users {
 fn make_older(file: &Path) -> Result<()> {
     Ok(Connection::open(file)?.execute_batch(
         "DROP TABLE stranger_counts; DROP TABLE preference; DROP TABLE edit; DROP TABLE bucket_index; DROP TABLE document;
-         DROP TABLE conversion; ALTER TABLE room DROP COLUMN encryption; UPDATE schema_version SET version = 4",
+         DROP TABLE conversion; ALTER TABLE room DROP COLUMN encryption; ALTER TABLE schema_version DROP COLUMN incarnation_offset;
+         UPDATE schema_version SET version = 4",
     )?)
 }
 
