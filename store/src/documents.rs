@@ -59,6 +59,9 @@ pub trait Documents: Send + Sync {
 
     /// Deletes a document; `false` if there was none.
     async fn delete_document(&self, key: DocumentKey) -> Result<bool, StoreError>;
+
+    /// Deletes a document if it is `old`; `false` if it is another, or there is none.
+    async fn delete_unchanged_document(&self, key: DocumentKey, old: &str) -> Result<bool, StoreError>;
 }
 
 /// A type that is stored as a document. Its JSON is a stored format: fields may only be added, with defaults.
@@ -134,6 +137,17 @@ impl<'a, R: Record> Records<'a, R> {
     /// Deletes a record; `false` if there was none.
     pub async fn delete(&self, key: (u128, u128)) -> Result<bool, StoreError> {
         self.store.delete_document(Self::named(key)).await
+    }
+
+    /// Deletes a record if `is_meant` accepts it, and nobody changes it meanwhile; otherwise returns `false`.
+    pub async fn delete_if(
+        &self,
+        key: (u128, u128),
+        is_meant: impl FnOnce(R) -> bool + Send,
+    ) -> Result<bool, StoreError> {
+        let Some(old) = self.store.document(Self::named(key)).await? else { return Ok(false) };
+        Ok(is_meant(Self::decode(&old)?)
+            && self.store.delete_unchanged_document(Self::named(key), &old).await?)
     }
 
     async fn replace(&self, old: Option<&str>, new: &R) -> Result<bool, StoreError> {

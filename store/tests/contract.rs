@@ -213,6 +213,7 @@ macro_rules! suite {
                 notifications_from_strangers_slow_down_after_a_burst,
             }
             documents {
+                a_late_deletion_spares_the_next_document_with_its_key,
                 a_document_holds_the_largest_commit,
                 records_are_listed_by_parent_and_deleted,
                 no_concurrent_change_of_a_record_is_lost,

@@ -5,6 +5,9 @@
 //! runs. Of several servers with a timer for the same job, only one wins the claim. If that server crashes, the lease expires, and
 //! another server's timer fires. A job that fails is repeated with exponential backoff until it succeeds.
 //!
+//! Jobs reuse a small set of keys. A CQL database keeps a tombstone for each deleted key, and fails a read that meets too many. This
+//! way, their number depends on how many jobs wait at once, and not on how many have finished.
+//!
 //! * `job`: the kinds of jobs; `timers`: the jobs that this server knows of; `scans`: finds those of other processes;
 //! * `conversions`: the jobs that bring old data up to date.
 //!
@@ -23,6 +26,7 @@ mod timers;
 
 use std::{
     convert::Infallible,
+    ops::Range,
     sync::{
         Arc, Mutex, MutexGuard, PoisonError,
         atomic::{AtomicBool, Ordering::Relaxed},
@@ -59,6 +63,11 @@ const LONGEST_WAIT: Duration = Duration::from_secs(10 * 60);
 /// How often a waiting job looks whether the clock is trusted.
 const CLOCK_INTERVAL: Duration = Duration::from_secs(15);
 
+/// The keys from which a new job chooses: 256 in each slot. The lower ones are for jobs with fixed ids.
+const SHARED_KEYS: Range<u64> = 4_096..8_192;
+/// After this many occupied keys, a job uses its id as its key.
+const KEY_ATTEMPTS: u32 = 16;
+
 /// The work of one attempt.
 type Work<'a> = BoxFuture<'a, Result<(), Error>>;
 
@@ -91,15 +100,13 @@ impl JobQueue {
 
     /// Stores a job, which is due after `delay`.
     pub(crate) async fn enqueue(&self, job: Job, delay: Duration) -> Result<(), StoreError> {
-        self.insert(RecordId::from_u128(self.random.bits()), job, delay).await
+        self.insert_new(job, delay).await.map(drop)
     }
 
     /// Stores a job, and makes the first attempt with `work`, for a caller who wants its result.
     pub(crate) async fn run_now(&self, job: Job, work: Work<'_>) -> Result<(), Error> {
-        let leased = self.new_job(RecordId::from_u128(self.random.bits()), job, LEASE);
-        self.records().create(&leased).await?;
-        // In case the caller drops this future.
-        self.set_timer(leased);
+        // Its timer is for the case that the caller drops this future.
+        let leased = self.insert_new(job, LEASE).await?;
         self.attempt(leased, work).await
     }
 
@@ -150,7 +157,10 @@ impl JobQueue {
             never = self.renew_forever(leased) => match never {},
         };
         let finished = match (&result, leased.job.interval()) {
-            (Ok(()), None) => self.records().delete(leased.key()).await.map(drop),
+            (Ok(()), None) => {
+                self.timers().remove(leased.id);
+                self.records().delete_if(leased.key(), |stored| stored.id == leased.id).await.map(drop)
+            }
             (Ok(()), Some(interval)) => self.reschedule(leased, 0, interval).await,
             (Err(error), _) => {
                 tracing::warn!(%error, job = ?leased.job, "a job has failed: it will be repeated");
@@ -171,18 +181,43 @@ impl JobQueue {
         loop {
             sleep(LEASE / 3).await;
             // If this fails for long, another server runs the job too, which does no harm.
-            _ = self.records().change(leased.key(), |stored| Some(self.postponed(stored?, LEASE))).await;
+            _ = self.change(leased, |stored| self.postponed(stored, LEASE)).await;
         }
     }
 
     async fn reschedule(&self, leased: StoredJob, failures: u32, wait: Duration) -> Result<(), StoreError> {
-        let next = |stored: Option<StoredJob>| Some(StoredJob { failures, ..self.postponed(stored?, wait) });
-        self.records()
-            .change(leased.key(), next)
-            .await?
-            .into_iter()
-            .for_each(|stored| self.set_timer(stored));
+        let next =
+            self.change(leased, |stored| StoredJob { failures, ..self.postponed(stored, wait) }).await?;
+        next.into_iter().for_each(|stored| self.set_timer(stored));
         Ok(())
+    }
+
+    /// Changes a job, unless another server has finished it.
+    async fn change(
+        &self,
+        job: StoredJob,
+        change: impl Fn(StoredJob) -> StoredJob + Sync,
+    ) -> Result<Option<StoredJob>, StoreError> {
+        self.records()
+            .change(job.key(), |stored| stored.filter(|stored| stored.id == job.id).map(&change))
+            .await
+    }
+
+    /// Stores a job under a free key. Each occupied key doubles the range for the next attempt.
+    async fn insert_new(&self, job: Job, delay: Duration) -> Result<StoredJob, StoreError> {
+        let new = self.new_job(RecordId::from_u128(self.random.bits()), job, delay);
+        // Version 0.2.0 looks for a job under its id.
+        let attempts = if self.store.is_finalised().await? { KEY_ATTEMPTS } else { 0 };
+        for attempt in 0..attempts {
+            let key = SHARED_KEYS.start
+                + self.random.bits() as u64 % ((SHARED_KEYS.end - SHARED_KEYS.start) << attempt);
+            let stored = StoredJob { shared_key: Some(key), ..new };
+            if self.records().create(&stored).await? {
+                self.set_timer(stored);
+                return Ok(stored);
+            }
+        }
+        self.insert(new.id, job, delay).await.map(|()| new)
     }
 
     async fn insert(&self, id: RecordId, job: Job, delay: Duration) -> Result<(), StoreError> {
@@ -194,7 +229,7 @@ impl JobQueue {
     }
 
     fn new_job(&self, id: RecordId, job: Job, delay: Duration) -> StoredJob {
-        self.postponed(StoredJob { id, job, due_at: 0, failures: 0, version: 0 }, delay)
+        self.postponed(StoredJob { id, job, due_at: 0, failures: 0, version: 0, shared_key: None }, delay)
     }
 
     fn postponed(&self, stored: StoredJob, wait: Duration) -> StoredJob {

@@ -53,6 +53,11 @@ impl Documents for MemoryStore {
         Ok(is_unchanged)
     }
 
+    async fn delete_unchanged_document(&self, key: DocumentKey, old: &str) -> Result<bool, StoreError> {
+        let documents = &mut self.state().documents;
+        Ok(documents.get(&key).is_some_and(|(json, _)| json == old) && documents.remove(&key).is_some())
+    }
+
     async fn delete_document(&self, key: DocumentKey) -> Result<bool, StoreError> {
         Ok(self.state().documents.remove(&key).is_some())
     }

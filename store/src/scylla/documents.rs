@@ -82,6 +82,11 @@ impl Documents for ScyllaStore {
         self.core.cas(&self.core.statements.replace_document, values).await
     }
 
+    async fn delete_unchanged_document(&self, key: DocumentKey, old: &str) -> Result<bool, StoreError> {
+        let (kind, parent, id) = columns(key);
+        self.core.cas(&self.core.statements.delete_unchanged_document, (kind, parent, id, old)).await
+    }
+
     async fn delete_document(&self, key: DocumentKey) -> Result<bool, StoreError> {
         self.core.cas(&self.core.statements.delete_document, columns(key)).await
     }

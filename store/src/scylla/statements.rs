@@ -402,6 +402,7 @@ statements! {
         "UPDATE {ks}.document USING TTL ? AND TIMESTAMP ? SET content = ? WHERE kind = ? AND parent = ? AND id = ?";
     replace_document: Conditional =
         "UPDATE {ks}.document USING TTL ? SET content = ? WHERE kind = ? AND parent = ? AND id = ? IF content = ?";
+    delete_unchanged_document: Conditional = "DELETE FROM {ks}.document WHERE kind = ? AND parent = ? AND id = ? IF content = ?";
     delete_document: Conditional = "DELETE FROM {ks}.document WHERE kind = ? AND parent = ? AND id = ? IF EXISTS";
 
     // Notifications.

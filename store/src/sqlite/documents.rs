@@ -72,6 +72,12 @@ impl Documents for SqliteStore {
         self.modify(sql, (kind, parent, id, new, expires_at, old.to_owned())).await
     }
 
+    async fn delete_unchanged_document(&self, key: DocumentKey, old: &str) -> Result<bool, StoreError> {
+        let (kind, parent, id) = columns(key);
+        let sql = "DELETE FROM document WHERE kind = ?1 AND parent = ?2 AND id = ?3 AND content = ?4";
+        self.modify(sql, (kind, parent, id, old.to_owned())).await
+    }
+
     async fn delete_document(&self, key: DocumentKey) -> Result<bool, StoreError> {
         self.modify("DELETE FROM document WHERE kind = ?1 AND parent = ?2 AND id = ?3", columns(key)).await
     }

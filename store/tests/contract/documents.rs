@@ -56,3 +56,12 @@ pub(crate) async fn a_document_holds_the_largest_commit(store: Arc<dyn Store>) {
     assert!(store.replace_document(key, None, &large, None).await.unwrap());
     assert!(store.documents("commit", 1, 0).await.unwrap() == [(1, large)]);
 }
+
+pub(super) async fn a_late_deletion_spares_the_next_document_with_its_key(store: Arc<dyn Store>) {
+    let key = rookery_store::documents::DocumentKey { kind: "job", parent: 1, id: 1 };
+    assert_eq!(store.replace_document(key, None, "1", None).await, Ok(true));
+    assert_eq!(store.delete_unchanged_document(key, "1").await, Ok(true));
+    assert_eq!(store.replace_document(key, None, "2", None).await, Ok(true));
+    assert_eq!(store.delete_unchanged_document(key, "1").await, Ok(false));
+    assert_eq!(store.document(key).await.unwrap().as_deref(), Some("2"));
+}

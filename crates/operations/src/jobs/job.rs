@@ -103,12 +103,16 @@ pub(crate) struct StoredJob {
     pub(super) failures: u32,
     /// Rises with every write, so that a claim fails if another server has written since.
     pub(super) version: u64,
+    /// Its key, which other jobs have before and after it. `None` if the id is the key.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) shared_key: Option<u64>,
 }
 
 impl Record for StoredJob {
     const KIND: Kind = Kind::Job;
 
     fn key(&self) -> (u128, u128) {
-        (self.id.as_u128() % SLOTS, self.id.as_u128())
+        let key = self.shared_key.map_or(self.id.as_u128(), u128::from);
+        (key % SLOTS, key)
     }
 }

@@ -173,9 +173,51 @@ async fn each_conversion_runs_once_for_all_servers_and_starts_and_only_after_fin
     }
 }
 
+#[tokio::test(start_paused = true)]
+async fn finished_jobs_leave_a_bounded_number_of_keys_and_waiting_ones_all_find_a_key() {
+    let cluster = Cluster::new(Duration::ZERO);
+    let queue = cluster.queue();
+    assert_eq!(queue.insert_new(ERASE, DAY).await.unwrap().shared_key, None, "0.2.0 may have to run it");
+    cluster.store.set_finalised(true);
+    let mut keys = std::collections::HashSet::new();
+    for _ in 0..10_000 {
+        let stored = queue.insert_new(ERASE, DAY).await.unwrap();
+        keys.insert(stored.key());
+        queue.attempt(stored, Box::pin(async { Ok(()) })).await.unwrap();
+    }
+    assert!(keys.len() <= SHARED_KEYS.count(), "{}", keys.len());
+    for _ in 0..5_000 {
+        queue.enqueue(ERASE, DAY).await.unwrap();
+    }
+    assert_eq!(queue.store.row_counts().await.unwrap().documents, 5_001);
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_server_that_has_lost_its_lease_spares_the_next_job_with_that_key() {
+    let cluster = Cluster::new(Duration::ZERO);
+    cluster.store.set_finalised(true);
+    let queue = cluster.queue();
+    let next = queue.insert_new(ERASE, DAY).await.unwrap();
+    for result in [Ok(()), Err(Error::new(ErrorCode::Unavailable, "as asked"))] {
+        let work = async {
+            sleep(LEASE).await;
+            result
+        };
+        _ = queue.attempt(StoredJob { id: RecordId::from_u128(9), ..next }, Box::pin(work)).await;
+        assert_eq!(queue.records().get(next.key()).await, Ok(Some(next)));
+    }
+}
+
 #[test]
 fn a_stored_job_keeps_its_format() {
-    let stored = StoredJob { id: RecordId::from_u128(17), job: ERASE, due_at: 5, failures: 1, version: 3 };
+    let stored = StoredJob {
+        id: RecordId::from_u128(17),
+        job: ERASE,
+        due_at: 5,
+        failures: 1,
+        version: 3,
+        shared_key: None,
+    };
     let json = r#"{"id":"00000000000000000000000000000011","job":{"type":"erase_user","user":"00000000000000000000000000000001"},"due_at":5,"failures":1,"version":3}"#;
     assert_eq!((stored.key(), serde_json::to_string(&stored).unwrap()), ((1, 17), json.to_owned()));
 }

@@ -25,6 +25,10 @@ impl Timers {
         }
     }
 
+    pub(super) fn remove(&mut self, id: RecordId) {
+        self.0.remove(&id);
+    }
+
     pub(super) fn next_at(&self) -> Option<Instant> {
         self.0.values().map(|(at, _)| *at).min()
     }
