@@ -227,6 +227,7 @@ pub(crate) struct RetentionConfig {
     pub(crate) max_age_days: u32,
     pub(crate) max_entries: u64,
     pub(crate) activity_days: u32,
+    pub(crate) deleted_room_days: u32,
 }
 
 #[derive(Debug, Clone, Deserialize)]

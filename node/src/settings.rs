@@ -242,6 +242,7 @@ pub(crate) fn policy(config: &Config) -> Policy {
                 config::Registration::Closed => Registration::Closed,
             },
         ),
+        deleted_room_days: config.retention.deleted_room_days,
         administrators: config.admin.accounts.clone(),
         bot_creators: config.chosen.contains_key("bots.creators").then_some(match config.bots.creators {
             config::BotCreators::Everybody => Allowed::Everybody,

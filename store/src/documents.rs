@@ -100,7 +100,18 @@ impl<'a, R: Record> Records<'a, R> {
         self.list_from(parent, 0).await
     }
 
-    /// The same from this id on.
+    /// All records of a parent, however many.
+    pub async fn list_all(&self, parent: u128) -> Result<Vec<R>, StoreError> {
+        let (mut all, mut next) = (Vec::new(), Some(0));
+        while let Some(first) = next {
+            let page = self.list_from(parent, first).await?;
+            next = page.get(MAX_DOCUMENTS - 1).and_then(|last| last.key().1.checked_add(1));
+            all.extend(page);
+        }
+        Ok(all)
+    }
+
+    /// At most [`MAX_DOCUMENTS`] records of a parent, from this id on.
     pub async fn list_from(&self, parent: u128, id: u128) -> Result<Vec<R>, StoreError> {
         self.store
             .documents(R::KIND.name(), parent, id)

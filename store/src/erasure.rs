@@ -138,7 +138,7 @@ pub async fn run_deleted(
 }
 
 /// Erases rows of one bucket. An earlier attempt may have erased some of them, and retention may have deleted them.
-async fn erase<L: RoomLog + ?Sized>(
+pub(crate) async fn erase<L: RoomLog + ?Sized>(
     log: &L,
     room: RoomId,
     is_wanted: &(dyn Fn(&Row) -> bool + Sync),

@@ -110,6 +110,7 @@ kinds! {
     FeedWebhook = "feed_webhook", Server, Permanent;
 
     Job = "job", Server, Permanent;
+    PendingPurge = "pending_purge", Server, Permanent;
     Restore = "restore", Server, Permanent;
     ResumedSession = "resumed_session", Server, Permanent;
     Administration = "administration", Server, Permanent;

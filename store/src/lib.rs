@@ -6,7 +6,7 @@
 //! * [`log`]: a room's log as rows in buckets, and the conditional writes that a database must support;
 //! * [`owner`]: the single-writer protocol on top: claim, recover, append, retry after unknown outcomes, roll over;
 //! * [`retention`]: removes old buckets;
-//! * [`erasure`]: removes the content of a user's messages;
+//! * [`erasure`]: removes the content of a user's messages; [`purge`]: that of a deleted room;
 //! * [`members`]: rooms and their members, derived from the log;
 //! * [`openings`]: how far back a room can be read; [`pins`]: its pinned messages;
 //! * [`groups`], [`group_names`]: group conversations; [`strangers`]: who knows whom, and limits for the others;
@@ -78,6 +78,7 @@ pub mod paging;
 pub mod people;
 pub mod pins;
 pub mod preferences;
+pub mod purge;
 pub mod readable;
 pub mod reader;
 mod records;

@@ -139,6 +139,9 @@ pub trait Members: Send + Sync {
         policy: Option<RetentionPolicy>,
     ) -> Result<(), StoreError>;
 
+    /// Empties the name and the topic of a deleted room, whose record no longer changes.
+    async fn erase_room_texts(&self, record: &RoomRecord) -> Result<(), StoreError>;
+
     /// A user's membership in a room.
     async fn member(&self, room: RoomId, user: UserId) -> Result<Option<MemberRecord>, StoreError>;
 

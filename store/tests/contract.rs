@@ -150,6 +150,7 @@ macro_rules! suite {
                 all_rooms_of_somebody_are_found,
             }
             reader {
+                a_purged_room_keeps_its_rows_and_its_header_but_no_words,
                 a_page_lies_where_it_was_asked_for,
                 who_may_read_what,
                 since_joined_begins_at_the_last_joining,

@@ -73,6 +73,7 @@ actions! {
     RoomUnarchived = "room.unarchived", "An archived room was made writable again.";
     RoomRetentionSet = "room.retention_set", "The retention of a room was set.";
     RoomsRetained = "rooms.retained", "Retention was applied on command.";
+    RoomsPurged = "rooms.purged", "Deleted rooms were purged on command.";
     MemberAdded = "member.added", "An administrator of the server added a user to a room.";
     MemberRole = "member.role", "A member got another role.";
     MemberKicked = "member.kicked", "A member was removed.";

@@ -47,6 +47,8 @@ pub struct Policy {
     pub bot_creators: Option<Allowed>,
     /// The retention of rooms that have none of their own.
     pub retention: RetentionPolicy,
+    /// Days after which a deleted room is purged, unless it belongs to a backend.
+    pub deleted_room_days: u32,
 }
 
 impl Default for Policy {
@@ -58,6 +60,7 @@ impl Default for Policy {
             administrators: Vec::new(),
             bot_creators: None,
             retention: RetentionPolicy::default(),
+            deleted_room_days: 30,
         }
     }
 }

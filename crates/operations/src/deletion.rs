@@ -1,6 +1,7 @@
-//! Removes data: the [`erasure`] of users (with `erased_names`), the [`retention`] of messages, and deleted `rooms`.
+//! Removes data: the [`erasure`] of users (with `erased_names`), the [`retention`] of messages, and deleted `rooms` with their `purge`.
 
 mod erased_names;
 pub mod erasure;
+mod purge;
 pub mod retention;
 mod rooms;

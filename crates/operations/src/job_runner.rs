@@ -18,6 +18,8 @@ impl Operations {
             Job::EraseLeftoverNames => self.erase_leftover_names().await,
             Job::CleanUpRoom { room } => self.clean_up_room(room).await,
             Job::CleanUpAllRooms => self.clean_up_all_rooms().await,
+            Job::PurgeRoom { room } => self.schedule_purge(room).await,
+            Job::PurgeDueRooms => self.purge_due_rooms().await,
             Job::ApplyRetention => self.apply_scheduled_retention().await,
             Job::JoinFirstRooms { user, invite, wants_defaults } => {
                 self.admit_to_first_rooms(user, invite, wants_defaults).await

@@ -7,6 +7,7 @@ mod support;
 mod admin_integrations;
 mod admin_invites;
 mod admin_people;
+mod admin_purge;
 mod admin_reports;
 mod admin_rights;
 mod admin_rooms;

@@ -89,7 +89,9 @@ async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(Adm
     let files = file_storage::start(&node, &auth, &actors.rooms).await?;
     let search = match request {
         // Otherwise the search index would keep the words.
-        AdminRequest::EraseUser { .. } => message_search::start(&node, &actors.rooms)?,
+        AdminRequest::EraseUser { .. } | AdminRequest::PurgeRooms { .. } => {
+            message_search::start(&node, &actors.rooms)?
+        }
         _ => None,
     };
     let operations = node.operations(&actors, auth, None, Vec::new(), search.as_ref());

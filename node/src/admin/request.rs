@@ -197,6 +197,14 @@ pub(crate) enum AdminRequest {
         #[arg(long)]
         yes: bool,
     },
+    /// Remove the messages and names of deleted rooms now, also of those that earlier releases have deleted. Can't be undone.
+    PurgeRooms {
+        /// Id of a deleted room. Default: all of them.
+        room: Option<RoomId>,
+        /// Confirm the purge.
+        #[arg(long)]
+        yes: bool,
+    },
     /// Set how many messages of a room are kept, instead of the server's default. Without options: all.
     SetRetention {
         /// Id of the room.

@@ -68,7 +68,7 @@ impl AdminService {
 
     /// Carries out a command; sends its output, and at last whether it succeeded.
     pub(crate) async fn serve(&self, request: AdminRequest, output: OutputSender) {
-        let end = match self.carry_out(request, &output).await {
+        let end = match Box::pin(self.carry_out(request, &output)).await {
             Ok(()) => OutputLine::Done(true),
             Err(error) => OutputLine::Error(format!("{error:#}")),
         };
@@ -114,6 +114,12 @@ impl AdminService {
                 bail!("this permanently deletes room {room}: confirm with --yes")
             }
             AdminRequest::DeleteRoom { room, yes: true } => Ok(self.delete_any_room(Operator, room).await?),
+            AdminRequest::PurgeRooms { yes: false, .. } => {
+                bail!("afterwards, export-room can't print the messages: confirm with --yes")
+            }
+            AdminRequest::PurgeRooms { room, yes: true } => {
+                send_item(output, json!({ "purged": self.purge_rooms(Operator, room).await? })).await
+            }
             AdminRequest::CreateUser { name, password } => {
                 send_item(output, shown(&self.create_account(Operator, &name, &password.0).await?)).await
             }

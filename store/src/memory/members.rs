@@ -18,7 +18,11 @@ use crate::{
 impl State {
     pub(super) fn put_derived(&mut self, room: RoomId, derived: &DerivedUpdates) {
         if let Some(record) = &derived.room
-            && self.rooms.get(&room).is_none_or(|kept| kept.applied_seq <= record.applied_seq)
+            && self.rooms.get(&room).is_none_or(|kept| {
+                // A repeated write must not bring back the texts of a purged room.
+                kept.applied_seq < record.applied_seq
+                    || (kept.applied_seq == record.applied_seq && !kept.deleted)
+            })
         {
             let history = crate::groups::history_of(room, record.history);
             self.rooms.insert(room, RoomRecord { history, ..record.clone() });
@@ -114,6 +118,13 @@ impl Members for MemoryStore {
 
     async fn retention_policy(&self, room: RoomId) -> Result<Option<RetentionPolicy>, StoreError> {
         Ok(self.state().retention.get(&room).copied())
+    }
+
+    async fn erase_room_texts(&self, record: &RoomRecord) -> Result<(), StoreError> {
+        if let Some(stored) = self.state().rooms.get_mut(&record.room) {
+            (stored.name, stored.topic) = Default::default();
+        }
+        Ok(())
     }
 
     async fn set_retention_policy(

@@ -99,6 +99,10 @@ impl Members for ScyllaStore {
         self.core.retention_policy(room).await
     }
 
+    async fn erase_room_texts(&self, record: &RoomRecord) -> Result<(), StoreError> {
+        self.core.erase_room_texts(record).await
+    }
+
     async fn set_retention_policy(
         &self,
         room: RoomId,

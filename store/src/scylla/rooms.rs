@@ -123,6 +123,16 @@ impl Core {
         pages.rows_stream().map_err(super::errors::corrupt)
     }
 
+    /// The timestamp is higher than that of the record, so a late write of the record can't bring the texts back.
+    pub(super) async fn erase_room_texts(&self, record: &RoomRecord) -> Result<(), StoreError> {
+        let (id, slot, timestamp) =
+            (record.room.to_bytes(), directory_slot(record.room), int(record.applied_seq + 1));
+        for slot in [slot, slot + TOPIC_SLOTS] {
+            self.upsert(&self.statements.put_directory, (slot, id, "", false, timestamp)).await?;
+        }
+        self.upsert(&self.statements.erase_room_texts, (timestamp, id)).await
+    }
+
     /// Lets others find a room by its topic.
     pub(super) async fn put_topic(&self, record: &RoomRecord) -> Result<(), StoreError> {
         let slot = directory_slot(record.room) + TOPIC_SLOTS;

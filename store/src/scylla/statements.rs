@@ -155,6 +155,7 @@ statements! {
     put_room: Upsert =
         "INSERT INTO {ks}.room (room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by,
          joined, deleted, applied_seq, avatar, encryption) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
+    erase_room_texts: Upsert = "UPDATE {ks}.room USING TIMESTAMP ? SET name = '', topic = '' WHERE room = ?";
     rooms_of_slot: Read = "SELECT room FROM {ks}.room_index WHERE slot = ? AND room > ? LIMIT ?";
     put_index: Upsert = "INSERT INTO {ks}.room_index (slot, room) VALUES (?, ?) USING TIMESTAMP 1";
     directory: Read = "SELECT room, name_key, listed, WRITETIME(name_key) FROM {ks}.room_directory WHERE slot = ?";

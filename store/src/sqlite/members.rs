@@ -89,6 +89,14 @@ impl Members for SqliteStore {
         self.read(move |db| retention::policy(db, room)).await
     }
 
+    async fn erase_room_texts(&self, record: &RoomRecord) -> Result<(), StoreError> {
+        self.run(
+            "UPDATE room SET name = '', name_key = '', topic = '' WHERE room = ?1",
+            [record.room.to_bytes()],
+        )
+        .await
+    }
+
     async fn set_retention_policy(
         &self,
         room: RoomId,
@@ -356,7 +364,7 @@ fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), Sq
              slow_mode_s = excluded.slow_mode_s, created_at = excluded.created_at, created_by = excluded.created_by,
              joined = excluded.joined, deleted = excluded.deleted, applied_seq = excluded.applied_seq,
              avatar = excluded.avatar, encryption = excluded.encryption
-         WHERE excluded.applied_seq >= applied_seq",
+         WHERE excluded.applied_seq > applied_seq OR (excluded.applied_seq = applied_seq AND NOT deleted)",
     )?;
     upsert.execute(params![
         room.to_bytes(),

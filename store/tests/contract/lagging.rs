@@ -83,6 +83,7 @@ pass_on! { LogIndex:
 }
 
 pass_on! { Members:
+    fn erase_room_texts(record: &RoomRecord) -> ();
     fn room(room: RoomId) -> Option<RoomRecord>;
     fn rooms(rooms: &[RoomId]) -> Vec<RoomRecord>;
     fn search_rooms(text: &str, cursor: Option<&str>, limit: usize) -> Listing<RoomRecord>;

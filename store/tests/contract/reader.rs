@@ -17,6 +17,7 @@ use rookery_store::{
     members::{DerivedUpdates, MemberRecord, RoomRecord},
     openings::Opening,
     owner::{AppendBatch, Ownership},
+    purge,
     reader::{ReadAs, ReadError, is_member, room_members, room_members_for_owner},
 };
 
@@ -393,4 +394,31 @@ pub(crate) async fn the_writer_is_shown_to_its_own_user_alone(store: Arc<dyn Sto
     let newest = async |user| room.page(user, None, 1).await.unwrap().entries.remove(0);
     assert_eq!((newest(ALICE).await.writer, newest(ALICE).await.n), (Some(TAB), Some(1)));
     assert_eq!((newest(BOB).await.writer, newest(BOB).await.n), (None, None));
+}
+
+pub(crate) async fn a_purged_room_keeps_its_rows_and_its_header_but_no_words(store: Arc<dyn Store>) {
+    let mut room = Writing::begin(&store, private(), true).await;
+    room.change(RoomChange {
+        name: Some("Secret".into()),
+        topic: Some("Secret".into()),
+        ..Default::default()
+    })
+    .await;
+    let seq = room.say(1).await;
+    let rows = async || store.rows_after(ROOM, 0, Seq::MAX, 99).await.unwrap();
+    assert_eq!(purge::run(&*store, ROOM).await, Ok(false));
+    assert!(rows().await.iter().all(|row| row.body.is_some()), "it is not deleted yet");
+    room.change(RoomChange { deleted: true, ..Default::default() }).await;
+    let (header, record) = (store.bucket_header(ROOM, 0).await, store.room(ROOM).await.unwrap());
+    for _ in 0..2 {
+        assert_eq!(purge::run(&*store, ROOM).await, Ok(true));
+    }
+    // A late write of the room's owner.
+    store.put_derived(ROOM, &DerivedUpdates { room: record, ..Default::default() }).await.unwrap();
+    let (rows, record) = (rows().await, store.room(ROOM).await.unwrap().unwrap());
+    assert_eq!((record.deleted, &*record.name, &*record.topic), (true, "", ""));
+    assert_eq!((rows.len() as Seq, store.bucket_header(ROOM, 0).await), (seq + 1, header));
+    for row in rows {
+        assert_eq!(row.body.map(|body| body.as_json().contains("Secret")), (row.seq != seq).then_some(false));
+    }
 }

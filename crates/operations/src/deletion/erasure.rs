@@ -156,10 +156,14 @@ impl Operations {
     async fn erase_in_room(&self, room: RoomId, user: UserId) -> Result<Erased, Error> {
         let erased = self.rooms.erase(room, user).await?;
         // Also for entries that were erased before, because the index may not have been told.
-        if let Some(indexer) = &self.indexer {
-            let forgotten = indexer.forget(Forget::Author(room, user)).await;
-            forgotten.map_err(|error| Error::new(ErrorCode::Unavailable, format!("search: {error}")))?;
-        }
-        Ok(erased)
+        self.remove_from_index(Forget::Author(room, user)).await.map(|()| erased)
+    }
+
+    pub(super) async fn remove_from_index(&self, what: Forget) -> Result<(), Error> {
+        let Some(indexer) = &self.indexer else { return Ok(()) };
+        indexer
+            .forget(what)
+            .await
+            .map_err(|error| Error::new(ErrorCode::Unavailable, format!("search: {error}")))
     }
 }

@@ -63,6 +63,9 @@ impl Operations {
             None => (self.rooms_with_full_buckets().await?, "all rooms".to_owned()),
         };
         let totals = self.retain(rooms, progress).await?;
+        if room.is_none() {
+            self.purge_due_rooms().await?;
+        }
         self.try_audit(by.action(Action::RoomsRetained, subject)).await?;
         progress.report(RetentionReport::Totals(totals)).await;
         totals.result()

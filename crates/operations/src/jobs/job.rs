@@ -31,6 +31,10 @@ pub(crate) enum Job {
     CleanUpRoom { room: RoomId },
     /// The same for all rooms.
     CleanUpAllRooms,
+    /// Purges a room that was deleted, or notes it for later.
+    PurgeRoom { room: RoomId },
+    /// Purges the deleted rooms whose time is over.
+    PurgeDueRooms,
     /// Applies retention to all rooms.
     ApplyRetention,
     /// Makes a new user a member of the rooms of their invitation, and of those for all newcomers.
@@ -49,16 +53,17 @@ pub(crate) enum Job {
 }
 
 /// The jobs that repeat, with their ids and intervals. Version 0.2.0 also uses the ids 2 and 4.
-pub(super) const RECURRING: [(u128, Job, Duration); 3] = [
+pub(super) const RECURRING: [(u128, Job, Duration); 4] = [
     (0, Job::CheckAllKeys, Duration::from_secs(HOUR)),
     (1, Job::ApplyRetention, Duration::from_secs(24 * HOUR)),
     (3, Job::CleanUpLinks, Duration::from_secs(24 * HOUR)),
+    (6, Job::PurgeDueRooms, Duration::from_secs(24 * HOUR)),
 ];
 
 impl Job {
     /// Whether it does harm if the clock is ahead.
     pub(super) const fn needs_trusted_clock(self) -> bool {
-        matches!(self, Self::CheckAllKeys | Self::ApplyRetention | Self::CleanUpLinks)
+        matches!(self, Self::CheckAllKeys | Self::ApplyRetention | Self::CleanUpLinks | Self::PurgeDueRooms)
     }
 
     /// `None` for a job that runs once.
