@@ -41,6 +41,15 @@ impl UserRecord {
         self.disabled && self.display_name == ERASED_NAME
     }
 
+    /// The user name for all output. That of an erased account is only kept to reserve it: it may be the person's real name.
+    pub fn shown_name(&self) -> String {
+        if self.is_erased() {
+            format!("erased-{:012x}", self.user.as_u128() % (1 << 48))
+        } else {
+            self.name.clone()
+        }
+    }
+
     /// The columns `password_hash` and `disabled`. Version 0.2.0 expects restricted and protected accounts to be stored as disabled, with
     /// their real state at the beginning of the hash.
     pub(crate) fn access_columns(&self) -> (String, bool) {

@@ -1,13 +1,17 @@
 //! The audit log: sign-ins, changes of rooms and roles, and actions of administrators. Never message contents, tokens
 //! or passwords.
 
+use std::collections::HashMap;
+
 use async_trait::async_trait;
 use protocol::{Millis, RoomId, UserId};
 
-use crate::{Accounts, Listing, StoreError};
+use crate::{Accounts, Listing, StoreError, accounts::UserRecord};
 
 /// Most records that a search examines for one page. This keeps a reader of the embedded store busy for about 20 ms.
 const MAX_EXAMINED: usize = 5_000;
+/// By how much the clocks of servers may differ: a day.
+const CLOCK_DIFFERENCE: Millis = 24 * 60 * 60_000;
 
 /// An action in the audit log.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -38,6 +42,54 @@ pub trait Audit: Send + Sync {
     /// Deletes records from before `at`, oldest first. Records of the same day may stay. Returns `true` if there may be
     /// more: call it again.
     async fn delete_audit_before(&self, at: Millis) -> Result<bool, StoreError>;
+
+    /// Replaces each record by what [`Redaction::apply`] makes of it.
+    async fn redact_audit(&self, redaction: &Redaction) -> Result<(), StoreError>;
+}
+
+/// Removes the personal data of erased users from the log. What they have done stays, under their ids.
+#[derive(Debug)]
+pub struct Redaction {
+    /// The users by what a record may call them, in lower case: id, name and e-mail address.
+    users: HashMap<String, UserId>,
+    /// Records before this time can't be about them.
+    pub(crate) since: Millis,
+}
+
+impl Redaction {
+    /// For these accounts.
+    pub fn of(accounts: &[UserRecord]) -> Self {
+        let names = |account: &UserRecord| {
+            let (user, names) = (
+                account.user,
+                [Some(account.user.to_string()), Some(account.name.clone()), account.email.clone()],
+            );
+            names.into_iter().flatten().map(move |name| (name.to_lowercase(), user))
+        };
+        let since = accounts.iter().map(|account| account.created_at).min().unwrap_or(Millis::MAX);
+        Self {
+            users: accounts.iter().flat_map(names).collect(),
+            since: since.saturating_sub(CLOCK_DIFFERENCE),
+        }
+    }
+
+    /// The record without their IP addresses, device names and user names; `None` if it has none of these.
+    pub fn apply(&self, record: &AuditRecord) -> Option<AuditRecord> {
+        let find = |text: &str| self.users.get(&text.to_lowercase()).copied();
+        let (is_actor, subject) =
+            (record.actor.is_some_and(|actor| find(&actor.to_string()).is_some()), find(&record.subject));
+        let mut redacted = record.clone();
+        if is_actor || record.actor.is_none() && subject.or(find(&record.detail)).is_some() {
+            redacted.address = None;
+        }
+        match (record.action.as_str(), subject) {
+            ("session.created" | "session.device_approved", _) if is_actor => redacted.detail.clear(),
+            ("account.renamed", Some(_)) => redacted.detail.clear(),
+            ("session.refused", Some(user)) => redacted.subject = user.to_string(),
+            _ => {}
+        }
+        Some(redacted).filter(|redacted| redacted != record)
+    }
 }
 
 /// A search in the audit log.

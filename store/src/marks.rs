@@ -54,6 +54,9 @@ pub trait Marks: Send + Sync {
     /// than a day ahead.
     async fn put_last_seen(&self, user: UserId, at: Millis) -> Result<(), StoreError>;
 
+    /// Forgets when a user was last seen.
+    async fn delete_last_seen(&self, user: UserId) -> Result<(), StoreError>;
+
     /// When these users were last online, in the order of `users`.
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError>;
 }

@@ -27,7 +27,7 @@ use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId};
 use crate::{
     Audit, Listing, Marks, StoreError,
     accounts::{SignIn, SigningKey, Ticket, UserRecord},
-    audit::AuditRecord,
+    audit::{AuditRecord, Redaction},
     documents::{DocumentKey, Lifetime},
     emails::{Digest, MailLink},
     files::{FileRecord, FileUse},
@@ -195,6 +195,11 @@ impl Marks for MemoryStore {
         Ok(())
     }
 
+    async fn delete_last_seen(&self, user: UserId) -> Result<(), StoreError> {
+        self.state().seen.remove(&user);
+        Ok(())
+    }
+
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError> {
         let state = self.state();
         Ok(users.iter().map(|user| state.seen.get(user).copied()).collect())
@@ -218,6 +223,15 @@ impl Audit for MemoryStore {
         let Listing { items, next } =
             listing::paginate(items, limit, |(place, _): &(usize, _)| place.to_string());
         Ok(Listing { items: items.into_iter().map(|(_, record)| record).collect(), next })
+    }
+
+    async fn redact_audit(&self, redaction: &Redaction) -> Result<(), StoreError> {
+        for record in &mut self.state().audit {
+            if let Some(redacted) = redaction.apply(record) {
+                *record = redacted;
+            }
+        }
+        Ok(())
     }
 
     async fn delete_audit_before(&self, at: Millis) -> Result<bool, StoreError> {

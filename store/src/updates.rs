@@ -23,11 +23,14 @@ pub enum Conversion {
     BotList,
     /// Moves key checks into the job queue.
     KeyChecks,
+    /// Removes the password hashes, IP addresses and other traces of erased users.
+    ErasedTraces,
 }
 
 impl Conversion {
     /// All conversions.
-    pub const ALL: &[Self] = &[Self::ErasedNames, Self::DeletedRooms, Self::BotList, Self::KeyChecks];
+    pub const ALL: &[Self] =
+        &[Self::ErasedNames, Self::DeletedRooms, Self::BotList, Self::KeyChecks, Self::ErasedTraces];
 
     /// The name in the database. It is a stored format.
     pub const fn name(self) -> &'static str {
@@ -35,6 +38,7 @@ impl Conversion {
             Self::ErasedNames => "erased_names",
             Self::DeletedRooms => "deleted_rooms",
             Self::BotList => "bot_list",
+            Self::ErasedTraces => "erased_traces",
             Self::KeyChecks => "key_checks",
         }
     }

@@ -3,7 +3,7 @@
 //! * [`stores`]: creates the stores;
 //! * [`check`]: checks a log's invariants from its rows;
 //! * [`log`], [`owner`], [`retention`], [`erasure`], [`reader`], [`members`], [`accounts`], [`emails`], [`people`], [`strangers`], [`threads`], [`files`], [`copying`],
-//!   [`counts`], [`derived`], [`documents`], [`ownership`], [`marks`], [`notifications`], [`preferences`], [`updates`], [`inventory`]: the tests;
+//!   [`counts`], [`derived`], [`documents`], [`ownership`], [`marks`], [`notifications`], [`preferences`], [`updates`], [`inventory`], [`traces`]: the tests;
 //! * [`rivals`]: two owners on a log with [`faults`]; [`lease`]: what only the CQL store has.
 //!
 //! The CQL store runs against a database with ScyllaDB's rules, and each of its prepared statements has to pass these.
@@ -38,6 +38,7 @@ mod rivals;
 mod stores;
 mod strangers;
 mod threads;
+mod traces;
 mod updates;
 
 /// Creates a test for each function, with a store of its own. With `start_paused`, timers elapse at once.
@@ -256,6 +257,9 @@ macro_rules! suite {
                 a_store_is_not_copied_onto_itself,
                 a_copied_document_keeps_its_remaining_time,
                 the_users_of_backends_are_listed_and_counted,
+            }
+            traces {
+                only_the_erased_user_loses_addresses_names_and_the_last_visit,
             }
             updates {
                 copied_and_restored_data_gets_the_conversions_that_it_lacks,

@@ -125,9 +125,9 @@ test("people are found, enabled, renamed, appointed and erased, and a reset link
   await confirm("Erase", PASSWORD);
   await sees("Erased");
   await page.getByRole("main").getByRole("link", { name: "People" }).click();
+  await page.getByRole("searchbox").fill("");
   await sees("Erased", page.getByRole("table"));
 
-  await page.getByRole("searchbox").fill("");
   await page.getByRole("link", { name: "Bob" }).click();
   await press("Create a reset link");
   await sees("take over the account", dialog());

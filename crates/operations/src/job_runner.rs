@@ -15,6 +15,7 @@ impl Operations {
             Job::CheckKeys { user } => Ok(self.keys.check(user).await?),
             Job::CheckAllKeys => Ok(self.keys.check_everybody().await?),
             Job::EraseUser { user } => self.finish_erasure(user).await,
+            Job::EraseLastVisit { user } => self.erase_last_visit(user).await,
             Job::EraseLeftoverNames => self.erase_leftover_names().await,
             Job::CleanUpRoom { room } => self.clean_up_room(room).await,
             Job::CleanUpAllRooms => self.clean_up_all_rooms().await,
@@ -31,6 +32,7 @@ impl Operations {
             }
             Job::ListAllBots => self.list_all_bots().await,
             Job::ConvertKeyChecks => Ok(self.jobs.convert_key_checks().await?),
+            Job::EraseAllTraces => self.erase_all_traces().await,
             Job::Unknown => Ok(()),
         }
     }

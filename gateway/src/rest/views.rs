@@ -117,7 +117,8 @@ pub(crate) struct Profile {
 
 impl From<UserRecord> for Profile {
     fn from(user: UserRecord) -> Self {
-        let UserRecord { user: id, name, display_name, colour, avatar, disabled, restricted, .. } = user;
+        let name = user.shown_name();
+        let UserRecord { user: id, display_name, colour, avatar, disabled, restricted, .. } = user;
         // Earlier releases accepted names of invisible characters.
         let display_name =
             if protocol::markup::is_blank(&display_name) { name.clone() } else { display_name };

@@ -13,7 +13,7 @@ use store::{
     Accounts, Audit, Documents, Emails, Files, Inventory, Listing, LogIndex, Marks, Members, Notifications,
     People, Preferences, RoomLog, StoreError, Threads, Updates,
     accounts::{Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
-    audit::AuditRecord,
+    audit::{AuditRecord, Redaction},
     documents::{DocumentKey, Lifetime},
     emails::{Digest, EmailConfirmation, MailLink},
     files::{FileCheck, FileOwner, FileRecord, FileSpace, FileUsage, SharedContent},
@@ -450,6 +450,7 @@ pass_on! { Emails:
 }
 
 pass_on! { Marks:
+    fn delete_last_seen(user: UserId) -> ();
     fn put_read_mark(user: UserId, room: RoomId, seq: Seq) -> Seq;
     fn read_marks(user: UserId, rooms: &[RoomId]) -> Vec<Seq>;
     fn mentions(user: UserId) -> Vec<(RoomId, Seq)>;
@@ -460,6 +461,7 @@ pass_on! { Marks:
 }
 
 pass_on! { Audit:
+    fn redact_audit(redaction: &Redaction) -> ();
     fn record(record: &AuditRecord) -> ();
     fn audit(cursor: Option<&str>, limit: usize) -> Listing<AuditRecord>;
     fn delete_audit_before(at: Millis) -> bool;

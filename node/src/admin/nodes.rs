@@ -60,7 +60,7 @@ impl AdminService {
         let user = self.find(user).await?;
         let home = cluster.home(user.user.as_u128());
         let line = json!({
-            "user": user.user, "name": user.name, "node": home.node, "here": home.is_here,
+            "user": user.user, "name": user.shown_name(), "node": home.node, "here": home.is_here,
         });
         send_item(output, line).await
     }

@@ -323,7 +323,7 @@ impl<T: Serialize + Send + 'static> Progress<T> for Printed<'_> {
 fn shown(user: &UserRecord) -> Value {
     let is_guest = user.restricted && BackendId::of_user(user.user).is_none();
     json!({
-        "user": user.user, "name": user.name, "display_name": user.display_name, "disabled": user.disabled,
+        "user": user.user, "name": user.shown_name(), "display_name": user.display_name, "disabled": user.disabled,
         "created_at": user.created_at, "guest": is_guest, "second_factor_or_provider": user.protected,
     })
 }

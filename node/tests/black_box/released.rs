@@ -26,6 +26,10 @@ fn contains(answer: &Value, expected: &Value) -> bool {
         (Value::String(_), Value::Object(expected)) => expected.is_empty(),
         (Value::Object(answer), Value::Object(expected)) => expected
             .iter()
+            // Version 0.2.0 showed the user names of erased users.
+            .filter(|(field, _)| {
+                *field != "name" || expected.get("display_name").is_none_or(|name| name != "(erased)")
+            })
             .all(|(field, expected)| answer.get(field).is_some_and(|answer| contains(answer, expected))),
         (Value::Array(answer), Value::Array(expected)) => {
             answer.len() == expected.len()

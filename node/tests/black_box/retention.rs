@@ -120,8 +120,9 @@ async fn an_erased_user_leaves_no_content_behind() {
     assert_eq!((&again[2]["erased"], &again[2]["already_erased"]), (&json!(0), &json!(80)));
 
     assert!(bob.refresh().await.is_err(), "the account is shut");
+    let placeholder = format!("erased-{}", &id.to_string()[20..]);
     let shown = alice.call(HttpMethod::GET, &format!("/v1/users/{id}"), None).await.unwrap().body;
-    assert_eq!((&shown["name"], &shown["display_name"]), (&json!("bob"), &json!("(erased)")));
+    assert_eq!((&shown["name"], &shown["display_name"]), (&json!(placeholder), &json!("(erased)")));
     for room in rooms {
         let log = alice.log(room).await.unwrap();
         let (bobs, others): (Vec<_>, Vec<_>) =

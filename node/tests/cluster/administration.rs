@@ -145,10 +145,9 @@ impl Team {
         let reset = json!({ "token": link.as_str().unwrap().rsplit('/').next(), "new_password": "a brand new password" });
         done(&elsewhere, "PUT /v1/password-reset", reset).await;
         self.act("POST /v1/admin/users/ANN/erase", json!({})).await;
-        assert_eq!(
-            get(&on(&self.nodes.servers[1], &self.boss), "/v1/admin/users?q=anna").await["items"][0]["erased"],
-            true
-        );
+        let boss = on(&self.nodes.servers[1], &self.boss);
+        assert_eq!(get(&boss, "/v1/admin/users").await["items"][0]["erased"], true);
+        assert_eq!(get(&boss, "/v1/admin/users?q=anna").await["items"], json!([]));
     }
 }
 

@@ -13,9 +13,10 @@ use super::{
 };
 use crate::{
     Audit, Listing, Marks, StoreError,
-    audit::AuditRecord,
+    audit::{AuditRecord, Redaction},
     listing,
     marks::{AuthorMark, MAX_MENTIONS, ReadMark, WRONG_CLOCK},
+    paging::Pager,
 };
 
 const DAY: Millis = 24 * 60 * 60 * 1000;
@@ -109,6 +110,14 @@ impl Marks for ScyllaStore {
         core.upsert(&core.statements.put_last_seen, (at.max(written + 1), at, user.to_bytes())).await
     }
 
+    async fn delete_last_seen(&self, user: UserId) -> Result<(), StoreError> {
+        let core = &self.core;
+        let found: Option<(i64, i64)> =
+            core.first(&core.statements.last_seen_written, (user.to_bytes(),)).await?;
+        let Some((_, written)) = found else { return Ok(()) };
+        core.upsert(&core.statements.drop_last_seen, (written, user.to_bytes())).await
+    }
+
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError> {
         let found = self.core.rows_of_users(&self.core.statements.last_seen, users).await?;
         let seen: HashMap<UserId, Millis> = found.into_iter().collect();
@@ -141,12 +150,8 @@ impl AuditPosition {
     }
 }
 
-#[async_trait]
-impl Audit for ScyllaStore {
-    async fn record(&self, record: &AuditRecord) -> Result<(), StoreError> {
-        let core = &self.core;
-        let position = AuditPosition { at: position(record.at), id: self.next_audit_id().to_vec() };
-        core.upsert(&core.statements.put_audit_day, (position.day(),)).await?;
+impl Core {
+    async fn put_audit(&self, position: &AuditPosition, record: &AuditRecord) -> Result<(), StoreError> {
         let values = (
             position.day(),
             position.at,
@@ -157,10 +162,14 @@ impl Audit for ScyllaStore {
             record.address.as_deref().unwrap_or_default(),
             &record.detail,
         );
-        core.upsert(&core.statements.put_audit, values).await
+        self.upsert(&self.statements.put_audit, values).await
     }
 
-    async fn audit(&self, cursor: Option<&str>, most: usize) -> Result<Listing<AuditRecord>, StoreError> {
+    async fn audit_page(
+        &self,
+        cursor: Option<&str>,
+        most: usize,
+    ) -> Result<Listing<(AuditPosition, AuditRecord)>, StoreError> {
         let most = listing::clamp_limit(most);
         let newest = AuditPosition { at: i64::MAX, id: vec![0xff; 16] };
         let before = match cursor {
@@ -171,9 +180,9 @@ impl Audit for ScyllaStore {
         let mut day = before.day();
         'walk: loop {
             let values = (day, DAYS);
-            let days: Vec<(i64,)> = self.core.rows(&self.core.statements.audit_days, values).await?;
+            let days: Vec<(i64,)> = self.rows(&self.statements.audit_days, values).await?;
             for (day,) in &days {
-                found.extend(self.core.audit_of_day(*day, &before, most + 1 - found.len()).await?);
+                found.extend(self.audit_of_day(*day, &before, most + 1 - found.len()).await?);
                 if found.len() > most {
                     break 'walk;
                 }
@@ -183,8 +192,37 @@ impl Audit for ScyllaStore {
                 _ => break,
             }
         }
-        let Listing { items, next } = listing::paginate(found, most, |(position, _)| position.cursor());
+        Ok(listing::paginate(found, most, |(position, _)| position.cursor()))
+    }
+}
+
+#[async_trait]
+impl Audit for ScyllaStore {
+    async fn record(&self, record: &AuditRecord) -> Result<(), StoreError> {
+        let core = &self.core;
+        let position = AuditPosition { at: position(record.at), id: self.next_audit_id().to_vec() };
+        core.upsert(&core.statements.put_audit_day, (position.day(),)).await?;
+        core.put_audit(&position, record).await
+    }
+
+    async fn audit(&self, cursor: Option<&str>, most: usize) -> Result<Listing<AuditRecord>, StoreError> {
+        let Listing { items, next } = self.core.audit_page(cursor, most).await?;
         Ok(Listing { items: items.into_iter().map(|(_, record)| record).collect(), next })
+    }
+
+    async fn redact_audit(&self, redaction: &Redaction) -> Result<(), StoreError> {
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for (position, record) in pager.advance(self.core.audit_page(pager.cursor(), usize::MAX).await?) {
+                if record.at < redaction.since {
+                    return Ok(());
+                }
+                if let Some(redacted) = redaction.apply(&record) {
+                    self.core.put_audit(&position, &redacted).await?;
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Deletes whole days, which are one partition each.

@@ -380,6 +380,7 @@ statements! {
     last_seen: Read = "SELECT user, at FROM {ks}.last_seen WHERE user IN ?";
     last_seen_written: Read = "SELECT at, writetime(at) FROM {ks}.last_seen WHERE user = ?";
     put_last_seen: Upsert = "UPDATE {ks}.last_seen USING TIMESTAMP ? SET at = ? WHERE user = ?";
+    drop_last_seen: Upsert = "DELETE FROM {ks}.last_seen USING TIMESTAMP ? WHERE user = ?";
     put_audit: Upsert =
         "INSERT INTO {ks}.audit (day, at, id, actor, action, subject, address, detail) VALUES (?, ?, ?, ?, ?, ?, ?, ?)";
     put_audit_day: Upsert = "INSERT INTO {ks}.audit_day (slot, day) VALUES (0, ?)";

@@ -11,7 +11,7 @@ use super::{
 };
 use crate::{
     Audit, Listing, Marks, StoreError,
-    audit::AuditRecord,
+    audit::{AuditRecord, Redaction},
     listing,
     marks::{AuthorMark, MAX_MENTIONS, ReadMark},
 };
@@ -79,6 +79,10 @@ impl Marks for SqliteStore {
         self.run(sql, (user.to_bytes(), int(at), int(crate::marks::WRONG_CLOCK))).await
     }
 
+    async fn delete_last_seen(&self, user: UserId) -> Result<(), StoreError> {
+        self.run("DELETE FROM last_seen WHERE user = ?1", [user.to_bytes()]).await
+    }
+
     async fn last_seen(&self, users: &[UserId]) -> Result<Vec<Option<Millis>>, StoreError> {
         let users = users.to_vec();
         let sql = "SELECT at FROM last_seen WHERE user = ?1";
@@ -107,6 +111,22 @@ impl Audit for SqliteStore {
         let found = self.all(sql, [before.unwrap_or(i64::MAX), codec::rows(limit + 1)], audit_record).await?;
         let Listing { items, next } = listing::paginate(found, limit, |(id, _)| id.to_string());
         Ok(Listing { items: items.into_iter().map(|(_, record)| record).collect(), next })
+    }
+
+    async fn redact_audit(&self, redaction: &Redaction) -> Result<(), StoreError> {
+        let select = "SELECT id, at, actor, action, subject, address, detail FROM audit WHERE id > ?1 AND at >= ?2 ORDER BY id LIMIT 1000";
+        let update = "UPDATE audit SET subject = ?2, address = ?3, detail = ?4 WHERE id = ?1";
+        let mut after = 0;
+        loop {
+            let found = self.all(select, (int(after), int(redaction.since)), audit_record).await?;
+            let Some((last, _)) = found.last() else { return Ok(()) };
+            after = *last;
+            for (id, record) in found {
+                if let Some(AuditRecord { subject, address, detail, .. }) = redaction.apply(&record) {
+                    self.run(update, (int(id), subject, address, detail)).await?;
+                }
+            }
+        }
     }
 
     async fn delete_audit_before(&self, at: Millis) -> Result<bool, StoreError> {

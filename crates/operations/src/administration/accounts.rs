@@ -123,7 +123,10 @@ impl Operations {
         let account = self.person(user).await?;
         refuse_backend_user(user)?;
         if account.disabled {
-            return Err(Error::new(ErrorCode::Conflict, format!("the account {} is disabled", account.name)));
+            return Err(Error::new(
+                ErrorCode::Conflict,
+                format!("the account {} is disabled", account.shown_name()),
+            ));
         }
         Ok(account)
     }
@@ -132,7 +135,10 @@ impl Operations {
     pub(crate) async fn unrestricted_person(&self, user: UserId) -> Result<UserRecord, Error> {
         let account = self.enabled_person(user).await?;
         if account.restricted {
-            return Err(Error::new(ErrorCode::Conflict, format!("the account {} is a guest", account.name)));
+            return Err(Error::new(
+                ErrorCode::Conflict,
+                format!("the account {} is a guest", account.shown_name()),
+            ));
         }
         Ok(account)
     }

@@ -76,5 +76,5 @@ pub fn ids_in(act: &AuditRecord) -> impl Iterator<Item = &str> {
 /// The bot of a webhook or command has a random user name, so it is called by its display name.
 fn name_of(account: UserRecord) -> String {
     let is_room_bot = is_bot(account.user) && account.disabled && account.name.starts_with(ROOM_BOT_PREFIX);
-    if is_room_bot { account.display_name } else { account.name }
+    if is_room_bot { account.display_name } else { account.shown_name() }
 }

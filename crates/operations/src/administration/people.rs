@@ -50,12 +50,18 @@ impl Operations {
     ) -> Result<Listing<AccountSummary>, Error> {
         self.require_administrator(by).await?;
         let text = text.trim().trim_start_matches('@');
-        let Listing { mut items, next } = if text.contains('@') {
+        let Listing { mut items, mut next } = if text.contains('@') {
             Listing { items: self.store.user_by_email(text).await?.into_iter().collect(), next: None }
         } else {
             self.store.search_users(Among::All, text, cursor, limit).await?
         };
-        items.retain(|account| !is_bot(account.user));
+        // A cursor contains the name of the last account, and a match would reveal how that name begins.
+        while next.is_some() && items.last().is_some_and(UserRecord::is_erased) {
+            let more = self.store.search_users(Among::All, text, next.as_deref(), 1).await?;
+            items.extend(more.items);
+            next = more.next;
+        }
+        items.retain(|account| !is_bot(account.user) && (text.is_empty() || !account.is_erased()));
         Ok(Listing { items: self.summarise_accounts(items).await?, next })
     }
 

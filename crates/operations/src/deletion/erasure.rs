@@ -2,6 +2,8 @@
 //!
 //! An erasure is a [job](crate::jobs) from its first step, so a server finishes it after a crash or a failure. Every step can be repeated.
 
+use std::time::Duration;
+
 use protocol::{ErrorCode, RoomId, UserId};
 use search::index::Forget;
 use serde::Serialize;
@@ -17,6 +19,9 @@ use store::{
 use crate::{
     audit::Action, context::Operations, error::Error, jobs::Job, principal::Principal, progress::Progress,
 };
+
+/// After this time, the connections of a disabled account have closed on all servers.
+const LAST_VISIT_DELAY: Duration = Duration::from_secs(2 * 60);
 
 /// What an erasure has done. `rookery admin` prints it as JSON, so the fields are public names.
 #[derive(Debug, Serialize)]
@@ -117,6 +122,9 @@ impl Operations {
             self.records::<ExternalIdentity>().delete(identity.key()).await?;
         }
         self.erase_name_in_groups(user).await?;
+        // While the account still has its e-mail address.
+        self.erase_traces(&self.store.users(&[user]).await?).await?;
+        self.jobs.enqueue(Job::EraseLastVisit { user }, LAST_VISIT_DELAY).await?;
         self.store.erase_profile(user).await?;
         self.users.profile_changed(user);
         let settings = self.store.notification_settings(user).await?;

@@ -25,6 +25,8 @@ pub(crate) enum Job {
     CheckAllKeys,
     /// Finishes an erasure.
     EraseUser { user: UserId },
+    /// Deletes the last visit of an erased user.
+    EraseLastVisit { user: UserId },
     /// Removes the names of erased users that older versions have left in groups.
     EraseLeftoverNames,
     /// Deletes the documents of a room, if the room is deleted.
@@ -47,6 +49,8 @@ pub(crate) enum Job {
     ListAllBots,
     /// Turns the key checks of earlier releases into jobs.
     ConvertKeyChecks,
+    /// Removes the password hashes, IP addresses and other traces of erased users.
+    EraseAllTraces,
     /// A job of a newer version, which is left to the servers that know it.
     #[serde(other)]
     Unknown,
@@ -83,6 +87,7 @@ impl From<Conversion> for Job {
             Conversion::ErasedNames => Self::EraseLeftoverNames,
             Conversion::DeletedRooms => Self::CleanUpAllRooms,
             Conversion::BotList => Self::ListAllBots,
+            Conversion::ErasedTraces => Self::EraseAllTraces,
             Conversion::KeyChecks => Self::ConvertKeyChecks,
         }
     }

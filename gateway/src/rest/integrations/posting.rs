@@ -41,7 +41,9 @@ impl RestContext {
                 Person::Id(user) => self.store.user(user).await?,
                 Person::Name(name) => self.store.user_by_name(&name).await?,
             };
-            let Some(account) = account else { return Ok::<_, StoreError>(None) };
+            let Some(account) = account.filter(|account| !account.is_erased()) else {
+                return Ok::<_, StoreError>(None);
+            };
             let is_member =
                 self.store.member(room, account.user).await?.is_some_and(|member| member.is_joined());
             Ok(Some((account, is_member)))

@@ -129,7 +129,11 @@ impl RestContext {
         if let Ok(id) = name.text.parse::<UserId>() {
             return Ok((0, vec![id]));
         }
-        let account = self.store.user_by_name(name.text.trim_start_matches('@')).await?;
+        let account = self
+            .store
+            .user_by_name(name.text.trim_start_matches('@'))
+            .await?
+            .filter(|account| !account.is_erased());
         let account =
             self.known_among(caller, Vec::from_iter(account.map(|account| account.user))).await?.pop();
         for (taken, reading) in name.readings() {

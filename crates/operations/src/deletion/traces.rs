@@ -1,0 +1,91 @@
+//! Removes what an erased user has left outside their profile and their messages. Version 0.2.0 kept all of this.
+
+use protocol::{ErrorCode, Millis, RoomId, Seq, UserId};
+use serde_json::Value;
+use store::{
+    accounts::UserRecord, audit::Redaction, backends::BackendId, bots::is_bot, paging::Pager,
+    strangers::rooms_ever_of,
+};
+
+use crate::{context::Operations, error::Error, notices::NOTICES_BOT};
+
+/// Accounts or entries that are read at once.
+const PAGE: usize = 500;
+
+impl Operations {
+    /// Does so for all accounts that earlier releases have erased.
+    pub(crate) async fn erase_all_traces(&self) -> Result<(), Error> {
+        let (mut erased, mut pager) = (Vec::new(), Pager::default());
+        while pager.has_more() {
+            erased.extend(
+                pager
+                    .advance(self.store.all_users(pager.cursor(), PAGE).await?)
+                    .into_iter()
+                    .filter(UserRecord::is_erased),
+            );
+        }
+        if erased.is_empty() { Ok(()) } else { self.erase_traces(&erased).await }
+    }
+
+    /// Closing a user's connections notes a last visit, possibly after the erasure.
+    pub(crate) async fn erase_last_visit(&self, user: UserId) -> Result<(), Error> {
+        if self.store.user(user).await?.is_some_and(|account| account.is_erased()) {
+            self.store.delete_last_seen(user).await?;
+        }
+        Ok(())
+    }
+
+    pub(super) async fn erase_traces(&self, accounts: &[UserRecord]) -> Result<(), Error> {
+        for &UserRecord { user, .. } in accounts {
+            self.store.set_password(user, "").await?;
+            self.store.delete_last_seen(user).await?;
+            for other in self.store.blocked_by(user).await? {
+                self.store.unblock(user, other).await?;
+            }
+        }
+        self.store.redact_audit(&Redaction::of(accounts)).await?;
+        // The others get no mail, and no notice names them.
+        if accounts.iter().any(|account| !is_bot(account.user) && BackendId::of_user(account.user).is_none())
+        {
+            for (hash, user) in self.store.all_mail_links().await? {
+                if accounts.iter().any(|account| account.user == user) {
+                    self.store.take_mail_link(hash).await?;
+                }
+            }
+            self.delete_notices_naming(accounts).await?;
+        }
+        Ok(())
+    }
+
+    async fn delete_notices_naming(&self, accounts: &[UserRecord]) -> Result<(), Error> {
+        let names_one = |body: Value| {
+            accounts
+                .iter()
+                .any(|account| ["by", "to"].iter().any(|field| body["notice"][field] == account.name))
+        };
+        for room in rooms_ever_of(&*self.store, NOTICES_BOT).await? {
+            let mut after = 0;
+            loop {
+                let rows = self.store.rows_after(room, after, Seq::MAX, PAGE).await?;
+                let Some(last) = rows.last() else { break };
+                after = last.seq;
+                for row in rows {
+                    if row.from == NOTICES_BOT
+                        && row.body.and_then(|body| body.parse().ok()).is_some_and(names_one)
+                    {
+                        self.delete_entry(room, row.seq, NOTICES_BOT).await?;
+                    }
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Deletes an entry of a durable room without any check of rights, unless it is gone.
+    pub(crate) async fn delete_entry(&self, room: RoomId, seq: Seq, by: UserId) -> Result<(), Error> {
+        match self.rooms.delete_reported(room, seq, by, Millis::MAX).await {
+            Err(refusal) if refusal.code != ErrorCode::NotFound => Err(refusal.into()),
+            Ok(()) | Err(_) => Ok(()),
+        }
+    }
+}
