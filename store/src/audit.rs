@@ -106,11 +106,20 @@ pub struct AuditQuery {
     pub since: Millis,
     /// Only records before this time.
     pub until: Millis,
+    /// Leaves out who has reported the messages of this user.
+    pub without_reports_of: Option<UserId>,
 }
 
 impl Default for AuditQuery {
     fn default() -> Self {
-        Self { action: String::new(), about: Vec::new(), room: None, since: 0, until: Millis::MAX }
+        Self {
+            action: String::new(),
+            about: Vec::new(),
+            room: None,
+            since: 0,
+            until: Millis::MAX,
+            without_reports_of: None,
+        }
     }
 }
 
@@ -120,6 +129,9 @@ impl AuditQuery {
         (self.since..self.until).contains(&act.at)
             && act.action.starts_with(&self.action)
             && (self.about.is_empty() || self.about.iter().any(|one| mentions(act, one)))
+            && self
+                .without_reports_of
+                .is_none_or(|author| act.action != "message.reported" || act.subject != author.to_string())
             && self.room.is_none_or(|room| mentions(act, &room.to_string()))
     }
 

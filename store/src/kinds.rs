@@ -92,6 +92,7 @@ kinds! {
     CommitGroup = "commit_group", Commit, Permanent;
     CommitSummary = "commit_summary", Commit, Permanent;
     ReportedKeys = "reported_keys", Room, Expiring;
+    ReportedFiles = "reported_files", Nobody, Expiring;
 
     Backend = "backend", Server, Permanent;
     ExternalIdentity = "external_identity", User, Permanent;

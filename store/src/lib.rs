@@ -16,7 +16,7 @@
 //! * [`accounts`], [`emails`]: accounts and sign-ins; confirmed e-mail addresses, and links in mails;
 //! * [`restores`]: the login sessions from before a restore; [`updates`]: finalisation, and conversions of old data;
 //! * [`marks`], [`audit`]: read marks and last-seen times; the audit log;
-//! * [`people`]: status texts, and reports of messages;
+//! * [`people`]: status texts, and reports of messages; [`evidence`]: the files of reports;
 //! * [`unread`]: unread messages, without deleted ones; [`preferences`]: what clients keep for a user;
 //! * [`log_summary`]: what a server keeps of a log to count unread messages without the database;
 //! * [`threads`]: replies beside a room; [`inbox`]: mentions, replies and reactions for a user;
@@ -50,6 +50,7 @@ pub mod encryption;
 mod enum_names;
 pub mod erasure;
 mod error;
+pub mod evidence;
 pub mod feed;
 pub mod files;
 mod fold;

@@ -77,9 +77,22 @@ pub async fn first_report_of(
     room: RoomId,
     seq: Seq,
 ) -> Result<Option<Report>, StoreError> {
+    first_report_to(store, SERVER_REPORTS, room, seq).await
+}
+
+/// The same for any list.
+///
+/// # Errors
+/// When the store fails.
+pub async fn first_report_to(
+    store: &dyn Store,
+    to: RoomId,
+    room: RoomId,
+    seq: Seq,
+) -> Result<Option<Report>, StoreError> {
     // No account has the id 0, so this is the place just before the reports of the message.
     let before = format!("{room}.{seq}.{}", UserId::from_u128(0));
-    let next = store.reports(SERVER_REPORTS, Some(&before), 1).await?.items.pop();
+    let next = store.reports(to, Some(&before), 1).await?.items.pop();
     Ok(next.filter(|report| (report.room, report.seq) == (room, seq)))
 }
 

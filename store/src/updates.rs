@@ -25,12 +25,20 @@ pub enum Conversion {
     KeyChecks,
     /// Removes the password hashes, IP addresses and other traces of erased users.
     ErasedTraces,
+    /// Keeps the files of open reports apart from their messages.
+    ReportedFiles,
 }
 
 impl Conversion {
     /// All conversions.
-    pub const ALL: &[Self] =
-        &[Self::ErasedNames, Self::DeletedRooms, Self::BotList, Self::KeyChecks, Self::ErasedTraces];
+    pub const ALL: &[Self] = &[
+        Self::ErasedNames,
+        Self::DeletedRooms,
+        Self::BotList,
+        Self::KeyChecks,
+        Self::ErasedTraces,
+        Self::ReportedFiles,
+    ];
 
     /// The name in the database. It is a stored format.
     pub const fn name(self) -> &'static str {
@@ -39,6 +47,7 @@ impl Conversion {
             Self::DeletedRooms => "deleted_rooms",
             Self::BotList => "bot_list",
             Self::ErasedTraces => "erased_traces",
+            Self::ReportedFiles => "reported_files",
             Self::KeyChecks => "key_checks",
         }
     }

@@ -120,6 +120,7 @@ test("edits, reactions, threads, pins, deletions, news and the list work as in o
 
 test("a report proves the versions of one message, and a forged one is refused", async () => {
   const { ada, grace, room } = await pair();
+  await ada.rookery.rest.setRole(room, grace.rookery.me, "admin");
   const [seq, other] = [await say(ada, room, "secret insult"), await say(ada, room, "secret aside")];
   ada.rookery.edit(room, seq, "secret apology");
   await reads(grace, room, "secret apology");
@@ -130,12 +131,12 @@ test("a report proves the versions of one message, and a forged one is refused",
   for (const forged of [aside!, { seq, key: aside!.key }, { seq, key: edit.key }, { seq, key: alteredKey }]) {
     await expect(grace.keys.report(room, seq, [forged, edit])).rejects.toMatchObject({ code: "invalid" });
   }
-  expect((await ada.rookery.rest.reports(room)).items).toEqual([]);
+  expect((await grace.rookery.rest.reports(room)).items).toEqual([]);
 
   ada.rookery.edit(room, seq, "secret afterthought");
   await reads(grace, room, "secret afterthought");
   await grace.keys.report(room, seq, versions, "rude");
-  expect((await ada.rookery.rest.reports(room)).items).toMatchObject([
+  expect((await grace.rookery.rest.reports(room)).items).toMatchObject([
     { seq, verified: true, text: "secret apology", earlier_texts: ["secret insult"], reason: "rude", author: { id: ada.rookery.me } },
   ]);
 });

@@ -25,7 +25,7 @@ impl Operations {
             Job::JoinFirstRooms { user, invite, wants_defaults } => {
                 self.admit_to_first_rooms(user, invite, wants_defaults).await
             }
-            Job::AnnounceReport { id } => self.send_report_notices(id).await,
+            Job::AnnounceReport { id, author } => self.send_report_notices(id, author).await,
             Job::CleanUpLinks => {
                 self.delete_old_invite_details().await?;
                 self.delete_reset_links(|link| link.expires_at <= self.clock.now()).await
@@ -33,6 +33,7 @@ impl Operations {
             Job::ListAllBots => self.list_all_bots().await,
             Job::ConvertKeyChecks => Ok(self.jobs.convert_key_checks().await?),
             Job::EraseAllTraces => self.erase_all_traces().await,
+            Job::KeepReportedFiles => self.keep_files_of_all_reports().await,
             Job::Unknown => Ok(()),
         }
     }

@@ -76,8 +76,8 @@ async fn reports_are_closed_in_archived_and_ephemeral_rooms_and_when_the_message
             ["harmless"]
         );
         assert_eq!(open_reports(&server, &boss).await, json!([]));
-        let for_room = server.get(&format!("/v1/rooms/{room}/reports")).by(&ann).send().await.json();
-        assert_eq!(column(&for_room["items"], "/text"), ["harmless"]);
+        let for_room = server.store.reports(room, None, 9).await.unwrap().items;
+        assert_eq!(Vec::from_iter(for_room.iter().map(|report| report.seq)), [seqs[2]]);
     }
 }
 
@@ -96,4 +96,39 @@ async fn a_later_message_with_the_number_of_a_reported_one_is_not_deleted() {
     while next.send_message(&ann, room, "harmless").await < seq {}
     delete(&next, &boss, room, seq).await.expect(204);
     assert_eq!(next.entries_of_kind(&ann, room, "deletion").await, [Value::Null; 0]);
+}
+
+#[tokio::test]
+async fn reports_about_an_administrator_go_to_the_others() {
+    let server = server().await;
+    let (boss, deputy, ann) = (
+        server.administrator("boss").await,
+        server.administrator("deputy").await,
+        server.sign_up("ann").await,
+    );
+    let room = server.create_room(&boss, json!({ "name": "Ovens", "visibility": "public" })).await;
+    let seq = server.send_message(&boss, room, "you weed").await;
+    report(&server, &ann, room, seq).await;
+    server.administer(&deputy, &format!("PUT rooms/{room}/members/{}", deputy.id), json!({})).await;
+    server
+        .put(&format!("/v1/rooms/{room}/members/{}/role", deputy.id))
+        .by(&boss)
+        .json(json!({ "role": "admin" }))
+        .send()
+        .await
+        .expect(204);
+    for path in [format!("/v1/rooms/{room}/reports/{seq}"), format!("/v1/reports/{room}/{seq}")] {
+        server.delete(&path).by(&boss).send().await.expect(204);
+    }
+    delete(&server, &boss, room, seq).await.refused("not_found");
+    for (who, count) in [(&boss, 0), (&deputy, 1)] {
+        assert_eq!(server.notices(who).await.len(), count);
+        for path in [&format!("/v1/rooms/{room}/reports"), "/v1/reports", "/v1/activity?action=message"] {
+            assert_eq!(
+                server.get(path).by(who).send().await.json()["items"].as_array().unwrap().len(),
+                count,
+                "{path}"
+            );
+        }
+    }
 }

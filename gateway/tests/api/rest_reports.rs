@@ -22,10 +22,12 @@ async fn a_report_keeps_what_stood_there_and_says_for_how_long() {
         let owner = server.sign_up(name).await;
         let wish = json!({ "name": "Garden", "visibility": "public", "durability": durability });
         let room = server.create_room(&owner, wish).await;
-        let seq = server.send_message(&owner, room, "hello").await;
-        post(&server, &owner, room, ("edit", seq), json!({ "text": "you weed" })).await;
+        let author = server.sign_up(durability).await;
+        server.join(&author, room).await;
+        let seq = server.send_message(&author, room, "hello").await;
+        post(&server, &author, room, ("edit", seq), json!({ "text": "you weed" })).await;
         report(&server, &owner, room, seq).await.expect(204);
-        post(&server, &owner, room, ("edit", seq), json!({ "text": "hello again" })).await;
+        post(&server, &author, room, ("edit", seq), json!({ "text": "hello again" })).await;
         let end = server.clock.now() + days * DAY;
         let listed = async || {
             let owner = server.sign_in(name).await;
@@ -45,9 +47,10 @@ async fn the_reports_of_one_person_hide_no_others() {
     let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
     let eve = server.sign_up("eve").await;
     let room = server.create_room(&ann, json!({ "name": "Garden", "visibility": "public" })).await;
+    server.join(&bob, room).await;
     let mut seq = 0;
     for count in 1..=60 {
-        seq = server.send_message(&ann, room, "hello").await;
+        seq = server.send_message(&bob, room, "hello").await;
         report(&server, &eve, room, seq).await.expect(if count <= 50 { 204 } else { 409 });
     }
     report(&server, &eve, room, seq - 10).await.expect(204);

@@ -97,10 +97,10 @@ impl AdminService {
         let now = self.clock.now();
         let since = filter.since.map_or(0, |ago| now.saturating_sub(ago));
         let until = filter.until.map_or(u64::MAX, |ago| now.saturating_sub(ago));
-        Ok(AuditQuery { action: filter.action.clone(), about, room: None, since, until })
+        Ok(AuditQuery { action: filter.action.clone(), about, since, until, ..AuditQuery::default() })
     }
 
-    /// The room with this id, or else all with this name, whatever its case and accents. Deleted rooms keep their names.
+    /// The room with this id, or else all with this name, whatever its case and accents. Deleted rooms keep their names until their purge.
     async fn find_rooms(&self, room: &str) -> Result<Vec<RoomRecord>> {
         if let Ok(id) = room.parse()
             && let Some(found) = self.store.room(id).await?

@@ -164,7 +164,11 @@ async fn assert_served_and_continued(release: &str) {
     for show in told["shows"].as_array().unwrap() {
         let (who, path) = (&people[show[0].as_str().unwrap()], show[1].as_str().unwrap());
         let (status, expected) = corrected(release, &show[2], without_expired(path, show[3].clone(), now));
-        let expected = with_corrected_rooms(release, who, expected).await;
+        let mut expected = with_corrected_rooms(release, who, expected).await;
+        // Earlier releases showed the administrators of a room the reports about themselves.
+        if path.starts_with("/v1/rooms/") && path.ends_with("/reports") && status == 200 {
+            expected["items"].as_array_mut().unwrap().retain(|report| report["author"]["name"] != show[0]);
+        }
         assert_answer(who, "GET", path, &Value::Null, &status, &expected).await;
     }
     for file in told["opens"].as_array().into_iter().flatten() {

@@ -1,20 +1,25 @@
 //! Reports of encrypted messages, which carry one key for each version of the message.
 //!
-//! A report keeps the text of these versions. Their files are opened with the keys when an administrator asks, so nothing of the files
-//! outlasts the message.
+//! A report keeps the text of these versions. The descriptors of their files are kept beside it, and so are the files.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use encryption::{api::MessageKey, server::open_reported};
 use protocol::{
-    Entry, ErrorCode, Kind, RoomId, Seq, UserId, encryption::is_sealed, entry::Durability, files::files_of,
+    Entry, ErrorCode, FileId, Kind, RoomId, Seq, UserId,
+    encryption::is_sealed,
+    entry::Durability,
+    files::{MAX_FILES, files_of},
 };
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 use store::{
     documents::{Lifetime, Record, Records},
+    evidence::ReportedFiles,
     kinds,
     log_index::MAX_EDITS,
-    people::{first_report_of, report_lifetime},
+    paging::Pager,
+    people::{SERVER_REPORTS, first_report_of, report_lifetime},
     readable::Readable,
     reader::ReadAs,
 };
@@ -23,6 +28,10 @@ use crate::{context::Operations, error::Error, principal::Principal};
 
 /// Most versions of one message in a report: the message and its edits.
 pub const MAX_VERSIONS: usize = MAX_EDITS + 1;
+/// Most files that are kept for a message: those of its oldest versions.
+const MAX_KEPT_FILES: usize = 100;
+/// Reports that are read at once.
+const PAGE: usize = 200;
 
 /// The versions of a message that a report proves.
 #[derive(Debug)]
@@ -33,7 +42,7 @@ pub struct Evidence {
     keys: BTreeMap<Seq, MessageKey>,
 }
 
-/// The keys of the reported versions of a message that have files.
+/// The keys of the reported versions of a message that have files. Version 0.2.0 knows only these, and opens the log with them.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct ReportedKeys {
     room: RoomId,
@@ -96,37 +105,106 @@ impl Operations {
             Some(ReportedKeys { room, seq, keys, lifetime })
         };
         self.reported_keys().change((room.as_u128(), seq.into()), merged).await?;
-        Ok(())
+        let sealed: Vec<Entry> = evidence
+            .versions
+            .iter()
+            .filter(|version| evidence.keys.contains_key(&version.seq))
+            .cloned()
+            .collect();
+        self.keep_files((room, seq), &sealed, lifetime).await
     }
 
-    /// The decrypted versions with files of a reported message, unless it is deleted.
+    /// The files of a reported message, even if it is deleted.
     ///
     /// # Errors
-    /// `not_found` if the message has no open report.
-    pub async fn reported_versions(
+    /// `not_found` if the message has no open report for the caller.
+    pub async fn reported_files(
         &self,
         by: Principal,
         room: RoomId,
         seq: Seq,
-    ) -> Result<Vec<Entry>, Error> {
+    ) -> Result<Option<ReportedFiles>, Error> {
         self.require_administrator(by).await?;
-        if first_report_of(&*self.store, room, seq).await?.is_none() {
-            return Err(Error::new(ErrorCode::NotFound, "no such report"));
+        self.report_for(by, room, seq)
+            .await?
+            .ok_or_else(|| Error::new(ErrorCode::NotFound, "no such report"))?;
+        // A server of version 0.2.0 may have taken the report.
+        self.keep_files_of_keys(room, seq).await?;
+        let kept = self.records::<ReportedFiles>().get((room.as_u128(), seq.into())).await?;
+        Ok(kept.filter(|kept| self.clock.now() < kept.lifetime.until))
+    }
+
+    /// Keeps the files of the reports that version 0.2.0 has taken.
+    pub(crate) async fn keep_files_of_all_reports(&self) -> Result<(), Error> {
+        let mut pager = Pager::default();
+        while pager.has_more() {
+            for report in pager.advance(self.store.reports(SERVER_REPORTS, pager.cursor(), PAGE).await?) {
+                self.keep_files_of_keys(report.room, report.seq).await?;
+            }
         }
-        let kept = self.reported_keys().get((room.as_u128(), seq.into())).await?;
-        let kept = kept.filter(|kept| self.clock.now() < kept.lifetime.until);
-        let log = Readable::unrestricted(&*self.store, room).await?;
-        let Some((ReportedKeys { keys, .. }, log)) = kept.zip(log) else { return Ok(Vec::new()) };
-        let entries = log.entries(&keys.keys().copied().chain([seq]).collect::<Vec<_>>()).await?;
-        if entries.get(&seq).is_none_or(|message| message.body.is_none()) {
-            return Ok(Vec::new());
+        Ok(())
+    }
+
+    async fn keep_files_of_keys(&self, room: RoomId, seq: Seq) -> Result<(), Error> {
+        let Some(ReportedKeys { keys, lifetime, .. }) =
+            self.reported_keys().get((room.as_u128(), seq.into())).await?
+        else {
+            return Ok(());
+        };
+        let Some(log) = Readable::unrestricted(&*self.store, room).await? else { return Ok(()) };
+        let entries = log.entries(&Vec::from_iter(keys.keys().copied())).await?;
+        let versions: Vec<Entry> =
+            keys.iter().filter_map(|(version, key)| opened(entries.get(version)?, *key)).collect();
+        self.keep_files((room, seq), &versions, Lifetime { from: self.clock.now(), ..lifetime }).await
+    }
+
+    async fn keep_files(
+        &self,
+        (room, seq): (RoomId, Seq),
+        versions: &[Entry],
+        lifetime: Lifetime,
+    ) -> Result<(), Error> {
+        let Some(author) = versions.first().map(|version| version.from) else { return Ok(()) };
+        let merged = |old: Option<ReportedFiles>| {
+            let (known, until) = old.map(|old| (old.files, old.lifetime.until)).unwrap_or_default();
+            let (count, mut seen) = (known.len(), BTreeSet::new());
+            let all = known.into_iter().chain(versions.iter().flat_map(descriptors));
+            let files: Vec<_> = all.filter(|(id, _)| seen.insert(*id)).take(MAX_KEPT_FILES).collect();
+            (files.len() > count || lifetime.until > until).then_some(ReportedFiles {
+                room,
+                seq,
+                author,
+                files,
+                lifetime,
+            })
+        };
+        self.records().change((room.as_u128(), seq.into()), merged).await?;
+        Ok(())
+    }
+
+    /// Forgets the evidence of a room's messages that have no open report any more.
+    pub(crate) async fn forget_unreported_evidence(&self, room: RoomId) -> Result<(), Error> {
+        for ReportedFiles { seq, .. } in self.records().list_all(room.as_u128()).await? {
+            if first_report_of(&*self.store, room, seq).await?.is_none() {
+                self.forget_evidence(room, seq).await?;
+            }
         }
-        Ok(keys.iter().filter_map(|(version, key)| opened(entries.get(version)?, *key)).collect())
+        Ok(())
     }
 
     pub(super) async fn forget_evidence(&self, room: RoomId, seq: Seq) -> Result<(), Error> {
-        self.reported_keys().delete((room.as_u128(), seq.into())).await?;
-        Ok(())
+        let (records, key) = (self.records::<ReportedFiles>(), (room.as_u128(), seq.into()));
+        self.reported_keys().delete(key).await?;
+        let Some(kept) = records.get(key).await? else { return Ok(()) };
+        records.delete(key).await?;
+        let files = self.store.files(&Vec::from_iter(kept.files.iter().map(|(id, _)| *id))).await?;
+        let released: Vec<u128> = files
+            .iter()
+            .flatten()
+            .filter(|file| kept.includes(file))
+            .map(|file| file.file.as_u128())
+            .collect();
+        Ok(self.store.put_file_checks(&released, self.clock.now()).await?)
     }
 
     fn reported_keys(&self) -> Records<'_, ReportedKeys> {
@@ -145,4 +223,14 @@ fn opened(entry: &Entry, key: MessageKey) -> Option<Entry> {
 
 fn has_files(version: &Entry) -> bool {
     version.body.as_ref().is_some_and(|body| !files_of(&version.kind, body).is_empty())
+}
+
+fn descriptors(version: &Entry) -> Vec<(FileId, Value)> {
+    #[derive(Deserialize)]
+    struct Files {
+        files: Vec<Value>,
+    }
+    let found = version.body.as_ref().and_then(|body| body.parse::<Files>().ok());
+    let files = found.into_iter().flat_map(|Files { files }| files).take(MAX_FILES);
+    files.filter_map(|file| Some((FileId::deserialize(&file["id"]).ok()?, file))).collect()
 }

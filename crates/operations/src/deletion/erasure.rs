@@ -141,7 +141,8 @@ impl Operations {
         totals: &mut ErasureTotals,
         progress: &dyn Progress<ErasureReport>,
     ) -> Result<(), Error> {
-        for room in rooms_ever_of(&*self.store, user).await? {
+        let rooms = rooms_ever_of(&*self.store, user).await?;
+        for &room in &rooms {
             totals.rooms += 1;
             match self.erase_in_room(room, user).await {
                 Ok(Erased { erased: 0, already: 0 }) => {}
@@ -157,6 +158,9 @@ impl Operations {
             }
         }
         self.store.erase_reports(user).await?;
+        for room in rooms {
+            self.forget_unreported_evidence(room).await?;
+        }
         // The files go with the messages that show them.
         Ok(self.store.put_file_checks(&[user.as_u128()], self.clock.now()).await?)
     }

@@ -12,6 +12,7 @@ use std::{
 
 use protocol::{FileId, Millis, RoomId, UserId};
 use store::{
+    evidence::is_evidence,
     files::{FileCheck, FileOwner, FileRecord, FileState, UNUSED, is_shown},
     paging::Pager,
 };
@@ -166,7 +167,17 @@ impl FileService {
         if is_used {
             return Ok(Next::Done);
         }
+        if self.is_evidence(&file).await? {
+            // Nothing else asks for a check when a report expires.
+            self.store.put_file_checks(&[file.file.as_u128()], now + UNUSED).await?;
+            return Ok(Next::Done);
+        }
         self.remove(file).await
+    }
+
+    async fn is_evidence(&self, file: &FileRecord) -> Result<bool, FileServiceError> {
+        Ok(matches!(file.state, FileState::Ready(_))
+            && is_evidence(&*self.store, file, self.clock.trusted_now()).await?)
     }
 
     /// Removes an upload or file for its user, unless a message shows it.
@@ -178,7 +189,8 @@ impl FileService {
             if matches!(upload.state, FileState::Ready(_)) && is_shown(&*self.store, &upload).await? {
                 return Err(FileServiceError::InUse);
             }
-            if self.remove(upload).await? == Next::Done {
+            // An error would tell the author of the report. The file goes when the report is closed.
+            if self.is_evidence(&upload).await? || self.remove(upload).await? == Next::Done {
                 return Ok(());
             }
             found = self.file(file).await?;

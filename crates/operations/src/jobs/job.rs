@@ -42,7 +42,11 @@ pub(crate) enum Job {
     /// Makes a new user a member of the rooms of their invitation, and of those for all newcomers.
     JoinFirstRooms { user: UserId, invite: Option<InviteId>, wants_defaults: bool },
     /// Tells the administrators of a report.
-    AnnounceReport { id: RecordId },
+    AnnounceReport {
+        id: RecordId,
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        author: Option<UserId>,
+    },
     /// Deletes what is stored of invitations and reset links that have expired.
     CleanUpLinks,
     /// Adds the bots that earlier releases have created to the list of all bots.
@@ -51,6 +55,8 @@ pub(crate) enum Job {
     ConvertKeyChecks,
     /// Removes the password hashes, IP addresses and other traces of erased users.
     EraseAllTraces,
+    /// Keeps the files of open reports apart from their messages.
+    KeepReportedFiles,
     /// A job of a newer version, which is left to the servers that know it.
     #[serde(other)]
     Unknown,
@@ -88,6 +94,7 @@ impl From<Conversion> for Job {
             Conversion::DeletedRooms => Self::CleanUpAllRooms,
             Conversion::BotList => Self::ListAllBots,
             Conversion::ErasedTraces => Self::EraseAllTraces,
+            Conversion::ReportedFiles => Self::KeepReportedFiles,
             Conversion::KeyChecks => Self::ConvertKeyChecks,
         }
     }

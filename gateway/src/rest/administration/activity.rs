@@ -101,6 +101,7 @@ async fn list(
         room: query.room,
         since: query.since.unwrap_or(0),
         until: query.until.unwrap_or(Millis::MAX),
+        without_reports_of: (!rest.sees_own_reports(caller.user).await?).then_some(caller.user),
     };
     let found = acts.find(&*rest.store, query.cursor.as_deref(), page_size(query.limit)).await?;
     let names = Names::in_records(&*rest.store, &found.items).await?;

@@ -17,7 +17,7 @@ use store::{
     Listing, StoreError,
     members::RoomRecord,
     paging::{Listed, visible_page},
-    people::{Report, SERVER_REPORTS, report_lifetime},
+    people::{Report, SERVER_REPORTS, first_report_to, report_lifetime},
     readable::Readable,
     reader::ReadAs,
 };
@@ -203,12 +203,12 @@ async fn report(
     rest.audit(caller.action(Action::MessageReported, message.from).with_detail(format!("{seq} in {room}")))
         .await;
     if to_server == Added::New {
-        rest.announce_report().await;
+        rest.announce_report(message.from).await;
     }
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// List the reported messages of a room, without those from before what you may read.
+/// List the reported messages of a room, without your own and those from before what you may read.
 #[utoipa::path(get, path = "/v1/rooms/{room}/reports", tag = "reports", operation_id = "list_room_reports",
     params(("room" = String, Path), ReportsQuery), responses((status = 200, body = Items<ReportView>)))]
 async fn of_room(
@@ -221,7 +221,9 @@ async fn of_room(
     if access.room.durability == Durability::Durable {
         let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Member, room).await?;
         return rest
-            .reports(room, query, false, |report| readable.is_some_and(|of| of.contains(report.seq)))
+            .reports(room, query, false, |report| {
+                report.author != caller.user && readable.is_some_and(|of| of.contains(report.seq))
+            })
             .await;
     }
     // The messages of an ephemeral room are not in its log, so only times can be compared.
@@ -229,10 +231,10 @@ async fn of_room(
     let first = store::openings::first_for_member(access.room.history, &openings, access.member.joined_seq);
     let rows = rest.store.rows_after(room, first.saturating_sub(1), first, 1).await?;
     let since = rows.first().map_or(0, |row| row.at);
-    rest.reports(room, query, false, |report| report.at >= since).await
+    rest.reports(room, query, false, |report| report.author != caller.user && report.at >= since).await
 }
 
-/// Close all reports of a message for the administrators of its room.
+/// Close all reports of a message for the administrators of its room. Reports of your own message stay open.
 #[utoipa::path(delete, path = "/v1/rooms/{room}/reports/{seq}", tag = "reports", operation_id = "close_room_reports",
     params(("room" = String, Path), ("seq" = u64, Path)), responses((status = 204)))]
 async fn close_in_room(
@@ -241,11 +243,16 @@ async fn close_in_room(
     Path((room, seq)): Path<(RoomId, Seq)>,
 ) -> Result<StatusCode, Problem> {
     rest.access(room, caller.user).await?.may_administer()?;
-    rest.store.delete_reports(room, room, seq).await?;
+    if first_report_to(&*rest.store, room, room, seq)
+        .await?
+        .is_some_and(|report| report.author != caller.user)
+    {
+        rest.store.delete_reports(room, room, seq).await?;
+    }
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// List the reported messages of all rooms.
+/// List the reported messages of all rooms. Your own are listed only if you are the only administrator.
 #[utoipa::path(get, path = "/v1/reports", tag = "reports", operation_id = "list_server_reports",
     params(ReportsQuery), responses((status = 200, body = Items<ReportView>)))]
 async fn of_server(
@@ -254,7 +261,8 @@ async fn of_server(
     Query(query): Query<ReportsQuery>,
 ) -> Result<Answer<Items<ReportView>>, Problem> {
     let shows_rooms = rest.admin_role(caller.into()).await? == Some(AdminRole::Full);
-    rest.reports(SERVER_REPORTS, query, shows_rooms, |_| true).await
+    let sees_own = rest.sees_own_reports(caller.user).await?;
+    rest.reports(SERVER_REPORTS, query, shows_rooms, |report| sees_own || report.author != caller.user).await
 }
 
 /// Close all reports of a message for the administrators of the server.

@@ -66,7 +66,7 @@ async fn a_key_opens_only_its_own_version_of_its_own_message() {
 }
 
 #[tokio::test]
-async fn the_administrators_of_the_server_open_reported_files_while_the_report_and_the_message_exist() {
+async fn the_administrators_of_the_server_open_reported_files_for_as_long_as_the_report_is_open() {
     let server = server().await;
     let (boss, signed_in) = (server.administrator("boss").await, server.sign_up("bob").await);
     let (mut ann, mut bob) =
@@ -93,6 +93,22 @@ async fn the_administrators_of_the_server_open_reported_files_while_the_report_a
     report(&ann, room, seq, &keys).await.unwrap();
     let deletion = json!({ "kind": "deletion", "target": seq, "body": {} });
     bob.call("POST", &format!("/v1/rooms/{room}/entries"), deletion).await.unwrap();
-    assert_eq!(files(&boss).await.json()["items"], json!([]));
     assert_eq!(listed(&ann, room).await[2], "rude.png, rude.png");
+    let id: protocol::FileId = own["id"].as_str().unwrap().parse().unwrap();
+    server
+        .delete(&format!("/v1/uploads/{id}"))
+        .by(&signed_in)
+        .header("tus-resumable", "1.0.0")
+        .send()
+        .await
+        .expect(204);
+    ann.call("DELETE", &format!("/v1/rooms/{room}"), Value::Null).await.unwrap();
+    server.operations.purge_rooms(operations::Principal::Operator, Some(room)).await.unwrap();
+    server.files.remove_due().await.unwrap();
+    let url = files(&boss).await.json()["items"][0]["url"].take();
+    assert_eq!(server.get(url.as_str().unwrap()).send().await.expect(200).bytes, [0, 1][..]);
+
+    server.delete(&path).by(&boss).send().await.expect(204);
+    server.files.remove_due().await.unwrap();
+    assert_eq!(server.store.files(&[id]).await.unwrap(), [None]);
 }

@@ -11,7 +11,7 @@ use client::{
     rest::HttpMethod,
 };
 use protocol::{Kind, Seq};
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use super::{Pair, TestDevice, stored};
 
@@ -79,8 +79,10 @@ async fn a_long_file_can_be_reported_and_is_refused_once_the_server_has_changed_
 
     let evidence = pair.bob.keys.evidence(pair.room, seq).await.unwrap();
     pair.bob.keys.report(pair.room, seq, "Too long", &evidence).await.unwrap();
+    let role = format!("/v1/rooms/{}/members/{}/role", pair.room, pair.bob.user());
+    pair.ada.rest.call(HttpMethod::PUT, &role, Some(json!({ "role": "admin" }))).await.unwrap();
     let path = format!("/v1/rooms/{}/reports", pair.room);
-    let reports: Value = pair.ada.rest.fetch(HttpMethod::GET, &path, None).await.unwrap();
+    let reports: Value = pair.bob.rest.fetch(HttpMethod::GET, &path, None).await.unwrap();
     assert_eq!(reports["items"][0]["text"], "plan.bin");
 
     let content = files_below(&pair.server.data().join("files/contents")).remove(0);
