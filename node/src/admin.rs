@@ -9,7 +9,8 @@
 //!   output readable;
 //! * `server`: HTTP over a Unix socket, and over TCP for health checks, metrics and the status page in `page.html`;
 //! * `caller`: the client, `rookery admin`; `flame_graph`: draws what `profile` has sampled;
-//! * `copying`: copies one database to another; `backup`: copies the embedded one to a file, and back.
+//! * `copying`: copies one database to another; `backup`: copies the embedded one to a file, and back;
+//! * `restoring`: what follows a restore; `offline`: the parts of a server for commands without one.
 //!
 //! ```text
 //!   rookery admin ──POST /admin, one request──▶ server ──▶ service ──▶ database, rooms, users
@@ -26,8 +27,10 @@ mod flame_graph;
 mod invites;
 mod keys;
 mod nodes;
+mod offline;
 mod profile;
 pub(crate) mod request;
+mod restoring;
 mod samples;
 pub(crate) mod server;
 pub(crate) mod service;

@@ -262,6 +262,11 @@ impl Config {
         Self::merge(file, &variables::read()?)
     }
 
+    /// The same without the environment.
+    pub(crate) fn of_file(file: &Path) -> Result<Self> {
+        Self::merge(Some(file), &Variables::new())
+    }
+
     fn merge(file: Option<&Path>, variables: &Variables) -> Result<Self> {
         let mut chosen = config::Config::builder();
         if let Some(file) = file {

@@ -22,7 +22,7 @@ mod handover;
 use std::{collections::HashSet, hash::Hash};
 
 pub use claim::claim;
-pub(crate) use claim::derive_again;
+pub use claim::derive_again;
 pub use confirm::confirm;
 pub use handover::{HandOver, take_over};
 use protocol::{RoomId, Seq, moderation::PINS};

@@ -12,7 +12,7 @@
 //! * `bots`, with webhooks and commands; [`backends`]: the users, rooms and messages of other products;
 //! * [`file_service`]: uploaded files and pictures;
 //! * `encrypted_rooms`, on top of `key_service`: public keys and MLS commits;
-//! * [`administration`]; [`deletion`]: erasure of users, retention, and deleted rooms;
+//! * [`administration`]; [`deletion`]: erasure of users, retention, and deleted rooms; `revocations`: repeats them after a restore;
 //! * [`jobs`]: the durable queue for background work; `job_runner`: what each job does.
 //!
 //! ```text
@@ -44,6 +44,7 @@ mod notices;
 mod principal;
 mod progress;
 pub mod rate_limits;
+mod revocations;
 mod rights;
 pub mod server;
 pub mod sign_in;
@@ -57,5 +58,6 @@ pub use error::{Error, Factor, FieldError, SecondFactorNeeded};
 pub use notices::NOTICES_BOT;
 pub use principal::{Principal, SignedIn};
 pub use progress::Progress;
+pub use revocations::Revocations;
 pub use rights::{AdminRole, Permissions};
 pub use server::settings::{Allowed, Registration, SecondFactorRule, Settings};

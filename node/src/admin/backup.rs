@@ -14,7 +14,12 @@ use operations::file_service::key_of;
 use serde_json::json;
 use store::sqlite::backup::{self, CopyProgress, UsedContents};
 
-use super::files::{all_contents, copy_contents};
+use super::{
+    files::{all_contents, copy_contents},
+    offline,
+    request::Replaced,
+    restoring::Outcome,
+};
 use crate::{
     config::{Config, FileStore, StoreKind},
     console::{print, warn},
@@ -102,8 +107,14 @@ async fn open_target(folder: &Path) -> Result<FileStorage> {
 
 /// Creates the database from a backup, and copies people's files back. After a failure there is no database, so the command can be
 /// repeated.
-pub(super) async fn restore(config: &Config, file: &Path, files: Option<&Path>) -> Result<()> {
+pub(super) async fn restore(
+    config: &Config,
+    file: &Path,
+    files: Option<&Path>,
+    replaced: &Replaced,
+) -> Result<()> {
     ensure_embedded(config)?;
+    let opened = replaced.open(config).await?;
     if let Some(chosen) = files {
         ensure!(chosen.is_dir(), "there is no folder {}: nothing was restored", chosen.display());
     }
@@ -124,8 +135,13 @@ pub(super) async fn restore(config: &Config, file: &Path, files: Option<&Path>) 
         }
         FileStore::S3 => (None, 0),
     };
-    let made_at = copy.made_at;
+    let (made_at, mut outcome) = (copy.made_at, Outcome { revocations: None, bots: copy.bots.clone() });
     copy.finish()?;
+    if let Some(opened) = opened {
+        let repeated =
+            offline::run(config, false, async |service| replaced.repeat(service, &opened).await).await;
+        outcome = repeated.inspect_err(|_| backup::discard(folder)).context("nothing was restored")?;
+    }
     if missing > 0 {
         warn(&format!(
             "{missing} uploaded files were not restored, and can't be opened. They were looked for in {}. If they are \
@@ -133,10 +149,9 @@ pub(super) async fn restore(config: &Config, file: &Path, files: Option<&Path>) 
             source.display()
         ));
     }
-    print(&json!({
+    outcome.print(json!({
         "restored": file, "folder": std::path::absolute(folder)?, "backed_up_at": made_at,
         "files": files, "missing_files": missing,
-        "next": "repeat the erasures that were made after the backup, before the server starts",
     }))
 }
 

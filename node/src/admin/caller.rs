@@ -3,30 +3,22 @@
 use std::{
     io::{BufRead, IsTerminal, stdin},
     path::Path,
-    time::Duration,
 };
 
-use actors::Actors;
 use anyhow::{Context, Result, bail};
 use bytes::Bytes;
 use http_body_util::{BodyExt, Full};
 use hyper::{Method, Request as HttpRequest, client::conn::http1};
 use hyper_util::rt::TokioIo;
-use telemetry::Tracer;
 use tokio::sync::mpsc;
 
 use super::{
-    backup, copying, flame_graph,
+    backup, copying, flame_graph, offline,
     request::{AdminRequest, Drawing, NewPassword, OutputLine},
+    restoring,
     service::{AdminService, OUTPUT_QUEUE},
 };
-use crate::{
-    clock_check::ClockCheck, config::Config, console::print, context::NodeContext, file_storage,
-    message_search, stores,
-};
-
-/// Time limit for rooms to stop after a command without a server.
-const STOP: Duration = Duration::from_secs(5);
+use crate::{config::Config, console::print, stores};
 
 /// Runs one command and prints its output as JSON lines.
 pub(crate) async fn run(config: &Config, mut request: AdminRequest, offline: bool) -> Result<()> {
@@ -36,8 +28,11 @@ pub(crate) async fn run(config: &Config, mut request: AdminRequest, offline: boo
     match &request {
         AdminRequest::CopyStore { to } => return copying::run(config, to).await,
         AdminRequest::Backup { file, files } => return backup::back_up(config, file, files.as_deref()).await,
-        AdminRequest::Restore { file, files } => {
-            return backup::restore(config, file, files.as_deref()).await;
+        AdminRequest::Restore { file, files, replaced } => {
+            return backup::restore(config, file, files.as_deref(), replaced).await;
+        }
+        AdminRequest::ExpireSessions { replaced } if offline => {
+            return restoring::expire_sessions(config, replaced).await;
         }
         AdminRequest::Profile { drawing: Drawing { from: Some(file), .. }, .. } => {
             let text = std::fs::read(file).with_context(|| format!("can't read {}", file.display()))?;
@@ -51,10 +46,8 @@ pub(crate) async fn run(config: &Config, mut request: AdminRequest, offline: boo
         if !request.may_create_database() {
             stores::ensure_database(config)?;
         }
-        let (service, actors) = offline_service(config, &request).await?;
-        let printed = service.print(request).await;
-        actors.stop(STOP).await;
-        return printed;
+        return offline::run(config, request.changes_index(), async |service| service.print(request).await)
+            .await;
     }
     let socket =
         config.admin_socket().context("admin.socket is \"off\": stop the server and use --offline")?;
@@ -78,24 +71,6 @@ fn ask_password() -> Result<String> {
     let mut line = String::new();
     stdin().lock().read_line(&mut line)?;
     Ok(line.trim_start_matches('\u{feff}').trim_end_matches(['\n', '\r']).to_owned())
-}
-
-async fn offline_service(config: &Config, request: &AdminRequest) -> Result<(AdminService, Actors)> {
-    let node = NodeContext::new(config.clone(), stores::open_or_create(config).await?, Tracer::off());
-    let clock_check = ClockCheck::new(node.store.clone(), node.clock.clone(), &config.cluster).await?;
-    clock_check.check_only().await?;
-    let auth = node.start_auth().await?;
-    let actors = node.start_actors(None).await?;
-    let files = file_storage::start(&node, &auth, &actors.rooms).await?;
-    let search = match request {
-        // Otherwise the search index would keep the words.
-        AdminRequest::EraseUser { .. } | AdminRequest::PurgeRooms { .. } => {
-            message_search::start(&node, &actors.rooms)?
-        }
-        _ => None,
-    };
-    let operations = node.operations(&actors, auth, None, Vec::new(), search.as_ref());
-    Ok((AdminService::new(&node, clock_check, operations, files), actors))
 }
 
 impl AdminService {

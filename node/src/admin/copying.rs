@@ -24,13 +24,16 @@ pub(super) async fn run(from: &Config, to_file: &Path) -> Result<()> {
     let target = Config::load(Some(to_file)).with_context(|| format!("{}", to_file.display()))?;
     let storages = (file_storage::open(from).await?, file_storage::open(&target).await?);
     let mut printer = RoomPrinter(Ok(()));
-    let copied = copy_database(from, &target, &mut printer).await.with_context(|| {
-        format!(
-            "can't copy {} to {} (variables that begin with ROOKERY__ override both configuration files)",
-            describe(from),
-            describe(&target)
-        )
-    })?;
+    let copied = copy_database(from, &target, &mut printer)
+        .await
+        .map_err(|error| target.redaction.error(error))
+        .with_context(|| {
+            format!(
+                "can't copy {} to {} (variables that begin with ROOKERY__ override both configuration files)",
+                describe(from),
+                describe(&target)
+            )
+        })?;
     printer.0?;
     let contents = match &storages {
         (Some(from), Some(to)) => files::copy_contents(from, to).await?,

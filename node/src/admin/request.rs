@@ -270,9 +270,16 @@ pub(crate) enum AdminRequest {
         #[arg(long, value_name = "FOLDER")]
         #[serde(default)]
         files: Option<PathBuf>,
+        #[command(flatten)]
+        #[serde(skip)]
+        replaced: Replaced,
     },
     /// Sign everybody out after a restore of ScyllaDB or Cassandra. Devices keep their encryption keys. Needs --offline.
-    ExpireSessions,
+    ExpireSessions {
+        #[command(flatten)]
+        #[serde(skip)]
+        replaced: Replaced,
+    },
     /// Show the activity log, newest first: sign-ins, changes to rooms and roles, actions of administrators.
     Audit(ActivityFilter),
     /// The same for people: with names of users and rooms, and readable times. Shows, for example, who has deleted a room.
@@ -356,6 +363,11 @@ impl AdminRequest {
         )
     }
 
+    /// Whether the command removes words from the search index.
+    pub(crate) fn changes_index(&self) -> bool {
+        matches!(self, Self::EraseUser { .. } | Self::PurgeRooms { .. })
+    }
+
     /// How to draw a flame graph, if the command draws one.
     pub(crate) fn drawing(&self) -> Option<&Drawing> {
         match self {
@@ -368,6 +380,18 @@ impl AdminRequest {
     pub(crate) fn is_local(&self) -> bool {
         matches!(self, Self::Profile { .. })
     }
+}
+
+/// The database that a restore replaces.
+#[derive(Debug, Clone, Default, Args)]
+pub(crate) struct Replaced {
+    /// Repeat all revocations, erasures and deletions since the backup, and keep the tokens of bots. PATH is the data folder that you have
+    /// moved away, or a configuration file that names the replaced database.
+    #[arg(long, value_name = "PATH")]
+    pub(crate) replaced: Option<PathBuf>,
+    /// Id of a user or room that stays as in the backup, for example because it was deleted by mistake. Can be repeated.
+    #[arg(long, value_name = "ID", requires = "replaced")]
+    pub(crate) except: Vec<RoomId>,
 }
 
 /// What to make of the samples of a profile.

@@ -22,7 +22,7 @@ use tokio::sync::mpsc;
 use super::request::{AdminRequest, OutputLine};
 use crate::{
     clock_check::ClockCheck, cluster_view::ClusterView, context::NodeContext, finalisation::finalise_offline,
-    metrics::Metrics, settings, stores,
+    metrics::Metrics, settings,
 };
 
 /// Output lines queued for the client. When the queue is full, reading from the database waits.
@@ -167,7 +167,7 @@ impl AdminService {
                 bail!("this command opens the database itself: run it with `rookery admin`")
             }
             AdminRequest::Files { limit } => self.files(limit, output).await,
-            AdminRequest::ExpireSessions => self.expire_all_sessions(output).await,
+            AdminRequest::ExpireSessions { .. } => bail!("stop all servers, and use --offline"),
             AdminRequest::CleanFiles => self.clean_files(output).await,
             AdminRequest::Audit(filter) => self.audit(filter, output).await,
             AdminRequest::Activity { room, filter } => self.activity(room.as_deref(), filter, output).await,
@@ -192,15 +192,6 @@ impl AdminService {
             AdminRequest::SupportBundle => self.support_bundle(output).await,
             AdminRequest::Drain { node } => self.drain(node.as_deref(), output).await,
         }
-    }
-
-    async fn expire_all_sessions(&self, output: &OutputSender) -> Result<()> {
-        if self.cluster.is_some() {
-            bail!("stop all servers, and use --offline");
-        }
-        self.node.opened.ensure_unused(&self.node.config).await?;
-        stores::ensure_finalised(&*self.store).await?;
-        send_item(output, json!({ "expired": self.expire_sessions(Operator).await? })).await
     }
 
     async fn list_administrators(&self, output: &OutputSender) -> Result<()> {

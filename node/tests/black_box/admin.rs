@@ -337,7 +337,9 @@ async fn sessions_expire_on_command_only_while_the_server_is_stopped() {
     let ann = server.user("ann").await;
     assert!(server.admin_error(&["expire-sessions"], "").contains("--offline"));
     server.kill();
-    assert_eq!(server.admin(&["--offline", "expire-sessions"], ""), [json!({ "expired": 1 })]);
+    let done = server.admin(&["--offline", "expire-sessions"], "").remove(0);
+    assert_eq!((&done["expired"], &done["bots_needing_tokens"]), (&json!(1), &json!([])));
+    assert!(done["comes_back"].as_str().unwrap().contains("--replaced"));
     server.run();
     assert!(ann.refresh().await.is_err());
     let again = server.rest().sign_in_resuming("ann", PASSWORD, &[ann.session().device]).await.unwrap();

@@ -54,10 +54,15 @@ async fn a_backup_is_restored_and_its_erasures_are_repeated() {
     paste(&folder, list_erasures);
     assert!(paste(&folder, &blocks("Something was deleted by mistake").concat()).contains("kept"));
 
-    server.kill();
-    fs::rename(server.data(), folder.join("before")).unwrap();
-    paste(&folder, &blocks("Restore").concat());
-    server.run();
-    server.rest().sign_in("alice", PASSWORD).await.unwrap();
-    assert!(server.rest().sign_in("bob", PASSWORD).await.is_err());
+    let restore = blocks("Restore").concat();
+    let without_old_data = restore.replace("--replaced data.replaced", "")
+        + &blocks("If the replaced data is unreadable").concat();
+    for (moved, script) in [("data.replaced", restore), ("lost", without_old_data)] {
+        server.kill();
+        fs::rename(server.data(), folder.join(moved)).unwrap();
+        paste(&folder, &script);
+        server.run();
+        server.rest().sign_in("alice", PASSWORD).await.unwrap();
+        assert!(server.rest().sign_in("bob", PASSWORD).await.is_err());
+    }
 }

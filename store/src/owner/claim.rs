@@ -167,11 +167,7 @@ pub(super) async fn recover(
 }
 
 /// Completes the derived tables as a claim does, without claiming the room. `header` is that of the newest bucket.
-pub(crate) async fn derive_again(
-    log: &dyn RoomLog,
-    room: RoomId,
-    header: &BucketHeader,
-) -> Result<(), StoreError> {
+pub async fn derive_again(log: &dyn RoomLog, room: RoomId, header: &BucketHeader) -> Result<(), StoreError> {
     let (_, rows) = log_end(log, room, header).await?;
     put_missing(log, room, header, &rows).await.map(drop)
 }

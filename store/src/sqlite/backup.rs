@@ -18,11 +18,14 @@ use rusqlite::{
 
 use super::{
     DATABASE,
-    codec::{RowExt, SqliteError, int},
-    open_for_reading, schema,
+    codec::{RowExt, SqliteError, int, user_id},
+    open_for_reading,
+    query::ConnectionExt,
+    schema,
 };
 use crate::{
     StoreError,
+    bots::is_bot,
     documents::Record,
     files::{FileRecord, FileState},
     folder::{self, FolderLock},
@@ -97,6 +100,8 @@ pub struct RestoredCopy {
     pub made_at: Option<Millis>,
     /// What has to be in the storage for files.
     pub contents: UsedContents,
+    /// The names of the bots whose tokens the restore ends.
+    pub bots: Vec<String>,
     part: PartialCopy,
     file: PathBuf,
     _lock: FolderLock,
@@ -137,7 +142,26 @@ pub fn restore(
     let copy = part.fill(snapshot, progress)?;
     let made_at = begin_anew(&copy, at).map_err(|error| error.at_open(from))?;
     let contents = used_contents(&copy).map_err(|error| error.at_open(from))?;
-    Ok(RestoredCopy { made_at, contents, part, file, _lock: lock })
+    let bots = bots_with_tokens(&copy).map_err(|error| error.at_open(from))?;
+    Ok(RestoredCopy { made_at, contents, bots, part, file, _lock: lock })
+}
+
+/// Deletes a database that was restored into `folder`, and that no server has used.
+pub fn discard(folder: &Path) {
+    remove_database(&folder.join(DATABASE));
+}
+
+fn remove_database(file: &Path) {
+    for suffix in COMPANIONS {
+        // Most of them don't exist.
+        let _ = fs::remove_file(with_suffix(file, suffix));
+    }
+}
+
+fn bots_with_tokens(db: &Connection) -> Result<Vec<String>, SqliteError> {
+    let sql = "SELECT user, name FROM account WHERE user IN (SELECT user FROM sign_in) ORDER BY name";
+    let accounts = db.all(sql, (), |row| Ok((user_id(row, 0)?, row.value(1)?)))?;
+    Ok(accounts.into_iter().filter(|(user, _)| is_bot(*user)).map(|(_, name)| name).collect())
 }
 
 fn used_contents(db: &Connection) -> Result<UsedContents, SqliteError> {
@@ -328,9 +352,7 @@ impl PartialCopy {
 
 impl Drop for PartialCopy {
     fn drop(&mut self) {
-        for suffix in COMPANIONS {
-            // There is nothing left if it was renamed.
-            let _ = fs::remove_file(with_suffix(&self.path, suffix));
-        }
+        // There is nothing left if it was renamed.
+        remove_database(&self.path);
     }
 }

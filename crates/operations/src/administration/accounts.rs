@@ -2,6 +2,7 @@
 
 use actors::users::SignOutScope;
 use protocol::{CloseCode, ErrorCode, UserId};
+use search::index::Forget;
 use store::{
     accounts::{ProfileChange, UserRecord},
     bots::is_bot,
@@ -99,6 +100,8 @@ impl Operations {
     pub async fn expire_sessions(&self, by: Principal) -> Result<u64, Error> {
         self.require_administrator(by).await?;
         let count = restores::expire_sessions(&*self.store, self.clock.now()).await?;
+        // It has the words of lost messages, under numbers that new messages will get.
+        self.remove_from_index(Forget::All).await?;
         self.try_audit(by.action(Action::SessionAllExpired, count)).await?;
         Ok(count)
     }

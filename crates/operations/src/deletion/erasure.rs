@@ -171,7 +171,7 @@ impl Operations {
         self.remove_from_index(Forget::Author(room, user)).await.map(|()| erased)
     }
 
-    pub(super) async fn remove_from_index(&self, what: Forget) -> Result<(), Error> {
+    pub(crate) async fn remove_from_index(&self, what: Forget) -> Result<(), Error> {
         let Some(indexer) = &self.indexer else { return Ok(()) };
         indexer
             .forget(what)

@@ -41,7 +41,7 @@ pub(crate) struct IdentityOwner {
 }
 
 impl IdentityOwner {
-    fn key_of(issuer: &str, subject: &str) -> (u128, u128) {
+    pub(crate) fn key_of(issuer: &str, subject: &str) -> (u128, u128) {
         // An issuer is a URL, and has no zero byte.
         let hash = blake3::derive_key(
             "rookery 2026-12 identity at a provider",

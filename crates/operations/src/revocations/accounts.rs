@@ -1,0 +1,204 @@
+//! Repeats what was done to accounts and to their credentials.
+
+use std::collections::BTreeMap;
+
+use actors::users::SignOutScope;
+use protocol::{CloseCode, UserId};
+use store::{
+    accounts::{SignIn, UserRecord},
+    backends::ExternalIdentity,
+    bots::is_bot,
+    documents::{DocumentKey, Records},
+    emails::confirmed_email,
+    kinds::{Kind, SLOTS},
+    paging::Pager,
+};
+
+use super::{Comparison, PAGE};
+use crate::{error::Error, principal::Principal::Operator, sign_in::sso::identities::IdentityOwner};
+
+impl Comparison<'_> {
+    pub(super) async fn repeat_for_accounts(&mut self) -> Result<(), Error> {
+        let (mut pager, mut closed) = (Pager::default(), Vec::new());
+        while pager.has_more() {
+            for account in pager.advance(self.restored.store.all_users(pager.cursor(), PAGE).await?) {
+                let later = self.replaced.user(account.user).await?;
+                let Some(later) = later.filter(|_| !self.except.contains(&account.user.as_u128())) else {
+                    continue;
+                };
+                // Also for an erased user, whose erasure must not find the bots that were handed over.
+                self.mirror_bots_of(account.user).await?;
+                if !later.is_erased() {
+                    self.replace_credentials(&account, &later).await?;
+                    self.repeat_sign_outs(account.user).await?;
+                }
+                if later.is_erased() && !account.is_erased() || later.disabled && !account.disabled {
+                    closed.push(later);
+                }
+            }
+        }
+        for later in closed {
+            self.close(&later).await?;
+        }
+        self.void_used_links().await
+    }
+
+    async fn close(&mut self, later: &UserRecord) -> Result<(), Error> {
+        self.count(if later.is_erased() { "erased_users" } else { "disabled_users" });
+        if later.is_erased() {
+            self.restored.erase_user(Operator, later.user, &()).await
+        } else if is_bot(later.user) {
+            // A bot that is switched off keeps its tokens.
+            Ok(self.restored.store.set_disabled(later.user, true).await.map(drop)?)
+        } else {
+            self.restored.disable_account(Operator, later.user).await
+        }
+    }
+
+    async fn replace_credentials(&mut self, account: &UserRecord, later: &UserRecord) -> Result<(), Error> {
+        let (store, user) = (&*self.restored.store, account.user);
+        if account.password_hash != later.password_hash {
+            store.set_password(user, &later.password_hash).await?;
+            self.count("changed_passwords");
+        }
+        if later.restricted && !account.restricted {
+            store.set_restricted(user, true).await?;
+            self.count("guests");
+        }
+        // Whoever has the old address could reset the password.
+        let email = confirmed_email(self.replaced, later).await?;
+        if email != confirmed_email(store, account).await? {
+            store.remove_email(user).await?;
+            if let Some(email) = email {
+                store.confirm_email(user, &email).await?;
+            }
+            self.count("changed_addresses");
+        }
+        if account.protected || later.protected {
+            self.replace_sign_in_methods(user).await?;
+            store.set_protected(user, later.protected).await?;
+        }
+        for other in self.replaced.blocked_by(user).await? {
+            if store.user(other).await?.is_some() {
+                store.block(user, other).await?;
+            }
+        }
+        self.mirror("reset_links", Kind::ResetLink, (user.as_u128() % SLOTS, user.as_u128())).await
+    }
+
+    async fn replace_sign_in_methods(&mut self, user: UserId) -> Result<(), Error> {
+        let id = user.as_u128();
+        for store in [&*self.restored.store, self.replaced] {
+            for ExternalIdentity { issuer, subject, .. } in Records::new(store).list(id).await? {
+                self.mirror("sign_in_methods", Kind::IdentityOwner, IdentityOwner::key_of(&issuer, &subject))
+                    .await?;
+            }
+        }
+        for kind in [Kind::SecondFactors, Kind::ExternalIdentity] {
+            for key in self.keys_in_either(kind, id).await? {
+                self.mirror("sign_in_methods", kind, key).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Revokes the sessions that were revoked, and gives a bot the tokens that it had last.
+    async fn repeat_sign_outs(&mut self, user: UserId) -> Result<(), Error> {
+        let store = &*self.restored.store;
+        let mut later: BTreeMap<_, _> = self
+            .replaced
+            .sign_ins(user)
+            .await?
+            .into_iter()
+            .map(|session| (session.device, session))
+            .collect();
+        for SignIn { device, tokens, .. } in store.sign_ins(user).await? {
+            match later.remove(&device) {
+                Some(token) if is_bot(user) => {
+                    _ = store
+                        .rotate_tokens(
+                            device,
+                            tokens.current,
+                            token.tokens,
+                            token.last_used_at,
+                            token.expires_at,
+                        )
+                        .await?
+                }
+                Some(_) => {}
+                None => {
+                    self.restored
+                        .revoke_sessions(user, SignOutScope::Device(device), CloseCode::SignedOut)
+                        .await?;
+                    self.count("revoked_sessions");
+                }
+            }
+        }
+        if is_bot(user) {
+            for token in later.values() {
+                store.create_sign_in(token).await?;
+            }
+            for kind in [Kind::Bot, Kind::BotToken] {
+                for key in self.keys_in_either(kind, user.as_u128()).await? {
+                    self.mirror("bots", kind, key).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    async fn mirror_bots_of(&mut self, owner: UserId) -> Result<(), Error> {
+        for kind in [Kind::OwnedBot, Kind::DeletedBot] {
+            for key @ (_, bot) in self.keys_in_either(kind, owner.as_u128()).await? {
+                if self.restored.store.user(UserId::from_u128(bot)).await?.is_some() {
+                    self.mirror("bots", kind, key).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// Links in mails and the steps of a sign-in are for one use.
+    async fn void_used_links(&self) -> Result<(), Error> {
+        let (store, mut pager) = (&*self.restored.store, Pager::default());
+        for (hash, _) in store.all_mail_links().await? {
+            if self.replaced.mail_link(hash, 0).await?.is_none() {
+                store.take_mail_link(hash).await?;
+            }
+        }
+        while pager.has_more() {
+            for document in pager.advance(store.all_documents(pager.cursor(), 0).await?) {
+                if document.key.kind == Kind::PendingSignIn.name()
+                    && self.replaced.document(document.key).await?.is_none()
+                {
+                    store.delete_document(document.key).await?;
+                }
+            }
+        }
+        Ok(())
+    }
+
+    /// The keys of a parent's documents in either database.
+    async fn keys_in_either(&self, kind: Kind, parent: u128) -> Result<Vec<(u128, u128)>, Error> {
+        let mut documents = self.restored.store.documents(kind.name(), parent, 0).await?;
+        documents.extend(self.replaced.documents(kind.name(), parent, 0).await?);
+        Ok(documents.into_iter().map(|(id, _)| (parent, id)).collect())
+    }
+
+    /// Makes a permanent document what it is in the replaced database, or deletes it.
+    async fn mirror(
+        &mut self,
+        what: &'static str,
+        kind: Kind,
+        (parent, id): (u128, u128),
+    ) -> Result<(), Error> {
+        let (store, key) = (&*self.restored.store, DocumentKey { kind: kind.name(), parent, id });
+        match (store.document(key).await?, self.replaced.document(key).await?) {
+            (old, new) if old == new => return Ok(()),
+            (old, Some(new)) => store.replace_document(key, old.as_deref(), &new, None).await?,
+            (_, None) => store.delete_document(key).await?,
+        };
+        self.count(what);
+        Ok(())
+    }
+}
