@@ -1,43 +1,4 @@
-# make run          runs a server with its web client on http://127.0.0.1:8080/; optimised with PROFILE=release
-# make demo         runs a server with a sample team in a temporary folder, and prints how to sign in
-# make cluster      runs three servers as a cluster on ports 8081 to 8083, with a database
-# make lint         checks formatting, lints and types
-# make test-fast    lints and unit tests; needs no browser, Java or Prometheus
-# make check        lints, documentation, dependencies, and compatibility with all releases
-# make test         the tests that need only Rust, Node.js, Python, Chromium and Cassandra; of one folder with ONLY=store, of one subject with NAME=webhook
-# make test-services the tests with OpenSearch, an S3 store, ClamAV, Prometheus, libfaketime and OpenAPI generators; also with ONLY and NAME
-# make test-long    the tests that take hours together: the next six targets, simulation-bugs, Firefox, the image, the packages, the READMEs
-# make test-clusters  of these, updates from all releases, failing database nodes, paused servers, the web client with a CQL database
-# make test-random  of these, property tests with a new seed, and randomised tests with many more cases
-# make test-integrations  of these, bots, backends and receivers of webhooks that are killed many times, and the Rust SDK in a new project
-# make test-return  of these, 20,000 people with 60 rooms each return to three servers at once; fewer with PEOPLE=2000
-# make test-encryption  of these, encrypted rooms with 2,000 seeds, 1,000 missed commits and all steps in the browser
-# make test-keycloak  of these, single sign-on with a real Keycloak
-# make test-scylla  the tests of the CQL store and of an encrypted room against ScyllaDB itself; needs Docker
-# make test-update  updates from the previous release and back
-# make chaos        lets servers and their database fail for about 14 minutes, checks what clients saw, and runs the simulation
-# make chaos-smoke  the same in 3 minutes, with the most important faults
-# make chaos-bugs   lets servers with deliberate bugs fail, and expects that the checks find each
-# make image        builds the container image, with docker, podman or buildah
-# make dist         builds what a release offers: archive, Debian package, symbols, list of dependencies, checksums
-# make image-test   builds the image from a release build, and chats through it
-# make package-test installs, updates and removes the packages in a container that boots Debian
-# make install-test installs the server and the SDK from the git URL of this repository, and sends an encrypted message
-# make deploy-check checks the files in deploy/ against their schemas and against the program
-# make deploy-test  installs an image on the cluster of kubectl and uses it there: IMAGE=NAME:TAG
-# make proxy-test   chats through nginx, HAProxy and Caddy with the configurations in deploy/proxy
-# make firefox-test runs the browser tests of the web client in Firefox
-# make readme-test  runs the examples of the READMEs on Node.js 18, 20 and 22, and their commands; needs micromamba
-# make bad-input    sends 10 million broken inputs to two servers, and checks that other users notice nothing
-# make fuzz         tries the decoders of outside bytes with random input that follows their code, a minute each
-# make simulation   simulates a cluster with faults from 1,000 seeds, and checks what clients saw
-# make simulation-bugs  the same, and expects that it finds deliberate bugs
-# make power-loss   cuts the power of a server with SQLite 1,000 times, and looks for what was acknowledged
-# make screenshots  takes the README's picture of the demo
-# make surface      adds new public names to those that must stay (before a release)
-# make bench        runs the benchmarks and writes their tables into docs/benchmarks.md
-# make bench-peers  does the same with other chat servers, which it installs
-# make clean        removes everything that was built
+# `make help` lists the main targets, and CONTRIBUTING.md the others.
 #
 # Missing tools are installed from Debian's archive if the user may do that (root, or sudo without a password), and named
 # otherwise. Rust must be installed with rustup.
@@ -56,12 +17,27 @@ BUILD_PROGRAM := $(if $(filter dev,$(PROFILE)),$(BUILD),cargo build --profile $(
 
 .PHONY: program run demo screenshots cluster image dist test-fast test test-services test-programs test-long test-scylla test-update test-return deploy-check deploy-test proxy-test firefox-test chaos
 .PHONY: chaos-smoke chaos-bugs power-loss bad-input fuzz simulation simulation-bugs lint lint-python check check-sources
-.PHONY: test-clusters test-random test-integrations
+.PHONY: help test-all test-slow test-installation test-clusters test-random test-integrations
 .PHONY: test-encryption test-keycloak image-test package-test install-test readme-test surface bench bench-peers clean
 .PHONY: tools rust node chromium shell-tools firefox prometheus cassandra opensearch keycloak s3 clamd faketime faults strace shellcheck web openapi-tools python-tools
 
 program: rust web
 	$(BUILD_PROGRAM) --bin rookery
+
+help:
+	@echo 'make run          runs a server with its web client on http://127.0.0.1:8080/; optimised with PROFILE=release'
+	@echo 'make demo         runs a server with a sample team in a temporary folder, and prints how to sign in'
+	@echo 'make cluster      runs three servers as a cluster on ports 8081 to 8083, with a database'
+	@echo 'make test         runs the quick tests; all tests of a folder with ONLY=store, or of a subject with NAME=webhook'
+	@echo 'make test-all     runs the quick and the slow tests'
+	@echo 'make lint         checks formatting, lints and types'
+	@echo 'make check        also checks the documentation, the dependencies, and compatibility with all releases'
+	@echo 'make chaos        lets servers and their database fail under load, and checks what clients saw'
+	@echo 'make bench        runs the benchmarks and writes their tables into docs/benchmarks.md'
+	@echo 'make image        builds the container image, with docker, podman or buildah'
+	@echo 'make dist         builds the archive and the Debian package'
+	@echo 'make clean        removes everything that was built'
+	@echo 'CONTRIBUTING.md lists the other targets.'
 
 run: program
 	ROOKERY__STORE__FOLDER="$(DATA)" $(PROGRAMS)/rookery serve
@@ -117,10 +93,13 @@ NAME ?=
 BUILD_TESTS := $(BUILD) --bin rookery-test-runner $(if $(filter-out client-web%,$(ONLY)),,--bin rookery)
 RUN_TESTS := $(BUILT)/rookery-test-runner $(if $(CI),--repeat) $(ONLY:%=--only %) $(NAME:%=--name %)
 
+test: PART := quick
+test-slow: PART := slow
+
 # Other crates need neither the web client nor a browser.
-test: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
+test test-slow test-all: rust cassandra $(if $(filter-out node% gateway% client-web%,$(ONLY)),,web chromium shell-tools python-tools)
 	$(BUILD_TESTS)
-	$(RUN_TESTS)
+	$(RUN_TESTS) $(if $(ONLY)$(NAME),,$(PART:%=--part %))
 
 test-services: rust web cassandra opensearch prometheus s3 clamd faketime openapi-tools
 	$(BUILD_TESTS)
@@ -131,7 +110,7 @@ test-programs: rust web
 
 # A part that fails does not stop the others, and can be repeated alone.
 test-long:
-	$(MAKE) --keep-going test-clusters test-random test-integrations simulation-bugs test-encryption test-keycloak test-return \
+	$(MAKE) --keep-going test-clusters test-random test-installation test-integrations simulation-bugs test-encryption test-keycloak test-return \
 		firefox-test image-test package-test install-test readme-test
 
 test-clusters: rust web chromium cassandra s3 shell-tools
@@ -144,6 +123,9 @@ test-random: rust web
 	cargo test --workspace --locked --no-fail-fast --lib --test api -- --ignored \
 		many_stories a_mebibyte_of_repetitions thousands_of_random_failures
 	PROPTEST_RNG_SEED=$(shell date +%s) cargo test --workspace --locked --no-fail-fast --lib --test protocol
+
+test-installation: rust web cassandra
+	cargo test --workspace --locked --test installation -- --ignored --nocapture
 
 test-integrations: rust web chromium cassandra python-tools
 	$(BUILD_CHAOS)
@@ -163,7 +145,7 @@ test-keycloak: rust web chromium keycloak
 	$(BUILD) --bin rookery
 	cd client-web && ROOKERY_BIN="$(abspath $(BUILT))/rookery" ROOKERY_TEST_KEYCLOAK=1 npm run test:browser -- keycloak
 
-# `make test` runs these tests against Cassandra, behind a proxy with ScyllaDB's rules.
+# `make test-all` runs these tests against Cassandra, behind a proxy with ScyllaDB's rules.
 test-scylla: rust web
 	cargo test --workspace --locked --no-run --test store --test cluster
 	scripts/scylla cargo test --workspace --locked --no-fail-fast --test store --test cluster -- contract::scylla:: _of_scylladb
@@ -318,6 +300,7 @@ node:
 
 chromium:
 	@scripts/need chromium chromium
+	@scripts/need chromium-headless-shell chromium-headless-shell
 
 # For the commands in the README and the manual.
 shell-tools:

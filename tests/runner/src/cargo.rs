@@ -9,7 +9,11 @@ use std::{
 use anyhow::{Context, Result, ensure};
 use serde::Deserialize;
 
-use crate::{Options, libtest, summary::Outcome};
+use crate::{
+    Options, libtest,
+    parts::{self, Part},
+    summary::Outcome,
+};
 
 /// The tests that may be repeated, by their program and a part of their name. They wait for real processes. Simulations, property
 /// tests and those that check a log by themselves are not among them.
@@ -51,6 +55,9 @@ struct Target {
 
 /// Runs the tests of the crate in this folder, or of all.
 pub(crate) fn run(folder: Option<&str>, options: &Options) -> Result<Outcome> {
+    if let Some(part) = options.part {
+        return run_part(part, options);
+    }
     let (programs, examples) = match folder {
         Some(folder) => select(&package_in(Path::new(folder))?),
         None => (words("--workspace --tests"), Some(words("--workspace --doc"))),
@@ -72,16 +79,39 @@ pub(crate) fn run(folder: Option<&str>, options: &Options) -> Result<Outcome> {
     Ok(outcome)
 }
 
+fn run_part(part: Part, options: &Options) -> Result<Outcome> {
+    let is_listed = |target: &Target| parts::PROGRAMS.iter().any(|(name, _)| *name == target.name);
+    let targets = packages()?.into_iter().flat_map(|package| package.targets);
+    let unlisted = targets.filter(|target| target.test && target.kind[0] == "test" && !is_listed(target));
+    let unlisted: Vec<String> = unlisted.map(|target| format!("--test {}", target.name)).collect();
+
+    let mut groups = vec![("--lib --bins".to_owned(), parts::UNIT), (unlisted.join(" "), parts::ALL)];
+    groups.extend(parts::PROGRAMS.iter().map(|(name, quick)| (format!("--test {name}"), *quick)));
+    groups.push(("--doc".to_owned(), parts::NONE));
+    let groups = groups.into_iter().filter_map(|(programs, quick)| Some((programs, quick.of(Some(part))?)));
+
+    let mut outcome = Outcome::default();
+    for (programs, tests) in groups {
+        let (programs, filters) = (words(&format!("--workspace {programs}")), tests.arguments());
+        let output = run_selected(&programs, &filters, options, &mut outcome)?;
+        outcome.failed.extend(tests.unmatched(|name| output.contains(name)));
+    }
+    Ok(outcome)
+}
+
 fn words(text: &str) -> Vec<String> {
     text.split(' ').map(str::to_owned).collect()
 }
 
-fn package_in(folder: &Path) -> Result<Package> {
+fn packages() -> Result<Vec<Package>> {
     let output = Command::new("cargo").args(words("metadata --no-deps --format-version 1")).output()?;
     ensure!(output.status.success(), "{}", String::from_utf8_lossy(&output.stderr));
+    Ok(serde_json::from_slice::<Workspace>(&output.stdout)?.packages)
+}
+
+fn package_in(folder: &Path) -> Result<Package> {
     let manifest = folder.join("Cargo.toml").canonicalize().ok();
-    let mut packages = serde_json::from_slice::<Workspace>(&output.stdout)?.packages.into_iter();
-    let found = packages.find(|package| package.manifest_path.canonicalize().ok() == manifest);
+    let found = packages()?.into_iter().find(|package| package.manifest_path.canonicalize().ok() == manifest);
     let found = found.filter(|package| package.targets.iter().any(|target| target.test));
     found.with_context(|| {
         format!("{} is neither the folder of a crate with tests nor client-web", folder.display())
@@ -130,12 +160,13 @@ fn cargo_test(selection: &[String], arguments: &[String]) -> Command {
     command
 }
 
+/// Adds the results to `outcome`, and returns the output.
 fn run_selected(
     selection: &[String],
     arguments: &[String],
     options: &Options,
     outcome: &mut Outcome,
-) -> Result<()> {
+) -> Result<String> {
     let (has_passed, output) = show_and_keep(cargo_test(selection, arguments))?;
     let programs = libtest::programs(&output);
     ensure!(has_passed || programs.iter().any(libtest::Program::has_failed), "the Rust tests can't be built");
@@ -156,7 +187,7 @@ fn run_selected(
             list.push(format!("{} {test}", program.name));
         }
     }
-    Ok(())
+    Ok(output)
 }
 
 fn is_repeatable(program: &str, test: &str, output: &str) -> bool {

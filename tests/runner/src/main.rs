@@ -1,5 +1,6 @@
 //! What `make test` runs: the tests of Rust and TypeScript, one suite after the other, and then one summary.
 //!
+//! * [`parts`]: which tests are quick;
 //! * [`cargo`]: chooses and runs Rust's tests; [`libtest`] reads their output;
 //! * [`vitest`]: runs the tests of the web client;
 //! * [`summary`]: the results, and how they are shown.
@@ -8,6 +9,7 @@
 
 mod cargo;
 mod libtest;
+mod parts;
 mod summary;
 mod vitest;
 
@@ -16,7 +18,10 @@ use std::{process::ExitCode, time::Instant};
 use anyhow::Result;
 use clap::Parser;
 
-use crate::summary::{Outcome, Summary};
+use crate::{
+    parts::Part,
+    summary::{Outcome, Summary},
+};
 
 /// The folder of the TypeScript tests.
 const WEB: &str = "client-web";
@@ -24,6 +29,9 @@ const WEB: &str = "client-web";
 /// Runs tests from the root of the repository.
 #[derive(Parser)]
 struct Options {
+    /// Only the quick tests, or only the others.
+    #[arg(long, conflicts_with_all = ["only", "name", "target"])]
+    part: Option<Part>,
     /// Only the tests in this folder: that of a crate, or `client-web`.
     #[arg(long)]
     only: Option<String>,
@@ -51,8 +59,13 @@ fn main() -> Result<ExitCode> {
     }
     if only.is_none_or(|folder| folder == WEB) {
         for suite in vitest::SUITES.iter().filter(|suite| suite.target == options.target.as_deref()) {
-            run(suite.name, &|| vitest::run(suite, &options))?;
+            if let Some(files) = suite.quick.of(options.part) {
+                run(suite.name, &|| vitest::run(suite, files, &options))?;
+            }
         }
+    }
+    if options.part == Some(Part::Quick) {
+        println!("\n{}", parts::LEFT_OUT);
     }
     print!("\n{summary}");
     Ok(if summary.has_passed() { ExitCode::SUCCESS } else { ExitCode::FAILURE })

@@ -1,11 +1,19 @@
 //! Runs the tests of the web client and the TypeScript SDK.
 
-use std::{fs, path::PathBuf, process::Command};
+use std::{
+    fs,
+    path::{Path, PathBuf},
+    process::Command,
+};
 
 use anyhow::{Context, Result};
 use serde::Deserialize;
 
-use crate::{Options, WEB, summary::Outcome};
+use crate::{
+    Options, WEB,
+    parts::{self, Selection},
+    summary::Outcome,
+};
 
 /// A script in `client-web/package.json`.
 pub(crate) struct Suite {
@@ -13,21 +21,57 @@ pub(crate) struct Suite {
     script: &'static str,
     /// The target of `make` that runs it, unless that is `test`.
     pub(crate) target: Option<&'static str>,
+    pub(crate) quick: Selection,
     /// Whether it uses real processes or a browser.
     is_repeatable: bool,
 }
 
 pub(crate) const SUITES: [Suite; 4] = [
-    Suite { name: "TypeScript, unit", script: "test", target: None, is_repeatable: false },
-    Suite { name: "TypeScript, integration", script: "test:integration", target: None, is_repeatable: true },
-    Suite { name: "browser", script: "test:browser", target: None, is_repeatable: true },
+    Suite { name: "TypeScript, unit", script: "test", target: None, quick: parts::ALL, is_repeatable: false },
+    Suite {
+        name: "TypeScript, integration",
+        script: "test:integration",
+        target: None,
+        quick: parts::INTEGRATION,
+        is_repeatable: true,
+    },
+    Suite {
+        name: "browser",
+        script: "test:browser",
+        target: None,
+        quick: parts::BROWSER,
+        is_repeatable: true,
+    },
     Suite {
         name: "TypeScript, services",
         script: "test:services",
         target: Some("test-services"),
+        quick: parts::NONE,
         is_repeatable: true,
     },
 ];
+
+impl Suite {
+    /// The filters for these files. Vitest's `--exclude` has no effect on projects, so the files that remain are listed.
+    fn filters(&self, files: Selection) -> Result<Vec<String>> {
+        let excluded = match files {
+            Selection::Only(names) => {
+                return Ok(names.iter().map(|name| format!("/{name}.test.ts")).collect());
+            }
+            Selection::Except([]) => return Ok(Vec::new()),
+            Selection::Except(names) => names,
+        };
+        // The script `test:browser` runs the folder `test/browser`.
+        let folder = Path::new(WEB).join(self.script.replace(':', "/")).canonicalize()?;
+        let mut paths = fs::read_dir(folder)?.map(|entry| Ok(entry?.path())).collect::<Result<Vec<_>>>()?;
+        paths.retain(|path| !excluded.iter().any(|name| is_named(path, name)));
+        Ok(paths.iter().map(|path| path.display().to_string()).collect())
+    }
+}
+
+fn is_named(path: &Path, name: &str) -> bool {
+    path.ends_with(format!("{name}.test.ts"))
+}
 
 /// The output of Vitest's JSON reporter.
 #[derive(Deserialize)]
@@ -63,26 +107,33 @@ impl TestFile {
 }
 
 /// A failed file is repeated as a whole, because its tests may continue where the previous one has ended.
-pub(crate) fn run(suite: &Suite, options: &Options) -> Result<Outcome> {
-    let (has_passed, report) = vitest(suite, options.name.as_deref())?;
+pub(crate) fn run(suite: &Suite, files: Selection, options: &Options) -> Result<Outcome> {
+    let filters = match options.part {
+        Some(_) => suite.filters(files)?,
+        None => Vec::from_iter(options.name.clone()),
+    };
+    let (has_passed, report) = vitest(suite, &filters)?;
     let mut outcome =
         Outcome { passed: report.num_passed_tests, skipped: report.num_pending_tests, ..Outcome::default() };
+    outcome.failed =
+        files.unmatched(|name| report.test_results.iter().any(|file| is_named(&file.name, name)));
     let failed: Vec<&TestFile> = report.test_results.iter().filter(|file| file.status == "failed").collect();
     if !has_passed && failed.is_empty() {
         outcome.failed.push(format!("{}: an error outside of the tests", suite.name));
     }
     for file in failed {
-        let is_flaky = options.repeat && suite.is_repeatable && vitest(suite, file.name.to_str())?.0;
+        let is_flaky =
+            options.repeat && suite.is_repeatable && vitest(suite, &[file.name.display().to_string()])?.0;
         if is_flaky { &mut outcome.flaky } else { &mut outcome.failed }.extend(file.failures());
     }
     Ok(outcome)
 }
 
-/// Runs the files with this text in their paths. Returns whether all has passed, and the results.
-fn vitest(suite: &Suite, filter: Option<&str>) -> Result<(bool, Report)> {
+/// Runs the files with one of these texts in their paths. Returns whether all has passed, and the results.
+fn vitest(suite: &Suite, filters: &[String]) -> Result<(bool, Report)> {
     let file = tempfile::NamedTempFile::new()?;
     let mut npm = Command::new("npm");
-    npm.current_dir(WEB).args(["run", suite.script, "--"]).args(filter);
+    npm.current_dir(WEB).args(["run", suite.script, "--"]).args(filters);
     npm.args(["--passWithNoTests", "--reporter=default", "--reporter=json", "--outputFile.json"])
         .arg(file.path());
     let status = npm.status().context("can't start npm")?;
