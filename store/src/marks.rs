@@ -54,6 +54,9 @@ pub trait Marks: Send + Sync {
     /// than a day ahead.
     async fn put_last_seen(&self, user: UserId, at: Millis) -> Result<(), StoreError>;
 
+    /// Forgets what a user has read in a room, and which of its threads they follow. What follows from the log may be derived again.
+    async fn delete_marks(&self, user: UserId, room: RoomId) -> Result<(), StoreError>;
+
     /// Forgets when a user was last seen.
     async fn delete_last_seen(&self, user: UserId) -> Result<(), StoreError>;
 

@@ -195,6 +195,13 @@ impl Marks for MemoryStore {
         Ok(())
     }
 
+    async fn delete_marks(&self, user: UserId, room: RoomId) -> Result<(), StoreError> {
+        let mut state = self.state();
+        state.read.remove(&(user, room));
+        state.threads.retain(|(of, within, _), _| (*of, *within) != (user, room));
+        Ok(())
+    }
+
     async fn delete_last_seen(&self, user: UserId) -> Result<(), StoreError> {
         self.state().seen.remove(&user);
         Ok(())

@@ -259,6 +259,7 @@ macro_rules! suite {
                 the_users_of_backends_are_listed_and_counted,
             }
             traces {
+                only_the_erased_user_loses_read_marks_and_threads,
                 only_the_erased_user_loses_addresses_names_and_the_last_visit,
             }
             updates {

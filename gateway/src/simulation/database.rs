@@ -450,6 +450,7 @@ pass_on! { Emails:
 }
 
 pass_on! { Marks:
+    fn delete_marks(user: UserId, room: RoomId) -> ();
     fn delete_last_seen(user: UserId) -> ();
     fn put_read_mark(user: UserId, room: RoomId, seq: Seq) -> Seq;
     fn read_marks(user: UserId, rooms: &[RoomId]) -> Vec<Seq>;

@@ -12,11 +12,12 @@ use super::{
     write_each,
 };
 use crate::{
-    Audit, Listing, Marks, StoreError,
+    Audit, Listing, Marks, StoreError, Threads,
     audit::{AuditRecord, Redaction},
     listing,
     marks::{AuthorMark, MAX_MENTIONS, ReadMark, WRONG_CLOCK},
     paging::Pager,
+    threads::MAX_FOLLOWED,
 };
 
 const DAY: Millis = 24 * 60 * 60 * 1000;
@@ -75,9 +76,12 @@ impl Marks for ScyllaStore {
         let (core, mut marks) = (&self.core, Vec::with_capacity(rooms.len()));
         for rooms in rooms.chunks(MAX_LISTED) {
             let ids: Vec<_> = rooms.iter().map(|room| room.to_bytes()).collect();
-            let found: Vec<(RoomId, Seq)> =
+            // A row that a restore has inserted outlasts the deletion of its mark.
+            let found: Vec<(RoomId, Option<Seq>)> =
                 core.rows(&core.statements.read_marks, (user.to_bytes(), &ids)).await?;
-            let mark = |id: &RoomId| found.iter().find(|(room, _)| room == id).map_or(0, |(_, seq)| *seq);
+            let mark = |id: &RoomId| {
+                found.iter().find(|(room, _)| room == id).and_then(|(_, seq)| *seq).unwrap_or(0)
+            };
             marks.extend(rooms.iter().map(mark));
         }
         Ok(marks)
@@ -108,6 +112,27 @@ impl Marks for ScyllaStore {
         }
         // The time is its own timestamp, unless a clock that was ahead has used a higher one.
         core.upsert(&core.statements.put_last_seen, (at.max(written + 1), at, user.to_bytes())).await
+    }
+
+    /// Each value is deleted with its own timestamp, so that later marks of an account that is enabled again still count.
+    async fn delete_marks(&self, user: UserId, room: RoomId) -> Result<(), StoreError> {
+        let core = &self.core;
+        for seq in self.read_marks(user, &[room]).await? {
+            core.upsert(
+                &core.statements.put_read_mark,
+                (int(seq), None::<i64>, user.to_bytes(), room.to_bytes()),
+            )
+            .await?;
+        }
+        loop {
+            let mut threads = self.threads_in(user, room).await?;
+            threads.retain(|thread| thread.following.is_some() || thread.read > 0);
+            let has_more = threads.len() == MAX_FOLLOWED;
+            write_each(threads, |thread| core.delete_followed_thread(user, thread)).await?;
+            if !has_more {
+                return Ok(());
+            }
+        }
     }
 
     async fn delete_last_seen(&self, user: UserId) -> Result<(), StoreError> {

@@ -49,7 +49,8 @@ impl Core {
         for reply in replies {
             followers.extend(reply.mentioned.iter().map(|user| ((reply.root, *user), position(reply.at))));
         }
-        let follow = |((root, user), timestamp)| self.set_following(user, (room, root), true, timestamp);
+        let follow =
+            |((root, user), timestamp)| self.set_following(user, (room, root), Some(true), timestamp);
         write_each(Vec::from_iter(followers), follow).await
     }
 
@@ -85,11 +86,29 @@ impl Core {
         self.upsert(&self.statements.put_thread_mark, values).await
     }
 
+    pub(super) async fn delete_followed_thread(
+        &self,
+        user: UserId,
+        thread: FollowedThread,
+    ) -> Result<(), StoreError> {
+        let FollowedThread { room, root, read, .. } = thread;
+        let written = self.following_written(user, (room, root)).await?;
+        self.set_following(user, (room, root), None, written).await?;
+        let values = (int(read), None::<i64>, user.to_bytes(), room.to_bytes(), int(root));
+        self.upsert(&self.statements.put_thread_mark, values).await
+    }
+
+    async fn following_written(&self, user: UserId, (room, root): (RoomId, Seq)) -> Result<i64, StoreError> {
+        let key = (user.to_bytes(), room.to_bytes(), int(root));
+        let written: Option<(Option<i64>,)> = self.first(&self.statements.following_written, key).await?;
+        Ok(written.and_then(|(written,)| written).unwrap_or(BY_TAKING_PART))
+    }
+
     async fn set_following(
         &self,
         user: UserId,
         (room, root): (RoomId, Seq),
-        following: bool,
+        following: Option<bool>,
         timestamp: i64,
     ) -> Result<(), StoreError> {
         let (user, room, root) = (user.to_bytes(), room.to_bytes(), int(root));
@@ -133,10 +152,8 @@ impl Threads for ScyllaStore {
     ) -> Result<(), StoreError> {
         let core = &self.core;
         // A choice replaces the one before, also if that was made while a clock was ahead.
-        let key = (user.to_bytes(), room.to_bytes(), int(root));
-        let written: Option<(Option<i64>,)> = core.first(&core.statements.following_written, key).await?;
-        let before = written.and_then(|(written,)| written).unwrap_or(BY_TAKING_PART);
-        core.set_following(user, (room, root), following, position(at).max(before + 1)).await
+        let before = core.following_written(user, (room, root)).await?;
+        core.set_following(user, (room, root), Some(following), position(at).max(before + 1)).await
     }
 
     async fn thread_followers(&self, room: RoomId, root: Seq) -> Result<Vec<UserId>, StoreError> {

@@ -79,6 +79,16 @@ impl Marks for SqliteStore {
         self.run(sql, (user.to_bytes(), int(at), int(crate::marks::WRONG_CLOCK))).await
     }
 
+    async fn delete_marks(&self, user: UserId, room: RoomId) -> Result<(), StoreError> {
+        let key = [user.to_bytes(), room.to_bytes()];
+        self.write(move |db| {
+            db.run("DELETE FROM read_mark WHERE user = ?1 AND room = ?2", key)?;
+            db.run("DELETE FROM thread_view WHERE user = ?1 AND room = ?2", key)?;
+            Ok(())
+        })
+        .await
+    }
+
     async fn delete_last_seen(&self, user: UserId) -> Result<(), StoreError> {
         self.run("DELETE FROM last_seen WHERE user = ?1", [user.to_bytes()]).await
     }

@@ -9,7 +9,7 @@ use rookery_store::{
     audit::{AuditRecord, Redaction},
 };
 
-use crate::support::{ALICE, BOB, account};
+use crate::support::{ALICE, BOB, ROOM, account};
 
 pub(super) async fn only_the_erased_user_loses_addresses_names_and_the_last_visit(store: Arc<dyn Store>) {
     let alice = UserRecord { email: Some("a@example.org".into()), created_at: 0, ..account(ALICE, "alice") };
@@ -43,4 +43,23 @@ pub(super) async fn only_the_erased_user_loses_addresses_names_and_the_last_visi
     }
     store.delete_last_seen(ALICE).await.unwrap();
     assert_eq!(store.last_seen(&[ALICE, BOB]).await, Ok(vec![None, Some(7)]));
+}
+
+pub(super) async fn only_the_erased_user_loses_read_marks_and_threads(store: Arc<dyn Store>) {
+    for user in [ALICE, BOB] {
+        store.put_read_mark(user, ROOM, 7).await.unwrap();
+        store.follow_thread(user, ROOM, 3, true, 1_000).await.unwrap();
+        store.put_thread_mark(user, ROOM, 3, 5).await.unwrap();
+    }
+    store.delete_marks(ALICE, ROOM).await.unwrap();
+    for (user, mark, threads) in [(ALICE, 0, 0), (BOB, 7, 1)] {
+        assert_eq!(store.read_marks(user, &[ROOM]).await, Ok(vec![mark]));
+        assert_eq!(store.threads_in(user, ROOM).await.unwrap().len(), threads);
+    }
+    assert_eq!(store.thread_followers(ROOM, 3).await, Ok(vec![BOB]));
+
+    store.put_read_mark(ALICE, ROOM, 8).await.unwrap();
+    store.put_thread_mark(ALICE, ROOM, 3, 8).await.unwrap();
+    assert_eq!(store.read_marks(ALICE, &[ROOM]).await, Ok(vec![8]));
+    assert_eq!(store.thread_of(ALICE, ROOM, 3).await.unwrap().read, 8);
 }

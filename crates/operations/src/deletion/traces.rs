@@ -39,6 +39,9 @@ impl Operations {
         for &UserRecord { user, .. } in accounts {
             self.store.set_password(user, "").await?;
             self.store.delete_last_seen(user).await?;
+            for room in rooms_ever_of(&*self.store, user).await? {
+                self.store.delete_marks(user, room).await?;
+            }
             for other in self.store.blocked_by(user).await? {
                 self.store.unblock(user, other).await?;
             }

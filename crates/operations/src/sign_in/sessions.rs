@@ -256,6 +256,9 @@ impl Operations {
     /// Attempts that were refused unchecked are left out, because there may be thousands.
     async fn audit_refused_sign_in(&self, address: IpAddr, subject: &str, refusal: &Refusal) {
         if matches!(refusal.code, ErrorCode::Unauthenticated | ErrorCode::Disabled) {
+            let is_erased =
+                matches!(self.store.user_by_name(subject).await, Ok(Some(account)) if account.is_erased());
+            let subject = if is_erased { "?" } else { subject };
             let entry = Principal::Anonymous(address).action(Action::SessionRefused, subject);
             self.audit(entry.with_detail(format!("{:?}", refusal.code))).await;
         }
