@@ -83,6 +83,10 @@ fn merge(db: &Connection, is_running: bool) -> rusqlite::Result<bool> {
     if db.total_changes() - before >= 2 {
         return Ok(true);
     }
+    // Until a checkpoint, the file and the write-ahead log have the old pages. If a search prevents it, the next step tries again.
+    if db.query_row("PRAGMA wal_checkpoint(TRUNCATE)", [], |row| row.get("busy"))? {
+        return Ok(true);
+    }
     // What was deleted meanwhile has set it to another value.
     db.execute(
         "UPDATE about SET value = ?1 WHERE key = 'removed' AND value = ?2",

@@ -43,22 +43,16 @@ async fn words_of_removed_messages_leave_the_file() {
     let mut deletion = suite::update(room, 1, 1001..=1001, |_| "later".to_owned());
     deletion.deleted = vec![500];
     index.update(vec![deletion]).await.unwrap();
-    // While it is open, SQLite may keep old pages in its write-ahead log.
     index.close();
     drop(index);
-    let has_secret = || {
-        let index = EmbeddedIndex::open(folder.path(), 0).unwrap();
-        index.close();
-        drop(index);
-        let bytes = fs::read(folder.path().join(FILE)).unwrap();
-        bytes.windows(11).any(|part| part == b"xyzzysecret")
-    };
     let index = EmbeddedIndex::open(folder.path(), 0).unwrap();
     let begun = std::time::Instant::now();
     while !index.is_compact().await.unwrap() {
         assert!(begun.elapsed().as_secs() < 60, "the compaction does not end");
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
-    drop(index);
-    assert!(!has_secret());
+    for file in fs::read_dir(folder.path()).unwrap() {
+        let path = file.unwrap().path();
+        assert!(!fs::read(&path).unwrap().windows(11).any(|part| part == b"xyzzysecret"), "{path:?}");
+    }
 }
