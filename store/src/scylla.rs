@@ -68,7 +68,7 @@ use std::{
         Arc,
         atomic::{AtomicBool, AtomicU64, Ordering::Relaxed},
     },
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use futures_util::{StreamExt, TryStreamExt, stream};
@@ -102,13 +102,18 @@ use self::{
     statements::Statements,
 };
 pub use self::{
-    lease::{LEASE_DURATION, LeaseMark},
+    lease::LeaseMark,
     options::{Credentials, MigrationOptions, Replication, ScyllaOptions, TlsOptions},
     risks::Risk,
     schema::{MigrationReport, VERSION as SCHEMA_VERSION},
     updates::{OldServer, PendingUpdate, UpdateDecision, UpdateOutcome},
 };
 use crate::{StoreError, metrics::StoreMetrics};
+
+/// How long a keyspace stays reserved for a cluster that does not renew its lease.
+pub const LEASE_DURATION: Duration = Duration::from_secs(60);
+/// The lease's row in `schema_lock`. Row 0 is the lock for migrations.
+const LEASE_SLOT: i32 = 1;
 
 /// Most concurrent requests of a call that needs several.
 const FAN_OUT: usize = 32;

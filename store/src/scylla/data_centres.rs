@@ -22,7 +22,7 @@ use scylla::{
 };
 
 use super::{
-    Replication, ScyllaOptions, errors, lease, response,
+    LEASE_DURATION, LEASE_SLOT, Replication, ScyllaOptions, errors, response,
     session::{Profiles, has_table, read_first},
 };
 use crate::StoreError;
@@ -177,7 +177,7 @@ impl Placement {
     ) -> Result<(), StoreError> {
         for data_centre in &self.data_centres {
             let query =
-                format!("SELECT holder FROM {}.schema_lock WHERE slot = {}", options.keyspace, lease::SLOT);
+                format!("SELECT holder FROM {}.schema_lock WHERE slot = {}", options.keyspace, LEASE_SLOT);
             let mut query = Statement::new(query);
             query.set_execution_profile_handle(Some(Profiles::new(options, Some(data_centre)).read));
             if read_first::<Row>(session, query, ()).await?.is_some() {
@@ -185,7 +185,7 @@ impl Placement {
                     "servers use keyspace {}, and would go on with another home data centre. Stop all of them, wait \
                      {} s and try again",
                     options.keyspace,
-                    lease::LEASE_DURATION.as_secs()
+                    LEASE_DURATION.as_secs()
                 )));
             }
         }

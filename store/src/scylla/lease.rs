@@ -9,14 +9,11 @@
 
 use std::time::Duration;
 
-use super::{ScyllaStore, errors, response, schema::VERSION, updates::UpdateDecision};
+use super::{
+    LEASE_DURATION, LEASE_SLOT, ScyllaStore, errors, response, schema::VERSION, updates::UpdateDecision,
+};
 use crate::{StoreError, Updates};
 
-/// How long a keyspace stays reserved for a cluster that does not renew its lease.
-pub const LEASE_DURATION: Duration = Duration::from_secs(60);
-
-/// The row of the lease. Row 0 is the lock for migrations.
-pub(super) const SLOT: i32 = 1;
 /// The row of the alias.
 const ALIAS_SLOT: i32 = 2;
 
@@ -57,7 +54,7 @@ impl ScyllaStore {
         self.count_old_renewal().await?;
         // The last attempt is for servers that start at the same time: another one may have written the mark meanwhile.
         let is_held = self.renew_lease(own, also).await?
-            || self.create_mark(SLOT, own.mark).await?
+            || self.create_mark(LEASE_SLOT, own.mark).await?
             || self.renew_lease(own, None).await?;
         if is_held && let Some(alias) = own.alias {
             self.write_alias(alias).await?;
@@ -84,7 +81,7 @@ impl ScyllaStore {
         let mut first_seen = None;
         loop {
             let lease: Option<(Option<i64>, Option<i32>)> =
-                self.core.first(&self.core.statements.lease_seconds, (SLOT,)).await?;
+                self.core.first(&self.core.statements.lease_seconds, (LEASE_SLOT,)).await?;
             let Some((written, _)) = lease.filter(|(_, left)| *left > Some(seconds() / 2)) else {
                 return Ok(false);
             };
@@ -101,7 +98,7 @@ impl ScyllaStore {
             return Ok(());
         }
         let lease: Option<(Option<i64>, Option<i64>, Option<i32>)> =
-            self.core.first(&self.core.statements.lease_written, (SLOT,)).await?;
+            self.core.first(&self.core.statements.lease_written, (LEASE_SLOT,)).await?;
         if lease.is_some_and(|(holder_at, version_at, version)| {
             holder_at != version_at || version < Some(VERSION.cast_signed())
         }) {
@@ -118,7 +115,7 @@ impl ScyllaStore {
         let kept = own.all().map(|held| (held, held));
         let replaced = also.into_iter().flat_map(LeaseMark::all).map(|held| (own.mark, held));
         for (mark, held) in kept.chain(replaced).collect::<Vec<_>>() {
-            if self.replace_mark(SLOT, mark, held).await? {
+            if self.replace_mark(LEASE_SLOT, mark, held).await? {
                 return Ok(true);
             }
         }
