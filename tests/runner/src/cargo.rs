@@ -23,6 +23,7 @@ const REPEATABLE: &[(&str, &str)] = &[
     ("cassandra", ""),
     ("files", "s3"),
     ("files", "scanner::"),
+    ("installation", ""),
     ("message_index", "opensearch"),
     ("store", "formats::cql::"),
     ("store", "scylla_answers::"),
@@ -30,7 +31,7 @@ const REPEATABLE: &[(&str, &str)] = &[
     ("store", "scylla_faults::risks::"),
     ("store", "scylla_faults::schema::"),
 ];
-/// What the delivery checker prints when a rule is broken.
+/// What the delivery checker and the installation test print when a rule is broken.
 const VIOLATIONS: &str = " violations";
 
 #[derive(Deserialize)]

@@ -1,0 +1,39 @@
+//! Every table of both databases and every kind of document has to be filled at some time, so that no feature escapes the test.
+
+use std::collections::BTreeMap;
+
+use store::kinds::Kind;
+
+use crate::storage::{Dump, Engine};
+
+/// What the test can't fill.
+const EXCEPTIONS: &[&str] = &[
+    // Only an earlier release writes it.
+    "document key_check",
+    // Servers fetch pictures only from public IP addresses, and tests stay on loopback.
+    "document preview_picture",
+    // It has rows only during a migration and while a cluster runs.
+    "Cql table schema_lock",
+];
+
+/// Whether each table and kind was ever filled.
+#[derive(Default)]
+pub(crate) struct Coverage(BTreeMap<String, bool>);
+
+impl Coverage {
+    pub(crate) fn note(&mut self, engine: Engine, dump: &Dump) {
+        for (table, rows) in dump {
+            *self.0.entry(format!("{engine:?} table {table}")).or_default() |= !rows.is_empty();
+        }
+        for kind in Kind::ALL.iter().map(|kind| kind.name()) {
+            let is_filled = dump["document"].iter().any(|row| row.get("kind") == kind);
+            *self.0.entry(format!("document {kind}")).or_default() |= is_filled;
+        }
+    }
+
+    pub(crate) fn gaps(&self) -> Vec<String> {
+        let empty =
+            self.0.iter().filter(|(name, is_filled)| !**is_filled && !EXCEPTIONS.contains(&name.as_str()));
+        empty.map(|(name, _)| format!("{name} was never filled: use its feature in features.rs")).collect()
+    }
+}

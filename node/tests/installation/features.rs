@@ -1,0 +1,194 @@
+//! Uses every feature that stores something. Each function also says how users see the result: it watches
+//! [views](crate::views), or adds [probes](crate::probes) to the model's invariants.
+//!
+//! What the server stores in the background needs a probe, because the test waits for all probes before it records the views.
+
+use std::collections::BTreeMap;
+
+use protocol::Encoding;
+use serde_json::json;
+
+use crate::{
+    accounts::{BOT, CUSTOMER, Login, SHOP, USERS},
+    encrypted,
+    installation::{ANONYMOUS, Call, Installation, text},
+    probes::Probe,
+    receivers::FEED,
+    support::{PASSWORD, programs::create_key, sign_in::add_totp, socket, uploads},
+};
+
+/// A GIF with one pixel.
+const PICTURE: &[u8] = b"GIF89a\x01\0\x01\0\x80\0\0colour\x2c\0\0\0\0\x01\0\x01\0\0\x02\x02\x44\x01\0\x3b";
+/// A valid P-256 public key.
+const PUSH_KEY: &str =
+    "BCVxsr7N_eNgVRqvHtD0zTZsEc6-VV-JvLexhqUzORcxaOzi6-AYWXvTBHm4bjyPjs7Vd8pZGH6SRpkNtoIAiw4";
+
+pub(crate) async fn use_all(site: &mut Installation) {
+    accounts_and_rooms(site).await;
+    backend(site).await;
+    personal_data(site, "ann").await;
+    site.watch("ann", "/v1/me", &["/preferences", "/blocks", "/email", "/notifications"]);
+    messages(site).await;
+    integrations(site).await;
+    encrypted::use_keys(site).await;
+    unfinished_sign_ins(site).await;
+    administration(site).await;
+}
+
+async fn accounts_and_rooms(site: &mut Installation) {
+    for name in ["olga", "ann", "gus", "mia", "pest"] {
+        site.register(name, json!({})).await;
+    }
+    site.admit("sue", Login::Provider).await;
+    let recovery_code = add_totp(&site.sessions["mia"]).await;
+    site.model.logins.insert("mia".to_owned(), Login::SecondFactor { recovery_code });
+    let members = ["olga", "gus", "sue", "mia"];
+    site.rooms.square = site.create_room("ann", "Square", &members).await;
+    site.rooms.lobby = site.create_room("ann", "Lobby", &members).await;
+    site.admin("appoint olga");
+    site.admin("make-guest gus");
+    let rooms = site.rooms.clone();
+    let bot = site.create_bot("ann", BOT, &rooms.square).await;
+    site.ask("ann", &format!("PUT /v1/bots/{bot}/rooms/{}", rooms.lobby)).await;
+    for name in USERS {
+        site.watch(name, "/v1", &["/me", "/me/sign-in", "/rooms?limit=100"]);
+    }
+    site.watch(BOT, "/v1", &["/me", "/rooms"]);
+    site.watch("ann", "/v1", &["/rooms/public?limit=100", "/users?prefix=s", "/bots"]);
+}
+
+async fn backend(site: &mut Installation) {
+    site.api_key = create_key(&site.server);
+    site.sessions.insert(SHOP.to_owned(), site.server.rest().with_token(&site.api_key));
+    let profile = json!({ "name": "Erika", "trusted": { "paid": true } });
+    site.send(SHOP, "PUT /v1/backend/users/customer", profile).await;
+    let room = json!({ "members": [CUSTOMER], "data": { "number": 7 } });
+    site.rooms.order = text(&site.send(SHOP, "PUT /v1/backend/rooms/order", room.clone()).await["room_id"]);
+    site.rooms.desk = text(&site.send(SHOP, "PUT /v1/backend/rooms/desk", room).await["room_id"]);
+    site.send(SHOP, "PUT /v1/backend/webhook", json!({ "url": site.receivers.url(FEED) })).await;
+    site.send(SHOP, "PUT /v1/backend/rooms/order/messages/1", json!({ "text": "Shipped" })).await;
+    site.admit(CUSTOMER, Login::Backend).await;
+    let (_, download) = site.share_file(CUSTOMER, CUSTOMER, &site.rooms.order, "receipt").await;
+    site.model.invariants.push(download);
+    site.watch(
+        SHOP,
+        "/v1/backend",
+        &["/users/customer", "/rooms/order", "/rooms/order/members", "/rooms/order/entries"],
+    );
+    site.watch(CUSTOMER, "/v1", &["/me", "/rooms?limit=100"]);
+}
+
+/// Stores all that a member of the square can store about themselves. Returns the markers in it, which an erasure has to remove.
+pub(crate) async fn personal_data(site: &mut Installation, name: &str) -> Vec<String> {
+    let markers =
+        ["display", "fullname", "status", "preference", "email", "endpoint"].map(|label| site.marker(label));
+    let [display, full, status, preference, email, endpoint] = &markers;
+    let (square, email) = (&site.rooms.square, format!("{email}@example.org"));
+    site.send(name, "PATCH /v1/me", json!({ "display_name": display, "full_name": full })).await;
+    site.send(name, "PUT /v1/me/status", json!({ "text": status })).await;
+    site.send(name, "PATCH /v1/me/preferences", json!({ "values": { "theme": preference } })).await;
+    site.ask(name, &format!("PUT /v1/me/blocks/{}", site.id("pest"))).await;
+    let token = format!("Bearer {}", site.sessions[name].session().access_token);
+    let avatar =
+        uploads::ask(&site.server, ("PUT", "/v1/me/avatar"), &[("authorization", &token)], PICTURE).await;
+    assert_eq!(avatar.status, 200, "{}", avatar.json());
+
+    site.send(name, "PUT /v1/me/email", json!({ "email": email, "password": PASSWORD })).await;
+    let token = site.receivers.mailed_token(&email, "confirm-email").await;
+    site.send(ANONYMOUS, "PUT /v1/email-confirmation", json!({ "token": token })).await;
+    site.send(name, "PUT /v1/me/digest", json!({ "digest": "rooms" })).await;
+    site.send(ANONYMOUS, "POST /v1/password-reset", json!({ "name": name })).await;
+    site.receivers.mailed_token(&email, "reset-password").await;
+
+    site.send(name, "PUT /v1/me/notifications", json!({ "show_text": true })).await;
+    site.send(name, &format!("PUT /v1/rooms/{square}/notifications"), json!({ "level": "all" })).await;
+    let keys = json!({ "p256dh": PUSH_KEY, "auth": "A".repeat(22) });
+    let endpoint = site.receivers.url(&format!("/{endpoint}"));
+    site.send(name, "PUT /v1/me/push", json!({ "endpoint": endpoint, "keys": keys })).await;
+    site.send(name, &format!("PUT /v1/rooms/{square}/read"), json!({ "seq": 2 })).await;
+    // Leaves a last-seen time.
+    socket(&site.sessions[name], Encoding::Json, BTreeMap::new()).await;
+
+    markers.into()
+}
+
+async fn messages(site: &mut Installation) {
+    let square = site.rooms.square.clone();
+    let room = format!("/v1/rooms/{square}");
+    let root = site.say("ann", &square, "Draft").await;
+    site.append("ann", &square, "edit", Some(root), json!({ "text": "Agenda" })).await;
+    site.ask("ann", &format!("PUT {room}/pins/{root}")).await;
+    site.append("gus", &square, "reaction", Some(root), json!({ "emoji": "👍" })).await;
+    site.append("sue", &square, "reply", Some(root), json!({ "text": "Agreed", "thread": true })).await;
+    let mention = json!({ "text": "Look", "mentions": { "users": [site.id("ann")] } });
+    let mention = site.append("mia", &square, "message", None, mention).await;
+    site.send("gus", &format!("POST {room}/entries/{mention}/report"), json!({ "reason": "Rude" })).await;
+    for name in ["gus", "sue", BOT] {
+        let (_, download) = site.share_file(name, name, &square, &format!("notes of {name}")).await;
+        site.model.invariants.push(download);
+    }
+    let direct = site.ask("sue", &format!("PUT /v1/direct/{}", site.id("mia"))).await;
+    site.say("sue", &text(&direct["id"]), "Hello, stranger").await;
+    site.send("ann", &format!("POST {room}/invites"), json!({ "max_uses": 5 })).await;
+    let avatar = text(&site.ask("ann", "GET /v1/me").await["avatar"]);
+    site.model.invariants.extend([
+        Probe::shows("ann", "/v1/inbox", "Look"),
+        Probe::shows("ann", "/v1/inbox", "👍"),
+        Probe::shows("ann", "/v1/threads", "Agreed"),
+        Probe::Finds("Agenda".to_owned()),
+        Probe::Succeeds(Call::new(ANONYMOUS, &format!("GET /v1/avatars/{avatar}"))),
+    ]);
+    site.watch("ann", "/v1", &["/inbox", "/threads"]);
+    site.watch("ann", &room, &["/pins", "/invites", "/reports", &format!("/threads/{root}")]);
+    site.watch(
+        "gus",
+        &room,
+        &["/entries?after=0&limit=200", "/members?limit=100", &format!("/entries/{root}/versions")],
+    );
+}
+
+async fn integrations(site: &mut Installation) {
+    let square = site.rooms.square.clone();
+    let (room, url) = (format!("/v1/rooms/{square}"), site.receivers.url("/program"));
+    site.send("ann", &format!("POST {room}/hooks"), json!({ "name": "Alerts" })).await;
+    let hook = json!({ "url": site.receivers.url("/lobby") });
+    site.send("ann", &format!("POST /v1/rooms/{}/outgoing-hooks", site.rooms.lobby), hook).await;
+    site.send("ann", &format!("POST {room}/commands"), json!({ "name": "deploy", "url": url })).await;
+    site.send("ann", &format!("POST {room}/commands/deploy/runs"), json!({ "text": "now" })).await;
+    // The server fetches nothing from loopback, and stores that the link has no preview.
+    let link = site.say("ann", &square, &url).await;
+    site.send("ann", &format!("POST {room}/previews"), json!({ "seqs": [link] })).await;
+    site.send("ann", &format!("PUT {room}/previews/settings"), json!({ "enabled": false })).await;
+    site.send(BOT, &format!("PUT {room}/position"), json!({ "after": link })).await;
+    let retired = site.create_bot("ann", "retired", &square).await;
+    let (_, download) = site.share_file("retired", "ann", &square, "file of a deleted bot").await;
+    site.model.invariants.push(download);
+    site.ask("ann", &format!("DELETE /v1/bots/{retired}")).await;
+    site.watch("ann", &room, &["/hooks", "/commands", "/previews/settings"]);
+    site.watch(BOT, &room, &["/position"]);
+}
+
+/// These records expire within minutes, so they have no views.
+async fn unfinished_sign_ins(site: &Installation) {
+    site.send(ANONYMOUS, "POST /v1/device-codes", json!({ "device_label": "Terminal" })).await;
+    assert_eq!(site.call(&Call::new("ann", "GET /v1/device-codes/BCDF-GHJK")).await.status, 404);
+    let link = text(&site.admin("sign-in-link olga").unwrap()["url"]);
+    site.send(ANONYMOUS, "POST /v1/sessions/token", json!({ "token": link.rsplit('/').next() })).await;
+}
+
+async fn administration(site: &mut Installation) {
+    let square = site.rooms.square.clone();
+    site.send("olga", "PATCH /v1/admin/settings", json!({ "name": "Example Chat" })).await;
+    site.send("olga", "POST /v1/invites", json!({ "max_uses": 3, "rooms": [square] })).await;
+    site.admin("reset-link pest");
+    site.admin(&format!("set-retention {square} --max-entries 100000"));
+    site.ask("olga", "POST /v1/admin/storage/measure").await;
+    site.ask("olga", "GET /v1/admin/usage").await;
+    site.watch("olga", "/v1", &["/reports"]);
+    site.watch(
+        "olga",
+        "/v1/admin",
+        &["/settings", "/administrators", "/invites", "/reset-links", "/storage", "/backends"],
+    );
+    site.watch("olga", "/v1/admin", &["/users?limit=100", "/rooms?limit=100", "/integrations?limit=100"]);
+}
