@@ -16,7 +16,6 @@ use store::sqlite::backup::{self, CopyProgress, UsedContents};
 
 use super::{
     files::{all_contents, copy_contents},
-    offline,
     request::Replaced,
     restoring::Outcome,
 };
@@ -135,13 +134,17 @@ pub(super) async fn restore(
         }
         FileStore::S3 => (None, 0),
     };
-    let (made_at, mut outcome) = (copy.made_at, Outcome { revocations: None, bots: copy.bots.clone() });
-    copy.finish()?;
-    if let Some(opened) = opened {
-        let repeated =
-            offline::run(config, false, async |service| replaced.repeat(service, &opened).await).await;
-        outcome = repeated.inspect_err(|_| backup::discard(folder)).context("nothing was restored")?;
-    }
+    let made_at = copy.made_at;
+    let outcome = match opened {
+        Some(opened) => {
+            replaced.repeat_in_copy(config, copy.stage()?, &opened).await.context("nothing was restored")?
+        }
+        None => {
+            let bots = copy.bots.clone();
+            copy.finish()?;
+            Outcome { revocations: None, bots }
+        }
+    };
     if missing > 0 {
         warn(&format!(
             "{missing} uploaded files were not restored, and can't be opened. They were looked for in {}. If they are \

@@ -4,7 +4,7 @@ use anyhow::{Context, Result, ensure};
 use operations::{Operations, Principal::Operator, Revocations};
 use protocol::UserId;
 use serde_json::{Value, json};
-use store::copy::ensure_distinct;
+use store::{copy::ensure_distinct, sqlite::backup::StagedCopy};
 
 use super::{offline, request::Replaced};
 use crate::{
@@ -25,6 +25,10 @@ impl Replaced {
             if path.is_dir() {
                 (replaced.store.kind, replaced.store.folder) = (StoreKind::Sqlite, path.clone());
             } else {
+                ensure!(
+                    path.extension().is_none_or(|end| end != "db"),
+                    "name the data folder, not the database file"
+                );
                 // The environment describes the restored database.
                 replaced = Config::of_file(path)?;
             }
@@ -36,7 +40,24 @@ impl Replaced {
             .with_context(|| format!("can't use --replaced {}, so nothing was done", path.display()))
     }
 
-    pub(super) async fn repeat(&self, restored: &Operations, replaced: &OpenStore) -> Result<Outcome> {
+    /// Repeats the revocations in a restored SQLite database, and only then puts that in place.
+    pub(super) async fn repeat_in_copy(
+        &self,
+        config: &Config,
+        copy: StagedCopy,
+        replaced: &OpenStore,
+    ) -> Result<Outcome> {
+        let staging = config.with_database_in(copy.folder.clone());
+        let (outcome, restored) = offline::run(&staging, false, async |service| {
+            Ok((self.repeat(service, replaced).await?, service.node.opened.clone()))
+        })
+        .await?;
+        restored.close().await;
+        copy.finish()?;
+        Ok(outcome)
+    }
+
+    async fn repeat(&self, restored: &Operations, replaced: &OpenStore) -> Result<Outcome> {
         for id in &self.except {
             let user = restored.store.user(UserId::from_u128(id.as_u128())).await?;
             ensure!(

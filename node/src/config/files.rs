@@ -53,6 +53,16 @@ pub(crate) enum FileStore {
 }
 
 impl Config {
+    /// The same configuration with the database in another folder. Uploaded files stay where they are.
+    pub(crate) fn with_database_in(&self, folder: PathBuf) -> Self {
+        let mut moved = self.clone();
+        moved.store.folder = folder;
+        if let FileStore::Folder(files) = self.file_store() {
+            moved.files.folder = files;
+        }
+        moved
+    }
+
     /// Where files are kept.
     pub(crate) fn file_store(&self) -> FileStore {
         let folder = || match self.files.folder.as_os_str().is_empty() {

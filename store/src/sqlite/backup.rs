@@ -115,6 +115,48 @@ impl RestoredCopy {
     pub fn finish(self) -> Result<(), StoreError> {
         self.part.rename(&self.file)
     }
+
+    /// Moves it to a folder of its own, where it can be opened and changed without a server ever finding it half changed.
+    ///
+    /// # Errors
+    /// As [`Self::finish`].
+    pub fn stage(self) -> Result<StagedCopy, StoreError> {
+        let Self { part, file, _lock, .. } = self;
+        let staged = StagedCopy { folder: file.with_extension("restoring"), file, _lock };
+        // An interrupted restore has left it.
+        let _ = fs::remove_dir_all(&staged.folder);
+        drop(FolderLock::acquire(&staged.folder)?);
+        part.rename(&staged.folder.join(DATABASE)).map(|()| staged)
+    }
+}
+
+/// A restored database in a temporary folder. Dropping it deletes that folder.
+#[derive(Debug)]
+pub struct StagedCopy {
+    /// Where it can be opened.
+    pub folder: PathBuf,
+    file: PathBuf,
+    _lock: FolderLock,
+}
+
+impl StagedCopy {
+    /// Makes it the database of the data folder.
+    ///
+    /// # Errors
+    /// It has not been closed, or can't be renamed.
+    pub fn finish(self) -> Result<(), StoreError> {
+        let staged = self.folder.join(DATABASE);
+        if with_suffix(&staged, "-wal").exists() {
+            return Err(StoreError::Unavailable("the restored database was not closed cleanly".to_owned()));
+        }
+        folder::rename_synced(&staged, &self.file)
+    }
+}
+
+impl Drop for StagedCopy {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.folder);
+    }
 }
 
 /// Copies a backup into a `folder` without a database, and signs everybody out: the backup may know sign-ins that were
@@ -144,18 +186,6 @@ pub fn restore(
     let contents = used_contents(&copy).map_err(|error| error.at_open(from))?;
     let bots = bots_with_tokens(&copy).map_err(|error| error.at_open(from))?;
     Ok(RestoredCopy { made_at, contents, bots, part, file, _lock: lock })
-}
-
-/// Deletes a database that was restored into `folder`, and that no server has used.
-pub fn discard(folder: &Path) {
-    remove_database(&folder.join(DATABASE));
-}
-
-fn remove_database(file: &Path) {
-    for suffix in COMPANIONS {
-        // Most of them don't exist.
-        let _ = fs::remove_file(with_suffix(file, suffix));
-    }
 }
 
 fn bots_with_tokens(db: &Connection) -> Result<Vec<String>, SqliteError> {
@@ -352,7 +382,9 @@ impl PartialCopy {
 
 impl Drop for PartialCopy {
     fn drop(&mut self) {
-        // There is nothing left if it was renamed.
-        remove_database(&self.path);
+        for suffix in COMPANIONS {
+            // There is nothing left if it was renamed.
+            let _ = fs::remove_file(with_suffix(&self.path, suffix));
+        }
     }
 }
