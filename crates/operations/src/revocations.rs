@@ -10,7 +10,7 @@ mod rooms;
 
 use std::collections::BTreeMap;
 
-use protocol::{ErrorCode, Millis, RoomId};
+use protocol::{ErrorCode, Millis, RoomId, UserId};
 use store::{
     Store,
     accounts::SERVER_INVITES,
@@ -51,8 +51,8 @@ struct Comparison<'a> {
 }
 
 impl Operations {
-    /// Repeats the revocations and deletions that `replaced` has, except for the users and rooms with these ids. No server may run. It
-    /// can be repeated.
+    /// Repeats the revocations and deletions that `replaced` has, except for the rooms and users with these ids, and their bots. No
+    /// server may run. It can be repeated.
     ///
     /// # Errors
     /// `conflict`, before anything has changed, unless `replaced` is a later state of this database.
@@ -61,7 +61,12 @@ impl Operations {
         replaced: &dyn Store,
         except: &[u128],
     ) -> Result<Revocations, Error> {
-        let mut comparison = Comparison { restored: self, replaced, except, result: Revocations::default() };
+        let mut with_bots = except.to_vec();
+        for id in except {
+            with_bots.extend(self.bots_of(UserId::from_u128(*id)).await?.iter().map(|bot| bot.as_u128()));
+        }
+        let mut comparison =
+            Comparison { restored: self, replaced, except: &with_bots, result: Revocations::default() };
         comparison.check_origin().await?;
         comparison.repeat_on_server().await?;
         // Before the accounts: rooms refuse commands about bots whose owner has changed.
@@ -109,7 +114,7 @@ impl Comparison<'_> {
         if let Some(key) = self.replaced.server_key(SIGN_IN_KEY).await? {
             self.restored.store.replace_server_key(SIGN_IN_KEY, None, &key).await?;
         }
-        self.revoke_invites(SERVER_INVITES).await?;
+        self.revoke_invites(SERVER_INVITES, false).await?;
         self.update("backends", 0, |_, later: Backend| later).await?;
         self.update("webhooks", 0, |hook, later: FeedWebhook| FeedWebhook {
             receiver: later.receiver,
@@ -154,15 +159,15 @@ impl Comparison<'_> {
         Ok(())
     }
 
-    /// Revokes the invitations that were revoked or used up.
-    async fn revoke_invites(&mut self, room: RoomId) -> Result<(), Error> {
+    /// Revokes the invitations that were revoked or used up, or `all`.
+    async fn revoke_invites(&mut self, room: RoomId, all: bool) -> Result<(), Error> {
         let (store, now) = (&self.restored.store, self.restored.clock.now());
         let has_uses =
             |invite: &InviteRecord| !invite.revoked && invite.max_uses.is_none_or(|most| invite.uses < most);
         let valid = self.replaced.invites(room, now).await?;
         for invite in store.invites(room, now).await? {
             let is_valid = valid.iter().any(|later| later.invite == invite.invite && has_uses(later));
-            if has_uses(&invite) && !is_valid {
+            if has_uses(&invite) && (all || !is_valid) {
                 store.revoke_invite(room, invite.invite).await?;
                 self.count("revoked_invitations");
             }

@@ -13,6 +13,7 @@
 //! * [`erased_names`]: names of erased users in group conversations;
 //! * [`proxies`]: nginx, HAProxy and Caddy in front of a server;
 //! * [`backup`]: a copy of a server in use, and a server from that copy; [`manual`]: the commands for that, as they are documented;
+//! * [`revocations`]: what a restore repeats although the backup shows no difference in an account or a member;
 //! * [`copy_store`]: moving from SQLite into a database;
 //! * [`files`]: people upload, open and delete files;
 //! * [`push`]: notifications for people who are not connected;
@@ -56,6 +57,7 @@ mod push;
 mod registration;
 mod released;
 mod retention;
+mod revocations;
 mod rust_sdk;
 mod sends;
 mod server_files;

@@ -1,12 +1,13 @@
 //! Repeats what was done to accounts and to their credentials.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use actors::users::SignOutScope;
-use protocol::{CloseCode, UserId};
+use protocol::{CloseCode, Millis, UserId};
 use store::{
+    Store,
     accounts::{SignIn, UserRecord},
-    backends::ExternalIdentity,
+    backends::{BackendId, ExternalIdentity},
     bots::is_bot,
     documents::{DocumentKey, Records},
     emails::confirmed_email,
@@ -15,10 +16,14 @@ use store::{
 };
 
 use super::{Comparison, PAGE};
-use crate::{error::Error, principal::Principal::Operator, sign_in::sso::identities::IdentityOwner};
+use crate::{
+    audit::Action, error::Error, principal::Principal::Operator, sign_in::sso::identities::IdentityOwner,
+};
 
 impl Comparison<'_> {
     pub(super) async fn repeat_for_accounts(&mut self) -> Result<(), Error> {
+        self.repeat_erasures_of_enabled_accounts().await?;
+        self.keep_out_newer_backend_users().await?;
         let (mut pager, mut closed) = (Pager::default(), Vec::new());
         while pager.has_more() {
             for account in pager.advance(self.restored.store.all_users(pager.cursor(), PAGE).await?) {
@@ -41,6 +46,43 @@ impl Comparison<'_> {
             self.close(&later).await?;
         }
         self.void_used_links().await
+    }
+
+    /// Once an erased account is enabled again, only the activity log shows its erasure.
+    async fn repeat_erasures_of_enabled_accounts(&mut self) -> Result<(), Error> {
+        let store = &*self.restored.store;
+        for (user, _) in &erasures(self.replaced).await? - &erasures(store).await? {
+            let is_enabled = self.replaced.user(user).await?.is_some_and(|later| !later.is_erased());
+            if is_enabled && !self.except.contains(&user.as_u128()) && store.user(user).await?.is_some() {
+                self.mirror_bots_of(user).await?;
+                self.restored.start_erasure(Operator, user, &()).await?;
+                store.set_disabled(user, false).await?;
+                self.count("erased_users");
+            }
+        }
+        Ok(())
+    }
+
+    /// A backend's token creates its user, so one who is disabled or erased needs an account to stay out.
+    async fn keep_out_newer_backend_users(&mut self) -> Result<(), Error> {
+        let (store, mut pager) = (&*self.restored.store, Pager::default());
+        while pager.has_more() {
+            for later in pager.advance(self.replaced.all_users(pager.cursor(), PAGE).await?) {
+                if later.disabled
+                    && BackendId::of_user(later.user).is_some()
+                    && store.user(later.user).await?.is_none()
+                {
+                    for identity in
+                        Records::<ExternalIdentity>::new(self.replaced).list(later.user.as_u128()).await?
+                    {
+                        self.restored.records().create(&identity).await?;
+                    }
+                    store.create_user(&later).await?;
+                    self.count(if later.is_erased() { "erased_users" } else { "disabled_users" });
+                }
+            }
+        }
+        Ok(())
     }
 
     async fn close(&mut self, later: &UserRecord) -> Result<(), Error> {
@@ -201,4 +243,15 @@ impl Comparison<'_> {
         self.count(what);
         Ok(())
     }
+}
+
+/// Who was erased when, according to the activity log.
+async fn erasures(store: &dyn Store) -> Result<BTreeSet<(UserId, Millis)>, Error> {
+    let (mut found, mut pager) = (BTreeSet::new(), Pager::default());
+    while pager.has_more() {
+        let records = pager.advance(store.audit(pager.cursor(), PAGE).await?);
+        let erasures = records.iter().filter(|record| record.action == Action::AccountErased.name());
+        found.extend(erasures.filter_map(|record| Some((record.subject.parse().ok()?, record.at))));
+    }
+    Ok(found)
 }

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use actors::rooms::{AdminCommand, RoomCommand, is_group};
 use protocol::{
     Millis, RoomId, UserId,
-    entry::{Role, Visibility},
+    entry::{HistoryAccess, Role, Visibility},
 };
 use store::{
     Store,
@@ -64,7 +64,21 @@ impl Comparison<'_> {
 
     async fn repeat_in(&mut self, record: &RoomRecord, later: &RoomRecord) -> Result<(), Error> {
         let (room, id) = (record.room, record.room.as_u128());
-        self.revoke_invites(room).await?;
+        let members = self.members(room).await?;
+        // A removal makes older links invalid for that user, but a room can't remove somebody who is not in it.
+        let came_and_was_removed = |(member, later): &MemberPair| {
+            !has_access(member) && later.state == MemberState::Kicked && member != later
+        };
+        self.revoke_invites(
+            room,
+            later.visibility != Visibility::Public && members.iter().any(came_and_was_removed),
+        )
+        .await?;
+        let retention = self.replaced.retention_policy(room).await?;
+        if retention != self.restored.store.retention_policy(room).await? {
+            self.restored.store.set_retention_policy(room, retention).await?;
+            self.count("retention_policies");
+        }
         self.update("webhooks", id, |_, later: IncomingHook| later).await?;
         // A command of the same name may have been created again, with a bot that the backup lacks.
         self.update("commands", id, |command, later: Command| Command { bot: command.bot, ..later }).await?;
@@ -78,20 +92,18 @@ impl Comparison<'_> {
         if later.encryption.is_some() && record.encryption.is_none() {
             self.result.not_repeated.push(format!("a member has to encrypt room {room} again"));
         }
-        let members = self.members(room).await?;
         if record.visibility == Visibility::Direct || is_group(room) {
             return self.repeat_in_conversation(room, &members).await;
         }
         let owner = self.settle_roles(room, &members).await?;
-        if record.visibility == Visibility::Public && later.visibility != Visibility::Public {
-            let hide = RoomCommand::Update {
-                name: None,
-                topic: None,
-                visibility: Some(later.visibility),
-                history: Some(later.history),
-                slow_mode_s: None,
-            };
-            self.command("private_rooms", room, owner, hide).await?;
+        let visibility = Some(later.visibility)
+            .filter(|new| record.visibility == Visibility::Public && *new != record.visibility);
+        let history =
+            Some(later.history).filter(|new| record.history == HistoryAccess::All && *new != record.history);
+        if visibility.is_some() || history.is_some() {
+            let hide =
+                RoomCommand::Update { name: None, topic: None, visibility, history, slow_mode_s: None };
+            self.command("restricted_rooms", room, owner, hide).await?;
         }
         // The owner last, who may have left an empty room.
         let (owners, others): (Vec<_>, Vec<_>) =
@@ -195,8 +207,7 @@ impl Comparison<'_> {
         member: &MemberRecord,
         later: &MemberRecord,
     ) -> Result<(), Error> {
-        let (user, has_access) =
-            (member.user, matches!(member.state, MemberState::Joined | MemberState::Invited));
+        let (user, has_access) = (member.user, has_access(member));
         if member.is_joined() && later.muted_until > member.muted_until.max(Some(self.restored.clock.now())) {
             let until = later.muted_until.filter(|until| *until != Millis::MAX);
             self.command("muted_members", room, owner, RoomCommand::Mute { user, until }).await?;
@@ -240,6 +251,10 @@ impl Comparison<'_> {
         }
         Ok(())
     }
+}
+
+fn has_access(member: &MemberRecord) -> bool {
+    matches!(member.state, MemberState::Joined | MemberState::Invited)
 }
 
 /// The record of a room, after the tables have been brought up to its log: a server that crashed may have left them behind.

@@ -1,0 +1,66 @@
+//! `restore --replaced` with changes that began after the backup, or were partly undone. The installation test has the plain cases.
+
+use std::fs;
+
+use serde_json::{Value, json};
+
+use crate::support::{
+    PASSWORD, Server, TestRandom,
+    administrators::{ask, done},
+    programs::{ask_until_done, ask_with, create_bot, create_key, say},
+};
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn nobody_regains_access_and_an_exception_includes_bots() {
+    let mut server = Server::start(&[]);
+    let [ann, eve, fay, gil] = [
+        server.user("ann").await,
+        server.user("eve").await,
+        server.user("fay").await,
+        server.user("gil").await,
+    ];
+    let key = create_key(&server);
+    create_bot(&gil, "helper").await;
+    let public = ann.create_room("public").await.unwrap();
+    let private = done(&ann, "POST /v1/rooms", json!({ "name": "private", "visibility": "private" })).await;
+    let private = format!("/v1/rooms/{}", private["id"].as_str().unwrap());
+    let link =
+        json!({ "invite_secret": done(&ann, &format!("POST {private}/invites"), json!({})).await["secret"] });
+    eve.join(public).await.unwrap();
+    let seq = say(&eve, public, &mut TestRandom(1)).await;
+    server.admin(&["set-retention", &public.to_string(), "--max-entries", "10"], "");
+    let [backup, replaced] =
+        ["backup.db", "replaced"].map(|name| server.folder().join(name).display().to_string());
+    server.admin(&["backup", &backup], "");
+
+    done(&fay, &format!("POST {private}/join"), link.clone()).await;
+    done(&ann, &format!("POST {private}/members/{}/kick", fay.session().user.id), json!({})).await;
+    done(&ann, &format!("PATCH /v1/rooms/{public}"), json!({ "history": "since_joined" })).await;
+    ask_until_done(&server, &key, "PUT /v1/backend/users/late", &json!({ "disabled": true })).await;
+    server.admin(&["set-retention", &public.to_string()], "");
+    server.admin(&["erase-user", "gil", "--yes"], "");
+    server.admin(&["erase-user", "eve", "--yes"], "");
+    server.admin(&["enable", "eve"], "");
+    server.kill();
+    fs::rename(server.data(), &replaced).unwrap();
+
+    // An interrupted restore leaves this.
+    let staging = server.data().join("rookery.restoring");
+    fs::create_dir_all(&staging).unwrap();
+    fs::copy(&backup, staging.join("rookery.db")).unwrap();
+    let except = gil.session().user.id.to_string();
+    let report =
+        server.admin(&["restore", &backup, "--replaced", &replaced, "--except", &except], "").pop().unwrap();
+    assert_eq!(report["repeated"]["retention_policies"], 1);
+    assert_eq!(report["bots_needing_tokens"], json!(["helper"]));
+    assert!(!staging.exists());
+
+    server.run();
+    let sign_in = async |name| server.rest().sign_in(name, PASSWORD).await;
+    let (ann, fay) = (sign_in("ann").await.unwrap(), sign_in("fay").await.unwrap());
+    assert_eq!((sign_in("gil").await.is_ok(), sign_in("eve").await.is_ok()), (true, false));
+    assert!(ann.log(public).await.unwrap().iter().any(|entry| entry.seq == seq && entry.body.is_none()));
+    assert_eq!(ask(&fay, &format!("POST {private}/join"), link).await.status, 410);
+    assert_eq!(ask(&fay, &format!("GET /v1/rooms/{public}/entries"), Value::Null).await.status, 403);
+    assert_eq!(ask_with(&server, &key, "PUT /v1/backend/users/late", &json!({})).await.1["disabled"], true);
+}
