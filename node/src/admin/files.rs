@@ -14,7 +14,10 @@ use operations::{
     file_service::key_of,
 };
 use serde_json::json;
-use store::{files::FileState, paging::Pager};
+use store::{
+    files::{FileRecord, FileState},
+    paging::Pager,
+};
 
 use super::service::{AdminService, OutputSender, PAGE, send_item};
 
@@ -47,15 +50,18 @@ impl AdminService {
         let stored: HashSet<ContentKey> = contents.iter().map(|content| content.key).collect();
         contents.retain(|content| content.modified < before);
         // After the listing: what is in neither was unused all the time.
-        let used = self.used_contents(Some(&stored), output).await?;
+        let (used, missing) = self.used_contents(&stored).await?;
         contents.retain(|content| !used.contains(&content.key));
         ensure!(
-            contents.is_empty() || !self.is_new_server().await?,
-            "the database has no accounts, so these files belong to another database"
+            contents.is_empty() || !used.is_disjoint(&stored),
+            "the database uses none of the {} stored files, so they may belong to another database. Nothing was deleted: check the \
+             configuration, or delete them yourself",
+            stored.len()
         );
+        report_missing(storage, missing, output).await?;
         if !contents.is_empty() {
             // A file that is forwarded and then deleted during a scan can pass its bytes to a record that the scan has already passed.
-            let used = self.used_contents(None, output).await?;
+            let (used, _) = self.used_contents(&stored).await?;
             contents.retain(|content| !used.contains(&content.key));
         }
         let (mut removed, mut bytes) = (0_u64, 0);
@@ -71,13 +77,12 @@ impl AdminService {
         send_item(output, json!({ "stored": stored.len(), "removed": removed, "removed_bytes": bytes })).await
     }
 
-    /// The bytes that files use, from the table of files itself. Sends the files whose bytes are not among `stored`.
+    /// The bytes that files use, from the table of files itself, and the files whose bytes are not among `stored`.
     async fn used_contents(
         &self,
-        stored: Option<&HashSet<ContentKey>>,
-        output: &OutputSender,
-    ) -> Result<HashSet<ContentKey>> {
-        let mut used = HashSet::new();
+        stored: &HashSet<ContentKey>,
+    ) -> Result<(HashSet<ContentKey>, Vec<(ContentKey, FileRecord)>)> {
+        let (mut used, mut missing) = (HashSet::new(), Vec::new());
         let mut pager = Pager::default();
         while pager.has_more() {
             let ids = pager.advance(self.store.all_files(pager.cursor()).await?);
@@ -86,16 +91,31 @@ impl AdminService {
                 let FileState::Ready(content) = &file.state else { continue };
                 let key = key_of(content.key);
                 used.insert(key);
-                if stored.is_some_and(|stored| !stored.contains(&key))
-                    && file.created_at + SETTLED < self.clock.now()
-                {
-                    send_item(output, json!({ "missing": file.file, "room": file.room, "user": file.user }))
-                        .await?;
+                if !stored.contains(&key) {
+                    missing.push((key, file));
                 }
             }
         }
-        Ok(used)
+        Ok((used, missing))
     }
+}
+
+/// Lists the storage again first, because an upload may have finished since the last listing.
+async fn report_missing(
+    storage: &FileStorage,
+    candidates: Vec<(ContentKey, FileRecord)>,
+    output: &OutputSender,
+) -> Result<()> {
+    if candidates.is_empty() {
+        return Ok(());
+    }
+    let stored: HashSet<_> = all_contents(storage).await?.iter().map(|content| content.key).collect();
+    for (key, file) in candidates {
+        if !stored.contains(&key) {
+            send_item(output, json!({ "missing": file.file, "room": file.room, "user": file.user })).await?;
+        }
+    }
+    Ok(())
 }
 
 /// Everything in a storage.

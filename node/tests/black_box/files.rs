@@ -1,6 +1,6 @@
 //! Files on a real server: uploads over bad connections, backups, and what is removed.
 
-use std::{fs, path::Path};
+use std::{fs, path::Path, time::UNIX_EPOCH};
 
 use client::rest::HttpMethod;
 use rookery_test_s3::{ACCESS_KEY, BUCKET, S3Server, SECRET_KEY};
@@ -112,6 +112,17 @@ async fn a_backup_has_the_files_and_a_restored_server_shows_them() {
     assert_eq!(open(&server, &url).await.body, b"our plan");
     let cleaned = server.admin(&["clean-files"], "");
     assert_eq!(cleaned, [json!({ "stored": 1, "removed": 0, "removed_bytes": 0 })]);
+
+    // Now the folder has only an old file that the database doesn't know.
+    let id = file["id"].as_str().unwrap();
+    let own = server.data().join("files/contents").join(&id[..2]).join(id);
+    let foreign = own.with_file_name(format!("{:0<32}", &id[..2]));
+    fs::rename(own, &foreign).unwrap();
+    assert_eq!(server.admin(&["clean-files"], "")[0]["missing"], id);
+    fs::File::open(&foreign).unwrap().set_modified(UNIX_EPOCH).unwrap();
+    server.confirm_time(0);
+    assert!(server.admin_error(&["clean-files"], "").contains("another database"));
+    assert!(foreign.exists());
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
