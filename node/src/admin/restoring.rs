@@ -9,7 +9,7 @@ use store::{copy::ensure_distinct, sqlite::backup::StagedCopy};
 use super::{offline, request::Replaced};
 use crate::{
     config::{Config, StoreKind},
-    console::print,
+    console::{print, warn},
     stores::{self, OpenStore},
 };
 
@@ -82,6 +82,9 @@ pub(super) struct Outcome {
 impl Outcome {
     /// Adds it to the command's last line, and prints that. Fails if something could not be repeated.
     pub(super) fn print(self, mut line: Value) -> Result<()> {
+        if !self.bots.is_empty() {
+            warn(&format!("these bots need new tokens: {}", self.bots.join(", ")));
+        }
         line["bots_needing_tokens"] = json!(self.bots);
         let Some(Revocations { repeated, not_repeated }) = self.revocations else {
             line["comes_back"] = COMES_BACK.into();
