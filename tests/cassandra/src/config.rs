@@ -129,6 +129,7 @@ memtable_heap_space: 64MiB
 memtable_offheap_space: 64MiB
 file_cache_size: 32MiB
 key_cache_size: 8MiB
+prepared_statements_cache_size: 64MiB
 commitlog_segment_size: 8MiB
 commitlog_total_space: 128MiB
 concurrent_reads: 8
