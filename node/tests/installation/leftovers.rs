@@ -57,6 +57,8 @@ impl Trace {
                 "user_notification" | "notified_of_all" | "preference" => {
                     row.get("user") == id && has_settings(row)
                 }
+                // Like a mention, it is derived from what other users wrote.
+                "document" if row.get("kind") == "inbox_entry" => false,
                 "document" => row.get("parent") == id || row.get("id") == id,
                 _ => {
                     row.get("user") == id && !NAME_TABLES.contains(&table) && !DERIVED_TABLES.contains(&table)
