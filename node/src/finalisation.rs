@@ -98,7 +98,7 @@ impl Finalisation {
     pub(crate) async fn status(&self) -> UpdateStatus {
         match timeout(STATUS_TIMEOUT, self.change(|_| UpdateDecision::Wait)).await {
             Ok(Ok(UpdateOutcome::Pending(update))) => self.status_of(&update),
-            Ok(Ok(_)) => UpdateStatus::default(),
+            Ok(Ok(_)) => rules::finalised_status(&self.known_nodes()),
             Ok(Err(_)) | Err(_) => UpdateStatus { state: UpdateState::Unknown, ..UpdateStatus::default() },
         }
     }

@@ -36,7 +36,10 @@ pub(super) fn confirm_stopped(
     known: &BTreeSet<KnownNode>,
     name: &str,
 ) -> Result<()> {
-    ensure!(!is_running(known, name), "the server {name} is running");
+    ensure!(
+        !is_running(known, name),
+        "the server {name} is running. If it has just stopped, try again in a few seconds"
+    );
     let server = update.old_servers.get_mut(name);
     server.with_context(|| format!("no server {name:?} was seen with an earlier release"))?.has_stopped =
         true;
@@ -62,6 +65,12 @@ pub(super) fn status(
         (false, false) => (UpdateState::Waiting, remaining.map(|remaining| remaining.as_secs())),
     };
     UpdateStatus { state, old_servers, vanished_servers, finalises_in_s }
+}
+
+/// The status after finalisation. An old server that had just checked the schema version at that moment still joins the cluster.
+pub(super) fn finalised_status(known: &BTreeSet<KnownNode>) -> UpdateStatus {
+    let old = latest(known).into_iter().filter(|(name, node)| node.is_older && is_running(known, name));
+    UpdateStatus { old_servers: old.map(|(name, _)| name.to_owned()).collect(), ..UpdateStatus::default() }
 }
 
 fn is_running(known: &BTreeSet<KnownNode>, name: &str) -> bool {
@@ -109,6 +118,12 @@ mod tests {
         ] {
             assert_eq!(is_blocked(&after(observations)), blocks, "{observations:?}");
         }
+    }
+
+    #[test]
+    fn an_old_server_that_runs_after_finalisation_is_listed() {
+        let nodes = known("a.1 old, b.1 old dead, c.1 old, c.2 new, d.1 old left");
+        assert_eq!(finalised_status(&nodes).old_servers, ["a"]);
     }
 
     #[test]
