@@ -4,6 +4,7 @@ import json
 import pickle
 import time
 from contextlib import contextmanager, suppress
+from pathlib import Path
 from threading import Event
 
 import pytest
@@ -31,6 +32,13 @@ def scripted(*responses, prefix="", timeout=PATIENCE):
 
     with serving(handle) as url:
         yield Backend(url + prefix, KEY, timeout=timeout), requests
+
+
+def test_a_request_names_the_package_and_its_version():
+    with scripted((200, {"seq": 7})) as (chat, requests):
+        chat.send("order-17", "Hello")
+    version = requests[0].headers["User-Agent"].removeprefix("rookery-python/")
+    assert f'\nversion = "{version}"\n' in (Path(__file__).parents[1] / "pyproject.toml").read_text()
 
 
 def test_a_message_is_repeated_unchanged_after_each_transient_failure():

@@ -54,6 +54,8 @@ pub use tokio_tungstenite::tungstenite::Message;
 
 /// The path of the WebSocket on every server.
 const SOCKET: &str = "/v1/socket";
+/// Web application firewalls refuse requests without one.
+pub(crate) const USER_AGENT: &str = concat!("rookery-rust/", env!("CARGO_PKG_VERSION"));
 /// Longest wait for a TCP connection, and for each handshake on it.
 const CONNECT: Duration = Duration::from_secs(5);
 
@@ -278,6 +280,7 @@ impl Socket {
         let mut request = url.into_client_request()?;
         let subprotocol = HeaderValue::from_static(encoding.subprotocol());
         request.headers_mut().insert("sec-websocket-protocol", subprotocol);
+        request.headers_mut().insert("user-agent", HeaderValue::from_static(USER_AGENT));
         match timeout(CONNECT, client_async(request, stream)).await.context("no upgrade in time")? {
             Ok((stream, _)) => {
                 Ok(Self { stream, encoding, is_blocked: false, rates: None, have_keys_changed: None })

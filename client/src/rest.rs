@@ -452,7 +452,11 @@ impl Rest {
 
     /// Begins a request without credentials. `path` has the server's prefix already.
     pub(crate) fn request(&self, method: Method, path: &str) -> request::Builder {
-        Request::builder().method(method).uri(path).header("host", self.server.authority())
+        Request::builder()
+            .method(method)
+            .uri(path)
+            .header("host", self.server.authority())
+            .header("user-agent", crate::net::USER_AGENT)
     }
 
     /// Sends a request on a connection of its own.

@@ -13,6 +13,8 @@ from uuid import UUID
 
 from .errors import Refusal
 
+# Web application firewalls refuse requests without one. A test compares the version with that in pyproject.toml.
+USER_AGENT = "rookery-python/0.3.0"
 # Seconds. A connection that stays silent for this long is given up, so that the deadline leaves time for another one.
 SILENCE = 10.0
 # Seconds: the longest first wait, in which a server restarts, and the longest of all waits.
@@ -83,7 +85,9 @@ class Transport:
             time.sleep(pause)
 
     def _attempt(self, method: str, target: str, content: bytes | None, deadline: float, silence: float) -> Any:
-        headers = {"Authorization": self._authorization} | ({"Content-Type": "application/json"} if content else {})
+        headers = {"Authorization": self._authorization, "User-Agent": USER_AGENT}
+        if content:
+            headers["Content-Type"] = "application/json"
         try:
             with closing(self._connection(max(0.001, min(silence, deadline - time.monotonic())))) as connection:
                 connection.request(method, target, content, headers)

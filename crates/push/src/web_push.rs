@@ -98,6 +98,7 @@ impl WebPush {
             .header(header::AUTHORIZATION, authorization)
             .header(header::CONTENT_ENCODING, "aes128gcm")
             .header(header::CONTENT_TYPE, "application/octet-stream")
+            .header(header::USER_AGENT, concat!("Rookery/", env!("CARGO_PKG_VERSION")))
             .header("ttl", TTL_SECONDS)
             .header("topic", topic)
             .header("urgency", urgency)

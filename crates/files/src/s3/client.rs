@@ -28,6 +28,8 @@ use tower_http::timeout::TimeoutBody;
 
 use crate::FileError;
 
+/// Web application firewalls refuse requests without one.
+const USER_AGENT: &str = concat!("Rookery/", env!("CARGO_PKG_VERSION"));
 /// Time limit of a new connection.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 /// Time limit from a request to the head of its response. A request has up to 32 MiB.
@@ -83,7 +85,11 @@ impl HttpConnector for BucketClient {
 
 #[async_trait]
 impl HttpService for BucketClient {
-    async fn call(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+    async fn call(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        request
+            .headers_mut()
+            .entry(http::header::USER_AGENT)
+            .or_insert(http::HeaderValue::from_static(USER_AGENT));
         let is_file = request.method() == http::Method::GET && request.uri().query().is_none();
         let is_deletion = request.method() == http::Method::DELETE;
         let response = timeout(RESPONSE_TIMEOUT, self.http.request(request)).await;

@@ -201,7 +201,10 @@ impl Client {
         let OpenSearchOptions { url, prefix, .. } = &self.options;
         let slash = if path.starts_with('_') { "/" } else { "" };
         let url = format!("{}/{prefix}-{index}{slash}{path}", url.trim_end_matches('/'));
-        let mut request = Request::builder().method(method).uri(url);
+        let mut request = Request::builder()
+            .method(method)
+            .uri(url)
+            .header("user-agent", concat!("Rookery/", env!("CARGO_PKG_VERSION")));
         request = request.header(header::CONTENT_TYPE, "application/json");
         if let Some(authorization) = &self.authorization {
             request = request.header(header::AUTHORIZATION, authorization);
