@@ -289,7 +289,11 @@ impl Config {
         let known = config::Config::builder().add_source(defaults.clone()).build()?;
         refuse_unknown("", &known.cache, &chosen.cache)?;
         let told = misreadings::flatten(&chosen.cache);
-        let mut corrections = misreadings::wrong_types(&misreadings::flatten(&known.cache), &told);
+        let known = misreadings::flatten(&known.cache);
+        if let Some(error) = misreadings::unreadable_switch(&known, &told) {
+            bail!(error);
+        }
+        let mut corrections = misreadings::wrong_types(&known, &told);
         corrections.extend(paths::corrections(&told));
         let mut merged = config::Config::builder().add_source(defaults).add_source(chosen);
         for wrong in &corrections {

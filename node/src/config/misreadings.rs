@@ -48,6 +48,17 @@ pub(super) fn wrong_types(defaults: &Values, chosen: &Values) -> Vec<Correction>
     chosen.iter().filter_map(check).collect()
 }
 
+/// The error for a text that is neither true nor false. The library would quote it in lower case, in which redaction misses a secret.
+pub(super) fn unreadable_switch(defaults: &Values, chosen: &Values) -> Option<String> {
+    chosen.iter().find_map(|(key, value)| match (&defaults.get(key)?.kind, &value.kind) {
+        (ValueKind::Boolean(_), ValueKind::String(text)) if value.clone().into_bool().is_err() => {
+            let origin = value.origin().map(|origin| format!(" in {origin}")).unwrap_or_default();
+            Some(format!("{key} is {text:?}{origin}: expected a boolean, true or false"))
+        }
+        _ => None,
+    })
+}
+
 /// What a key expects, and the value in use. `None` if the value is of the right type, or is refused later.
 fn convert(key: &str, default: &Value, value: &Value) -> Option<(&'static str, Value)> {
     let is_switch = match &value.kind {

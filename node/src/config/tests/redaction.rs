@@ -15,6 +15,8 @@ fn a_mistake_near_a_secret_is_named_without_the_secret() {
         ("mail = 'canary'", "is a section"),
         ("admin.token = 'canary'", "token_file"),
         ("sso.staff.secret_in_body = 'my-canary'", "secret_in_body"),
+        ("sso.staff.secret_in_body = 'My-canary'", "secret_in_body"),
+        ("sso.staff.trust_email = 'Maybe'", "\"Maybe\""),
         ("telemetry.endpoint = 'https://me:canary@otlp.example'", "https://(secret)@otlp.example"),
     ] {
         let error = refusal(text, &[]);
