@@ -9,6 +9,10 @@ pub use webauthn_rs::prelude::{
 };
 use webauthn_rs::prelude::{PublicKeyCredential, Url, Uuid, Webauthn, WebauthnBuilder, WebauthnError};
 
+/// Position of the flags in authenticator data, and the flag "backup eligible" (WebAuthn level 3, section 6.1).
+const FLAGS_AT: usize = 32;
+const BACKUP_ELIGIBLE: u8 = 1 << 3;
+
 /// Why a credential was not accepted.
 #[derive(Debug, thiserror::Error)]
 pub enum PasskeyError {
@@ -116,7 +120,7 @@ impl RelyingParty {
         (json!(challenge.public_key), state)
     }
 
-    /// Verifies an assertion, and updates the passkey's counter, which the caller has to store.
+    /// Verifies an assertion, and updates the passkey's counter and backup flags, which the caller has to store.
     ///
     /// # Errors
     /// When it is no valid response of this passkey to these options.
@@ -126,10 +130,21 @@ impl RelyingParty {
         state: AuthenticationState,
         passkey: &mut Passkey,
     ) -> Result<(), PasskeyError> {
-        let result = self.webauthn.finish_discoverable_authentication_v2(&assertion.0, state, &*passkey)?;
-        passkey.update_credential(&result);
+        let mut updated = with_eligibility_of(assertion, passkey)?;
+        let result = self.webauthn.finish_discoverable_authentication_v2(&assertion.0, state, &updated)?;
+        updated.update_credential(&result);
+        *passkey = updated;
         Ok(())
     }
+}
+
+/// The standard forbids a change of the flag "backup eligible", and the library refuses it, but iCloud Keychain and KeePassXC make
+/// that change. No rule here depends on the flag, and the signature covers it.
+fn with_eligibility_of(assertion: &Assertion, passkey: &Passkey) -> Result<Passkey, PasskeyError> {
+    let flags = assertion.0.response.authenticator_data.get(FLAGS_AT).copied().unwrap_or_default();
+    let mut stored = json!(passkey);
+    stored["cred"]["backup_eligible"] = (flags & BACKUP_ELIGIBLE != 0).into();
+    parse(&stored)
 }
 
 fn parse<T: DeserializeOwned>(credential: &Value) -> Result<T, PasskeyError> {
