@@ -1,5 +1,7 @@
 //! Builds the identity providers of `[sso.NAME]`.
 
+use std::time::Duration;
+
 use anyhow::{Context, Result};
 use identity::oidc::{Provider, ProviderSettings, outbound_settings};
 use outbound::GuardedClient;
@@ -45,6 +47,7 @@ pub(crate) fn build(config: &Config, name: &str, provider: &ProviderConfig) -> R
         groups_claim,
         admin_groups,
         rooms: rooms.into_iter().map(|(group, room)| (group, room.as_u128())).collect(),
+        max_session: (provider.max_session_s > 0).then(|| Duration::from_secs(provider.max_session_s.into())),
     };
     Ok(Provider::new(settings, GuardedClient::new(&outbound).context("outbound.ca_file")?))
 }

@@ -2,6 +2,7 @@
 //!
 //! * `settings`: what the operator has configured; `vendor`: where providers differ;
 //! * `transport`: HTTP requests; `discovery`: the provider's endpoints and keys, in a cache;
+//! * `tokens`, `user_info`: the calls to these endpoints; `jwt`: signatures; `forms`: how providers write values;
 //! * `attempt`: the secrets of one sign-in; `claims`: what the provider says of a user, and whether they may enter;
 //! * `renewal`: asks whether a session is still valid; `logout`: back-channel logout; `diagnosis`: tests of the configuration.
 //!
@@ -13,27 +14,23 @@ mod attempt;
 mod claims;
 mod diagnosis;
 mod discovery;
+mod forms;
+mod jwt;
 mod logout;
 mod renewal;
 mod settings;
+mod tokens;
 mod transport;
+mod user_info;
 mod vendor;
 
 use std::{error::Error, time::Duration};
 
-use chrono::DateTime;
 use openidconnect::{
-    AccessToken, AuthType, AuthorizationCode, ClaimsVerificationError, ClientId, ClientSecret,
-    EndpointMaybeSet, EndpointNotSet, EndpointSet, IdToken, Nonce, OAuth2TokenResponse, RedirectUrl,
-    RequestTokenError, Scope, StandardErrorResponse, SubjectIdentifier, TokenResponse, UserInfoClaims,
-    UserInfoError,
-    core::{
-        CoreAuthPrompt, CoreAuthenticationFlow, CoreClient, CoreClientAuthMethod, CoreErrorResponseType,
-        CoreGenderClaim, CoreIdToken, CoreJweContentEncryptionAlgorithm, CoreJwsSigningAlgorithm,
-        CoreProviderMetadata,
-    },
+    ClientId, EndpointMaybeSet, EndpointNotSet, EndpointSet, RedirectUrl, Scope,
+    core::{CoreAuthPrompt, CoreAuthenticationFlow, CoreClient, CoreProviderMetadata},
 };
-use outbound::{GuardedClient, RequestError};
+use outbound::GuardedClient;
 use tokio::{sync::Mutex, time::Instant};
 
 pub use self::{
@@ -44,14 +41,17 @@ pub use self::{
     renewal::{Credential, Renewal},
     settings::ProviderSettings,
     transport::outbound_settings,
+    user_info::UserInfoResult,
 };
-use self::{claims::OtherClaims, discovery::Discovery, transport::Transport, vendor::Vendor};
+use self::{discovery::Discovery, transport::Transport, user_info::UserInfo, vendor::Vendor};
 use crate::Millis;
 
 /// By how much the provider's clock may differ from ours.
 const CLOCK_TOLERANCE: Millis = 2 * 60_000;
 /// How long ago a user may have authenticated, when they were asked to do it again.
 const FRESH: Millis = 10 * 60_000;
+/// Most characters of a provider's error that are passed on.
+const ERROR_CHARS: usize = 300;
 
 type Client = CoreClient<
     EndpointSet,
@@ -61,7 +61,6 @@ type Client = CoreClient<
     EndpointMaybeSet,
     EndpointMaybeSet,
 >;
-type TokenError = RequestTokenError<RequestError, StandardErrorResponse<CoreErrorResponseType>>;
 
 /// Why a provider has not vouched for a user. The texts have no secrets.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -69,6 +68,13 @@ pub enum OidcError {
     /// The provider is down, or the configuration is wrong. That says nothing about the user.
     #[error("{0}")]
     Unavailable(String),
+    /// The provider has responded with 429, and perhaps with the time to wait. That says nothing about the user.
+    #[error("the provider's rate limit is exceeded")]
+    RateLimited(Option<Duration>),
+    /// The token endpoint has responded with 5xx and the error code of a refusal. Dex does that both when its connector refuses
+    /// this user, and when the connector is down for all users.
+    #[error("{0}")]
+    Failed(String),
     /// The provider, or the operator's limits, refuse the user.
     #[error("{0}")]
     Refused(String),
@@ -96,6 +102,10 @@ pub struct Login {
     pub claims: Claims,
     /// For [`Provider::renew`].
     pub credential: Credential,
+    /// How the UserInfo endpoint has responded.
+    pub user_info: UserInfoResult,
+    /// By our clock.
+    finished_at: Millis,
 }
 
 impl Provider {
@@ -123,9 +133,10 @@ impl Provider {
         if attempt.asks_again {
             request = request.add_prompt(vendor.prompt_to_ask_again());
         }
-        if attempt.is_confirmation {
+        if attempt.asks_again || attempt.is_confirmation {
             request = request.set_max_age(Duration::ZERO);
-        } else if vendor.needs_consent(&scopes) {
+        }
+        if !attempt.is_confirmation && vendor.needs_consent(&scopes) {
             request = request.add_prompt(CoreAuthPrompt::Consent);
         }
         if vendor == Vendor::Google && !attempt.is_confirmation {
@@ -140,92 +151,28 @@ impl Provider {
     ///
     /// # Errors
     /// [`OidcError::Refused`] if the user has cancelled, or the code was used before. The operator's limits are not checked here.
+    /// A failure of the UserInfo endpoint is an error only if the ID token lacks a claim that the operator's rules need.
     pub async fn finish(&self, attempt: &Attempt, response: &str, now: Millis) -> Result<Login, OidcError> {
         let code = attempt.code_in(response, &self.settings.issuer)?;
-        let client = self.client(&*self.metadata().await?)?;
-        let request = client.exchange_code(AuthorizationCode::new(code)).map_err(unavailable)?;
-        let tokens = request
-            .set_pkce_verifier(attempt.verifier())
-            .request_async(&self.transport)
-            .await
-            .map_err(token_error)?;
+        let metadata = self.metadata().await?;
+        let tokens = self.exchange_code(&metadata, attempt, &code).await?;
         let missing = || OidcError::Unavailable("the provider has sent no ID token".into());
-        let mut claims =
-            self.verified(tokens.id_token().ok_or_else(missing)?, Some(attempt.nonce()), now).await?;
+        let id_token = tokens.id.as_ref().ok_or_else(missing)?;
+        let mut claims = self.verify_id_token(id_token, Some(&attempt.nonce()), now).await?;
         if attempt.is_confirmation && claims.authenticated_at().is_some_and(|at| at + FRESH < now) {
             return Err(OidcError::Refused("the provider has not asked you to sign in again".into()));
         }
-        let user_info = self.user_info(&client, tokens.access_token().clone(), claims.subject()).await?;
-        let has_groups = user_info.as_ref().is_some_and(|more| more.groups(&self.settings).is_some());
-        if has_groups {
-            claims.remove_groups(&self.settings);
+        let response = self.user_info(&metadata, &tokens.access, claims.subject()).await;
+        let is_enough = claims.settles_groups(&self.settings) && claims.settles_domain(&self.settings);
+        if let Some(error) = response.error().filter(|_| !is_enough) {
+            return Err(error);
         }
-        user_info.into_iter().for_each(|more| claims.complete_with(more));
-        Ok(Login { claims, credential: Credential::of(&tokens, has_groups, now) })
-    }
-
-    /// The claims of an ID token. One that comes with a refresh needs no nonce.
-    async fn verified(
-        &self,
-        token: &CoreIdToken,
-        nonce: Option<Nonce>,
-        now: Millis,
-    ) -> Result<Claims, OidcError> {
-        let token: IdToken<
-            OtherClaims,
-            CoreGenderClaim,
-            CoreJweContentEncryptionAlgorithm,
-            CoreJwsSigningAlgorithm,
-        > = token.to_string().parse().map_err(unavailable)?;
-        let time = DateTime::from_timestamp_millis(now.saturating_sub(CLOCK_TOLERANCE).cast_signed())
-            .unwrap_or_default();
-        let verify = |metadata: &CoreProviderMetadata| {
-            let client = self.client(metadata)?;
-            let verifier =
-                client.id_token_verifier().set_time_fn(move || time).set_other_audience_verifier_fn(|_| true);
-            let claims = match &nonce {
-                Some(nonce) => token.claims(&verifier, nonce),
-                None => token.claims(&verifier, |_: Option<&Nonce>| Ok(())),
-            };
-            Ok(claims.map(Claims::of))
-        };
-        let mut verified = verify(&*self.metadata().await?)?;
-        if matches!(verified, Err(ClaimsVerificationError::SignatureVerification(_))) {
-            verified = verify(&*self.metadata_with_new_keys().await?)?;
+        let user_info = response.result();
+        let mut credential = Credential::of(tokens, user_info, now);
+        if let UserInfo::Profile(profile) = response {
+            self.add_profile(&mut claims, profile, &mut credential);
         }
-        let claims = verified.map_err(|error| {
-            OidcError::Unavailable(format!("the ID token is not valid: {}", causes(&error)))
-        })?;
-        if claims.subject().trim().is_empty() {
-            return Err(OidcError::Unavailable("the ID token has an empty subject".into()));
-        }
-        if !claims.is_for(&self.settings.client_id) {
-            return Err(OidcError::Unavailable("the ID token was issued to another client".into()));
-        }
-        Ok(claims)
-    }
-
-    /// `None` if the provider has no UserInfo endpoint.
-    async fn user_info(
-        &self,
-        client: &Client,
-        token: AccessToken,
-        subject: &str,
-    ) -> Result<Option<Claims>, OidcError> {
-        let Ok(request) = client.user_info(token, Some(SubjectIdentifier::new(subject.to_owned()))) else {
-            return Ok(None);
-        };
-        let response: Result<UserInfoClaims<OtherClaims, CoreGenderClaim>, _> =
-            request.request_async(&self.transport).await;
-        match response {
-            Ok(claims) => Ok(Some(Claims::of(&claims))),
-            Err(UserInfoError::Response(http::StatusCode::UNAUTHORIZED, ..)) => {
-                Err(OidcError::Refused("the provider no longer accepts its access token".into()))
-            }
-            Err(error) => {
-                Err(OidcError::Unavailable(format!("the UserInfo endpoint has failed: {}", causes(&error))))
-            }
-        }
+        Ok(Login { claims, credential, user_info, finished_at: now })
     }
 
     fn scopes(&self, metadata: &CoreProviderMetadata) -> Vec<String> {
@@ -237,39 +184,11 @@ impl Provider {
         Vendor::of(&self.settings.issuer).default_scopes(&supported)
     }
 
+    /// Builds authorization URLs, for which it needs no secret.
     fn client(&self, metadata: &CoreProviderMetadata) -> Result<Client, OidcError> {
-        let ProviderSettings { client_id, client_secret, redirect_uri, .. } = &self.settings;
-        let secret = (!client_secret.is_empty()).then(|| ClientSecret::new(client_secret.clone()));
-        let accepts_basic = !self.settings.secret_in_body
-            && metadata
-                .token_endpoint_auth_methods_supported()
-                .is_none_or(|methods| methods.contains(&CoreClientAuthMethod::ClientSecretBasic));
-        Ok(CoreClient::from_provider_metadata(metadata.clone(), ClientId::new(client_id.clone()), secret)
-            .set_auth_type(if accepts_basic { AuthType::BasicAuth } else { AuthType::RequestBody })
+        let ProviderSettings { client_id, redirect_uri, .. } = &self.settings;
+        Ok(CoreClient::from_provider_metadata(metadata.clone(), ClientId::new(client_id.clone()), None)
             .set_redirect_uri(RedirectUrl::new(redirect_uri.clone()).map_err(unavailable)?))
-    }
-}
-
-fn token_error(error: TokenError) -> OidcError {
-    let RequestTokenError::ServerResponse(response) = error else {
-        return OidcError::Unavailable(format!("the token endpoint has failed: {}", causes(&error)));
-    };
-    match response.error().as_ref() {
-        // Dex reports a revoked refresh token as `invalid_request`.
-        "invalid_request"
-            if response
-                .error_description()
-                .is_some_and(|text| text.contains("claimed by another client")) =>
-        {
-            OidcError::Replaced
-        }
-        "invalid_grant" | "invalid_request" | "access_denied" | "interaction_required" => {
-            OidcError::Refused(format!("the provider has refused: {response}"))
-        }
-        "invalid_client" | "unauthorized_client" => OidcError::Unavailable(format!(
-            "the provider does not accept client_id and client_secret, or it needs secret_in_body: {response}"
-        )),
-        _ => OidcError::Unavailable(format!("the token endpoint has failed: {response}")),
     }
 }
 

@@ -31,6 +31,7 @@ pub(crate) struct ProviderConfig {
     pub(crate) groups_claim: String,
     pub(crate) admin_groups: Vec<String>,
     rooms: Vec<String>,
+    pub(crate) max_session_s: u32,
     pub(crate) proxy: bool,
 }
 

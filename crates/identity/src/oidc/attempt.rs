@@ -5,10 +5,7 @@ use std::collections::BTreeMap;
 use data_encoding::BASE64URL_NOPAD;
 use openidconnect::{CsrfToken, Nonce, PkceCodeChallenge, PkceCodeVerifier, url::form_urlencoded};
 
-use super::OidcError;
-
-/// Most characters of a provider's error that are passed on.
-const ERROR_CHARS: usize = 300;
+use super::{ERROR_CHARS, OidcError};
 
 /// One attempt to sign in. State, nonce and PKCE verifier are derived from a secret that only the browser keeps, so any server of a
 /// cluster can finish the attempt.

@@ -2,32 +2,36 @@
 
 use std::collections::BTreeSet;
 
-use openidconnect::AdditionalClaims;
-use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value, json};
 
-use super::{OidcError, ProviderSettings, vendor::Vendor};
+use super::{OidcError, ProviderSettings, forms, vendor::Vendor};
 use crate::Millis;
 
 /// An address and what is said about it, which only count together.
 const EMAIL_CLAIMS: [&str; 3] = ["email", "email_verified", "xms_edov"];
+/// What a user is called.
+const NAME_CLAIMS: [&str; 5] = ["name", "given_name", "family_name", "preferred_username", "nickname"];
 
-/// The claims that the library has no fields for.
-#[derive(Debug, Clone, Serialize, Deserialize)]
-pub(super) struct OtherClaims {
-    #[serde(flatten)]
-    all: Map<String, Value>,
-}
-
-impl AdditionalClaims for OtherClaims {}
-
-/// Verified claims, of the ID token and of the UserInfo endpoint.
+/// Claims of the ID token and of the UserInfo endpoint. Each is read only when it is needed, so the others may have any type.
 #[derive(Debug, Clone)]
 pub struct Claims(Value);
 
 impl Claims {
-    pub(super) fn of(verified: &impl Serialize) -> Self {
-        Self(json!(verified))
+    /// `None` unless this is a JSON object.
+    pub(super) fn parse(json: &[u8]) -> Option<Self> {
+        let mut claims: Map<String, Value> = serde_json::from_slice(json).ok()?;
+        claims.retain(|_, value| !value.is_null() && *value != "");
+        for name in ["sub", "sid", "preferred_username"] {
+            // Larger numbers are rounded, which could give two users the same id.
+            if let Some(id) = claims.get_mut(name).filter(|id| id.is_u64()) {
+                *id = id.to_string().into();
+            }
+        }
+        Some(Self(claims.into()))
+    }
+
+    pub(super) fn of_subject(subject: &str) -> Self {
+        Self(json!({ "sub": subject }))
     }
 
     /// The user's id at the provider.
@@ -61,31 +65,37 @@ impl Claims {
 
     /// The e-mail address, if the provider has verified it or the operator trusts it. Entra says so with `xms_edov`.
     pub fn trusted_email(&self, settings: &ProviderSettings) -> Option<&str> {
-        let is_verified =
-            EMAIL_CLAIMS[1..].iter().any(|claim| self.0[claim] == true || self.0[claim] == "true");
+        let is_verified = EMAIL_CLAIMS[1..].iter().any(|claim| forms::is_true(&self.0[claim]));
         self.text("email").filter(|_| is_verified || settings.trust_email)
     }
 
     /// Applies the operator's limits.
     ///
     /// # Errors
-    /// [`OidcError::Refused`] with the reason.
+    /// [`OidcError::Refused`] with the reason. If [`Self::omits_groups`], only [`Self::admit_domain`] says something about the user.
     pub fn admit(&self, settings: &ProviderSettings) -> Result<(), OidcError> {
-        let refused = |reason: &str| Err(OidcError::Refused(reason.to_owned()));
-        if !settings.domains.is_empty() {
-            let Some(domain) = self.domain(settings) else {
-                return refused("the provider has named no verified e-mail address of your organisation");
-            };
-            if !settings.domains.iter().any(|allowed| allowed.eq_ignore_ascii_case(domain)) {
-                return refused(&format!("users of the domain {domain} may not use this server"));
-            }
-        }
+        self.admit_domain(settings)?;
         if settings.groups.is_empty() || settings.groups.iter().any(|group| self.is_in(group, settings)) {
             Ok(())
-        } else if self.has_too_many_groups(settings) {
+        } else if self.omits_groups(settings) {
             refused("the provider has left out your groups, because you are in too many")
         } else {
             refused("you are in no group that may use this server")
+        }
+    }
+
+    /// Applies only the limit `domains`.
+    ///
+    /// # Errors
+    /// [`OidcError::Refused`] with the reason.
+    pub fn admit_domain(&self, settings: &ProviderSettings) -> Result<(), OidcError> {
+        match self.domain(settings) {
+            _ if settings.domains.is_empty() => Ok(()),
+            Some(domain) if settings.domains.iter().any(|allowed| allowed.eq_ignore_ascii_case(domain)) => {
+                Ok(())
+            }
+            Some(domain) => refused(&format!("users of the domain {domain} may not use this server")),
+            None => refused("the provider has named no verified e-mail address of your organisation"),
         }
     }
 
@@ -105,32 +115,70 @@ impl Claims {
     }
 
     /// `None` if the claim is missing. That counts as no groups, because Keycloak leaves out an empty list.
-    pub(super) fn groups(&self, settings: &ProviderSettings) -> Option<Vec<&str>> {
+    pub(super) fn groups(&self, settings: &ProviderSettings) -> Option<Vec<String>> {
         // The name of a claim may be a URL, which has dots itself.
         let nested = || settings.groups_claim.split('.').try_fold(&self.0, |value, name| value.get(name));
-        match self.0.get(&settings.groups_claim).or_else(nested)? {
-            Value::Array(groups) => Some(groups.iter().filter_map(Value::as_str).collect()),
-            Value::String(group) => Some(vec![group]),
-            _ => None,
-        }
+        forms::groups(self.get(&settings.groups_claim).or_else(nested)?)
     }
 
-    /// Entra replaces more than 200 groups by a reference to its own API.
-    pub(super) fn has_too_many_groups(&self, settings: &ProviderSettings) -> bool {
-        self.0["_claim_names"].get(&settings.groups_claim).is_some()
+    /// Whether the operator's rules need groups, and the provider says that it has left them out. Entra does that above 200 groups.
+    pub fn omits_groups(&self, settings: &ProviderSettings) -> bool {
+        let is_marked = self.0["_claim_names"].get(&settings.groups_claim).is_some()
+            || settings.groups_claim == "groups" && forms::is_true(&self.0["hasgroups"]);
+        is_marked && settings.needs_groups() && self.groups(settings).is_none()
+    }
+
+    /// Whether the rules about groups can be applied to this ID token without the UserInfo endpoint.
+    pub(super) fn settles_groups(&self, settings: &ProviderSettings) -> bool {
+        !settings.needs_groups()
+            || self.groups(settings).is_some()
+            || self.omits_groups(settings)
+            || Vendor::of(&settings.issuer).has_groups_only_in_id_token()
+    }
+
+    /// Whether the limit `domains` can be applied without further claims.
+    pub(super) fn settles_domain(&self, settings: &ProviderSettings) -> bool {
+        let has_verdict = EMAIL_CLAIMS[1..].iter().any(|claim| self.get(claim).is_some());
+        settings.domains.is_empty()
+            || self.domain(settings).is_some()
+            || self.text("email").is_some() && has_verdict
+    }
+
+    /// Whether any claim describes the user, and not just the token.
+    pub(super) fn has_profile(&self, settings: &ProviderSettings) -> bool {
+        self.has_name_or_email() || self.groups(settings).is_some()
+    }
+
+    pub(super) fn has_name_or_email(&self) -> bool {
+        NAME_CLAIMS.iter().chain(&["email"]).any(|claim| self.get(claim).is_some())
     }
 
     pub(super) fn names(&self) -> Vec<&str> {
         self.0.as_object().into_iter().flat_map(Map::keys).map(String::as_str).collect()
     }
 
-    pub(super) fn authenticated_at(&self) -> Option<Millis> {
+    /// When the user last authenticated at the provider, by the provider's clock.
+    pub fn authenticated_at(&self) -> Option<Millis> {
         self.time("auth_time")
     }
 
     /// A token with several audiences names the client that it was issued to.
     pub(super) fn is_for(&self, client_id: &str) -> bool {
-        self.0["aud"].as_array().is_none_or(|audiences| audiences.len() == 1) || self.0["azp"] == client_id
+        self.has_audience(client_id) && (self.text("aud").is_some() || self.0["azp"] == client_id)
+    }
+
+    pub(super) fn has_audience(&self, client_id: &str) -> bool {
+        let audience = &self.0["aud"];
+        audience == client_id || audience.as_array().is_some_and(|all| all.iter().any(|one| one == client_id))
+    }
+
+    /// Makes way for the name and the e-mail address of `newer`: a renewed ID token may repeat those of the sign-in.
+    pub(super) fn remove_outdated(&mut self, newer: &Self, settings: &ProviderSettings) {
+        let Value::Object(claims) = &mut self.0 else { return };
+        claims.retain(|name, _| !NAME_CLAIMS.contains(&name.as_str()) || newer.text(name).is_none());
+        if newer.trusted_email(settings).is_some() {
+            claims.retain(|name, _| !EMAIL_CLAIMS.contains(&name.as_str()));
+        }
     }
 
     /// Makes way for those of the UserInfo endpoint: some providers repeat the old groups in each new ID token.
@@ -164,16 +212,24 @@ impl Claims {
     fn is_in(&self, group: &str, settings: &ProviderSettings) -> bool {
         let is_same =
             |own: &str| own.strip_prefix('/').unwrap_or(own) == group.strip_prefix('/').unwrap_or(group);
-        self.groups(settings).is_some_and(|groups| groups.into_iter().any(is_same))
+        self.groups(settings).is_some_and(|groups| groups.iter().map(String::as_str).any(is_same))
     }
 
-    fn text(&self, claim: &str) -> Option<&str> {
-        self.0[claim].as_str().filter(|text| !text.trim().is_empty())
+    pub(super) fn get(&self, claim: &str) -> Option<&Value> {
+        self.0.get(claim)
     }
 
-    fn time(&self, claim: &str) -> Option<Millis> {
-        self.0[claim].as_u64().map(|seconds| seconds.saturating_mul(1000))
+    pub(super) fn text(&self, claim: &str) -> Option<&str> {
+        forms::text(&self.0[claim])
     }
+
+    pub(super) fn time(&self, claim: &str) -> Option<Millis> {
+        forms::time(&self.0[claim])
+    }
+}
+
+fn refused(reason: &str) -> Result<(), OidcError> {
+    Err(OidcError::Refused(reason.to_owned()))
 }
 
 #[cfg(test)]

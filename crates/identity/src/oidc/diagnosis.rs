@@ -2,15 +2,18 @@
 
 use http::{Request, header::LOCATION};
 use openidconnect::{
-    AsyncHttpClient, AuthorizationCode, Scope,
+    AsyncHttpClient, Scope,
     core::{CoreAuthPrompt, CoreAuthenticationFlow, CoreProviderMetadata},
 };
 use serde::Serialize;
 
-use super::{Attempt, Client, Login, OidcError, Provider, token_error, unavailable};
+use super::{Attempt, Client, Login, OidcError, Provider, UserInfoResult, Vendor, unavailable};
+use crate::Millis;
 
 /// Nothing that is done with it can succeed, so its secret may be known.
 const PROBE: Attempt = Attempt { secret: [0; 32], asks_again: false, is_confirmation: false };
+/// Allows for times in whole seconds, and for the time that the provider needs to issue a token.
+const ISSUE_TOLERANCE: Millis = 5_000;
 
 /// The result of one test.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -56,7 +59,7 @@ impl Provider {
             count => Outcome::Ok.of("keys", format!("published keys: {count}")),
         };
         let (credentials, redirect) =
-            tokio::join!(self.probe_credentials(&client), self.probe_redirect(&client, &metadata));
+            tokio::join!(self.probe_credentials(&metadata), self.probe_redirect(&client, &metadata));
         vec![
             Outcome::Ok.of("discovery", "the provider is reachable, and names the configured issuer"),
             keys,
@@ -65,8 +68,9 @@ impl Provider {
         ]
     }
 
-    /// What a trial sign-in shows.
-    pub fn diagnose_login(&self, Login { claims, credential }: &Login) -> Vec<Check> {
+    /// What a trial sign-in shows. It has begun at `asked_at`, with [`Attempt::asks_again`].
+    pub fn diagnose_login(&self, login: &Login, asked_at: Millis) -> Vec<Check> {
+        let claims = &login.claims;
         let (settings, claim) = (&self.settings, &self.settings.groups_claim);
         let admission = match claims.admit(settings) {
             Ok(()) => Outcome::Ok.of("admission", "this user may enter"),
@@ -80,39 +84,46 @@ impl Provider {
         };
         let groups = match claims.groups(settings) {
             Some(groups) => Outcome::Ok.of("groups", format!("this user's groups: {}", groups.join(", "))),
-            None if settings.named_groups().next().is_none() => Outcome::Ok.of("groups", "the configuration needs no groups"),
-            None if claims.has_too_many_groups(settings) => {
-                Outcome::Warning.of("groups", "this user has too many groups: send only those that are assigned to the application")
+            None if !settings.needs_groups() => Outcome::Ok.of("groups", "the configuration needs no groups"),
+            None if claims.omits_groups(settings) => {
+                Outcome::Warning.of("groups", "this user has too many groups, so the provider has left them out: send only those that are assigned to the application")
             }
             None => Outcome::Warning
                 .of("groups", format!("the claim {claim:?} is missing: this user has no group, or the provider has to add that claim")),
-        };
-        let session = match credential.has_refresh_token() {
-            true => Outcome::Ok.of("session", "the provider issues refresh tokens, so a disabled user is noticed"),
-            false => Outcome::Warning.of(
-                "session",
-                "the provider has issued no refresh token, so a disabled user may stay signed in for a day, and everybody has to sign \
-                 in daily: allow the scope offline_access and the grant type refresh_token for this client",
-            ),
         };
         vec![
             Outcome::Ok.of("sign_in", format!("the provider has signed in the subject {}", claims.subject())),
             Outcome::Ok.of("claims", claims.names().join(", ")),
             admission,
             groups,
-            session,
+            diagnose_session(login),
+            self.diagnose_reauthentication(login, asked_at),
         ]
     }
 
+    fn diagnose_reauthentication(&self, login: &Login, asked_at: Millis) -> Check {
+        // Each duration comes from one clock, so the two clocks may differ.
+        let age = login.claims.authenticated_at().map(|at| login.claims.issued_at().saturating_sub(at));
+        let elapsed = login.finished_at.saturating_sub(asked_at);
+        let finding = match age {
+            _ if Vendor::of(&self.settings.issuer) == Vendor::Google => {
+                "Google only lets the user choose an account"
+            }
+            None => "the provider does not say when it has authenticated this user (auth_time)",
+            Some(age) if age > elapsed + ISSUE_TOLERANCE => {
+                "the provider has not authenticated this user again"
+            }
+            Some(_) => {
+                return Outcome::Ok.of("reauthentication", "the provider has authenticated this user again");
+            }
+        };
+        let advice = "so a lost or shared device may sign in again without a password: end its session at the provider too";
+        Outcome::Warning.of("reauthentication", format!("{finding}, {advice}"))
+    }
+
     /// A provider authenticates the client before it looks at the code.
-    async fn probe_credentials(&self, client: &Client) -> Result<Check, OidcError> {
-        let request = client.exchange_code(AuthorizationCode::new("test".into())).map_err(unavailable)?;
-        match request
-            .set_pkce_verifier(PROBE.verifier())
-            .request_async(&self.transport)
-            .await
-            .map_err(token_error)
-        {
+    async fn probe_credentials(&self, metadata: &CoreProviderMetadata) -> Result<Check, OidcError> {
+        match self.exchange_code(metadata, &PROBE, "test").await {
             Ok(_) | Err(OidcError::Refused(_) | OidcError::Replaced) => {
                 Ok(Outcome::Ok.of("client", "the provider has not objected to client_id and client_secret"))
             }
@@ -152,4 +163,35 @@ impl Provider {
         };
         Ok(outcome.of("redirect_uri", detail))
     }
+}
+
+/// Whether a disabled user is noticed. A trial with an enabled user can only show which signs there are.
+fn diagnose_session(login: &Login) -> Check {
+    if !login.credential.has_refresh_token() {
+        return Outcome::Warning.of(
+            "session",
+            "the provider has issued no refresh token, so a disabled user may stay signed in for a day, and everybody has to sign \
+             in daily: allow the scope offline_access and the grant type refresh_token for this client",
+        );
+    }
+    let finding = match login.user_info {
+        UserInfoResult::Profile => {
+            return Outcome::Ok.of(
+                "session",
+                "a disabled user is noticed if the provider then refuses their refresh token, or withholds their profile at the \
+                 UserInfo endpoint: disable a test user to be sure",
+            );
+        }
+        UserInfoResult::NoProfile => "returns no profile",
+        UserInfoResult::Refused => "refuses the access token",
+        UserInfoResult::RateLimited(_) | UserInfoResult::Unavailable => "has failed",
+        UserInfoResult::NotOffered => "does not exist",
+    };
+    Outcome::Warning.of(
+        "session",
+        format!(
+            "the UserInfo endpoint {finding}, so a disabled user is noticed only if the provider refuses their refresh token: \
+             disable a test user to be sure, or set max_session_s"
+        ),
+    )
 }

@@ -2,8 +2,13 @@
 
 use std::{sync::Arc, time::Duration};
 
-use openidconnect::{DiscoveryError, IssuerUrl, core::CoreProviderMetadata};
-use tokio::{sync::Mutex, time::Instant};
+use http::{Request, header::ACCEPT};
+use openidconnect::{AsyncHttpClient, DiscoveryError, IssuerUrl, core::CoreProviderMetadata};
+use serde_json::Value;
+use tokio::{
+    sync::Mutex,
+    time::{Instant, timeout},
+};
 
 use super::{OidcError, Provider, causes, unavailable};
 
@@ -11,6 +16,8 @@ use super::{OidcError, Provider, causes, unavailable};
 const MAX_AGE: Duration = Duration::from_secs(60 * 60);
 /// Least time between two fetches for unknown keys, because anybody can send a logout token.
 const NEW_KEYS_INTERVAL: Duration = Duration::from_secs(5);
+/// An administrator waits for the result of a probe.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The lock is held during a fetch, so that simultaneous requests share it.
 #[derive(Default)]
@@ -24,6 +31,31 @@ struct Cache {
 }
 
 impl Provider {
+    /// Tests whether the provider is reachable now, with one request that bypasses the cache and takes at most 3 seconds.
+    ///
+    /// # Errors
+    /// [`OidcError::Unavailable`] unless the response is the discovery document of the configured issuer.
+    pub async fn probe(&self) -> Result<(), OidcError> {
+        let failed = |reason: &str| {
+            OidcError::Unavailable(format!("can't read the provider's discovery document: {reason}"))
+        };
+        let url = format!("{}/.well-known/openid-configuration", self.settings.issuer.trim_end_matches('/'));
+        let request =
+            Request::get(url).header(ACCEPT, "application/json").body(Vec::new()).map_err(unavailable)?;
+        let response = timeout(PROBE_TIMEOUT, self.transport.call(request))
+            .await
+            .map_err(|_| failed("no response in time"))?
+            .map_err(|error| failed(&causes(&error)))?;
+        if !response.status().is_success() {
+            return Err(failed(&response.status().to_string()));
+        }
+        let document: Value = serde_json::from_slice(response.body()).unwrap_or_default();
+        if document["issuer"] != self.settings.issuer {
+            return Err(failed("the response does not name the configured issuer"));
+        }
+        Ok(())
+    }
+
     pub(super) async fn metadata(&self) -> Result<Arc<CoreProviderMetadata>, OidcError> {
         let asked_at = Instant::now();
         let mut cache = self.discovery.0.lock().await;

@@ -1,5 +1,7 @@
 //! What the operator has configured for a provider.
 
+use std::time::Duration;
+
 use super::vendor::Vendor;
 
 /// A section `[sso.NAME]` of the configuration, which explains the fields. Not `Debug`, because of the secret.
@@ -22,6 +24,8 @@ pub struct ProviderSettings {
     pub admin_groups: Vec<String>,
     /// A group, and the id of a room that its members join.
     pub rooms: Vec<(String, u128)>,
+    /// How long after a sign-in its user has to sign in again. `None`: no limit.
+    pub max_session: Option<Duration>,
 }
 
 impl ProviderSettings {
@@ -30,12 +34,12 @@ impl ProviderSettings {
         Vendor::of(&self.issuer).is_public() && self.domains.is_empty() && self.groups.is_empty()
     }
 
-    /// The groups that have any effect.
-    pub(super) fn named_groups(&self) -> impl Iterator<Item = &String> {
-        self.groups.iter().chain(&self.admin_groups).chain(self.rooms.iter().map(|(group, _)| group))
+    /// Whether any group has an effect.
+    pub(super) fn needs_groups(&self) -> bool {
+        !(self.groups.is_empty() && self.admin_groups.is_empty() && self.rooms.is_empty())
     }
 
     pub(super) fn depends_on_claims(&self) -> bool {
-        !self.domains.is_empty() || self.named_groups().next().is_some()
+        !self.domains.is_empty() || self.needs_groups()
     }
 }

@@ -1,12 +1,17 @@
-//! Carries the library's requests to a provider.
+//! Carries requests to a provider.
 
 use std::{net::IpAddr, pin::Pin, sync::Arc, time::Duration};
 
 use bytes::Bytes;
+use http::{HeaderValue, header};
 use openidconnect::{AsyncHttpClient, HttpRequest, HttpResponse};
 use outbound::{GuardedClient, OutboundSettings, RequestError};
 use serde_json::{Map, Value};
 
+/// Web application firewalls refuse requests without one.
+const USER_AGENT: &str = concat!("Rookery/", env!("CARGO_PKG_VERSION"));
+/// A longer `Retry-After` is cut to this, so that one response can't suspend the checks of sessions for days.
+const MAX_RETRY_AFTER: Duration = Duration::from_secs(60 * 60);
 /// Largest response. Tokens and UserInfo responses can list hundreds of groups.
 const MAX_RESPONSE_BYTES: usize = 1024 * 1024;
 /// Requests to a provider at the same time. Further ones wait, and fail after [`MAX_WAIT`].
@@ -38,43 +43,26 @@ impl<'c> AsyncHttpClient<'c> for Transport {
     type Error = RequestError;
     type Future = Pin<Box<dyn Future<Output = Result<HttpResponse, RequestError>> + Send + 'c>>;
 
-    fn call(&'c self, request: HttpRequest) -> Self::Future {
+    fn call(&'c self, mut request: HttpRequest) -> Self::Future {
+        request.headers_mut().insert(header::USER_AGENT, HeaderValue::from_static(USER_AGENT));
         Box::pin(async move {
             // A response that is cut off is no valid JSON.
             let response =
                 self.0.send_for_start((), request.map(Bytes::from), |_| MAX_RESPONSE_BYTES).await?;
-            Ok(response.map(|body| standardised(&body).unwrap_or_else(|| body.into())))
+            Ok(response.map(|body| without_empty_texts(&body).unwrap_or_else(|| body.into())))
         })
     }
 }
 
-/// Corrects what providers are known to send in a JSON object, and the library refuses or misreads. `None` for any other body.
-fn standardised(body: &[u8]) -> Option<Vec<u8>> {
-    let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
-    fields.retain(|_, value| *value != "");
-    if let Some(lifetime) = fields.get_mut("expires_in") {
-        let seconds = lifetime.as_f64().or_else(|| lifetime.as_str()?.parse().ok());
-        *lifetime = seconds.map(|seconds| seconds as u64).into();
-    }
-    if fields.contains_key("access_token") {
-        fields.entry("token_type").or_insert("bearer".into());
-    }
-    serde_json::to_vec(&fields).ok()
+/// `None` if the header is missing, or is a date.
+pub(super) fn retry_after(response: &HttpResponse) -> Option<Duration> {
+    let seconds = response.headers().get(header::RETRY_AFTER)?.to_str().ok()?.trim().parse().ok()?;
+    Some(Duration::from_secs(seconds).min(MAX_RETRY_AFTER))
 }
 
-#[cfg(test)]
-mod tests {
-    use serde_json::json;
-
-    use super::*;
-
-    #[test]
-    fn empty_texts_are_absent_and_a_lifetime_may_be_a_text_or_a_fraction() {
-        for lifetime in [json!("3599"), json!(3599.5)] {
-            let sent = json!({ "access_token": "a", "refresh_token": "", "expires_in": lifetime });
-            let read: Value =
-                serde_json::from_slice(&standardised(sent.to_string().as_bytes()).unwrap()).unwrap();
-            assert_eq!(read, json!({ "access_token": "a", "token_type": "bearer", "expires_in": 3599 }));
-        }
-    }
+/// Providers send `""` for an absent field, which the library refuses as a URL. `None` unless the body is a JSON object.
+fn without_empty_texts(body: &[u8]) -> Option<Vec<u8>> {
+    let mut fields: Map<String, Value> = serde_json::from_slice(body).ok()?;
+    fields.retain(|_, value| *value != "");
+    serde_json::to_vec(&fields).ok()
 }

@@ -4,6 +4,7 @@ use openidconnect::{core::CoreAuthPrompt, url::Url};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Vendor {
+    AdFs,
     Entra,
     GitLabCom,
     Google,
@@ -20,6 +21,7 @@ impl Vendor {
             "login.microsoftonline.com" | "login.microsoftonline.us" | "sts.windows.net" => Self::Entra,
             host if host.ends_with(".ciamlogin.com") => Self::Entra,
             _ if url.path().contains("/realms/") => Self::Keycloak,
+            _ if url.path().trim_end_matches('/') == "/adfs" => Self::AdFs,
             _ => Self::Other,
         }
     }
@@ -40,6 +42,11 @@ impl Vendor {
     /// Whether a refresh token needs `prompt=consent`. The standard says so, but Entra then refuses users who may not give consent.
     pub(super) fn needs_consent(self, scopes: &[String]) -> bool {
         self == Self::Google || self != Self::Entra && scopes.iter().any(|scope| scope == "offline_access")
+    }
+
+    /// Whether its UserInfo endpoint never names groups.
+    pub(super) fn has_groups_only_in_id_token(self) -> bool {
+        matches!(self, Self::AdFs | Self::Entra)
     }
 
     /// Google has no `prompt=login`.

@@ -163,7 +163,7 @@ impl Operations {
                 Ok(login) => self
                     .note_new_credential(caller.user, provider, &login)
                     .await
-                    .map(|()| provider.diagnose_login(&login)),
+                    .map(|()| provider.diagnose_login(&login, self.clock.now())),
                 Err(error) => Ok(vec![Outcome::Error.of("sign_in", error)]),
             };
         }
@@ -266,7 +266,8 @@ fn refusal(provider: &Provider, error: OidcError) -> Error {
         OidcError::Refused(reason) => Error::new(ErrorCode::Forbidden, reason),
         OidcError::Replaced => Error::new(ErrorCode::Forbidden, error.to_string()),
         OidcError::Invalid(reason) => Error::new(ErrorCode::Invalid, reason),
-        OidcError::Unavailable(reason) => {
+        OidcError::Unavailable(_) | OidcError::RateLimited(_) | OidcError::Failed(_) => {
+            let reason = error.to_string();
             tracing::warn!(
                 provider = provider.settings.name,
                 reason,
