@@ -1,14 +1,20 @@
 //! Who may read what of a room, by the members table. Changes are checked by the room itself.
 
-use protocol::{ErrorCode, Millis, RoomId, UserId, entry::Visibility};
+use actors::rooms::is_group;
+use protocol::{
+    ErrorCode, Millis, RoomId, UserId,
+    entry::{Role, Visibility},
+};
 use store::{
     bots::owner_of,
+    log::newest_bucket,
     members::{MemberRecord, MemberState, RoomRecord},
 };
 
 use crate::{context::Operations, error::Error};
 
 /// A room and the membership of a user, whose permissions can be checked.
+#[derive(Clone)]
 pub struct RoomAccess {
     /// The room.
     pub room: RoomRecord,
@@ -16,7 +22,28 @@ pub struct RoomAccess {
     pub member: MemberRecord,
 }
 
+/// A room whose final check is part of the operation. It hides the room's id, so it is only good for operations that check.
+#[derive(Clone, Copy)]
+pub struct DeferredRoom(pub(crate) RoomId);
+
+impl DeferredRoom {
+    /// Hides the id of a room.
+    pub const fn new(room: RoomId) -> Self {
+        Self(room)
+    }
+
+    /// Only for the operations of encrypted rooms, which accept an id and check the membership themselves.
+    pub const fn unchecked_id(self) -> RoomId {
+        self.0
+    }
+}
+
 impl RoomAccess {
+    /// The id of the room.
+    pub const fn id(&self) -> RoomId {
+        self.room.room
+    }
+
     /// Members and invited users; in a public room everybody who is not banned.
     pub fn may_see(self) -> Result<Self, Error> {
         if self.member.state == MemberState::Invited { Ok(self) } else { self.may_read() }
@@ -74,7 +101,45 @@ pub fn require_joined(state: MemberState) -> Result<(), Error> {
     }
 }
 
+/// Refuses banned users.
+pub fn require_not_banned(member: &MemberRecord) -> Result<(), Error> {
+    if member.state == MemberState::Banned { require_joined(member.state) } else { Ok(()) }
+}
+
+/// Refuses everybody but members with at least this role.
+pub fn require_room_role(member: &MemberRecord, role: Role) -> Result<(), Error> {
+    require_joined(member.state)?;
+    if member.role < role {
+        return Err(Error::new(ErrorCode::Forbidden, "your role in this room does not allow this"));
+    }
+    Ok(())
+}
+
 impl Operations {
+    /// Refuses a change whose author certainly breaks `rule`. The room's actor decides all other cases: a members table that lags behind
+    /// the log, users without a membership, deleted rooms, and conversations, which have rules of their own.
+    pub async fn precheck(
+        &self,
+        room: RoomId,
+        user: UserId,
+        rule: impl Fn(&MemberRecord) -> Result<(), Error>,
+    ) -> Result<DeferredRoom, Error> {
+        let check = |member: Option<MemberRecord>| member.as_ref().map_or(Ok(()), &rule);
+        if check(self.store.member(room, user).await?).is_err() && self.members_table_decides(room).await? {
+            // The table may have caught up since the first read.
+            check(self.store.member(room, user).await?)?;
+        }
+        Ok(DeferredRoom(room))
+    }
+
+    async fn members_table_decides(&self, room: RoomId) -> Result<bool, Error> {
+        let Some((_, header)) = newest_bucket(&*self.store, room).await? else { return Ok(false) };
+        Ok(self.store.room(room).await?.is_some_and(|record| {
+            let is_conversation = record.visibility == Visibility::Direct || is_group(room);
+            record.applied_seq >= header.member_seq && !record.deleted && !is_conversation
+        }))
+    }
+
     /// Looks up a room and the membership of `user`. A private room that the user does not know is `not_found`, like one that does not exist.
     pub async fn access(&self, room: RoomId, user: UserId) -> Result<RoomAccess, Error> {
         let (found, member) =

@@ -2,6 +2,8 @@
 //!
 //! `tokens` manages their tokens, and `room_integrations` the bots that write for webhooks and commands.
 
+mod commands;
+mod incoming_hooks;
 pub(crate) mod room_integrations;
 mod tokens;
 

@@ -9,6 +9,7 @@
 //! * [`server`]: its settings, health and usage; `rights`: what follows from the settings for each user;
 //! * [`accounts`]: registration, invitations, profiles and guests; [`sign_in`], on top of [`auth`] (passwords and tokens);
 //! * [`mail`]: the outgoing queue; [`digest`]: mails about unread messages; `notices`: direct messages from the server;
+//! * [`rooms`]: their settings, members and invitation links;
 //! * `bots`, with webhooks and commands; [`backends`]: the users, rooms and messages of other products;
 //! * [`file_service`]: uploaded files and pictures;
 //! * `encrypted_rooms`, on top of `key_service`: public keys and MLS commits;
@@ -46,6 +47,7 @@ mod progress;
 pub mod rate_limits;
 mod revocations;
 mod rights;
+pub mod rooms;
 pub mod server;
 pub mod sign_in;
 #[cfg(test)]

@@ -1,0 +1,66 @@
+//! The commands of a room, and their runs.
+
+use protocol::{ErrorCode, RoomId};
+use store::{
+    StoreError,
+    documents::Record,
+    integrations::{Command, CommandRun, RecordId},
+};
+
+use crate::{
+    access::{RoomAccess, require_joined},
+    audit::Action,
+    context::Operations,
+    error::Error,
+    principal::SignedIn,
+};
+
+impl Operations {
+    /// A command of a room, or `not_found`.
+    pub async fn slash_command(&self, room: RoomId, name: &str) -> Result<Command, Error> {
+        let found = self.records().get(Command::key_of(room, &name.to_ascii_lowercase())).await?;
+        found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such command"))
+    }
+
+    /// Lets the bot of a command write again.
+    pub async fn restore_command(
+        &self,
+        caller: SignedIn,
+        access: RoomAccess,
+        name: &str,
+    ) -> Result<Command, Error> {
+        let room = access.id();
+        access.may_administer()?.not_encrypted("commands")?;
+        let command = self.slash_command(room, name).await?;
+        self.restore_room_bot(caller, room, command.bot).await?;
+        Ok(command)
+    }
+
+    /// Deletes a command, and removes its bot from the room.
+    pub async fn delete_command(
+        &self,
+        caller: SignedIn,
+        access: RoomAccess,
+        name: &str,
+    ) -> Result<(), Error> {
+        let room = access.may_administer()?.id();
+        let command = self.slash_command(room, name).await?;
+        self.remove_bot_from(room, command.bot).await?;
+        self.records::<Command>().delete(command.key()).await?;
+        self.audit(caller.action(Action::CommandDeleted, command.bot).with_detail(room)).await;
+        Ok(())
+    }
+
+    /// A run that has not expired.
+    pub async fn valid_run(&self, key: (u128, u128)) -> Result<Option<CommandRun>, StoreError> {
+        Ok(self.records::<CommandRun>().get(key).await?.filter(|run| run.lifetime.until > self.clock.now()))
+    }
+
+    /// A run of the caller, who must still be a member: its program may have answered after their removal.
+    pub async fn own_run(&self, caller: SignedIn, room: RoomId, id: RecordId) -> Result<CommandRun, Error> {
+        let own = self.valid_run((id.as_u128(), room.as_u128())).await?.filter(|run| run.user == caller.user);
+        let run = own.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such use of a command"))?;
+        require_joined(self.access(room, caller.user).await?.member.state)?;
+        Ok(run)
+    }
+}

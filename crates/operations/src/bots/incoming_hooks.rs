@@ -1,0 +1,86 @@
+//! The incoming webhooks that a room's administrators manage.
+
+use protocol::{ErrorCode, RoomId, UserId};
+use store::{documents::Record, integrations::IncomingHook};
+
+use crate::{
+    access::RoomAccess, audit::Action, auth::secret::KeyedSecret, context::Operations, error::Error,
+    principal::SignedIn, validate::Validator,
+};
+
+impl Operations {
+    /// Creates an incoming webhook and its bot. Returns the webhook and its token.
+    pub async fn create_hook(
+        &self,
+        caller: SignedIn,
+        room: RoomId,
+        name: &str,
+    ) -> Result<(IncomingHook, KeyedSecret), Error> {
+        let name = Validator::check(|rules| rules.room_name(name))?;
+        self.room_for_integration::<IncomingHook>(room, caller.user).await?;
+        let bot = self.create_room_bot(caller.user, room, name.clone()).await?;
+        let token = KeyedSecret::new((room.as_u128(), bot.as_u128()), &*self.random);
+        let hook = IncomingHook {
+            room,
+            bot,
+            name,
+            hash: token.hash(),
+            created_by: caller.user,
+            created_at: self.clock.now(),
+            switched_off: false,
+        };
+        self.store_integration(&hook, room, Some(bot)).await?;
+        self.audit(caller.action(Action::HookCreated, bot).with_detail(room)).await;
+        Ok((hook, token))
+    }
+
+    /// Replaces the token of an incoming webhook.
+    pub async fn renew_hook(
+        &self,
+        caller: SignedIn,
+        access: RoomAccess,
+        id: UserId,
+    ) -> Result<(IncomingHook, KeyedSecret), Error> {
+        let room = access.id();
+        access.may_administer()?.not_encrypted("webhooks")?;
+        let token = KeyedSecret::new((room.as_u128(), id.as_u128()), &*self.random);
+        let renewed =
+            |hook: Option<IncomingHook>| hook.map(|hook| IncomingHook { hash: token.hash(), ..hook });
+        let hook = self.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;
+        self.audit(caller.action(Action::HookRenewed, id).with_detail(room)).await;
+        Ok((hook, token))
+    }
+
+    /// Lets the bot of an incoming webhook write again.
+    pub async fn restore_hook(
+        &self,
+        caller: SignedIn,
+        access: RoomAccess,
+        id: UserId,
+    ) -> Result<IncomingHook, Error> {
+        let room = access.id();
+        access.may_administer()?.not_encrypted("webhooks")?;
+        let hook = self
+            .records::<IncomingHook>()
+            .get((room.as_u128(), id.as_u128()))
+            .await?
+            .ok_or_else(no_such_hook)?;
+        self.restore_room_bot(caller, room, hook.bot).await?;
+        Ok(hook)
+    }
+
+    /// Deletes an incoming webhook, and removes its bot from the room.
+    pub async fn delete_hook(&self, caller: SignedIn, access: RoomAccess, id: UserId) -> Result<(), Error> {
+        let room = access.may_administer()?.id();
+        let hooks = self.records::<IncomingHook>();
+        let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
+        self.remove_bot_from(room, hook.bot).await?;
+        hooks.delete(hook.key()).await?;
+        self.audit(caller.action(Action::HookDeleted, id).with_detail(room)).await;
+        Ok(())
+    }
+}
+
+fn no_such_hook() -> Error {
+    Error::new(ErrorCode::NotFound, "no such webhook")
+}

@@ -1,0 +1,134 @@
+//! What users do with a room. The room's actor, or the reader of its log, checks each of these requests.
+//!
+//! `members` changes memberships, and `invites` manages invitation links.
+
+mod invites;
+mod members;
+
+use actors::{
+    rooms::{NewEntry, RoomCommand},
+    session::Refusal,
+};
+use protocol::{
+    Body, ErrorCode, Kind, Millis, RoomId, Seq, UserId, WriterId,
+    client::HistoryFrom,
+    entry::{HistoryAccess, Visibility},
+    server::Page,
+};
+use serde::Serialize;
+use store::{backends::BackendId, members::RoomRecord};
+use telemetry::TraceContext;
+
+use crate::{
+    access::DeferredRoom, audit::Action, context::Operations, error::Error, principal::SignedIn,
+    validate::Validator,
+};
+
+/// Changes to a room. `None` keeps a value.
+pub struct RoomSettingsChange {
+    /// The room's name.
+    pub name: Option<String>,
+    /// An empty text removes the topic.
+    pub topic: Option<String>,
+    /// Public or private.
+    pub visibility: Option<Visibility>,
+    /// How much of the log members can read.
+    pub history: Option<HistoryAccess>,
+    /// Seconds between two messages of a member; 0 turns slow mode off.
+    pub slow_mode_s: Option<u32>,
+}
+
+impl Operations {
+    /// Changes a room that the caller administers.
+    pub async fn update_room(
+        &self,
+        caller: SignedIn,
+        DeferredRoom(room): DeferredRoom,
+        change: RoomSettingsChange,
+    ) -> Result<RoomRecord, Error> {
+        let mut rules = Validator::default();
+        let name = change.name.map(|name| rules.room_name(&name));
+        let topic = change.topic.map(|topic| rules.topic(&topic));
+        not_direct(&mut rules, change.visibility);
+        rules.slow_mode(change.slow_mode_s.unwrap_or(0));
+        rules.finish()?;
+        let must_be_private = caller.rights.is_restricted() || BackendId::of_room(room).is_some();
+        if must_be_private && change.visibility == Some(Visibility::Public) {
+            return Err(Error::new(ErrorCode::Forbidden, "you can't make this room public"));
+        }
+        let (visibility, history, slow_mode_s) = (change.visibility, change.history, change.slow_mode_s);
+        let command = RoomCommand::Update { name, topic, visibility, history, slow_mode_s };
+        let mut changed = self.rooms.command(room, caller.user, command).await?;
+        // The answers of other servers have neither.
+        (changed.avatar, changed.encryption) =
+            self.store.room(room).await?.map(|room| (room.avatar, room.encryption)).unwrap_or_default();
+        self.audit(caller.action(Action::RoomChanged, room)).await;
+        Ok(changed)
+    }
+
+    /// Deletes a room that the caller owns.
+    pub async fn delete_own_room(
+        &self,
+        caller: SignedIn,
+        DeferredRoom(room): DeferredRoom,
+    ) -> Result<(), Error> {
+        self.delete_room(caller, room).await
+    }
+
+    /// A page of the entries that the caller may read.
+    pub async fn history_page(
+        &self,
+        caller: SignedIn,
+        DeferredRoom(room): DeferredRoom,
+        from: Option<HistoryFrom>,
+        limit: usize,
+    ) -> Result<Page, Error> {
+        Ok(self.rooms.page(caller.user, room, from, limit).await?)
+    }
+
+    /// Advances a member's read mark.
+    pub async fn mark_read(
+        &self,
+        caller: SignedIn,
+        DeferredRoom(room): DeferredRoom,
+        seq: Seq,
+    ) -> Result<(), Error> {
+        Ok(self.rooms.mark_read(&self.users, caller.user, room, seq).await?)
+    }
+
+    /// Appends an entry. The room detects a duplicate before it checks permissions.
+    pub async fn post_entry(
+        &self,
+        DeferredRoom(room): DeferredRoom,
+        entry: NewEntry,
+    ) -> Result<(Seq, Millis), Error> {
+        Ok(self.rooms.post(room, entry).await?)
+    }
+
+    /// Adds an entry that only administrators of the room may cause, as the first of its writer. Returns its sequence number.
+    pub async fn post_for_administrator(
+        &self,
+        user: UserId,
+        room: RoomId,
+        writer: WriterId,
+        kind: &str,
+        body: &impl Serialize,
+    ) -> Result<Seq, Refusal> {
+        let body = serde_json::to_value(body).expect("it has string keys");
+        let entry = NewEntry {
+            user,
+            writer,
+            n: 1,
+            kind: Kind::from_name(kind),
+            target: None,
+            body: Body::new(&body).expect("it is bounded below a body's limit"),
+            trace: TraceContext::current(),
+        };
+        Ok(self.rooms.post(room, entry).await?.0)
+    }
+}
+
+/// Refuses the visibility `direct`, which users can't choose.
+pub fn not_direct(rules: &mut Validator, visibility: Option<Visibility>) {
+    rules.require(visibility != Some(Visibility::Direct), "visibility", "must be public or private");
+}
