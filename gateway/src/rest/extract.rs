@@ -120,13 +120,25 @@ fn unreadable_within(rejection: &BytesRejection, most: usize) -> Problem {
     Problem::new(ErrorCode::Invalid, "the body can't be read")
 }
 
-/// The parameters of the path.
+/// Marks a request whose path names something that the guard has checked.
+#[derive(Clone)]
+pub(super) struct GuardedPath;
+
+pub(super) fn misdeclared(wanted: &str) -> Problem {
+    tracing::error!(wanted, "a route does not match its access rule: its requests are refused");
+    Problem::new(ErrorCode::Internal, "this route does not match its access rule")
+}
+
+/// The parameters of the path. Not for routes whose room, bot or upload the guard checks: see [`crate::rest::guard::Checked`].
 pub(crate) struct Path<T>(pub(crate) T);
 
 impl<T: DeserializeOwned + Send> FromRequestParts<Rest> for Path<T> {
     type Rejection = Problem;
 
     async fn from_request_parts(parts: &mut Parts, rest: &Rest) -> Result<Self, Problem> {
+        if parts.extensions.get::<GuardedPath>().is_some() {
+            return Err(misdeclared("the path"));
+        }
         let path = axum::extract::Path::from_request_parts(parts, rest).await;
         Ok(Self(path.map_err(|rejection| Problem::new(ErrorCode::Invalid, rejection.body_text()))?.0))
     }

@@ -1,4 +1,7 @@
-//! Middleware around every route: authentication, admission, rate limits, deadlines and tracing.
+//! Middleware around every route: authentication, permissions, admission, rate limits, deadlines and tracing.
+
+mod checked;
+mod permissions;
 
 use std::{borrow::Cow, net::IpAddr, time::Duration};
 
@@ -9,7 +12,6 @@ use axum::{
 };
 use http::{HeaderMap, HeaderValue, Method, header};
 use operations::{
-    AdminRole, Principal,
     auth::{Credential, Identity, api_keys::is_api_key, refusals::refusal_text},
     backends::BackendCaller,
     rate_limits::network_of,
@@ -20,6 +22,10 @@ use tokio::time::timeout;
 use tokio_util::task::TaskTracker;
 use tracing::Instrument;
 
+pub(crate) use self::{
+    checked::{Checked, Item},
+    permissions::visible_room,
+};
 use crate::{
     admission::Place,
     rest::{
@@ -32,7 +38,7 @@ use crate::{
     },
 };
 
-/// Authenticates the caller, unless the route is open to everybody.
+/// Authenticates the caller, unless the route is open to everybody, and enforces the route's permission.
 pub(crate) async fn authenticate(
     State(rest): State<Rest>,
     matched: MatchedPath,
@@ -53,12 +59,12 @@ pub(crate) async fn authenticate(
             None
         }
         _ => {
-            let (path, address) = (request.uri().path(), address(request.extensions()));
-            let (identity, place) = admit_user(&rest, route, path, request.headers(), address).await?;
+            let (identity, place) = admit_user(&rest, route, request.uri().path(), request.headers()).await?;
             request.extensions_mut().insert(identity);
             place
         }
     };
+    let request = permissions::enforce(&rest, route.access, request).await?;
     Ok(next.run(request).await)
 }
 
@@ -67,7 +73,6 @@ async fn admit_user(
     route: &Route,
     path: &str,
     headers: &HeaderMap,
-    address: IpAddr,
 ) -> Result<(Identity, Option<Place>), Problem> {
     let token = bearer(headers)
         .ok_or_else(|| Problem::new(ErrorCode::Unauthenticated, "the access token is missing"))?;
@@ -89,11 +94,6 @@ async fn admit_user(
                 room.parse().map_err(|_| Problem::new(ErrorCode::Invalid, "this is no id of a room"))?;
             rest.require_own_room(user, room, permission == Permission::Leave).await?;
         }
-    }
-    if permission == Permission::Administrator {
-        rest.require_administrator(Principal::User(user, address)).await?;
-    } else if permission == Permission::LimitedAdministrator {
-        rest.require_role(Principal::User(user, address), AdminRole::Limited).await?;
     }
     Ok((identity, place))
 }

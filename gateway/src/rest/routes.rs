@@ -39,11 +39,26 @@ pub enum Permission {
     /// Members who are not muted.
     Send,
     /// Who has created it. For others it does not exist.
-    Own,
+    Own(Owned),
     /// Administrators of the room.
     Admin,
     /// Owners of the room.
     Owner,
+}
+
+/// What the path of a route with [`Permission::Own`] names.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Owned {
+    /// A `{bot}` that the caller manages.
+    Bot,
+    /// A user's `{bot}` that the caller manages, and a `{room}` that the caller may read.
+    BotInRoom,
+    /// An `{upload}` of the caller.
+    Upload,
+    /// The caller's `{run}` of a command, while they are a member of its `{room}`.
+    CommandRun,
+    /// A room that the caller may see, by the `{id}` that their backend has given it.
+    ExternalRoom,
 }
 
 /// Which restricted users may use a route.
@@ -60,7 +75,7 @@ pub enum Restricted {
 /// The access rule of a route.
 #[derive(Debug, Clone, Copy)]
 pub struct Access {
-    /// Who may use the route. The guard checks the access token and the roles on the server; the handler checks the rest.
+    /// Who may use the route. The guard enforces it.
     pub permission: Permission,
     /// Under `/v1/rooms/{room}`, the guard also refuses them other rooms than their own. Elsewhere the handler keeps strangers from them.
     pub restricted: Restricted,
@@ -68,6 +83,7 @@ pub struct Access {
     scopes: Option<&'static [Scope]>,
     in_all_rooms: bool,
     skips_queue: bool,
+    pub(crate) is_deferred: bool,
     pub(crate) is_transfer: bool,
     pub(crate) is_compressed: bool,
 }
@@ -84,6 +100,7 @@ impl Access {
             scopes: None,
             in_all_rooms: false,
             skips_queue: false,
+            is_deferred: false,
             is_transfer: false,
             is_compressed: false,
         }
@@ -108,6 +125,11 @@ impl Access {
     /// The route can reach any room of the account, so it refuses tokens that are limited to one room.
     pub(crate) const fn in_all_rooms(self) -> Self {
         Self { in_all_rooms: true, ..self }
+    }
+
+    /// The operation makes the final check, so the handler receives only a [`DeferredRoom`](operations::access::DeferredRoom).
+    pub(crate) const fn deferred(self) -> Self {
+        Self { is_deferred: true, ..self }
     }
 
     /// Large responses are compressed. Never for a response with a secret, which its compressed length could reveal.

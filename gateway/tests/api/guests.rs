@@ -27,7 +27,7 @@ async fn open_routes(server: &RestServer, user: &SignedInUser, room: RoomId) -> 
         );
         if matches!(
             route.access.permission,
-            SignedIn | Own | Admin | Owner | Administrator | LimitedAdministrator
+            SignedIn | Own(_) | Admin | Owner | Administrator | LimitedAdministrator
         ) {
             // It would end the session.
             let caller = if name == "DELETE sessions" && !user.refresh.is_empty() {

@@ -39,7 +39,7 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
         // Nobody here has a role on the server: `admin_rights` has those who do.
         (Permission::Administrator | Permission::LimitedAdministrator, _) => return Err(&["forbidden"]),
         // It belongs to somebody else here.
-        (Permission::Own, _) => return Err(&["not_found"]),
+        (Permission::Own(_), _) => return Err(&["not_found"]),
         (Permission::SignedIn, _) | (_, Caller::Owner) => return Ok(()),
         // The users' handle answers a banned user like anybody who is not a member.
         (Permission::Member, Caller::Banned) => return Err(&["banned", "not_a_member"]),
@@ -70,7 +70,7 @@ fn expected(permission: Permission, caller: Caller, kind: Kind) -> Outcome {
             | Permission::Administrator
             | Permission::LimitedAdministrator
             | Permission::Backend(_)
-            | Permission::Own,
+            | Permission::Own(_),
             _,
         ) => {
             unreachable!("answered above")
@@ -500,4 +500,32 @@ async fn the_document_describes_exactly_the_routes_of_the_list() {
     described.sort_by_key(order);
     listed.sort_by_key(order);
     assert_eq!(described, listed);
+}
+
+/// The gateway's own `Path` refuses the routes of rooms. These are the ways around it.
+#[test]
+fn handlers_have_no_other_way_to_the_room_in_their_path() {
+    const ONLY_IN: [(&str, &str); 4] = [
+        ("unchecked_id", "encryption/room_keys.rs"),
+        ("RawPathParams", "guard/checked.rs"),
+        ("axum::extract::Path", "extract.rs"),
+        ("DeferredRoom::new", "guard/permissions.rs"),
+    ];
+    let mut paths = vec![std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("src/rest")];
+    while let Some(path) = paths.pop() {
+        if path.is_dir() {
+            paths.extend(path.read_dir().unwrap().map(|entry| entry.unwrap().path()));
+            continue;
+        }
+        let source = std::fs::read_to_string(&path).unwrap();
+        for (name, file) in ONLY_IN {
+            assert!(!source.contains(name) || path.ends_with(file), "{path:?} uses {name}");
+        }
+        for handler in source.split("path = \"/v1/rooms/{room}").skip(1) {
+            let signature = handler.split(") -> ").next().unwrap();
+            let reads_path =
+                ["Path<", "Uri", ": Request,", ": Parts"].iter().any(|name| signature.contains(name));
+            assert!(signature.contains("Checked<") && !reads_path, "{path:?}: {signature}");
+        }
+    }
 }

@@ -223,3 +223,21 @@ async fn a_refused_or_private_replacement_shows_the_room_nothing() {
         .expect(200);
     assert_eq!([count("message").await, count("edit").await, count("deletion").await], [1, 0, 1]);
 }
+
+#[tokio::test]
+async fn a_removed_member_cannot_read_a_late_answer() {
+    for (removal, code) in [("ban", "banned"), ("kick", "not_a_member")] {
+        let scene = scene().await;
+        let Scene { server, ann, bob, room, runs, .. } = &scene;
+        let run = format!("{runs}/{}", scene.run("").await.expect(201).json()["id"].as_str().unwrap());
+        server.get(&run).by(bob).send().await.expect(200);
+        server
+            .post(&format!("/v1/rooms/{room}/members/{}/{removal}", bob.id))
+            .by(ann)
+            .send()
+            .await
+            .expect(204);
+        scene.respond(json!({ "text": "The list of customers" })).await.expect(200);
+        server.get(&run).by(bob).send().await.refused(code);
+    }
+}

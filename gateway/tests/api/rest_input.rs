@@ -6,11 +6,12 @@ use serde_json::{Value, json};
 
 use crate::support::rest::{RestServer, SignedInUser, TestResponse, server};
 
-/// A server with an administrator who owns a room.
+/// A server with an administrator who owns a room and a bot.
 struct Fixture {
     server: RestServer,
     api: Value,
     room: String,
+    bot: String,
     /// The API key of a backend.
     key: String,
 }
@@ -21,9 +22,11 @@ impl Fixture {
         let ann = server.sign_up("ann").await;
         server.operations.appoint(Principal::Operator, ann.id).await.unwrap();
         let room = server.create_room(&ann, json!({ "name": "Birds", "visibility": "public" })).await;
+        let bot = server.post("/v1/bots").by(&ann).json(json!({ "name": "robin" })).send().await;
+        let bot = bot.expect(201).json()["id"].as_str().unwrap().to_owned();
         let api = server.get("/v1/openapi.json").send().await.expect(200).json();
         let key = server.backend("shop").await.key;
-        Self { server, api, room: room.to_string(), key }
+        Self { server, bot, api, room: room.to_string(), key }
     }
 
     /// Each operation with its method, and its path with values for the parameters.
@@ -32,6 +35,7 @@ impl Fixture {
         for (path, item) in entries(&self.api["paths"]) {
             let value = |part| match part {
                 "{room}" => self.room.as_str(),
+                "{bot}" => self.bot.as_str(),
                 "{seq}" => "1",
                 _ if str::starts_with(part, '{') => ID,
                 _ => part,

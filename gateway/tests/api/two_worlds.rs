@@ -154,7 +154,7 @@ async fn nobody_notices_what_is_hidden_from_them() {
                 | Permission::LimitedAdministrator
                 | Permission::Admin
                 | Permission::Owner
-                | Permission::Own
+                | Permission::Own(_)
         )
     };
     let routes = ROUTES.iter().filter(|route| is_for_members(route.access.permission));

@@ -21,6 +21,7 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Json, Path, unless_empty},
+    guard::Checked,
     problem::Problem,
     routes::{Access, Permission},
 };
@@ -145,9 +146,8 @@ async fn change(
 async fn show_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
 ) -> Result<Answer<RoomNotificationsView>, Problem> {
-    rest.require_member(room, caller.user).await?;
     let settings = rest.store.notification_settings(caller.user).await?;
     Ok(Answer(settings.of_room(room).into()))
 }
@@ -159,10 +159,9 @@ async fn show_room(
 async fn change_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Json(request): Json<RoomNotificationsView>,
 ) -> Result<StatusCode, Problem> {
-    rest.require_member(room, caller.user).await?;
     let muted_until = request.muted_until.unwrap_or(0).min(limits::MAX_COUNTER);
     let chosen = RoomNotifications { level: request.level, muted_until };
     if chosen != RoomNotifications::default() {

@@ -6,7 +6,9 @@ use actors::rooms::is_group;
 use axum::{Json as Answer, extract::State};
 use encryption::api::MessageKey;
 use http::StatusCode;
-use operations::{AdminRole, SignedIn, administration::MAX_VERSIONS, audit::Action, validate::Validator};
+use operations::{
+    AdminRole, SignedIn, access::RoomAccess, administration::MAX_VERSIONS, audit::Action, validate::Validator,
+};
 use protocol::{
     ErrorCode, Millis, RoomId, Seq, UserId,
     encryption::is_sealed,
@@ -28,6 +30,7 @@ use super::report_text::{text_of, text_of_versions, versions_in};
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{MaybeJson, Path, Query},
+    guard::{Checked, Item},
     problem::Problem,
     routes::{Access, Permission},
     views::{Items, Profile},
@@ -165,11 +168,13 @@ enum Added {
 async fn report(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, seq)): Path<(RoomId, Seq)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(seq): Item<Seq>,
     MaybeJson(request): MaybeJson<ReportRequest>,
 ) -> Result<StatusCode, Problem> {
+    let room = access.id();
     let reason = Validator::check(|rules| rules.reason(request.reason.as_deref().unwrap_or_default()))?;
-    let place = rest.access(room, caller.user).await?.may_read()?.room;
+    let place = access.room;
     let message = rest.undeleted_message(caller.user, room, seq).await?.entry;
     let at = rest.clock.now();
     let evidence = match &request.keys.unwrap_or_default()[..] {
@@ -214,10 +219,10 @@ async fn report(
 async fn of_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
     Query(query): Query<ReportsQuery>,
 ) -> Result<Answer<Items<ReportView>>, Problem> {
-    let access = rest.access(room, caller.user).await?.may_administer()?;
+    let room = access.id();
     if access.room.durability == Durability::Durable {
         let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Member, room).await?;
         return rest
@@ -240,9 +245,9 @@ async fn of_room(
 async fn close_in_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, seq)): Path<(RoomId, Seq)>,
+    Checked(room): Checked<RoomId>,
+    Item(seq): Item<Seq>,
 ) -> Result<StatusCode, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
     if first_report_to(&*rest.store, room, room, seq)
         .await?
         .is_some_and(|report| report.author != caller.user)

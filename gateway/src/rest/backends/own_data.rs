@@ -2,27 +2,27 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::SignedIn;
+use operations::{SignedIn, access::RoomAccess};
 use protocol::RoomId;
 use serde::Deserialize;
 use store::backends::DataObject;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
-use super::ids::PathId;
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path},
+    extract::Json,
+    guard::Checked,
     problem::Problem,
-    rooms::management::show_room,
-    routes::{Access, Permission},
+    rooms::management::room_view,
+    routes::{Access, Owned, Permission},
     views::MyRoom,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(find_room), Access::of(Permission::Own).for_restricted())
-        .add(routes!(set_of_user), Access::of(Permission::Own).for_restricted())
+        .add(routes!(find_room), Access::of(Permission::Own(Owned::ExternalRoom)).for_restricted())
+        .add(routes!(set_of_user), Access::of(Permission::SignedIn).for_restricted())
         .add(routes!(set_of_room), Access::of(Permission::Admin).for_restricted())
 }
 
@@ -40,9 +40,9 @@ struct DataRequest {
 async fn find_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(PathId(id)): Path<PathId>,
+    Checked(access): Checked<RoomAccess>,
 ) -> Result<Answer<MyRoom>, Problem> {
-    show_room(&rest, rest.room_of_own_backend(caller.user, &id).await?, caller).await.map(Answer)
+    room_view(&rest, access, caller).await.map(Answer)
 }
 
 /// Replace your `data`. Only for the users of a backend.
@@ -63,7 +63,7 @@ async fn set_of_user(
 async fn set_of_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Json(request): Json<DataRequest>,
 ) -> Result<StatusCode, Problem> {
     rest.set_room_data(caller, room, request.data).await?;

@@ -6,8 +6,7 @@ use encryption::api::{
     PackageClaim, Packages, RecoveryKeys,
 };
 use http::StatusCode;
-use operations::SignedIn;
-use protocol::RoomId;
+use operations::{SignedIn, access::DeferredRoom};
 use serde::Deserialize;
 use store::bots::Scope;
 use utoipa::IntoParams;
@@ -16,7 +15,8 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, Routes},
     encryption::schema,
-    extract::{Json, LargeJson, Path, Query},
+    extract::{Json, LargeJson, Query},
+    guard::Checked,
     problem::Problem,
     routes::{Access, Permission},
 };
@@ -24,15 +24,15 @@ use crate::rest::{
 /// A bot that only reads has to commit, too.
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(state), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(commits), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(commit), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(info), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(devices), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(recovery_keys), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(claim_packages), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(backup), Access::of(Permission::Member).for_bots(&[Scope::Read]))
-        .add(routes!(replace_backup), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(state), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(routes!(commits), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(routes!(commit), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(routes!(info), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(routes!(devices), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(routes!(recovery_keys), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(routes!(claim_packages), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(routes!(backup), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
+        .add(routes!(replace_backup), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
 }
 
 /// Which commits.
@@ -57,10 +57,10 @@ struct RecoveryQuery {
 async fn state(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     Query(CommitsQuery { from }): Query<CommitsQuery>,
 ) -> Result<Answer<GroupState>, Problem> {
-    Ok(Answer(rest.group_state(caller, room, from).await?))
+    Ok(Answer(rest.group_state(caller, room.unchecked_id(), from).await?))
 }
 
 /// Get consecutive commits of a room. If they end before the newest, ask again.
@@ -69,10 +69,10 @@ async fn state(
 async fn commits(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     Query(CommitsQuery { from }): Query<CommitsQuery>,
 ) -> Result<Answer<Commits>, Problem> {
-    Ok(Answer(rest.commits(caller, room, from).await?))
+    Ok(Answer(rest.commits(caller, room.unchecked_id(), from).await?))
 }
 
 /// Give a room a new key. The first commit switches encryption on, for good.
@@ -84,10 +84,10 @@ async fn commits(
 async fn commit(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     LargeJson(new, bytes): LargeJson<NewCommit, MAX_COMMIT_BYTES>,
 ) -> Result<StatusCode, Problem> {
-    rest.add_commit(caller, room, new, bytes).await?;
+    rest.add_commit(caller, room.unchecked_id(), new, bytes).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -97,9 +97,9 @@ async fn commit(
 async fn info(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
 ) -> Result<Answer<GroupInfo>, Problem> {
-    Ok(Answer(rest.group_info(caller, room).await?))
+    Ok(Answer(rest.group_info(caller, room.unchecked_id()).await?))
 }
 
 /// Get room keys that are sealed to your recovery code: those of the newest commit up to a number that has any.
@@ -108,10 +108,10 @@ async fn info(
 async fn recovery_keys(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     Query(RecoveryQuery { upto }): Query<RecoveryQuery>,
 ) -> Result<Answer<RecoveryKeys>, Problem> {
-    Ok(Answer(rest.recovery_keys(caller, room, upto).await?))
+    Ok(Answer(rest.recovery_keys(caller, room.unchecked_id(), upto).await?))
 }
 
 /// Get the public keys of a room's members and of their devices.
@@ -120,9 +120,9 @@ async fn recovery_keys(
 async fn devices(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
 ) -> Result<Answer<Directory>, Problem> {
-    Ok(Answer(rest.member_keys(caller, room).await?))
+    Ok(Answer(rest.member_keys(caller, room.unchecked_id()).await?))
 }
 
 /// Use up one key package of each device of these members, except of the asking one.
@@ -132,10 +132,10 @@ async fn devices(
 async fn claim_packages(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     Json(PackageClaim { users }): Json<PackageClaim>,
 ) -> Result<Answer<Packages>, Problem> {
-    Ok(Answer(rest.claim_key_packages(caller, room, &users).await?))
+    Ok(Answer(rest.claim_key_packages(caller, room.unchecked_id(), &users).await?))
 }
 
 /// Get your sealed keys of a room.
@@ -144,9 +144,9 @@ async fn claim_packages(
 async fn backup(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
 ) -> Result<Answer<Backup>, Problem> {
-    Ok(Answer(rest.key_backup(caller, room).await?))
+    Ok(Answer(rest.key_backup(caller, room.unchecked_id()).await?))
 }
 
 /// Replace your sealed keys of a room, from a device that is in your key box.
@@ -155,9 +155,9 @@ async fn backup(
 async fn replace_backup(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     LargeJson(backup, _): LargeJson<Backup, MAX_SEALED_BYTES>,
 ) -> Result<StatusCode, Problem> {
-    rest.replace_key_backup(caller, room, backup).await?;
+    rest.replace_key_backup(caller, room.unchecked_id(), backup).await?;
     Ok(StatusCode::NO_CONTENT)
 }

@@ -13,10 +13,13 @@ use bytes::{Bytes, BytesMut};
 use files::Variant;
 use futures_util::{StreamExt, TryStreamExt};
 use http::{StatusCode, header};
-use operations::{NOTICES_BOT, SignedIn, audit::Action, file_service::key_of};
+use operations::{NOTICES_BOT, SignedIn, access::RoomAccess, audit::Action, file_service::key_of};
 use protocol::{ErrorCode, FileId, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::files::{FilePurpose, FileState};
+use store::{
+    bots::Bot,
+    files::{FilePurpose, FileState},
+};
 use tokio::time::timeout;
 use tracing::Instrument;
 use utoipa::{IntoParams, ToSchema};
@@ -25,8 +28,9 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, RestContext, Routes},
     extract::{Path, Query},
+    guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Owned, Permission},
     schema,
 };
 
@@ -43,8 +47,8 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(set_own), Access::of(Permission::SignedIn).for_guests().transfer())
         .add(routes!(remove_own), Access::of(Permission::SignedIn).for_guests())
-        .add(routes!(set_of_bot), Access::of(Permission::Own).transfer())
-        .add(routes!(remove_of_bot), Access::of(Permission::Own))
+        .add(routes!(set_of_bot), Access::of(Permission::Own(Owned::Bot)).transfer())
+        .add(routes!(remove_of_bot), Access::of(Permission::Own(Owned::Bot)))
         .add(routes!(set_of_room), Access::of(Permission::Admin).for_restricted().transfer())
         .add(routes!(remove_of_room), Access::of(Permission::Admin).for_restricted())
         .add(routes!(set_logo), Access::of(Permission::Administrator).transfer())
@@ -83,11 +87,9 @@ async fn set_own(State(rest): State<Rest>, caller: SignedIn, body: Body) -> Resu
     responses((status = 200, body = Avatar)))]
 async fn set_of_bot(
     State(rest): State<Rest>,
-    caller: SignedIn,
-    Path(bot): Path<UserId>,
+    Checked(Bot { id: bot, .. }): Checked<Bot>,
     body: Body,
 ) -> Result<Answer<Avatar>, Problem> {
-    rest.managed_bot(caller, bot).await?;
     set_of_account(rest, bot, body).await
 }
 
@@ -117,10 +119,8 @@ async fn remove_own(State(rest): State<Rest>, caller: SignedIn) -> Result<Status
     params(("bot" = String, Path)), responses((status = 204)))]
 async fn remove_of_bot(
     State(rest): State<Rest>,
-    caller: SignedIn,
-    Path(bot): Path<UserId>,
+    Checked(Bot { id: bot, .. }): Checked<Bot>,
 ) -> Result<StatusCode, Problem> {
-    rest.managed_bot(caller, bot).await?;
     remove_of_account(&rest, bot).await
 }
 
@@ -139,10 +139,9 @@ async fn remove_of_account(rest: &Rest, user: UserId) -> Result<StatusCode, Prob
 async fn set_of_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     body: Body,
 ) -> Result<Answer<Avatar>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
     let files = rest.file_service()?.clone();
     let bytes = picture(body).await?;
     let changing = rest.clone();
@@ -164,9 +163,9 @@ async fn set_of_room(
 async fn remove_of_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
 ) -> Result<StatusCode, Problem> {
-    let access = rest.access(room, caller.user).await?.may_administer()?;
+    let room = access.id();
     if access.room.avatar.is_none() {
         return Ok(StatusCode::NO_CONTENT);
     }

@@ -7,6 +7,7 @@ use futures_util::{StreamExt, TryStreamExt, stream};
 use http::StatusCode;
 use operations::{
     SignedIn,
+    access::RoomAccess,
     file_service::{FileService, addresses::Size, key_of},
 };
 use protocol::{
@@ -22,8 +23,9 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
-    extract::{Json, Path},
+    extract::Json,
     file_descriptor::FileDescriptor,
+    guard::Checked,
     problem::Problem,
     routes::{Access, Permission},
 };
@@ -110,10 +112,9 @@ struct ForwardFileRequest {
 async fn links(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Json(FileLinkRequest { files: wanted }): Json<FileLinkRequest>,
 ) -> Result<Answer<FileLinkList>, Problem> {
-    rest.access(room, caller.user).await?.may_read()?;
     if wanted.len() > LINKS {
         return Err(Problem::field("files", format!("must have at most {LINKS} items")));
     }
@@ -176,10 +177,11 @@ fn smallest(content: &FileContent, wanted: Size) -> Size {
 async fn forward(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
     Json(ForwardFileRequest { room: source, seq, file }): Json<ForwardFileRequest>,
 ) -> Result<(StatusCode, Answer<FileDescriptor>), Problem> {
-    let files = rest.files_for_sending(room, caller.user, false).await?;
+    let files = rest.files_for_sending(&access, false)?;
+    let room = access.id();
     let not_found = || Problem::new(ErrorCode::NotFound, "no such file");
     rest.access(source, caller.user).await?.may_read()?;
     let found = rest.readable_files(files, caller.user, source, &[MessageFile { seq, file }]).await?;

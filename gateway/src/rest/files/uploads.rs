@@ -11,8 +11,8 @@ use axum::{
 };
 use data_encoding::BASE64;
 use http::{HeaderMap, HeaderName, HeaderValue, Method, StatusCode, header};
-use operations::{SignedIn, file_service::FileService, validate::Validator};
-use protocol::{ErrorCode, FileId, RoomId, UserId, entry::Durability, files::MAX_FILES};
+use operations::{SignedIn, access::RoomAccess, file_service::FileService, validate::Validator};
+use protocol::{ErrorCode, FileId, UserId, entry::Durability, files::MAX_FILES};
 use serde::{Deserialize, Serialize};
 use store::{
     bots::Scope,
@@ -23,10 +23,11 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
-    extract::{Path, Query},
+    extract::Query,
     file_descriptor::FileDescriptor,
+    guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Owned, Permission},
     schema,
 };
 
@@ -53,13 +54,22 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(limits), Access::of(Permission::Send).for_bots(&[Scope::Files]))
         .add(routes!(create), Access::of(Permission::Send).for_bots(&[Scope::Files]))
-        .add(routes!(show), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]).unqueued())
-        .add(routes!(offset), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]))
+        .add(
+            routes!(show),
+            Access::of(Permission::Own(Owned::Upload)).for_restricted().for_bots(&[Scope::Files]).unqueued(),
+        )
+        .add(
+            routes!(offset),
+            Access::of(Permission::Own(Owned::Upload)).for_restricted().for_bots(&[Scope::Files]),
+        )
         .add(
             routes!(append),
-            Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]).transfer(),
+            Access::of(Permission::Own(Owned::Upload)).for_restricted().for_bots(&[Scope::Files]).transfer(),
         )
-        .add(routes!(cancel), Access::of(Permission::Own).for_restricted().for_bots(&[Scope::Files]))
+        .add(
+            routes!(cancel),
+            Access::of(Permission::Own(Owned::Upload)).for_restricted().for_bots(&[Scope::Files]),
+        )
 }
 
 /// Which files the rules are for.
@@ -135,13 +145,11 @@ impl RestContext {
     }
 
     /// The files of a room, for somebody who may send such a file to it.
-    pub(crate) async fn files_for_sending(
+    pub(crate) fn files_for_sending(
         &self,
-        room: RoomId,
-        user: UserId,
+        access: &RoomAccess,
         is_encrypted: bool,
     ) -> Result<&Arc<FileService>, Problem> {
-        let access = self.access(room, user).await?.may_send(self.clock.now())?;
         let files = self.file_service()?;
         if access.room.durability == Durability::Ephemeral {
             return Err(no_files("the messages of this room are not stored, and neither are files"));
@@ -175,10 +183,11 @@ fn no_files(message: &'static str) -> Problem {
 async fn limits(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
     Query(query): Query<RulesQuery>,
 ) -> Result<Answer<UploadRules>, Problem> {
-    let files = rest.files_for_sending(room, caller.user, query.encrypted == Some(true)).await?;
+    let files = rest.files_for_sending(&access, query.encrypted == Some(true))?;
+    let room = access.id();
     Ok(Answer(UploadRules {
         file_bytes: files.settings.file_bytes,
         left_bytes: files.left_bytes(caller.user, room).await?,
@@ -200,11 +209,12 @@ async fn limits(
 async fn create(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
     headers: HeaderMap,
 ) -> Result<Response, Problem> {
     let is_encrypted = metadata(&headers).any(|(key, _)| key == "encrypted");
-    let files = rest.files_for_sending(room, caller.user, is_encrypted).await?;
+    let files = rest.files_for_sending(&access, is_encrypted)?;
+    let room = access.id();
     require_version(&headers)?;
     let length = number(&headers, &UPLOAD_LENGTH)?;
     let name = if is_encrypted { String::new() } else { Validator::file_name(&file_name(&headers)?) };
@@ -218,11 +228,10 @@ async fn create(
     params(("upload" = String, Path)), responses((status = 200, body = UploadView)))]
 async fn show(
     State(rest): State<Rest>,
-    caller: SignedIn,
-    Path(upload): Path<FileId>,
+    Checked(upload): Checked<FileRecord>,
 ) -> Result<Answer<UploadView>, Problem> {
-    let (files, _) = rest.upload_of(caller.user, upload).await?;
-    let upload = files.processed(upload, PATIENCE).await?.ok_or_else(no_such_upload)?;
+    let files = rest.file_service()?;
+    let upload = files.processed(upload.file, PATIENCE).await?.ok_or_else(no_such_upload)?;
     let offset = files.offset(&upload).await?;
     let (state, file, reason) = match &upload.state {
         FileState::Receiving if offset < upload.size => (UploadState::Receiving, None, None),
@@ -243,12 +252,8 @@ async fn show(
     responses((status = 200, description = "The upload exists", headers(
         ("Upload-Offset" = u64, description = "How many bytes have arrived"),
         ("Upload-Length" = u64, description = "All bytes of the file")))))]
-async fn offset(
-    State(rest): State<Rest>,
-    caller: SignedIn,
-    Path(upload): Path<FileId>,
-) -> Result<Response, Problem> {
-    let (files, upload) = rest.upload_of(caller.user, upload).await?;
+async fn offset(State(rest): State<Rest>, Checked(upload): Checked<FileRecord>) -> Result<Response, Problem> {
+    let files = rest.file_service()?;
     let offset = files.offset(&upload).await?;
     let known = [(UPLOAD_OFFSET, offset.to_string()), (UPLOAD_LENGTH, upload.size.to_string())];
     Ok(tus_headers(&known).into_response())
@@ -264,10 +269,10 @@ async fn offset(
 async fn append(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(upload): Path<FileId>,
+    Checked(upload): Checked<FileRecord>,
     request: Request,
 ) -> Result<Response, Problem> {
-    let (files, upload) = rest.upload_of(caller.user, upload).await?;
+    let files = rest.file_service()?;
     let (parts, body) = request.into_parts();
     require_version(&parts.headers)?;
     if parts.headers.get(header::CONTENT_TYPE).is_none_or(|kind| kind != PART) {
@@ -275,7 +280,8 @@ async fn append(
         return Err(problem.with_status(StatusCode::UNSUPPORTED_MEDIA_TYPE));
     }
     // They may have been removed from the room since the upload began.
-    rest.files_for_sending(upload.room, caller.user, upload.is_encrypted()).await?;
+    let access = rest.access(upload.room, caller.user).await?.may_send(rest.clock.now())?;
+    rest.files_for_sending(&access, upload.is_encrypted())?;
     let offset = number(&parts.headers, &UPLOAD_OFFSET)?;
     let received = files.offset(&upload).await?;
     if offset != received {
@@ -295,19 +301,15 @@ async fn append(
 /// End an upload, or delete a file that no message shows (tus 1.0).
 #[utoipa::path(delete, path = "/v1/uploads/{upload}", tag = "files", operation_id = "delete_upload",
     params(("upload" = String, Path)), responses((status = 204)))]
-async fn cancel(
-    State(rest): State<Rest>,
-    caller: SignedIn,
-    Path(upload): Path<FileId>,
-) -> Result<Response, Problem> {
-    let (files, upload) = rest.upload_of(caller.user, upload).await?;
+async fn cancel(State(rest): State<Rest>, Checked(upload): Checked<FileRecord>) -> Result<Response, Problem> {
+    let files = rest.file_service()?;
     files.cancel(upload).await?;
     Ok((StatusCode::NO_CONTENT, tus_headers(&[])).into_response())
 }
 
 impl RestContext {
     /// An upload, for the user who has begun it.
-    async fn upload_of(
+    pub(crate) async fn upload_of(
         &self,
         user: UserId,
         upload: FileId,

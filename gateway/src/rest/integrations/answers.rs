@@ -5,7 +5,7 @@
 
 use actors::rooms::NewEntry;
 use axum::{Json as Answer, extract::State};
-use operations::SignedIn;
+use operations::{SignedIn, access::RoomAccess};
 use protocol::{
     Body, Entry, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
     entry::{BodyError, Durability},
@@ -22,7 +22,8 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path},
+    extract::Json,
+    guard::{Checked, Item},
     messages::entries::sendable_body,
     problem::Problem,
     routes::{Access, Permission},
@@ -69,9 +70,10 @@ struct StoredAnswer {
 async fn position(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
+    Checked(member): Checked<MemberRecord>,
 ) -> Result<Answer<RoomPosition>, Problem> {
-    let member = durable_member(&rest, room, caller.user).await?;
+    require_durable(rest.store.room(room).await?.as_ref())?;
     let stored = rest.records::<Position>().get((caller.user.as_u128(), room.as_u128())).await?;
     Ok(Answer(RoomPosition { after: stored.map_or(0, |stored| stored.after).max(member.joined_seq) }))
 }
@@ -82,10 +84,11 @@ async fn position(
 async fn advance(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
+    Checked(member): Checked<MemberRecord>,
     Json(RoomPosition { after }): Json<RoomPosition>,
 ) -> Result<Answer<RoomPosition>, Problem> {
-    let member = durable_member(&rest, room, caller.user).await?;
+    require_durable(rest.store.room(room).await?.as_ref())?;
     let head = rest.rooms.page(caller.user, room, None, 1).await?.head;
     let stored = at_least(&rest, room, caller.user, after.min(head)).await?;
     Ok(Answer(RoomPosition { after: stored.after.max(member.joined_seq) }))
@@ -99,15 +102,17 @@ async fn advance(
 async fn answer(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, seq)): Path<(RoomId, Seq)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(seq): Item<Seq>,
     Json(request): Json<AnswerRequest>,
 ) -> Result<Answer<StoredAnswer>, Problem> {
+    let room = access.id();
     let (user, kind) = (caller.user, request.kind.unwrap_or(Kind::Reply));
     if !matches!(kind, Kind::Reply | Kind::Message | Kind::Reaction) {
         return Err(Problem::field("kind", "must be reply, message or reaction"));
     }
     let body = sendable_body(&kind, request.body)?;
-    require_durable(Some(&rest.access(room, user).await?.may_send(rest.clock.now())?.room))?;
+    require_durable(Some(&access.room))?;
     let writer = at_least(&rest, room, user, 0).await?.writer_of_answer(seq);
     let target = match ThreadReply::of(&kind, Some(seq), &body) {
         Some(_) => Some(root_of(&rest, room, user, seq).await?),
@@ -128,11 +133,6 @@ async fn answer(
 async fn root_of(rest: &Rest, room: RoomId, user: UserId, seq: Seq) -> Result<Seq, Problem> {
     let Entry { kind, target, body, .. } = rest.undeleted_message(user, room, seq).await?.entry;
     Ok(body.and_then(|body| ThreadReply::of(&kind, target, &body)).map_or(seq, |reply| reply.root))
-}
-
-async fn durable_member(rest: &Rest, room: RoomId, user: UserId) -> Result<MemberRecord, Problem> {
-    let member = rest.require_member(room, user).await?;
-    require_durable(rest.store.room(room).await?.as_ref()).map(|()| member)
 }
 
 fn require_durable(room: Option<&RoomRecord>) -> Result<(), Problem> {

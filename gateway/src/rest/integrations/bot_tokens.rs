@@ -3,26 +3,27 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{SignedIn, auth::bot_tokens::TokenWish};
-use protocol::{DeviceId, Millis, RoomId, UserId};
+use protocol::{DeviceId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
-use store::bots::{BotToken, Scope};
+use store::bots::{Bot, BotToken, Scope};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path},
+    extract::Json,
+    guard::{Checked, Item},
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Owned, Permission},
     schema,
     views::All,
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(list), Access::of(Permission::Own))
-        .add(routes!(create), Access::of(Permission::Own))
-        .add(routes!(revoke), Access::of(Permission::Own))
+        .add(routes!(list), Access::of(Permission::Own(Owned::Bot)))
+        .add(routes!(create), Access::of(Permission::Own(Owned::Bot)))
+        .add(routes!(revoke), Access::of(Permission::Own(Owned::Bot)))
 }
 
 /// A new token.
@@ -78,7 +79,7 @@ impl From<BotToken> for BotTokenView {
 async fn create(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(bot): Path<UserId>,
+    Checked(Bot { id: bot, .. }): Checked<Bot>,
     Json(BotTokenRequest { name, scopes, room, expires_in_s }): Json<BotTokenRequest>,
 ) -> Result<(StatusCode, Answer<BotTokenView>), Problem> {
     let lifetime = expires_in_s.map(|seconds| seconds.saturating_mul(1_000));
@@ -93,7 +94,7 @@ async fn create(
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(bot): Path<UserId>,
+    Checked(Bot { id: bot, .. }): Checked<Bot>,
 ) -> Result<Answer<All<BotTokenView>>, Problem> {
     Ok(Answer(All {
         items: rest.bot_tokens(caller, bot).await?.into_iter().map(BotTokenView::from).collect(),
@@ -106,7 +107,8 @@ async fn list(
 async fn revoke(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((bot, id)): Path<(UserId, DeviceId)>,
+    Checked(Bot { id: bot, .. }): Checked<Bot>,
+    Item(id): Item<DeviceId>,
 ) -> Result<StatusCode, Problem> {
     rest.revoke_bot_token(caller, bot, id).await?;
     Ok(StatusCode::NO_CONTENT)

@@ -3,18 +3,19 @@
 use actors::rooms::{RoomCommand, is_group};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::SignedIn;
-use protocol::{Millis, RoomId, UserId, entry::Visibility};
+use operations::{SignedIn, access::RoomAccess};
+use protocol::{Millis, UserId, entry::Visibility};
 use serde::{Deserialize, Serialize};
-use store::accounts::UserRecord;
+use store::{accounts::UserRecord, bots::Bot};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path},
+    extract::Json,
+    guard::Checked,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Owned, Permission},
     views::{All, Profile},
 };
 
@@ -22,9 +23,9 @@ pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(list), Access::of(Permission::SignedIn))
         .add(routes!(create), Access::of(Permission::SignedIn))
-        .add(routes!(update), Access::of(Permission::Own))
-        .add(routes!(delete), Access::of(Permission::Own))
-        .add(routes!(add_to_room), Access::of(Permission::Own))
+        .add(routes!(update), Access::of(Permission::Own(Owned::Bot)))
+        .add(routes!(delete), Access::of(Permission::Own(Owned::Bot)))
+        .add(routes!(add_to_room), Access::of(Permission::Own(Owned::BotInRoom)))
 }
 
 /// A new bot.
@@ -96,7 +97,7 @@ async fn list(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<All<B
 async fn update(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(bot): Path<UserId>,
+    Checked(Bot { id: bot, .. }): Checked<Bot>,
     Json(request): Json<BotUpdate>,
 ) -> Result<Answer<BotView>, Problem> {
     let (account, owner) = rest.update_bot(caller, bot, request.display_name.as_deref()).await?;
@@ -109,7 +110,7 @@ async fn update(
 async fn delete(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(bot): Path<UserId>,
+    Checked(Bot { id: bot, .. }): Checked<Bot>,
 ) -> Result<StatusCode, Problem> {
     rest.delete_bot(caller, bot).await?;
     Ok(StatusCode::NO_CONTENT)
@@ -121,10 +122,10 @@ async fn delete(
 async fn add_to_room(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((bot, room)): Path<(UserId, RoomId)>,
+    Checked(Bot { id: bot, .. }): Checked<Bot>,
+    Checked(access): Checked<RoomAccess>,
 ) -> Result<StatusCode, Problem> {
-    rest.own_bot(caller, bot).await?;
-    let access = rest.access(room, caller.user).await?.may_read()?;
+    let room = access.id();
     if is_group(room) {
         access.may_administer()?;
         rest.invite_to_group(caller.user, room, bot).await?;

@@ -9,11 +9,11 @@ use axum::{
 use cards::PayloadError;
 use http::{HeaderMap, Response, StatusCode};
 use integrations::commands::{CommandCall, CommandError};
-use operations::{SignedIn, auth::secret::KeyedSecret};
-use protocol::{Body, Entry, ErrorCode, Millis, RoomId, Seq, limits, threads::ThreadReply};
+use operations::{SignedIn, access::RoomAccess, auth::secret::KeyedSecret};
+use protocol::{Body, Entry, ErrorCode, Millis, Seq, limits, threads::ThreadReply};
 use serde::{Deserialize, Serialize};
 use store::{
-    documents::{Lifetime, Record},
+    documents::Lifetime,
     integrations::{CommandRun, RecordId},
 };
 use utoipa::ToSchema;
@@ -21,10 +21,11 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{MaybeJson, Path},
+    extract::MaybeJson,
+    guard::{Checked, Item},
     integrations::hooks::switched_off,
     problem::Problem,
-    routes::{Access, Permission},
+    routes::{Access, Owned, Permission},
     schema,
     senders::{OK, SenderError, payload},
 };
@@ -36,7 +37,7 @@ const LIFETIME: Millis = 30 * 60_000;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(run), Access::of(Permission::Send))
-        .add(routes!(show), Access::of(Permission::Own).for_restricted())
+        .add(routes!(show), Access::of(Permission::Own(Owned::CommandRun)).for_restricted())
         .add(routes!(respond), Access::of(Permission::Proof))
 }
 
@@ -73,15 +74,17 @@ struct RunView {
 async fn run(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, name)): Path<(RoomId, String)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(name): Item<String>,
     MaybeJson(request): MaybeJson<RunRequest>,
 ) -> Result<(StatusCode, Answer<RunView>), Problem> {
+    let room = access.id();
     let (text, now) = (request.text.unwrap_or_default(), rest.clock.now());
     if text.len() > limits::BODY_BYTES {
         return Err(Problem::new(ErrorCode::TooLarge, "the text of a command has at most 16 KiB"));
     }
-    let room_name = rest.access(room, caller.user).await?.may_send(now)?.not_encrypted("commands")?.room.name;
-    let command = rest.command(room, &name).await?;
+    let room_name = access.not_encrypted("commands")?.room.name;
+    let command = rest.slash_command(room, &name).await?;
     if command.switched_off {
         return Err(switched_off());
     }
@@ -118,18 +121,23 @@ async fn run(
         Err(CommandError::Late) => StatusCode::ACCEPTED,
         Err(failed) => return Err(program_failed(failed.to_string())),
     };
-    Ok((status, view(&rest, caller, run.key()).await?))
+    Ok((status, view(rest.own_run(caller, room, id).await?)))
 }
 
 /// Get the answers to your use of a command.
 #[utoipa::path(get, path = "/v1/rooms/{room}/commands/{command}/runs/{run}", tag = "commands", operation_id = "get_command_run",
     params(("room" = String, Path), ("command" = String, Path), ("run" = String, Path)), responses((status = 200, body = RunView)))]
-async fn show(
-    State(rest): State<Rest>,
-    caller: SignedIn,
-    Path((room, _, run)): Path<(RoomId, String, RecordId)>,
-) -> Result<Answer<RunView>, Problem> {
-    view(&rest, caller, (run.as_u128(), room.as_u128())).await
+async fn show(Checked(run): Checked<CommandRun>) -> Answer<RunView> {
+    view(run)
+}
+
+fn view(run: CommandRun) -> Answer<RunView> {
+    Answer(RunView {
+        id: run.id,
+        expires_at: run.lifetime.until,
+        is_open: run.answers_left > 0,
+        answers: run.answers,
+    })
 }
 
 /// Answer a command later, at its `response_url`: five times within 30 minutes, in Slack's format. `replace_original` and
@@ -145,7 +153,8 @@ async fn respond(
 ) -> Result<&'static str, SenderError> {
     let ended = |word| SenderError::new(StatusCode::NOT_FOUND, word);
     let token = KeyedSecret::parse(&token).ok_or_else(|| ended("expired_url"))?;
-    let run = valid_run(&rest, token.key())
+    let run = rest
+        .valid_run(token.key())
         .await?
         .filter(|run| run.hash == token.hash())
         .ok_or_else(|| ended("expired_url"))?;
@@ -188,21 +197,6 @@ async fn show_first_answer(rest: &Rest, run: &CommandRun, response: Response<Byt
     }
     .map(drop)
     .map_err(not_shown)
-}
-
-async fn valid_run(rest: &Rest, key: (u128, u128)) -> Result<Option<CommandRun>, store::StoreError> {
-    Ok(rest.records::<CommandRun>().get(key).await?.filter(|run| run.lifetime.until > rest.clock.now()))
-}
-
-async fn view(rest: &Rest, caller: SignedIn, key: (u128, u128)) -> Result<Answer<RunView>, Problem> {
-    let own = valid_run(rest, key).await?.filter(|run| run.user == caller.user);
-    let run = own.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such use of a command"))?;
-    Ok(Answer(RunView {
-        id: run.id,
-        expires_at: run.lifetime.until,
-        is_open: run.answers_left > 0,
-        answers: run.answers,
-    }))
 }
 
 fn not_shown(refusal: Refusal) -> Problem {

@@ -4,16 +4,17 @@ use axum::{Json as Answer, extract::State};
 use futures_util::future::try_join_all;
 use http::StatusCode;
 use integrations::receivers::host_of;
-use operations::{RoomBotState, SignedIn, audit::Action, validate::Validator};
+use operations::{RoomBotState, SignedIn, access::RoomAccess, audit::Action, validate::Validator};
 use protocol::{ErrorCode, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::{documents::Record, integrations::Command};
+use store::integrations::Command;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
-    context::{Rest, RestContext, Routes},
-    extract::{Json, Path},
+    context::{Rest, Routes},
+    extract::Json,
+    guard::{Checked, Item},
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -103,7 +104,7 @@ async fn view(rest: &Rest, command: Command) -> Result<CommandView, Problem> {
 async fn create(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Json(request): Json<CommandRequest>,
 ) -> Result<(StatusCode, Answer<CommandView>), Problem> {
     let mut rules = Validator::default();
@@ -152,10 +153,8 @@ async fn create(
     params(("room" = String, Path)), responses((status = 200, body = All<CommandView>)))]
 async fn list(
     State(rest): State<Rest>,
-    caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
 ) -> Result<Answer<All<CommandView>>, Problem> {
-    rest.require_member(room, caller.user).await?;
     let mut commands = rest.records::<Command>().list(room.as_u128()).await?;
     commands.sort_by(|one, other| one.name.cmp(&other.name));
     Ok(Answer(All { items: try_join_all(commands.into_iter().map(|command| view(&rest, command))).await? }))
@@ -167,11 +166,10 @@ async fn list(
 async fn restore(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, name)): Path<(RoomId, String)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(name): Item<String>,
 ) -> Result<Answer<CommandView>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("commands")?;
-    let command = rest.command(room, &name).await?;
-    rest.restore_room_bot(caller, room, command.bot).await?;
+    let command = rest.restore_command(caller, access, &name).await?;
     view(&rest, command).await.map(Answer)
 }
 
@@ -181,20 +179,9 @@ async fn restore(
 async fn delete(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, name)): Path<(RoomId, String)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(name): Item<String>,
 ) -> Result<StatusCode, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
-    let command = rest.command(room, &name).await?;
-    rest.remove_bot_from(room, command.bot).await?;
-    rest.records::<Command>().delete(command.key()).await?;
-    rest.audit(caller.action(Action::CommandDeleted, command.bot).with_detail(room)).await;
+    rest.delete_command(caller, access, &name).await?;
     Ok(StatusCode::NO_CONTENT)
-}
-
-impl RestContext {
-    /// A command of a room, or `not_found`.
-    pub(crate) async fn command(&self, room: RoomId, name: &str) -> Result<Command, Problem> {
-        let found = self.records().get(Command::key_of(room, &name.to_ascii_lowercase())).await?;
-        found.ok_or_else(|| Problem::new(ErrorCode::NotFound, "no such command"))
-    }
 }

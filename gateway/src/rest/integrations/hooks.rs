@@ -13,17 +13,18 @@ use cards::{
 };
 use futures_util::future::try_join_all;
 use http::{HeaderMap, StatusCode};
-use operations::{RoomBotState, SignedIn, audit::Action, auth::secret::KeyedSecret, validate::Validator};
+use operations::{RoomBotState, SignedIn, access::RoomAccess, auth::secret::KeyedSecret};
 use protocol::{ErrorCode, Kind, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use store::{documents::Record, integrations::IncomingHook};
+use store::integrations::IncomingHook;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path},
+    extract::Json,
+    guard::{Checked, Item},
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -100,24 +101,10 @@ async fn view(rest: &Rest, hook: IncomingHook, token: Option<KeyedSecret>) -> Re
 async fn create(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Json(request): Json<HookRequest>,
 ) -> Result<(StatusCode, Answer<Hook>), Problem> {
-    let name = Validator::check(|rules| rules.room_name(&request.name))?;
-    rest.room_for_integration::<IncomingHook>(room, caller.user).await?;
-    let bot = rest.create_room_bot(caller.user, room, name.clone()).await?;
-    let token = KeyedSecret::new((room.as_u128(), bot.as_u128()), &*rest.random);
-    let hook = IncomingHook {
-        room,
-        bot,
-        name,
-        hash: token.hash(),
-        created_by: caller.user,
-        created_at: rest.clock.now(),
-        switched_off: false,
-    };
-    rest.store_integration(&hook, room, Some(bot)).await?;
-    rest.audit(caller.action(Action::HookCreated, bot).with_detail(room)).await;
+    let (hook, token) = rest.create_hook(caller, room, &request.name).await?;
     Ok((StatusCode::CREATED, Answer(view(&rest, hook, Some(token)).await?)))
 }
 
@@ -126,10 +113,8 @@ async fn create(
     params(("room" = String, Path)), responses((status = 200, body = All<Hook>)))]
 async fn list(
     State(rest): State<Rest>,
-    caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
 ) -> Result<Answer<All<Hook>>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
     let mut hooks = rest.records::<IncomingHook>().list(room.as_u128()).await?;
     hooks.sort_by_key(|hook| hook.created_at);
     Ok(Answer(All { items: try_join_all(hooks.into_iter().map(|hook| view(&rest, hook, None))).await? }))
@@ -141,13 +126,10 @@ async fn list(
 async fn renew(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, id)): Path<(RoomId, UserId)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(id): Item<UserId>,
 ) -> Result<Answer<Hook>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("webhooks")?;
-    let token = KeyedSecret::new((room.as_u128(), id.as_u128()), &*rest.random);
-    let renewed = |hook: Option<IncomingHook>| hook.map(|hook| IncomingHook { hash: token.hash(), ..hook });
-    let hook = rest.records().change(token.key(), renewed).await?.ok_or_else(no_such_hook)?;
-    rest.audit(caller.action(Action::HookRenewed, id).with_detail(room)).await;
+    let (hook, token) = rest.renew_hook(caller, access, id).await?;
     Ok(Answer(view(&rest, hook, Some(token)).await?))
 }
 
@@ -157,12 +139,10 @@ async fn renew(
 async fn restore(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, id)): Path<(RoomId, UserId)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(id): Item<UserId>,
 ) -> Result<Answer<Hook>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("webhooks")?;
-    let hook =
-        rest.records::<IncomingHook>().get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
-    rest.restore_room_bot(caller, room, hook.bot).await?;
+    let hook = rest.restore_hook(caller, access, id).await?;
     view(&rest, hook, None).await.map(Answer)
 }
 
@@ -172,14 +152,10 @@ async fn restore(
 async fn delete(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, id)): Path<(RoomId, UserId)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(id): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
-    let hooks = rest.records::<IncomingHook>();
-    let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
-    rest.remove_bot_from(room, hook.bot).await?;
-    hooks.delete(hook.key()).await?;
-    rest.audit(caller.action(Action::HookDeleted, id).with_detail(room)).await;
+    rest.delete_hook(caller, access, id).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -258,10 +234,6 @@ async fn hook_of(rest: &Rest, token: &str) -> Result<IncomingHook, SenderError> 
     } else {
         Ok(hook)
     }
-}
-
-pub(crate) fn no_such_hook() -> Problem {
-    Problem::new(ErrorCode::NotFound, "no such webhook")
 }
 
 pub(crate) fn switched_off() -> Problem {

@@ -3,7 +3,7 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use integrations::{receivers::host_of, signature};
-use operations::{Error, SignedIn, audit::Action, validate::Validator};
+use operations::{Error, SignedIn, access::RoomAccess, audit::Action, validate::Validator};
 use protocol::{ErrorCode, Kind, Millis, RoomId, Seq, UserId, entry::Durability, moderation};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -15,8 +15,9 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
-    extract::{Json, Path},
-    integrations::hooks::{no_such_hook, switched_off},
+    extract::Json,
+    guard::{Checked, Item},
+    integrations::hooks::switched_off,
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -153,7 +154,7 @@ impl OutgoingHookView {
 async fn create(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Json(request): Json<OutgoingHookRequest>,
 ) -> Result<(StatusCode, Answer<OutgoingHookView>), Problem> {
     let (mut rules, format) = (Validator::default(), request.format.unwrap_or_default());
@@ -215,9 +216,8 @@ fn events(rules: &mut Validator, chosen: Option<Vec<Kind>>, format: EventFormat)
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
 ) -> Result<Answer<All<OutgoingHookView>>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
     let mut hooks = rest.records::<OutgoingHook>().list(room.as_u128()).await?;
     hooks.sort_by_key(|hook| hook.created_at);
     Ok(Answer(All {
@@ -231,9 +231,11 @@ async fn list(
 async fn resume(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, id)): Path<(RoomId, RecordId)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(id): Item<RecordId>,
 ) -> Result<StatusCode, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("webhooks")?;
+    let room = access.id();
+    access.not_encrypted("webhooks")?;
     let resumed = |hook: Option<OutgoingHook>| {
         let own = hook.filter(|hook| hook.created_by == caller.user)?;
         Some(OutgoingHook { state: HookState::Active, failures: 0, ..own })
@@ -253,9 +255,9 @@ async fn resume(
 async fn delete(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, id)): Path<(RoomId, RecordId)>,
+    Checked(room): Checked<RoomId>,
+    Item(id): Item<RecordId>,
 ) -> Result<StatusCode, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?;
     let hooks = rest.records::<OutgoingHook>();
     let hook = hooks.get((room.as_u128(), id.as_u128())).await?.ok_or_else(no_such_hook)?;
     hooks.delete(hook.key()).await?;
@@ -287,4 +289,8 @@ impl RestContext {
         rules.require(signature::is_secret(&secret), "secret", "must be whsec_ and 24 to 64 bytes in base64");
         Receiver { url: url.unwrap_or_default(), secret }
     }
+}
+
+fn no_such_hook() -> Problem {
+    Problem::new(ErrorCode::NotFound, "no such webhook")
 }

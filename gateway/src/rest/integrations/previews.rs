@@ -10,7 +10,7 @@ use axum::{
 use futures_util::future::try_join_all;
 use http::header;
 use integrations::previews::PreviewRequest;
-use operations::{SignedIn, audit::Action};
+use operations::{SignedIn, access::RoomAccess, audit::Action};
 use protocol::{ErrorCode, Millis, RoomId, Seq, UserId, cards::CardMessage, current::CurrentMessage, markup};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -25,6 +25,7 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path},
+    guard::Checked,
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -133,13 +134,14 @@ struct PreviewSettings {
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
     Json(PreviewsRequest { seqs }): Json<PreviewsRequest>,
 ) -> Result<Answer<All<MessagePreviews>>, Problem> {
+    let room = access.id();
     if seqs.len() > MAX_MESSAGES {
         return Err(Problem::field("seqs", format!("at most {MAX_MESSAGES} numbers")));
     }
-    rest.access(room, caller.user).await?.may_read()?.not_encrypted("previews of links")?;
+    access.not_encrypted("previews of links")?;
     if !is_enabled(&rest, room).await? {
         return Ok(Answer(All { items: Vec::new() }));
     }
@@ -157,10 +159,10 @@ async fn list(
     params(("room" = String, Path)), responses((status = 200, body = PreviewSettings)))]
 async fn settings(
     State(rest): State<Rest>,
-    caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
 ) -> Result<Answer<PreviewSettings>, Problem> {
-    let is_encrypted = rest.access(room, caller.user).await?.may_read()?.room.encryption.is_some();
+    let room = access.id();
+    let is_encrypted = access.room.encryption.is_some();
     Ok(Answer(PreviewSettings {
         enabled: !is_encrypted && is_enabled(&rest, room).await?,
         on_server: rest.integrations.previews.is_some(),
@@ -173,10 +175,11 @@ async fn settings(
 async fn set_settings(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
     Json(PreviewSettings { enabled, .. }): Json<PreviewSettings>,
 ) -> Result<Answer<PreviewSettings>, Problem> {
-    rest.access(room, caller.user).await?.may_administer()?.not_encrypted("previews of links")?;
+    let room = access.id();
+    access.not_encrypted("previews of links")?;
     let setting = PreviewSetting { room, enabled };
     rest.records().change(setting.key(), |_| Some(setting.clone())).await?;
     rest.audit(caller.action(Action::RoomChanged, room)).await;

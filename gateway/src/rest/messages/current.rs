@@ -13,7 +13,8 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
-    extract::{Path, Query},
+    extract::Query,
+    guard::{Checked, Item},
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -50,14 +51,13 @@ struct MessageList {
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Query(query): Query<MessagesQuery>,
 ) -> Result<Answer<MessageList>, Problem> {
     let seqs: Result<Vec<Seq>, _> = query.seqs.split_terminator(',').map(str::parse).collect();
     let Some(seqs) = seqs.ok().filter(|seqs| seqs.len() <= MAX_MESSAGES) else {
         return Err(Problem::field("seqs", format!("at most {MAX_MESSAGES} numbers, separated by commas")));
     };
-    rest.access(room, caller.user).await?.may_read()?;
     Ok(Answer(MessageList { items: rest.messages(caller.user, room, &seqs).await? }))
 }
 
@@ -75,9 +75,9 @@ struct VersionList {
 async fn versions(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, seq)): Path<(RoomId, Seq)>,
+    Checked(room): Checked<RoomId>,
+    Item(seq): Item<Seq>,
 ) -> Result<Answer<VersionList>, Problem> {
-    rest.access(room, caller.user).await?.may_read()?;
     let readable = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await?;
     let items = readable.ok_or_else(no_such_message)?.versions(seq).await?;
     if items.is_empty() { Err(no_such_message()) } else { Ok(Answer(VersionList { items })) }

@@ -3,10 +3,9 @@
 use actors::rooms::NewEntry;
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::SignedIn;
+use operations::{SignedIn, access::DeferredRoom};
 use protocol::{
-    Body, ErrorCode, Kind, Millis, RoomId, Seq, WriterId, client::HistoryFrom, entry::BodyError, limits,
-    server::Page,
+    Body, ErrorCode, Kind, Millis, Seq, WriterId, client::HistoryFrom, entry::BodyError, limits, server::Page,
 };
 use serde::{Deserialize, Serialize};
 use store::bots::Scope;
@@ -16,7 +15,8 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path, Query},
+    extract::{Json, Query},
+    guard::Checked,
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -24,9 +24,9 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(page), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
-        .add(routes!(post), Access::of(Permission::Send).for_bots(&[Scope::Write]))
-        .add(routes!(read), Access::of(Permission::Member).for_bots(&[Scope::Read]))
+        .add(routes!(page), Access::of(Permission::Read).deferred().for_bots(&[Scope::Read]).compressed())
+        .add(routes!(post), Access::of(Permission::Send).deferred().for_bots(&[Scope::Write]))
+        .add(routes!(read), Access::of(Permission::Member).deferred().for_bots(&[Scope::Read]))
 }
 
 /// Which page of the log. Without `before`, `after` and `around`: the newest entries.
@@ -86,7 +86,7 @@ struct ReadMarkRequest {
 async fn page(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     Query(query): Query<EntriesQuery>,
 ) -> Result<Answer<Page>, Problem> {
     let from = match (query.before, query.after, query.around) {
@@ -97,7 +97,7 @@ async fn page(
         _ => return Err(Problem::new(ErrorCode::Invalid, "use only one of before, after and around")),
     };
     let limit = query.limit.unwrap_or(limits::PAGE_DEFAULT).clamp(1, limits::PAGE_ENTRIES);
-    Ok(Answer(rest.rooms.page(caller.user, room, from, limit).await?))
+    Ok(Answer(rest.history_page(caller, room, from, limit).await?))
 }
 
 /// Add an entry to the room, such as a message.
@@ -106,7 +106,7 @@ async fn page(
 async fn post(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     Json(request): Json<EntryRequest>,
 ) -> Result<(StatusCode, Answer<PostedEntry>), Problem> {
     if !request.kind.is_sendable() {
@@ -130,7 +130,7 @@ async fn post(
         body,
         trace: TraceContext::current(),
     };
-    let (seq, at) = rest.rooms.post(room, entry).await?;
+    let (seq, at) = rest.post_entry(room, entry).await?;
     Ok((StatusCode::CREATED, Answer(PostedEntry { seq, at })))
 }
 
@@ -162,12 +162,12 @@ fn is_blank(body: &Body) -> bool {
 async fn read(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     Json(ReadMarkRequest { seq }): Json<ReadMarkRequest>,
 ) -> Result<StatusCode, Problem> {
     if seq > limits::MAX_COUNTER {
         return Err(Problem::field("seq", "not a sequence number"));
     }
-    rest.rooms.mark_read(&rest.users, caller.user, room, seq).await?;
+    rest.mark_read(caller, room, seq).await?;
     Ok(StatusCode::NO_CONTENT)
 }

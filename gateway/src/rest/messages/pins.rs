@@ -1,24 +1,22 @@
 //! The pinned messages of a room.
 
-use actors::{rooms::NewEntry, session::Refusal};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::SignedIn;
+use operations::{SignedIn, access::RoomAccess};
 use protocol::{
-    Body, ErrorCode, Kind, RoomId, Seq, UserId, WriterId,
+    ErrorCode, RoomId, Seq, UserId, WriterId,
     current::CurrentMessage,
     entry::Durability,
     moderation::{PINS, Pins},
 };
 use serde::Serialize;
 use store::{bots::Scope, pins, readable::Readable, reader::ReadAs};
-use telemetry::TraceContext;
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, RestContext, Routes},
-    extract::Path,
+    guard::{Checked, Item},
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -50,9 +48,8 @@ struct PinnedMessages {
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
 ) -> Result<Answer<PinnedMessages>, Problem> {
-    rest.access(room, caller.user).await?.may_read()?;
     let pinned = {
         // Members hear of a change before it is noted where the new list is, and then ask for it.
         let _no_change = rest.pins.read().await;
@@ -70,9 +67,10 @@ async fn list(
 async fn pin(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, seq)): Path<(RoomId, Seq)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(seq): Item<Seq>,
 ) -> Result<StatusCode, Problem> {
-    change(&rest, caller.user, room, seq, true).await
+    change(&rest, caller.user, access, seq, true).await
 }
 
 /// Unpin a message.
@@ -81,19 +79,20 @@ async fn pin(
 async fn unpin(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, seq)): Path<(RoomId, Seq)>,
+    Checked(access): Checked<RoomAccess>,
+    Item(seq): Item<Seq>,
 ) -> Result<StatusCode, Problem> {
-    change(&rest, caller.user, room, seq, false).await
+    change(&rest, caller.user, access, seq, false).await
 }
 
 async fn change(
     rest: &RestContext,
     user: UserId,
-    room: RoomId,
+    access: RoomAccess,
     seq: Seq,
     is_pinned: bool,
 ) -> Result<StatusCode, Problem> {
-    let access = rest.access(room, user).await?.may_administer()?;
+    let room = access.id();
     // Decided first, so that no answer tells whether a message is pinned that the user may not read.
     if is_pinned {
         if access.room.durability == Durability::Ephemeral {
@@ -163,27 +162,5 @@ impl RestContext {
             |seq: Seq| messages.iter().any(|one| one.entry.seq == seq && one.entry.masked.is_some());
         pins.retain(|seq| *seq >= kept && !is_deleted(*seq));
         Ok(pins)
-    }
-
-    /// Adds an entry that only administrators of the room may cause, as the first of its writer. Returns its sequence number.
-    pub(crate) async fn post_for_administrator(
-        &self,
-        user: UserId,
-        room: RoomId,
-        writer: WriterId,
-        kind: &str,
-        body: &impl Serialize,
-    ) -> Result<Seq, Refusal> {
-        let body = serde_json::to_value(body).expect("it has string keys");
-        let entry = NewEntry {
-            user,
-            writer,
-            n: 1,
-            kind: Kind::from_name(kind),
-            target: None,
-            body: Body::new(&body).expect("it is bounded below a body's limit"),
-            trace: TraceContext::current(),
-        };
-        Ok(self.rooms.post(room, entry).await?.0)
     }
 }

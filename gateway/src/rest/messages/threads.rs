@@ -3,7 +3,7 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::SignedIn;
-use protocol::{ErrorCode, RoomId, Seq, current::CurrentMessage, limits};
+use protocol::{RoomId, Seq, current::CurrentMessage, limits};
 use serde::{Deserialize, Serialize};
 use store::{
     bots::Scope,
@@ -16,7 +16,8 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, Path, Query},
+    extract::{Json, Query},
+    guard::{Checked, Item},
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -102,13 +103,12 @@ struct ThreadUpdate {
 async fn in_range(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Query(Range { from, to }): Query<Range>,
 ) -> Result<Answer<All<ThreadSize>>, Problem> {
     if to < from || to - from >= RANGE || to > limits::MAX_COUNTER {
         return Err(Problem::field("to", format!("0 to {} later than from", RANGE - 1)));
     }
-    rest.access(room, caller.user).await?.may_read()?;
     let mut items = Vec::new();
     let Some(readable) = Readable::if_any(&*rest.store, caller.user, ReadAs::Anybody, room).await? else {
         return Ok(Answer(All { items }));
@@ -145,10 +145,10 @@ fn sizes(replies: &[ThreadEntry]) -> Vec<ThreadSize> {
 async fn show(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, seq)): Path<(RoomId, Seq)>,
+    Checked(room): Checked<RoomId>,
+    Item(seq): Item<Seq>,
     Query(page): Query<ThreadPage>,
 ) -> Result<Answer<Thread>, Problem> {
-    rest.access(room, caller.user).await?.may_read()?;
     let root = rest.message(caller.user, room, seq).await?;
     let all = rest.store.thread_entries(room, seq, seq, COUNTED).await?;
     let after = page.after.unwrap_or(0);
@@ -169,13 +169,11 @@ async fn show(
 async fn change(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, seq)): Path<(RoomId, Seq)>,
+    Checked(room): Checked<RoomId>,
+    Item(seq): Item<Seq>,
     Json(ThreadUpdate { following, read }): Json<ThreadUpdate>,
 ) -> Result<StatusCode, Problem> {
     let user = caller.user;
-    if !rest.store.member(room, user).await?.is_some_and(|member| member.is_joined()) {
-        return Err(Problem::new(ErrorCode::NotAMember, "only members follow threads"));
-    }
     rest.message(user, room, seq).await?;
     let before = rest.store.thread_of(user, room, seq).await?;
     if before.following.is_none() && before.read == 0 {

@@ -10,7 +10,8 @@ use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Path, Query},
+    extract::Query,
+    guard::Checked,
     problem::Problem,
     routes::{Access, Permission},
 };
@@ -40,13 +41,12 @@ struct UnreadCount {
 async fn count_unread(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<RoomId>,
     Query(UnreadQuery { after }): Query<UnreadQuery>,
 ) -> Result<Answer<UnreadCount>, Problem> {
     let after = after.unwrap_or(0);
     if after > limits::MAX_COUNTER {
         return Err(Problem::field("after", "not a sequence number"));
     }
-    rest.require_member(room, caller.user).await?;
     Ok(Answer(UnreadCount { unread: rest.rooms.unread_after(caller.user, room, after).await? }))
 }

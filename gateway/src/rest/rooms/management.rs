@@ -3,7 +3,13 @@
 use actors::rooms::{ListedRoom, NewRoom, RoomCommand, direct_room};
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::{SignedIn, access::RoomAccess, audit::Action, validate::Validator};
+use operations::{
+    SignedIn,
+    access::{DeferredRoom, RoomAccess},
+    audit::Action,
+    rooms::{RoomSettingsChange, not_direct},
+    validate::Validator,
+};
 use protocol::{
     ErrorCode, RoomId, UserId,
     entry::{Durability, HistoryAccess, Visibility},
@@ -12,7 +18,6 @@ use protocol::{
 use serde::Deserialize;
 use store::{
     Listing,
-    backends::BackendId,
     bots::Scope,
     members::{MemberState, UserRoom},
 };
@@ -22,6 +27,7 @@ use utoipa_axum::routes;
 use crate::rest::{
     context::{Rest, Routes},
     extract::{Json, Path, Query},
+    guard::{Checked, visible_room},
     problem::Problem,
     routes::{Access, Permission},
     schema,
@@ -44,8 +50,8 @@ pub(super) fn routes() -> Routes {
             Access::of(Permission::SignedIn).for_guests().for_bots(&[Scope::Write]).in_all_rooms(),
         )
         .add(routes!(show), Access::of(Permission::See).for_bots(&[Scope::Read]))
-        .add(routes!(update), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(delete), Access::of(Permission::Owner).for_guests())
+        .add(routes!(update), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(routes!(delete), Access::of(Permission::Owner).deferred().for_guests())
 }
 
 /// A new room.
@@ -129,10 +135,6 @@ async fn create(
     let room = rest.rooms.create(new).await?;
     rest.audit(caller.action(Action::RoomCreated, room.room)).await;
     Ok((StatusCode::CREATED, Answer(room.into())))
-}
-
-fn not_direct(rules: &mut Validator, visibility: Option<Visibility>) {
-    rules.require(visibility != Some(Visibility::Direct), "visibility", "must be public or private");
 }
 
 /// Get the direct room with another user. It is created if there is none. You accept it with this request, or come back to
@@ -231,9 +233,9 @@ async fn public(
 async fn show(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
 ) -> Result<Answer<MyRoom>, Problem> {
-    show_room(&rest, room, caller).await.map(Answer)
+    room_view(&rest, access, caller).await.map(Answer)
 }
 
 /// Update a room.
@@ -242,27 +244,12 @@ async fn show(
 async fn update(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     Json(request): Json<RoomUpdate>,
 ) -> Result<Answer<RoomView>, Problem> {
-    let mut rules = Validator::default();
-    let name = request.name.map(|name| rules.room_name(&name));
-    let topic = request.topic.map(|topic| rules.topic(&topic));
-    not_direct(&mut rules, request.visibility);
-    rules.slow_mode(request.slow_mode_s.unwrap_or(0));
-    rules.finish()?;
-    let must_be_private = caller.rights.is_restricted() || BackendId::of_room(room).is_some();
-    if must_be_private && request.visibility == Some(Visibility::Public) {
-        return Err(Problem::new(ErrorCode::Forbidden, "you can't make this room public"));
-    }
-    let (visibility, history, slow_mode_s) = (request.visibility, request.history, request.slow_mode_s);
-    let command = RoomCommand::Update { name, topic, visibility, history, slow_mode_s };
-    let mut changed = rest.rooms.command(room, caller.user, command).await?;
-    // The answers of other servers have neither.
-    (changed.avatar, changed.encryption) =
-        rest.store.room(room).await?.map(|room| (room.avatar, room.encryption)).unwrap_or_default();
-    rest.audit(caller.action(Action::RoomChanged, room)).await;
-    Ok(Answer(changed.into()))
+    let RoomUpdate { name, topic, visibility, history, slow_mode_s } = request;
+    let change = RoomSettingsChange { name, topic, visibility, history, slow_mode_s };
+    Ok(Answer(rest.update_room(caller, room, change).await?.into()))
 }
 
 /// Delete a room.
@@ -271,19 +258,20 @@ async fn update(
 async fn delete(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
 ) -> Result<StatusCode, Problem> {
-    rest.delete_room(caller, room).await?;
+    rest.delete_own_room(caller, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
 /// The room with the membership of the caller, who must be allowed to see it.
 pub(crate) async fn show_room(rest: &Rest, room: RoomId, caller: SignedIn) -> Result<MyRoom, Problem> {
-    let access = rest.access(room, caller.user).await?;
-    if access.member.state == MemberState::Banned {
-        return Err(rest.banned(room, &access.member).await?);
-    }
-    let RoomAccess { room, member } = access.may_see()?;
+    room_view(rest, visible_room(rest, room, caller.user).await?, caller).await
+}
+
+/// The same for a room that has been checked.
+pub(crate) async fn room_view(rest: &Rest, access: RoomAccess, caller: SignedIn) -> Result<MyRoom, Problem> {
+    let RoomAccess { room, member } = access;
     let listed = rest.rooms.describe(UserRoom { room, member }).await?;
     let people = rest.people_in_list(std::slice::from_ref(&listed)).await?;
     Ok(rest.my_room(listed, &people).await?.shown_to(caller))

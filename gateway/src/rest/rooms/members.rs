@@ -6,25 +6,28 @@ use actors::rooms::{RoomCommand, is_group};
 use axum::{Json as Answer, extract::State};
 use futures_util::future::try_join_all;
 use http::StatusCode;
-use operations::{SignedIn, audit::Action, validate::Validator};
+use operations::{
+    SignedIn,
+    access::{DeferredRoom, RoomAccess},
+};
 use protocol::{
-    Millis, RoomId, UserId, WriterId,
-    entry::{Durability, Role, Visibility},
-    moderation::{BAN_REASON, BanReason},
+    Millis, RoomId, UserId,
+    entry::{Role, Visibility},
 };
 use serde::Deserialize;
 use store::{
     bots::{Scope, owner_of},
-    members::{InviteRecord, MemberRecord, MemberState, RoomRecord},
+    members::{MemberRecord, MemberState, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{Json, MaybeJson, Path, Query},
+    extract::{Json, MaybeJson, Query},
+    guard::{Checked, Item},
     problem::Problem,
-    rooms::{bans::BanRequest, invites::invite_for, management::show_room},
+    rooms::{bans::BanRequest, management::show_room},
     routes::{Access, Permission},
     schema,
     views::{Items, MemberView, MembershipState, MyRoom, Profile, page_size},
@@ -32,16 +35,16 @@ use crate::rest::{
 
 pub(super) fn routes() -> Routes {
     Routes::default()
-        .add(routes!(join), Access::of(Permission::Enter).for_bots(&[Scope::Join]))
-        .add(routes!(leave), Access::of(Permission::Leave).for_bots(&[Scope::Join]))
+        .add(routes!(join), Access::of(Permission::Enter).deferred().for_bots(&[Scope::Join]))
+        .add(routes!(leave), Access::of(Permission::Leave).deferred().for_bots(&[Scope::Join]))
         .add(routes!(list), Access::of(Permission::Read).for_bots(&[Scope::Read]).compressed())
         .add(routes!(invite), Access::of(Permission::Admin))
-        .add(routes!(kick), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(ban), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(unban), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(mute), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(unmute), Access::of(Permission::Admin).for_restricted())
-        .add(routes!(set_role), Access::of(Permission::Owner).for_guests())
+        .add(routes!(kick), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(routes!(ban), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(routes!(unban), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(routes!(mute), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(routes!(unmute), Access::of(Permission::Admin).deferred().for_restricted())
+        .add(routes!(set_role), Access::of(Permission::Owner).deferred().for_guests())
 }
 
 /// How to join a room.
@@ -94,19 +97,10 @@ enum ListedState {
 async fn join(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
     MaybeJson(request): MaybeJson<JoinRequest>,
 ) -> Result<Answer<MyRoom>, Problem> {
-    let member = rest.store.member(room, caller.user).await?;
-    if request.invite_secret.is_some() && member.is_some_and(|member| member.is_joined()) {
-        // The invitation may be used up: by this user.
-        return show_room(&rest, room, caller).await.map(Answer);
-    }
-    let invite: Option<InviteRecord> = match request.invite_secret {
-        Some(secret) => Some(invite_for(&rest, room, caller.user, &secret).await?),
-        None => None,
-    };
-    rest.rooms.command(room, caller.user, RoomCommand::Join { invite }).await?;
+    let room = rest.join_room(caller, room, request.invite_secret.as_deref()).await?;
     show_room(&rest, room, caller).await.map(Answer)
 }
 
@@ -116,10 +110,9 @@ async fn join(
 async fn leave(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(room): Checked<DeferredRoom>,
 ) -> Result<StatusCode, Problem> {
-    rest.rooms.command(room, caller.user, RoomCommand::Leave).await?;
-    rest.end_invites_of(room, caller.user).await;
+    rest.leave_room(caller, room).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -129,10 +122,10 @@ async fn leave(
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path(room): Path<RoomId>,
+    Checked(access): Checked<RoomAccess>,
     Query(query): Query<MembersQuery>,
 ) -> Result<Answer<Items<MemberView>>, Problem> {
-    let access = rest.access(room, caller.user).await?.may_read()?;
+    let room = access.id();
     let administers = access.member.administers();
     let state = match query.state.unwrap_or(ListedState::Joined) {
         ListedState::Joined => MemberState::Joined,
@@ -195,10 +188,9 @@ fn safe_in_json(at: Millis) -> Millis {
 async fn invite(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, user)): Path<(RoomId, UserId)>,
+    Checked(room): Checked<RoomId>,
+    Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    // Permission first: otherwise anybody could find out who has blocked them.
-    rest.access(room, caller.user).await?.may_administer()?;
     rest.existing_user(user).await?;
     rest.require_not_blocked(user, caller.user).await?;
     if is_group(room) {
@@ -217,11 +209,10 @@ async fn invite(
 async fn kick(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, user)): Path<(RoomId, UserId)>,
+    Checked(room): Checked<DeferredRoom>,
+    Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.rooms.command(room, caller.user, RoomCommand::Kick(user)).await?;
-    rest.end_invites_of(room, user).await;
-    rest.audit(caller.action(Action::MemberKicked, user).with_detail(room)).await;
+    rest.kick_member(caller, room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -232,20 +223,11 @@ async fn kick(
 async fn ban(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, user)): Path<(RoomId, UserId)>,
+    Checked(room): Checked<DeferredRoom>,
+    Item(user): Item<UserId>,
     MaybeJson(request): MaybeJson<BanRequest>,
 ) -> Result<StatusCode, Problem> {
-    let reason = Validator::check(|rules| rules.reason(request.reason.as_deref().unwrap_or_default()))?;
-    rest.known_user(caller, user).await?;
-    let banned_from = rest.rooms.command(room, caller.user, RoomCommand::Ban(user)).await?;
-    // An ephemeral room stores no messages, and so no reasons.
-    if !reason.is_empty() && banned_from.durability == Durability::Durable {
-        let body = BanReason { user, reason };
-        let writer = WriterId::from_u128(rest.random.bits());
-        rest.post_for_administrator(caller.user, room, writer, BAN_REASON, &body).await?;
-    }
-    rest.end_invites_of(room, user).await;
-    rest.audit(caller.action(Action::MemberBanned, user).with_detail(room)).await;
+    rest.ban_member(caller, room, user, request.reason.as_deref()).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -255,10 +237,10 @@ async fn ban(
 async fn unban(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, user)): Path<(RoomId, UserId)>,
+    Checked(room): Checked<DeferredRoom>,
+    Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.rooms.command(room, caller.user, RoomCommand::Unban(user)).await?;
-    rest.audit(caller.action(Action::MemberUnbanned, user).with_detail(room)).await;
+    rest.unban_member(caller, room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -269,14 +251,11 @@ async fn unban(
 async fn mute(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, user)): Path<(RoomId, UserId)>,
+    Checked(room): Checked<DeferredRoom>,
+    Item(user): Item<UserId>,
     MaybeJson(request): MaybeJson<MuteRequest>,
 ) -> Result<StatusCode, Problem> {
-    if request.until.is_some_and(|until| until <= rest.clock.now()) {
-        return Err(Problem::field("until", "must be in the future"));
-    }
-    rest.rooms.command(room, caller.user, RoomCommand::Mute { user, until: request.until }).await?;
-    rest.audit(caller.action(Action::MemberMuted, user).with_detail(room)).await;
+    rest.mute_member(caller, room, user, request.until).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -286,10 +265,10 @@ async fn mute(
 async fn unmute(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, user)): Path<(RoomId, UserId)>,
+    Checked(room): Checked<DeferredRoom>,
+    Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.rooms.command(room, caller.user, RoomCommand::Unmute(user)).await?;
-    rest.audit(caller.action(Action::MemberUnmuted, user).with_detail(room)).await;
+    rest.unmute_member(caller, room, user).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
@@ -299,14 +278,10 @@ async fn unmute(
 async fn set_role(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Path((room, user)): Path<(RoomId, UserId)>,
+    Checked(room): Checked<DeferredRoom>,
+    Item(user): Item<UserId>,
     Json(RoleRequest { role }): Json<RoleRequest>,
 ) -> Result<StatusCode, Problem> {
-    rest.rooms.command(room, caller.user, RoomCommand::SetRole { user, role }).await?;
-    if role < Role::Admin {
-        rest.end_invites_of(room, user).await;
-    }
-    let detail = format!("{role:?} in {room}").to_lowercase();
-    rest.audit(caller.action(Action::MemberRole, user).with_detail(detail)).await;
+    rest.set_member_role(caller, room, user, role).await?;
     Ok(StatusCode::NO_CONTENT)
 }
