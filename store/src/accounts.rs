@@ -1,9 +1,51 @@
 //! Accounts, sign-ins, and the keys and hashes for authentication. Passwords and tokens are stored only as hashes.
+//!
+//! [`crate::account_policy`] says what follows from the kind and the state of an account.
 
 use async_trait::async_trait;
 use protocol::{DeviceId, FileId, Millis, RoomId, UserId};
+use serde::{Deserialize, Serialize};
 
-use crate::{Listing, StoreError, backends::BackendId};
+use crate::{Listing, StoreError};
+
+/// The beginning of the user name of an [`AccountKind::RoomBot`]. Sixteen hexadecimal digits follow.
+pub const ROOM_BOT_PREFIX: &str = "bot-";
+
+/// Who or what is behind an account.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AccountKind {
+    /// An ordinary user.
+    Member,
+    /// A user who knows only their own rooms and the people in them.
+    Guest,
+    /// The user of a backend, who has the same limits.
+    BackendUser,
+    /// A program that a user owns.
+    Bot,
+    /// The author for an incoming webhook or a command. Only the server writes for it.
+    RoomBot,
+    /// The author of the server's notices, or of a backend's system messages.
+    System,
+}
+
+/// Whether an account is in use, or why not.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum AccountState {
+    /// It is in use.
+    Active,
+    /// No identity provider confirms the user. The next sign-in makes the account active again.
+    Suspended,
+    /// An administrator or a backend has disabled it.
+    Disabled,
+    /// It is a bot that its owner has deleted, and stays as the author of its messages.
+    Deleted,
+    /// Its erasure has begun.
+    Erasing,
+    /// Its profile is erased.
+    Erased,
+}
 
 /// An account.
 #[derive(Clone, PartialEq, Eq)]
@@ -23,10 +65,10 @@ pub struct UserRecord {
     pub colour: String,
     /// Argon2id hash in PHC format; empty if the account has no password.
     pub password_hash: String,
-    /// Whether the account is blocked from signing in.
-    pub disabled: bool,
-    /// Whether the user knows only their own rooms and the people in them: a guest, or the user of a backend.
-    pub restricted: bool,
+    /// Who or what is behind it.
+    pub kind: AccountKind,
+    /// Whether it is in use.
+    pub state: AccountState,
     /// Whether the account has a second factor or an identity provider, so that its password alone must not sign in.
     pub protected: bool,
     /// Creation time.
@@ -36,9 +78,9 @@ pub struct UserRecord {
 }
 
 impl UserRecord {
-    /// Whether the profile was erased. The display name alone does not say so: releases up to `8844b0a6` let users choose it.
+    /// Whether the profile was erased.
     pub fn is_erased(&self) -> bool {
-        self.disabled && self.display_name == ERASED_NAME
+        self.state == AccountState::Erased
     }
 
     /// The user name for all output. That of an erased account is only kept to reserve it: it may be the person's real name.
@@ -49,38 +91,7 @@ impl UserRecord {
             self.name.clone()
         }
     }
-
-    /// The columns `password_hash` and `disabled`. Version 0.2.0 expects restricted and protected accounts to be stored as disabled, with
-    /// their real state at the beginning of the hash.
-    pub(crate) fn access_columns(&self) -> (String, bool) {
-        let marks = [(self.restricted, RESTRICTED), (self.protected, PROTECTED)]
-            .into_iter()
-            .filter(|(is_set, _)| *is_set);
-        let marks: String =
-            marks.map(|(_, mark)| [mark, if self.disabled { DISABLED } else { ENABLED }].concat()).collect();
-        (marks + &self.password_hash, self.disabled || self.restricted || self.protected)
-    }
-
-    /// The account whose fields are those columns.
-    pub(crate) fn decode_access(mut self) -> Self {
-        // Release `8844b0a6` left the hash when it erased an account.
-        let is_erased = self.is_erased();
-        for (mark, is_set) in [(RESTRICTED, &mut self.restricted), (PROTECTED, &mut self.protected)] {
-            let Some(rest) = self.password_hash.strip_prefix(mark) else { continue };
-            let enabled = rest.strip_prefix(ENABLED);
-            let Some(hash) = enabled.or_else(|| rest.strip_prefix(DISABLED)) else { continue };
-            (*is_set, self.disabled) = (true, enabled.is_none() || is_erased);
-            self.password_hash = hash.to_owned();
-        }
-        self
-    }
 }
-
-/// The marks of [`UserRecord::access_columns`]. Each is followed by [`ENABLED`] or [`DISABLED`].
-pub(crate) const RESTRICTED: &str = "restricted";
-pub(crate) const PROTECTED: &str = "protected";
-pub(crate) const ENABLED: &str = ":";
-const DISABLED: &str = "-disabled:";
 
 impl std::fmt::Debug for UserRecord {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -113,15 +124,15 @@ pub enum NewUser {
 /// Which accounts a search finds. It never finds the users of backends.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Among {
-    /// Those that are not disabled.
+    /// Those that are [offered](UserRecord::is_offered) to other users.
     Enabled,
-    /// Disabled ones, too.
+    /// Those in any state.
     All,
 }
 
 impl Among {
     pub(crate) fn includes(self, user: &UserRecord) -> bool {
-        (self == Self::All || !user.disabled) && BackendId::of_user(user.user).is_none()
+        user.is_offered() || self == Self::All && user.kind != AccountKind::BackendUser
     }
 }
 
@@ -273,16 +284,23 @@ pub trait Accounts: Send + Sync {
     /// Sets the password hash; `false` if the account does not exist.
     async fn set_password(&self, user: UserId, password_hash: &str) -> Result<bool, StoreError>;
 
-    /// Disables or enables an account; `false` if it does not exist.
-    async fn set_disabled(&self, user: UserId, disabled: bool) -> Result<bool, StoreError>;
+    /// Changes the state of an account. `false` if the account does not exist, or its state is not `from`.
+    ///
+    /// Until an update is finalised, a CQL store can't tell [`AccountState::Disabled`] from `Suspended`, `Deleted` and `Erasing`.
+    async fn change_state(
+        &self,
+        user: UserId,
+        from: AccountState,
+        to: AccountState,
+    ) -> Result<bool, StoreError>;
 
-    /// Restricts an account, or lifts that; `false` if it does not exist.
-    async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError>;
+    /// Changes the kind of an account; `false` if it does not exist.
+    async fn set_kind(&self, user: UserId, kind: AccountKind) -> Result<bool, StoreError>;
 
     /// Sets [`UserRecord::protected`]; `false` if the account does not exist.
     async fn set_protected(&self, user: UserId, protected: bool) -> Result<bool, StoreError>;
 
-    /// Disables an account and removes its personal data: the display name becomes [`ERASED_NAME`]; full name,
+    /// Sets [`AccountState::Erased`] and removes the personal data: the display name becomes [`ERASED_NAME`]; full name,
     /// e-mail address and picture are deleted. The sign-in name stays reserved, so that nobody can impersonate the user. `false` if
     /// the account does not exist.
     async fn erase_profile(&self, user: UserId) -> Result<bool, StoreError>;

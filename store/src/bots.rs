@@ -31,8 +31,7 @@ pub struct Bot {
     pub id: UserId,
     /// Who has made it.
     pub owner: UserId,
-    /// For the bot of a webhook or command: the room whose administrators manage it. It has no tokens, and its account is
-    /// disabled, so that nobody outside finds it.
+    /// For the bot of a webhook or command: the room whose administrators manage it. It has no tokens.
     pub room: Option<RoomId>,
 }
 
@@ -136,7 +135,7 @@ pub struct BotToken {
     pub bot: UserId,
     /// The id of its sign-in.
     pub id: DeviceId,
-    /// The bot's owner. The token is refused while that account is disabled.
+    /// The bot's owner, whose rights the token depends on.
     pub owner: UserId,
     /// What its owner calls it.
     pub name: String,

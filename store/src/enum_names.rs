@@ -4,6 +4,7 @@ use protocol::entry::{Durability, HistoryAccess, Role, Visibility};
 
 use crate::{
     StoreError,
+    accounts::{AccountKind, AccountState},
     emails::{DigestChoice, LinkPurpose},
     members::MemberState,
 };
@@ -61,4 +62,26 @@ impl NamedEnum for LinkPurpose {
 impl NamedEnum for DigestChoice {
     const NAMES: &'static [(Self, &'static str)] =
         &[(Self::Off, "off"), (Self::Rooms, "rooms"), (Self::Messages, "messages")];
+}
+
+impl NamedEnum for AccountKind {
+    const NAMES: &'static [(Self, &'static str)] = &[
+        (Self::Member, "member"),
+        (Self::Guest, "guest"),
+        (Self::BackendUser, "backend_user"),
+        (Self::Bot, "bot"),
+        (Self::RoomBot, "room_bot"),
+        (Self::System, "system"),
+    ];
+}
+
+impl NamedEnum for AccountState {
+    const NAMES: &'static [(Self, &'static str)] = &[
+        (Self::Active, "active"),
+        (Self::Suspended, "suspended"),
+        (Self::Disabled, "disabled"),
+        (Self::Deleted, "deleted"),
+        (Self::Erasing, "erasing"),
+        (Self::Erased, "erased"),
+    ];
 }

@@ -234,9 +234,9 @@ mod tests {
             email: None,
             colour: String::new(),
             password_hash: String::new(),
-            restricted: false,
+            kind: crate::accounts::AccountKind::Member,
             protected: false,
-            disabled: false,
+            state: crate::accounts::AccountState::Active,
             created_at: 0,
             avatar: None,
         }

@@ -69,6 +69,7 @@ kinds! {
     OwnedBot = "owned_bot", User, Permanent;
     DeletedBot = "deleted_bot", User, Permanent;
     BotToken = "bot_token", User, Permanent;
+    Exemption = "exemption", User, Permanent;
     Position = "position", UserAndRoom, Permanent;
     InboxEntry = "inbox_entry", User, Expiring;
 

@@ -14,6 +14,7 @@
 //! * [`readable`]: whether a user may read an entry, and messages as they are now, by way of the [`log_index`];
 //! * [`paging`]: pages of what somebody may see;
 //! * [`accounts`], [`emails`]: accounts and sign-ins; confirmed e-mail addresses, and links in mails;
+//! * [`account_policy`]: what an account may do in each state; `account_columns`: how that state is stored;
 //! * [`restores`]: the login sessions from before a restore; [`updates`]: finalisation, and conversions of old data;
 //! * [`marks`], [`audit`]: read marks and last-seen times; the audit log;
 //! * [`people`]: status texts, and reports of messages; [`evidence`]: the files of reports;
@@ -37,6 +38,8 @@
 //!                     sqlite · scylla · memory
 //! ```
 
+mod account_columns;
+pub mod account_policy;
 pub mod accounts;
 pub mod audit;
 pub mod backends;

@@ -257,7 +257,7 @@ pub(crate) async fn lowest_readable(
 /// # Errors
 /// When the store fails.
 pub async fn is_restricted(store: &dyn Store, user: UserId) -> Result<bool, StoreError> {
-    Ok(store.user(user).await?.is_some_and(|account| account.restricted))
+    Ok(store.user(user).await?.is_some_and(|account| account.kind.is_restricted()))
 }
 
 /// What decides about the access of one user to a room.

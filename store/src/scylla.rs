@@ -132,8 +132,6 @@ pub struct ScyllaStore {
     rules: RulesCache,
     /// Number of audit records written by this process.
     audit_count: AtomicU64,
-    /// Whether the update is known to be finalised.
-    is_finalised: AtomicBool,
     incarnation_offset: u64,
     has_changed_home: bool,
 }
@@ -149,6 +147,8 @@ struct Core {
     data_centre: Option<String>,
     has_several_data_centres: bool,
     risks: KnownRisks,
+    /// Whether the update is known to be finalised.
+    is_finalised: AtomicBool,
 }
 
 /// Counters since the store was opened.
@@ -228,6 +228,7 @@ impl ScyllaStore {
             data_centre,
             has_several_data_centres: placement.data_centres.len() > 1,
             risks,
+            is_finalised: AtomicBool::new(version == SCHEMA_VERSION),
         });
         let offset: Option<(Option<u64>,)> = core.first(&core.statements.incarnation_offset, ()).await?;
         tokio::spawn(connection::keep_connected(Arc::downgrade(&core)));
@@ -241,7 +242,6 @@ impl ScyllaStore {
             shared_reads: Arc::default(),
             rules: RulesCache::new(),
             audit_count: AtomicU64::new(0),
-            is_finalised: AtomicBool::new(version == SCHEMA_VERSION),
             incarnation_offset: offset.and_then(|(offset,)| offset).unwrap_or(0),
             has_changed_home: placement.home.is_some_and(|(changes, _)| changes > 0),
         })

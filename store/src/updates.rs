@@ -27,6 +27,8 @@ pub enum Conversion {
     ErasedTraces,
     /// Keeps the files of open reports apart from their messages.
     ReportedFiles,
+    /// Moves the kind and the state of each account into their own columns.
+    AccountStates,
 }
 
 impl Conversion {
@@ -38,6 +40,7 @@ impl Conversion {
         Self::KeyChecks,
         Self::ErasedTraces,
         Self::ReportedFiles,
+        Self::AccountStates,
     ];
 
     /// The name in the database. It is a stored format.
@@ -49,6 +52,7 @@ impl Conversion {
             Self::ErasedTraces => "erased_traces",
             Self::ReportedFiles => "reported_files",
             Self::KeyChecks => "key_checks",
+            Self::AccountStates => "account_states",
         }
     }
 }

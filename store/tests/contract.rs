@@ -194,7 +194,7 @@ macro_rules! suite {
                 a_renamed_account_is_found_by_its_new_name_only,
                 people_are_found_by_their_display_name_behind_those_with_such_a_name,
                 profiles_passwords_and_states_change,
-                a_restriction_is_independent_of_password_and_state,
+                kind_state_and_password_change_independently,
                 an_erased_profile_is_shut_and_its_address_free,
                 blocks_come_and_go,
                 tokens_rotate_from_the_current_one_only,

@@ -11,7 +11,7 @@ use std::{
 };
 
 use protocol::CloseCode;
-use store::{StoreError, backends::BackendId};
+use store::{StoreError, account_policy::Issued, backends::BackendId, bots::owner_of};
 use tokio::time::sleep;
 
 use super::Users;
@@ -95,14 +95,20 @@ impl Users {
     }
 
     async fn is_signed_in(&self, session: &Session) -> Result<bool, StoreError> {
-        let store = &self.environment.store;
-        Ok(match BackendId::of_user(session.user) {
-            // The users of backends have no stored sign-ins.
-            Some(_) => store.user(session.user).await?.is_some_and(|account| !account.disabled),
-            None => store
+        let (store, user) = (&*self.environment.store, session.user);
+        if store.user(user).await?.is_some_and(|account| !account.may_act()) {
+            return Ok(false);
+        }
+        if let Some(owner) = owner_of(store, user).await?
+            && !Issued::Bot(user).is_valid(store, owner).await?
+        {
+            return Ok(false);
+        }
+        // The users of backends have no stored sign-ins.
+        Ok(BackendId::of_user(user).is_some()
+            || store
                 .sign_in(session.device)
                 .await?
-                .is_some_and(|one| one.expires_at > self.environment.clock.now()),
-        })
+                .is_some_and(|one| one.expires_at > self.environment.clock.now()))
     }
 }

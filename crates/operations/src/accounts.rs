@@ -2,7 +2,8 @@
 //!
 //! * [`registration`], with [`invitations`] and [`server_invites`];
 //! * `emails` and `password_reset`, with `mail_links`;
-//! * [`guests`]: what restricted users may see.
+//! * [`guests`]: what restricted users may see;
+//! * `states`: changes the kind or the state of an account.
 
 mod emails;
 pub mod guests;
@@ -11,11 +12,12 @@ pub(crate) mod mail_links;
 mod password_reset;
 pub mod registration;
 pub mod server_invites;
+mod states;
 
 use actors::{session::Refusal, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, UserId, limits};
 use store::{
-    accounts::{NewUser, ProfileChange, UserRecord},
+    accounts::{AccountKind, AccountState, NewUser, ProfileChange, UserRecord},
     people::StatusText,
 };
 
@@ -124,8 +126,8 @@ impl Operations {
             email: None,
             colour: colour_of(user),
             password_hash,
-            disabled: false,
-            restricted: false,
+            kind: AccountKind::Member,
+            state: AccountState::Active,
             protected: false,
             created_at: self.clock.now(),
             avatar: None,

@@ -311,7 +311,9 @@ impl Auth {
         let now = self.clock.now();
         let sign_in = sign_in.filter(|sign_in| sign_in.user == identity.user && sign_in.expires_at > now);
         match (user, sign_in) {
-            (Some(user), _) if user.disabled => Err(ErrorCode::Disabled),
+            (Some(user), _) if user.is_closed() => Err(ErrorCode::Disabled),
+            // A suspended user only has to sign in again.
+            (Some(user), _) if !user.may_act() => Err(ErrorCode::Unauthenticated),
             (Some(user), Some(sign_in)) => {
                 self.note_use(&sign_in, identity.refresh_mark).await;
                 Ok(user)

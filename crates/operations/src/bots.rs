@@ -10,7 +10,7 @@ mod tokens;
 use actors::{rooms::RoomCommand, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, RoomId, UserId};
 use store::{
-    accounts::{ProfileChange, UserRecord},
+    accounts::{AccountKind, AccountState, ProfileChange, UserRecord},
     bots::{Bot, DeletedBot, ListedBot, OwnedBot, bot_id},
     documents::Record,
     files::FileOwner,
@@ -85,12 +85,18 @@ impl Operations {
         Ok((self.existing_user(bot).await?, owner))
     }
 
-    /// Revokes a bot's tokens, and takes it out of its rooms. Its disabled account stays as the author of its messages.
+    /// Revokes a bot's tokens, and takes it out of its rooms. Its account stays as the author of its messages.
     pub async fn delete_bot(&self, caller: SignedIn, bot: UserId) -> Result<(), Error> {
-        let owner = self.own_bot(caller, bot).await?.owner;
-        self.store.set_disabled(bot, true).await?;
-        self.revoke_sessions(bot, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
+        self.own_bot(caller, bot).await?;
+        let from = [AccountState::Active, AccountState::Disabled, AccountState::Deleted];
+        self.change_state(bot, &from, AccountState::Deleted).await?;
         self.audit(caller.action(Action::BotDeleted, bot)).await;
+        Ok(())
+    }
+
+    pub(crate) async fn finish_bot_deletion(&self, bot: UserId) -> Result<(), Error> {
+        let Some(Bot { owner, .. }) = self.bot(bot).await? else { return Ok(()) };
+        self.revoke_sessions(bot, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
         let mut pager = Pager::default();
         while pager.has_more() {
             for one in pager.advance(self.store.rooms_of(bot, pager.cursor(), PAGE).await?) {
@@ -144,7 +150,7 @@ impl Operations {
         // Every account has a password hash. Nobody knows this password.
         let account =
             self.new_record(bot_id, name, &RandomSecret::<32>::random(&*self.random).text()).await?;
-        Ok(UserRecord { display_name, ..account })
+        Ok(UserRecord { display_name, kind: AccountKind::Bot, ..account })
     }
 
     /// With a `room`, it is the bot of a webhook or command.

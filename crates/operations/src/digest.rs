@@ -136,7 +136,7 @@ impl Digests {
 
     /// The mail for a user; `None` without a confirmed address, without anything to say, or if their provider may have disabled them.
     async fn compose(&self, digest: &Digest) -> Result<Option<Mail>, StoreError> {
-        let user = self.store.user(digest.user).await?.filter(|user| !user.disabled);
+        let user = self.store.user(digest.user).await?.filter(|user| user.may_receive());
         let Some(user) = user else { return Ok(None) };
         let Some(email) = confirmed_email(&*self.store, &user).await? else { return Ok(None) };
         if lacks_provider_session(&*self.store, &user).await? {

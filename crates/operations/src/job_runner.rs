@@ -14,6 +14,7 @@ impl Operations {
         match job {
             Job::CheckKeys { user } => Ok(self.keys.check(user).await?),
             Job::CheckAllKeys => Ok(self.keys.check_everybody().await?),
+            Job::ApplyAccountState { user, id } => self.apply_stored_state(user, id).await,
             Job::EraseUser { user } => self.finish_erasure(user).await,
             Job::EraseLastVisit { user } => self.erase_last_visit(user).await,
             Job::EraseLeftoverNames => self.erase_leftover_names().await,
@@ -34,6 +35,7 @@ impl Operations {
             Job::ConvertKeyChecks => Ok(self.jobs.convert_key_checks().await?),
             Job::EraseAllTraces => self.erase_all_traces().await,
             Job::KeepReportedFiles => self.keep_files_of_all_reports().await,
+            Job::ConvertAccountStates => self.convert_account_states().await,
             Job::Unknown => Ok(()),
         }
     }

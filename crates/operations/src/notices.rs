@@ -7,7 +7,10 @@ use protocol::{
 };
 use serde::Serialize;
 use serde_json::json;
-use store::{accounts::UserRecord, bots::bot_id};
+use store::{
+    accounts::{AccountKind, UserRecord},
+    bots::bot_id,
+};
 use telemetry::TraceContext;
 
 use crate::{
@@ -106,12 +109,11 @@ impl Operations {
         Ok(self.store.user(who.author()).await?.map(|account| account.name))
     }
 
-    /// The account is disabled, so that nobody finds it.
     pub(crate) async fn create_notices_bot(&self) -> Result<(), Error> {
         if self.store.user(NOTICES_BOT).await?.is_some() {
             return Ok(());
         }
         let account = self.new_bot_account(BOT_NAME.to_owned(), DISPLAY_NAMES[0].to_owned()).await?;
-        self.store_account(&UserRecord { user: NOTICES_BOT, disabled: true, ..account }).await
+        self.store_account(&UserRecord { user: NOTICES_BOT, kind: AccountKind::System, ..account }).await
     }
 }

@@ -52,7 +52,7 @@ pub(crate) struct PermissionsView {
 impl PermissionsView {
     pub(crate) fn new(permissions: Permissions, account: &UserRecord) -> Self {
         let Permissions { administration, invite, create_rooms, create_bots, .. } =
-            if account.restricted { Permissions::NONE } else { permissions };
+            if account.kind.is_restricted() { Permissions::NONE } else { permissions };
         Self {
             administration,
             invite,

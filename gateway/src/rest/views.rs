@@ -9,9 +9,9 @@ use protocol::{
 };
 use serde::{Deserialize, Serialize};
 use store::{
-    accounts::{SignIn, UserRecord},
-    backends::{BackendId, DataObject, UserDetails, is_system_user},
-    bots::{Bot, Scope, is_bot},
+    accounts::{AccountKind, AccountState, SignIn, UserRecord},
+    backends::{DataObject, UserDetails, is_system_user},
+    bots::{Bot, Scope},
     members::{InviteRecord, MemberState, RoomRecord},
 };
 use utoipa::{IntoParams, ToSchema};
@@ -74,6 +74,10 @@ pub(crate) struct Profile {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     pub(crate) disabled: bool,
+    /// Whether the account is suspended: the user reads nothing until their identity provider signs them in again. Absent otherwise.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    pub(crate) suspended: bool,
     /// Whether the account belongs to a program. Absent otherwise.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
@@ -117,26 +121,25 @@ pub(crate) struct Profile {
 
 impl From<UserRecord> for Profile {
     fn from(user: UserRecord) -> Self {
-        let name = user.shown_name();
-        let UserRecord { user: id, display_name, colour, avatar, disabled, restricted, .. } = user;
+        let (name, is_closed) = (user.shown_name(), user.is_closed());
+        let UserRecord { user: id, display_name, colour, avatar, kind, state, .. } = user;
         // Earlier releases accepted names of invisible characters.
         let display_name =
             if protocol::markup::is_blank(&display_name) { name.clone() } else { display_name };
-        // The bots of webhooks and commands work although their accounts are disabled.
-        let (bot, external) = (is_bot(id), BackendId::of_user(id).is_some());
         Self {
             id,
             name,
             display_name,
             colour,
             avatar,
-            disabled: disabled && !bot,
-            bot,
+            disabled: is_closed && kind.is_person(),
+            suspended: state == AccountState::Suspended,
+            bot: !kind.is_person(),
             owner: None,
             room_bot: false,
             status: None,
-            guest: restricted && !external,
-            external,
+            guest: kind == AccountKind::Guest,
+            external: kind == AccountKind::BackendUser,
             system: is_system_user(id),
             picture: None,
             data: None,

@@ -106,7 +106,7 @@ async fn an_interrupted_erasure_leaves_an_account_alone_that_was_enabled_again()
     tokio::time::pause();
     server.run_jobs();
     sleep(LEASE_EXPIRED).await;
-    assert!(!server.store.user(bob.id).await.unwrap().unwrap().disabled);
+    assert!(!server.store.user(bob.id).await.unwrap().unwrap().is_closed());
     assert_eq!(server.operations.jobs.backlog(), 0);
 }
 

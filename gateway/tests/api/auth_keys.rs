@@ -13,7 +13,7 @@ use operations::auth::{
 };
 use protocol::{ErrorCode, Millis, UserId};
 use store::{
-    accounts::{Accounts, SigningKey, UserRecord},
+    accounts::{AccountKind, AccountState, Accounts, SigningKey, UserRecord},
     memory::MemoryStore,
 };
 
@@ -45,9 +45,9 @@ impl Cluster {
             email: None,
             colour: "#0061a4".into(),
             password_hash: String::new(),
-            restricted: false,
+            kind: AccountKind::Member,
             protected: false,
-            disabled: false,
+            state: AccountState::Active,
             created_at: 0,
             avatar: None,
         };

@@ -8,7 +8,7 @@ use operations::{
 };
 use protocol::{CloseCode, ErrorCode};
 use serde_json::json;
-use store::accounts::ProfileChange;
+use store::accounts::{AccountState, ProfileChange};
 
 use crate::support::{
     eventually,
@@ -353,7 +353,7 @@ async fn a_new_password_signs_out_all_other_devices() {
 async fn a_disabled_account_can_do_nothing() {
     let server = server().await;
     let ann = server.sign_up("ann").await;
-    server.store.set_disabled(ann.id, true).await.unwrap();
+    server.store.change_state(ann.id, AccountState::Active, AccountState::Disabled).await.unwrap();
     server.get("/v1/me").by(&ann).send().await.expect(403).refused("disabled");
     server.refresh(&ann.refresh).await.expect(403).refused("disabled");
     let wrong = json!({ "name": "ann", "password": "wrong password" });

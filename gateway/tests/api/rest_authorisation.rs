@@ -13,7 +13,10 @@ use http::Method;
 use protocol::{FileId, InviteId, RoomId};
 use rookery_gateway::rest::routes::{Permission, Route};
 use serde_json::{Value, json};
-use store::files::{FileContent, FilePurpose, FileRecord, FileState};
+use store::{
+    accounts::AccountState,
+    files::{FileContent, FilePurpose, FileRecord, FileState},
+};
 
 use crate::support::{
     Caller,
@@ -181,7 +184,13 @@ async fn scene(caller: Caller, kind: Kind) -> Scene {
                     server.put(&path).by(person).send().await.expect(204);
                 }
             }
-            Caller::Disabled => assert!(server.store.set_disabled(asker.id, true).await.unwrap()),
+            Caller::Disabled => assert!(
+                server
+                    .store
+                    .change_state(asker.id, AccountState::Active, AccountState::Disabled)
+                    .await
+                    .unwrap()
+            ),
             _ => {}
         }
     }

@@ -7,7 +7,7 @@ use operations::{Allowed, Policy};
 use protocol::RoomId;
 use rookery_gateway::rest::routes::Permission;
 use serde_json::json;
-use store::{bots::Bot, documents::Records, memory::MemoryStore};
+use store::{accounts::AccountState, bots::Bot, documents::Records, memory::MemoryStore};
 
 use crate::support::rest::{PASSWORD, ROUTES, RestServer, SignedInUser, server, server_with_policy};
 
@@ -126,9 +126,9 @@ async fn a_token_ends_with_its_time_its_withdrawal_its_owner_and_its_bot() {
     };
     me(&altered).await.refused("unauthenticated");
 
-    server.store.set_disabled(ann.id, true).await.unwrap();
+    server.store.change_state(ann.id, AccountState::Active, AccountState::Disabled).await.unwrap();
     me(&lasting).await.refused("disabled");
-    server.store.set_disabled(ann.id, false).await.unwrap();
+    server.store.change_state(ann.id, AccountState::Disabled, AccountState::Active).await.unwrap();
     server.add_bot(&ann, &lasting, room).await;
     server.delete(&format!("/v1/bots/{}", lasting.id)).by(&ann).send().await.expect(204);
     me(&lasting).await.refused("unauthenticated");

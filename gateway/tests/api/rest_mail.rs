@@ -4,6 +4,7 @@ use actors::Notice;
 use operations::mail::Mail;
 use protocol::CloseCode;
 use serde_json::{Value, json};
+use store::accounts::AccountState;
 
 use crate::support::{
     eventually,
@@ -211,7 +212,7 @@ async fn nobody_learns_by_a_reset_who_has_an_account_or_an_address() {
     sign_up(&server, "bob", "bob@example.org").await;
     confirmed_later(&server).await;
     let disabled = confirmed(&server, "dan", "dan@example.org").await;
-    server.store.set_disabled(disabled.id, true).await.unwrap();
+    server.store.change_state(disabled.id, AccountState::Active, AccountState::Disabled).await.unwrap();
     let known = ask_for_reset(&server, "ann").await.expect(204);
     assert_eq!(server.mails().await.len(), 1);
     for name in ["nobody", "nobody@example.org", "bob", "bob@example.org", "dan", "", "@"] {

@@ -1,6 +1,7 @@
 //! What people say of themselves and of others: status texts, disabled accounts, and reports of messages.
 
 use serde_json::{Value, json};
+use store::accounts::AccountState;
 
 use crate::support::rest::{SignedInUser, server};
 
@@ -35,7 +36,7 @@ async fn others_see_that_an_account_is_disabled() {
     let (ann, bob) = (server.sign_up("ann").await, server.sign_up("bob").await);
     let path = format!("/v1/direct/{}", bob.id);
     assert!(server.put(&path).by(&ann).send().await.expect(200).json()["peer"].get("disabled").is_none());
-    assert!(server.store.set_disabled(bob.id, true).await.unwrap());
+    assert!(server.store.change_state(bob.id, AccountState::Active, AccountState::Disabled).await.unwrap());
     assert_eq!(server.put(&path).by(&ann).send().await.expect(200).json()["peer"]["disabled"], true);
 }
 

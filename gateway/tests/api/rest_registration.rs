@@ -5,7 +5,10 @@ use std::sync::Arc;
 use operations::{Policy, Principal, Registration, accounts::server_invites::InviteWish};
 use protocol::{InviteId, RoomId};
 use serde_json::{Value, json};
-use store::{accounts::SERVER_INVITES, memory::MemoryStore};
+use store::{
+    accounts::{AccountState, SERVER_INVITES},
+    memory::MemoryStore,
+};
 
 use crate::support::rest::{
     ORIGIN, PASSWORD, RestServer, SignedInUser, TestResponse, server_with_policy, signed_in,
@@ -129,7 +132,7 @@ async fn one_link_to_a_room_does_not_create_two_accounts_at_the_same_moment() {
     assert_eq!(created, 1, "{} {}", one.text, other.text);
     let refused = if one.status == 201 { "cleo" } else { "bob" };
     let left = server.store.user_by_name(refused).await.unwrap();
-    assert!(left.is_none_or(|user| user.disabled));
+    assert!(left.is_none_or(|user| user.is_closed()));
 }
 
 #[tokio::test]
@@ -153,7 +156,7 @@ async fn the_links_of_a_disabled_or_erased_administrator_lead_nowhere() {
         if is_erased {
             server.store.erase_profile(ann.id).await.unwrap();
         } else {
-            server.store.set_disabled(ann.id, true).await.unwrap();
+            server.store.change_state(ann.id, AccountState::Active, AccountState::Disabled).await.unwrap();
         }
         preview().await.refused("invite_invalid");
         let join = server.post(&format!("/v1/rooms/{room}/join")).by(&bob);

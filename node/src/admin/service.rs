@@ -12,8 +12,7 @@ use protocol::{Millis, RoomId};
 use serde::Serialize;
 use serde_json::{Value, json};
 use store::{
-    accounts::{SERVER_INVITES, UserRecord},
-    backends::BackendId,
+    accounts::{AccountKind, SERVER_INVITES, UserRecord},
     paging::Pager,
     retention::RetentionPolicy,
 };
@@ -312,10 +311,11 @@ impl<T: Serialize + Send + 'static> Progress<T> for Printed<'_> {
 }
 
 fn shown(user: &UserRecord) -> Value {
-    let is_guest = user.restricted && BackendId::of_user(user.user).is_none();
+    let is_guest = user.kind == AccountKind::Guest;
     json!({
-        "user": user.user, "name": user.shown_name(), "display_name": user.display_name, "disabled": user.disabled,
+        "user": user.user, "name": user.shown_name(), "display_name": user.display_name, "disabled": user.is_closed(),
         "created_at": user.created_at, "guest": is_guest, "second_factor_or_provider": user.protected,
+        "kind": user.kind, "state": user.state,
     })
 }
 

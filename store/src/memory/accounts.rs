@@ -9,7 +9,8 @@ use super::{MemoryStore, State};
 use crate::{
     Accounts, Listing, StoreError,
     accounts::{
-        Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+        AccountKind, AccountState, Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket,
+        TokenFamily, UserRecord,
     },
     listing,
     search::{self, UserSearch},
@@ -111,16 +112,21 @@ impl Accounts for MemoryStore {
         Ok(found.map(|user| user.password_hash = password_hash.to_owned()).is_some())
     }
 
-    async fn set_disabled(&self, user: UserId, disabled: bool) -> Result<bool, StoreError> {
+    async fn change_state(
+        &self,
+        user: UserId,
+        from: AccountState,
+        to: AccountState,
+    ) -> Result<bool, StoreError> {
         let mut state = self.state();
-        let found = state.users.get_mut(&user);
-        Ok(found.map(|user| user.disabled = disabled).is_some())
+        let found = state.users.get_mut(&user).filter(|user| user.state == from);
+        Ok(found.map(|user| user.state = to).is_some())
     }
 
-    async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError> {
+    async fn set_kind(&self, user: UserId, kind: AccountKind) -> Result<bool, StoreError> {
         let mut state = self.state();
         let found = state.users.get_mut(&user);
-        Ok(found.map(|user| user.restricted = restricted).is_some())
+        Ok(found.map(|user| user.kind = kind).is_some())
     }
 
     async fn set_protected(&self, user: UserId, protected: bool) -> Result<bool, StoreError> {
@@ -136,7 +142,7 @@ impl Accounts for MemoryStore {
         found.full_name = None;
         found.email = None;
         found.avatar = None;
-        found.disabled = true;
+        found.state = AccountState::Erased;
         state.status_texts.remove(&user);
         state.preferences.remove(&user);
         state.drop_email(user);

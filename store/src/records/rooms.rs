@@ -8,10 +8,6 @@ use serde::{Deserialize, Serialize};
 
 use crate::{bots::is_bot, groups};
 
-/// The bit in the column `slow_mode_s` that marks an archived room. Sharing that column needs no migration, and release `8844b0a6`
-/// reads the value as a slow mode of 34 years.
-const ARCHIVED: u32 = 1 << 30;
-
 /// A room.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RoomRecord {
@@ -64,16 +60,6 @@ impl RoomRecord {
         self.slow_mode_s = change.slow_mode_s.unwrap_or(self.slow_mode_s);
         self.avatar = change.avatar.unwrap_or(self.avatar);
         self.deleted |= change.deleted;
-    }
-
-    /// The value of the column `slow_mode_s`.
-    pub(crate) const fn slow_mode_column(&self) -> u32 {
-        if self.archived { self.slow_mode_s | ARCHIVED } else { self.slow_mode_s }
-    }
-
-    /// The room with what that column says.
-    pub(crate) fn with_slow_mode_column(self, column: u32) -> Self {
-        Self { slow_mode_s: column & !ARCHIVED, archived: column & ARCHIVED != 0, ..self }
     }
 }
 

@@ -17,10 +17,13 @@ use scylla::{DeserializeRow, statement::prepared::PreparedStatement};
 
 use super::{Core, ScyllaStore, account_keys::Key, codec::int, decode::Decode, names::name_slot};
 use crate::{
-    Accounts, Listing, StoreError,
+    Accounts, Listing, StoreError, Updates,
+    account_columns::{Access, AccessColumns},
     accounts::{
-        Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+        AccountKind, AccountState, Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket,
+        TokenFamily, UserRecord,
     },
+    enum_names::NamedEnum,
     listing,
     search::{self, UserPlace, UserSearch},
 };
@@ -45,13 +48,15 @@ struct AccountRow {
     created_at: i64,
     ready: bool,
     avatar: Option<Vec<u8>>,
+    kind: Option<String>,
+    state: Option<String>,
+    protected: Option<bool>,
 }
 
 /// An account, which counts only when it is ready.
 struct Account {
     record: UserRecord,
-    /// The columns `password_hash` and `disabled` as they are stored.
-    access: (String, bool),
+    access: AccessColumns,
     is_ready: bool,
 }
 
@@ -59,22 +64,26 @@ impl Decode for Account {
     type Stored = AccountRow;
 
     fn decode(row: AccountRow) -> Result<Self, StoreError> {
-        let access = (row.password_hash.clone(), row.disabled);
+        let AccountRow { password_hash, disabled, kind, state, protected, .. } = row;
+        let (user, access) =
+            (UserId::decode(row.user)?, AccessColumns { password_hash, disabled, kind, state, protected });
+        let Access { password_hash, kind, state, protected } =
+            access.clone().decode(user, &row.name, &row.display_name)?;
         let record = UserRecord {
-            user: UserId::decode(row.user)?,
+            user,
             name: row.name,
             display_name: row.display_name,
             full_name: Some(row.full_name).filter(|name| !name.is_empty()),
             email: Some(row.email).filter(|email| !email.is_empty()),
             colour: row.colour,
-            password_hash: row.password_hash,
-            disabled: row.disabled,
-            restricted: false,
-            protected: false,
+            password_hash,
+            kind,
+            state,
+            protected,
             created_at: row.created_at.cast_unsigned(),
             avatar: Decode::decode(row.avatar)?,
         };
-        Ok(Self { record: record.decode_access(), access, is_ready: row.ready })
+        Ok(Self { record, access, is_ready: row.ready })
     }
 }
 
@@ -171,27 +180,6 @@ impl Core {
         }
     }
 
-    async fn change_access(
-        &self,
-        user: UserId,
-        change: impl Fn(UserRecord) -> UserRecord + Send + Sync,
-    ) -> Result<bool, StoreError> {
-        for _ in 0..TRIES {
-            let found: Option<Account> = self.first(&self.statements.account, (user.to_bytes(),)).await?;
-            let Some(Account { record, access: before, .. }) = found.filter(|found| found.is_ready) else {
-                return Ok(false);
-            };
-            let (hash, disabled) = change(record).access_columns();
-            if self
-                .cas(&self.statements.set_access, (hash, disabled, user.to_bytes(), before.0, before.1))
-                .await?
-            {
-                return Ok(true);
-            }
-        }
-        Err(StoreError::Unavailable("too many concurrent changes of this account".to_owned()))
-    }
-
     /// Removes what a refused registration has written.
     async fn give_up(&self, user: &UserRecord) -> Result<(), StoreError> {
         // Not if the account is ready: then it was registered before, and this request had another name.
@@ -199,10 +187,50 @@ impl Core {
     }
 }
 
+impl ScyllaStore {
+    async fn access_columns(&self, access: Access) -> Result<AccessColumns, StoreError> {
+        Ok(if self.is_finalised().await? { access.columns() } else { access.old_columns() })
+    }
+
+    /// `false` if the account does not exist, or `change` returns `None`.
+    async fn change_access(
+        &self,
+        user: UserId,
+        change: impl Fn(Access) -> Option<Access> + Send + Sync,
+    ) -> Result<bool, StoreError> {
+        let (core, id) = (&self.core, user.to_bytes());
+        for _ in 0..TRIES {
+            let found: Option<Account> = core.first(&core.statements.account, (id,)).await?;
+            let Some(Account { record, access: old, is_ready: true }) = found else { return Ok(false) };
+            let Some(changed) = change(Access::of(&record)) else { return Ok(false) };
+            let new = self.access_columns(changed).await?;
+            let values = (
+                new.password_hash,
+                new.disabled,
+                new.kind,
+                new.state,
+                new.protected,
+                id,
+                old.password_hash,
+                old.disabled,
+                old.kind,
+                old.state,
+                old.protected,
+            );
+            if core.cas(&core.statements.set_access, values).await? {
+                return Ok(true);
+            }
+        }
+        Err(StoreError::Unavailable("too many concurrent changes of this account".to_owned()))
+    }
+}
+
 #[async_trait]
 impl Accounts for ScyllaStore {
     async fn create_user(&self, user: &UserRecord) -> Result<NewUser, StoreError> {
-        let (id, (password_hash, disabled)) = (user.user.to_bytes(), user.access_columns());
+        let id = user.user.to_bytes();
+        let AccessColumns { password_hash, disabled, kind, state, protected } =
+            self.access_columns(Access::of(user)).await?;
         let values = (
             id,
             &user.name,
@@ -212,6 +240,9 @@ impl Accounts for ScyllaStore {
             &user.colour,
             password_hash,
             disabled,
+            kind,
+            state,
+            protected,
             int(user.created_at),
         );
         self.core.cas(&self.core.statements.create_account, values).await?;
@@ -330,21 +361,25 @@ impl Accounts for ScyllaStore {
     }
 
     async fn set_password(&self, user: UserId, password_hash: &str) -> Result<bool, StoreError> {
-        self.core
-            .change_access(user, |found| UserRecord { password_hash: password_hash.to_owned(), ..found })
+        self.change_access(user, |found| Some(Access { password_hash: password_hash.to_owned(), ..found }))
             .await
     }
 
-    async fn set_disabled(&self, user: UserId, disabled: bool) -> Result<bool, StoreError> {
-        self.core.change_access(user, |found| UserRecord { disabled, ..found }).await
+    async fn change_state(
+        &self,
+        user: UserId,
+        from: AccountState,
+        to: AccountState,
+    ) -> Result<bool, StoreError> {
+        self.change_access(user, |found| (found.state == from).then_some(Access { state: to, ..found })).await
     }
 
-    async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError> {
-        self.core.change_access(user, |found| UserRecord { restricted, ..found }).await
+    async fn set_kind(&self, user: UserId, kind: AccountKind) -> Result<bool, StoreError> {
+        self.change_access(user, |found| Some(Access { kind, ..found })).await
     }
 
     async fn set_protected(&self, user: UserId, protected: bool) -> Result<bool, StoreError> {
-        self.core.change_access(user, |found| UserRecord { protected, ..found }).await
+        self.change_access(user, |found| Some(Access { protected, ..found })).await
     }
 
     /// Releases the address first. If this is interrupted, a repetition finds the address still in the account and
@@ -359,7 +394,8 @@ impl Accounts for ScyllaStore {
         self.core.erase_preferences(user).await?;
         self.core.drop_display_name(&found, &[]).await?;
         self.core.upsert(&self.core.statements.drop_status_text, (user.to_bytes(),)).await?;
-        self.core.cas(&self.core.statements.erase_profile, (ERASED_NAME, user.to_bytes())).await
+        let state = self.is_finalised().await?.then_some(AccountState::Erased.name());
+        self.core.cas(&self.core.statements.erase_profile, (ERASED_NAME, state, user.to_bytes())).await
     }
 
     async fn block(&self, user: UserId, other: UserId) -> Result<(), StoreError> {

@@ -140,6 +140,9 @@ impl SerializeRow for AppendValues<'_> {
     }
 }
 
+/// The bit in the column `slow_mode_s` with which version 0.2.0 marks an archived room.
+pub(super) const ARCHIVED_BIT: i64 = 1 << 30;
+
 #[derive(DeserializeRow)]
 pub(super) struct RoomRow {
     room: Vec<u8>,
@@ -156,6 +159,7 @@ pub(super) struct RoomRow {
     applied_seq: i64,
     avatar: Option<Vec<u8>>,
     encryption: Option<String>,
+    archived: Option<bool>,
 }
 
 impl Decode for RoomRecord {
@@ -170,8 +174,8 @@ impl Decode for RoomRecord {
             history: crate::groups::history_of(room, NamedEnum::from_name(&row.history)?),
             name: row.name,
             topic: row.topic,
-            slow_mode_s: 0,
-            archived: false,
+            slow_mode_s: small(row.slow_mode_s & !ARCHIVED_BIT)?,
+            archived: row.archived == Some(true) || row.slow_mode_s & ARCHIVED_BIT != 0,
             created_at: row.created_at.cast_unsigned(),
             created_by: UserId::decode(row.created_by)?,
             joined: row.joined.cast_unsigned(),
@@ -180,7 +184,7 @@ impl Decode for RoomRecord {
             avatar: Decode::decode(row.avatar)?,
             encryption: None,
         };
-        record.with_slow_mode_column(small(row.slow_mode_s)?).with_encryption_column(row.encryption)
+        record.with_encryption_column(row.encryption)
     }
 }
 

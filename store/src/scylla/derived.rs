@@ -3,7 +3,7 @@
 
 use std::{
     collections::{HashMap, hash_map::Entry},
-    sync::{Arc, Mutex, MutexGuard, PoisonError},
+    sync::{Arc, Mutex, MutexGuard, PoisonError, atomic::Ordering},
     time::{Duration, Instant},
 };
 
@@ -13,7 +13,7 @@ use tokio::{sync::Notify, time::timeout};
 
 use super::{
     Core, batch,
-    codec::{int, member_values},
+    codec::{ARCHIVED_BIT, int, member_values},
     rooms::{OPENINGS_BUCKET, directory_slot, index_slot},
     write_each,
 };
@@ -260,6 +260,8 @@ impl Core {
         );
         self.upsert(&self.statements.put_directory, directory).await?;
         self.put_topic(record).await?;
+        let is_finalised = self.is_finalised.load(Ordering::Relaxed);
+        let old_mark = if record.archived && !is_finalised { ARCHIVED_BIT } else { 0 };
         let values = (
             id,
             record.visibility.name(),
@@ -267,7 +269,7 @@ impl Core {
             record.history.name(),
             &record.name,
             &record.topic,
-            i64::from(record.slow_mode_column()),
+            i64::from(record.slow_mode_s) | old_mark,
             int(record.created_at),
             record.created_by.to_bytes(),
             int(record.joined),
@@ -275,6 +277,7 @@ impl Core {
             int(record.applied_seq),
             record.avatar.map(FileId::to_bytes),
             record.encryption_column(),
+            record.archived && is_finalised,
             int(record.applied_seq),
         );
         self.upsert(&self.statements.put_room, values).await

@@ -29,8 +29,8 @@ const FIRST_TABLES: &str = include_str!("schema/1.cql");
 pub const VERSION: u32 = 2;
 
 /// Number of additions: tables, columns and rows that earlier releases ignore. 1: the home data centre; 2: the display names
-/// of accounts, by which people are found; 3 to 13: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
-const ADDITIONS: u32 = 13;
+/// of accounts, by which people are found; 3 to 14: [`ADDED_TABLES`] and [`ADDED_COLUMNS`].
+const ADDITIONS: u32 = 14;
 const ADDED_TABLES: &str = include_str!("schema/additions.cql");
 /// Table, column and type.
 const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
@@ -43,6 +43,10 @@ const ADDED_COLUMNS: &[(&str, &str, &str)] = &[
     ("schema_version", "pending_update", "text"),
     ("schema_version", "incarnation_offset", "bigint"),
     ("schema_lock", "version", "int"),
+    ("account", "kind", "text"),
+    ("account", "state", "text"),
+    ("account", "protected", "boolean"),
+    ("room", "archived", "boolean"),
 ];
 
 /// The rows of `schema_version`.

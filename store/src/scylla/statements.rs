@@ -88,7 +88,7 @@ statements! {
     // Whole tables.
     all_accounts: Read =
         "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
-         avatar FROM {ks}.account";
+         avatar, kind, state, protected FROM {ks}.account";
     all_files: Read = "SELECT file FROM {ks}.file";
     all_documents: Read = "SELECT kind, parent, id, content, ttl(content) FROM {ks}.document";
     all_mail_links: Read = "SELECT hash, user FROM {ks}.mail_link";
@@ -151,10 +151,11 @@ statements! {
     // Rooms, members and invitations.
     room: Read =
         "SELECT room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by, joined, deleted,
-         applied_seq, avatar, encryption FROM {ks}.room WHERE room = ?";
+         applied_seq, avatar, encryption, archived FROM {ks}.room WHERE room = ?";
     put_room: Upsert =
         "INSERT INTO {ks}.room (room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by,
-         joined, deleted, applied_seq, avatar, encryption) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
+         joined, deleted, applied_seq, avatar, encryption, archived)
+         VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?) USING TIMESTAMP ?";
     erase_room_texts: Upsert = "UPDATE {ks}.room USING TIMESTAMP ? SET name = '', topic = '' WHERE room = ?";
     rooms_of_slot: Read = "SELECT room FROM {ks}.room_index WHERE slot = ? AND room > ? LIMIT ?";
     put_index: Upsert = "INSERT INTO {ks}.room_index (slot, room) VALUES (?, ?) USING TIMESTAMP 1";
@@ -204,16 +205,16 @@ statements! {
     // Accounts.
     account: Serial =
         "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
-         avatar FROM {ks}.account WHERE user = ?";
+         avatar, kind, state, protected FROM {ks}.account WHERE user = ?";
     account_quorum: Read =
         "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
-         avatar FROM {ks}.account WHERE user = ?";
+         avatar, kind, state, protected FROM {ks}.account WHERE user = ?";
     accounts: Read =
         "SELECT user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, ready,
-         avatar FROM {ks}.account WHERE user IN ?";
+         avatar, kind, state, protected FROM {ks}.account WHERE user IN ?";
     create_account: Conditional =
         "INSERT INTO {ks}.account (user, name, display_name, full_name, email, colour, password_hash, disabled,
-         created_at, ready) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, false) IF NOT EXISTS";
+         kind, state, protected, created_at, ready) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, false) IF NOT EXISTS";
     make_ready: Conditional = "UPDATE {ks}.account SET ready = true WHERE user = ? IF ready = false";
     drop_unready: Conditional = "DELETE FROM {ks}.account WHERE user = ? IF ready = false";
     update_profile: Conditional =
@@ -222,10 +223,10 @@ statements! {
     set_name: Conditional = "UPDATE {ks}.account SET name = ? WHERE user = ? IF ready = true AND name = ?";
     set_avatar: Conditional = "UPDATE {ks}.account SET avatar = ? WHERE user = ? IF ready = true";
     set_access: Conditional =
-        "UPDATE {ks}.account SET password_hash = ?, disabled = ? WHERE user = ?
-         IF ready = true AND password_hash = ? AND disabled = ?";
+        "UPDATE {ks}.account SET password_hash = ?, disabled = ?, kind = ?, state = ?, protected = ? WHERE user = ?
+         IF ready = true AND password_hash = ? AND disabled = ? AND kind = ? AND state = ? AND protected = ?";
     erase_profile: Conditional =
-        "UPDATE {ks}.account SET display_name = ?, full_name = '', email = '', avatar = null, disabled = true
+        "UPDATE {ks}.account SET display_name = ?, full_name = '', email = '', avatar = null, disabled = true, state = ?
          WHERE user = ? IF ready = true";
     set_email: Conditional = "UPDATE {ks}.account SET email = ? WHERE user = ? IF ready = true";
     key_holder: Serial = "SELECT user FROM {ks}.account_key WHERE what = ? AND key = ?";

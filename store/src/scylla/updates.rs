@@ -62,7 +62,7 @@ impl ScyllaStore {
         mut decide: impl FnMut(&mut PendingUpdate) -> UpdateDecision + Send,
     ) -> Result<UpdateOutcome, StoreError> {
         let (core, mut backoff) = (&self.core, Backoff::unseeded());
-        while !self.is_finalised.load(Relaxed) {
+        while !core.is_finalised.load(Relaxed) {
             let row: Option<(i32, Option<String>)> = core.first(&core.statements.update_state, ()).await?;
             let (version, json) = row.ok_or(StoreError::MissingTables)?;
             if version.cast_unsigned() >= VERSION {
@@ -84,7 +84,7 @@ impl ScyllaStore {
             }
             backoff.wait().await;
         }
-        self.is_finalised.store(true, Relaxed);
+        core.is_finalised.store(true, Relaxed);
         Ok(UpdateOutcome::FinalisedBefore)
     }
 

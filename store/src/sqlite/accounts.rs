@@ -13,18 +13,18 @@ use super::{
 };
 use crate::{
     Accounts, Listing, StoreError,
+    account_columns::{Access, AccessColumns},
     accounts::{
-        Among, ENABLED, ERASED_NAME, NewUser, PROTECTED, ProfileChange, RESTRICTED, SignIn, SigningKey,
-        Ticket, TokenFamily, UserRecord,
+        AccountKind, AccountState, Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket,
+        TokenFamily, UserRecord,
     },
-    backends::USER_MARK,
     listing,
     people::oldest_report,
     search::{self, UserPlace, UserSearch},
 };
 
-const USER: &str =
-    "user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, avatar";
+const USER: &str = "user, name, display_name, full_name, email, colour, password_hash, disabled, created_at, avatar, \
+                    kind, state, protected";
 const SIGN_IN: &str = "device, user, label, created_at, last_used_at, expires_at, current_token, previous_token, \
                        rotated_at";
 
@@ -108,19 +108,27 @@ impl Accounts for SqliteStore {
 
     async fn set_password(&self, user: UserId, password_hash: &str) -> Result<bool, StoreError> {
         let password_hash = password_hash.to_owned();
-        self.write(move |db| change_access(db, user, |found| UserRecord { password_hash, ..found })).await
+        self.write(move |db| change_access(db, user, |found| Some(Access { password_hash, ..found }))).await
     }
 
-    async fn set_disabled(&self, user: UserId, disabled: bool) -> Result<bool, StoreError> {
-        self.write(move |db| change_access(db, user, |found| UserRecord { disabled, ..found })).await
+    async fn change_state(
+        &self,
+        user: UserId,
+        from: AccountState,
+        to: AccountState,
+    ) -> Result<bool, StoreError> {
+        self.write(move |db| {
+            change_access(db, user, |found| (found.state == from).then_some(Access { state: to, ..found }))
+        })
+        .await
     }
 
-    async fn set_restricted(&self, user: UserId, restricted: bool) -> Result<bool, StoreError> {
-        self.write(move |db| change_access(db, user, |found| UserRecord { restricted, ..found })).await
+    async fn set_kind(&self, user: UserId, kind: AccountKind) -> Result<bool, StoreError> {
+        self.write(move |db| change_access(db, user, |found| Some(Access { kind, ..found }))).await
     }
 
     async fn set_protected(&self, user: UserId, protected: bool) -> Result<bool, StoreError> {
-        self.write(move |db| change_access(db, user, |found| UserRecord { protected, ..found })).await
+        self.write(move |db| change_access(db, user, |found| Some(Access { protected, ..found }))).await
     }
 
     async fn erase_profile(&self, user: UserId) -> Result<bool, StoreError> {
@@ -131,7 +139,7 @@ impl Accounts for SqliteStore {
             db.run("DELETE FROM stranger_counts WHERE user = ?1", [user.to_bytes()])?;
             db.modify(
                 "UPDATE account SET display_name = ?2, full_name = NULL, email = NULL, email_key = NULL, avatar = NULL,
-                     disabled = 1
+                     disabled = 1, state = 'erased'
                  WHERE user = ?1",
                 (user.to_bytes(), ERASED_NAME),
             )
@@ -353,28 +361,37 @@ fn users_by_display_name(
 }
 
 /// [`Among::includes`] in SQL.
-fn condition(among: Among) -> String {
-    let is_own = format!("substr(user, 1, 6) != x'{USER_MARK:012x}'");
+const fn condition(among: Among) -> &'static str {
     match among {
-        Among::All => is_own,
-        Among::Enabled => format!(
-            "{is_own} AND (disabled = 0 OR display_name != '{ERASED_NAME}'
-             AND (password_hash GLOB '{RESTRICTED}{ENABLED}*' OR password_hash GLOB '{PROTECTED}{ENABLED}*'))"
-        ),
+        Among::All => "kind != 'backend_user'",
+        Among::Enabled => "state = 'active' AND kind IN ('member', 'guest', 'bot')",
     }
 }
 
+/// `false` if the account does not exist, or `change` returns `None`.
 fn change_access(
     db: &Connection,
     user: UserId,
-    change: impl FnOnce(UserRecord) -> UserRecord,
+    change: impl FnOnce(Access) -> Option<Access>,
 ) -> Result<bool, SqliteError> {
-    let Some(found) = self::user(db, user)? else { return Ok(false) };
-    let (hash, disabled) = change(found).access_columns();
+    let changed = self::user(db, user)?.as_ref().map(Access::of).and_then(change);
+    changed.map_or(Ok(false), |access| put_access(db, user, access))
+}
+
+fn put_access(db: &Connection, user: UserId, access: Access) -> Result<bool, SqliteError> {
+    let AccessColumns { password_hash, disabled, kind, state, protected } = access.columns();
     db.modify(
-        "UPDATE account SET password_hash = ?2, disabled = ?3 WHERE user = ?1",
-        (user.to_bytes(), hash, disabled),
+        "UPDATE account SET password_hash = ?2, disabled = ?3, kind = ?4, state = ?5, protected = ?6 WHERE user = ?1",
+        (user.to_bytes(), password_hash, disabled, kind, state, protected),
     )
+}
+
+/// Fills the columns `kind`, `state` and `protected` of the accounts that earlier releases have stored.
+pub(super) fn fill_access_columns(db: &Connection) -> Result<(), SqliteError> {
+    for user in db.all("SELECT user FROM account WHERE kind IS NULL", (), |row| codec::user_id(row, 0))? {
+        change_access(db, user, Some)?;
+    }
+    Ok(())
 }
 
 fn create_user(db: &Connection, user: &UserRecord) -> Result<NewUser, SqliteError> {
@@ -389,9 +406,9 @@ fn create_user(db: &Connection, user: &UserRecord) -> Result<NewUser, SqliteErro
     let email = if db.exists("SELECT 1 FROM account WHERE email_key = ?1", [&email])? { None } else { email };
     let sql =
         "INSERT INTO account (user, name, display_name, full_name, email, colour, password_hash, disabled, created_at,
-             name_key, email_key)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11) ON CONFLICT (user) DO NOTHING";
-    let (password_hash, disabled) = user.access_columns();
+             name_key, email_key, kind, state, protected)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14) ON CONFLICT (user) DO NOTHING";
+    let AccessColumns { password_hash, disabled, kind, state, protected } = Access::of(user).columns();
     let values = (
         user.user.to_bytes(),
         &user.name,
@@ -404,6 +421,9 @@ fn create_user(db: &Connection, user: &UserRecord) -> Result<NewUser, SqliteErro
         int(user.created_at),
         name,
         email,
+        kind,
+        state,
+        protected,
     );
     db.run(sql, values)?;
     Ok(NewUser::Created)
@@ -414,21 +434,30 @@ pub(super) fn user(db: &Connection, user: UserId) -> Result<Option<UserRecord>, 
 }
 
 fn user_record(row: &Row<'_>) -> Result<UserRecord, SqliteError> {
-    let stored = UserRecord {
-        user: codec::user_id(row, 0)?,
-        name: row.value(1)?,
-        display_name: row.value(2)?,
+    let (user, name, display_name): (_, String, String) =
+        (codec::user_id(row, 0)?, row.value(1)?, row.value(2)?);
+    let columns = AccessColumns {
+        password_hash: row.value(6)?,
+        disabled: row.value(7)?,
+        kind: row.value(10)?,
+        state: row.value(11)?,
+        protected: row.value(12)?,
+    };
+    let Access { password_hash, kind, state, protected } = columns.decode(user, &name, &display_name)?;
+    Ok(UserRecord {
+        user,
+        name,
+        display_name,
         full_name: row.value(3)?,
         email: row.value(4)?,
         colour: row.value(5)?,
-        password_hash: row.value(6)?,
-        disabled: row.value(7)?,
-        restricted: false,
-        protected: false,
+        password_hash,
+        kind,
+        state,
+        protected,
         created_at: row.number(8)?,
         avatar: codec::optional_file_id(row, 9)?,
-    };
-    Ok(stored.decode_access())
+    })
 }
 
 fn sign_in(row: &Row<'_>) -> Result<SignIn, SqliteError> {

@@ -26,12 +26,12 @@ use crate::{
 };
 
 const ROOM: &str = "room.room, visibility, durability, history, name, topic, slow_mode_s, created_at, created_by, \
-                    joined, deleted, applied_seq, room.avatar, encryption";
+                    joined, deleted, applied_seq, room.avatar, encryption, archived";
 const MEMBER: &str =
     "member.user, member.state, role, muted_until, blocked, joined_seq, changed_seq, member.invite";
 const INVITE: &str = "room, invite, secret_hash, created_by, created_at, expires_at, max_uses, uses, revoked";
 /// Number of columns in [`ROOM`]. Those of [`MEMBER`] follow them in joined rows.
-const ROOM_COLUMNS: usize = 14;
+const ROOM_COLUMNS: usize = 15;
 
 #[async_trait]
 impl Members for SqliteStore {
@@ -264,8 +264,8 @@ fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
         history: crate::groups::history_of(room, row.named(3)?),
         name: row.value(4)?,
         topic: row.value(5)?,
-        slow_mode_s: 0,
-        archived: false,
+        slow_mode_s: row.value(6)?,
+        archived: row.value(14)?,
         created_at: row.number(7)?,
         created_by: codec::user_id(row, 8)?,
         joined: row.number(9)?,
@@ -274,7 +274,7 @@ fn room_record(row: &Row<'_>) -> Result<RoomRecord, SqliteError> {
         avatar: codec::optional_file_id(row, 12)?,
         encryption: None,
     };
-    Ok(record.with_slow_mode_column(row.value(6)?).with_encryption_column(row.value(13)?)?)
+    Ok(record.with_encryption_column(row.value(13)?)?)
 }
 
 /// Reads a member from the columns starting at `at`.
@@ -357,13 +357,13 @@ pub(super) fn put_derived(
 fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), SqliteError> {
     let mut upsert = db.prepare_cached(
         "INSERT INTO room (room, visibility, durability, history, name, name_key, topic, slow_mode_s, created_at,
-             created_by, joined, deleted, applied_seq, avatar, encryption)
-         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15)
+             created_by, joined, deleted, applied_seq, avatar, encryption, archived)
+         VALUES (?1, ?2, ?3, ?4, ?5, ?6, ?7, ?8, ?9, ?10, ?11, ?12, ?13, ?14, ?15, ?16)
          ON CONFLICT DO UPDATE SET visibility = excluded.visibility, durability = excluded.durability,
              history = excluded.history, name = excluded.name, name_key = excluded.name_key, topic = excluded.topic,
              slow_mode_s = excluded.slow_mode_s, created_at = excluded.created_at, created_by = excluded.created_by,
              joined = excluded.joined, deleted = excluded.deleted, applied_seq = excluded.applied_seq,
-             avatar = excluded.avatar, encryption = excluded.encryption
+             avatar = excluded.avatar, encryption = excluded.encryption, archived = excluded.archived
          WHERE excluded.applied_seq > applied_seq OR (excluded.applied_seq = applied_seq AND NOT deleted)",
     )?;
     upsert.execute(params![
@@ -374,7 +374,7 @@ fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), Sq
         record.name,
         listing::name_key(&record.name),
         record.topic,
-        record.slow_mode_column(),
+        record.slow_mode_s,
         int(record.created_at),
         record.created_by.to_bytes(),
         int(record.joined),
@@ -382,6 +382,7 @@ fn put_room(db: &Connection, room: RoomId, record: &RoomRecord) -> Result<(), Sq
         int(record.applied_seq),
         record.avatar.map(FileId::to_bytes),
         record.encryption_column(),
+        record.archived,
     ])?;
     Ok(())
 }

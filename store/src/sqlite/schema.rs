@@ -23,6 +23,7 @@ const STEPS: &[&str] = &[
     include_str!("schema/6.sql"),
     include_str!("schema/7.sql"),
     include_str!("schema/8.sql"),
+    include_str!("schema/9.sql"),
 ];
 
 /// Migrates the database to the newest version. Copies an existing database first.
@@ -35,6 +36,9 @@ pub(super) fn migrate(db: &mut Connection, file: &Path) -> Result<(), SqliteErro
     for (step, version) in STEPS.iter().zip(1u32..).skip_while(|(_, version)| *version <= found) {
         let change = db.transaction_with_behavior(TransactionBehavior::Immediate)?;
         change.execute_batch(step)?;
+        if version == known {
+            super::accounts::fill_access_columns(&change)?;
+        }
         change.execute("UPDATE schema_version SET version = ?1", [version])?;
         change.commit()?;
     }

@@ -6,7 +6,8 @@ use protocol::{DeviceId, UserId};
 use rookery_store::{
     Store,
     accounts::{
-        Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+        AccountKind, AccountState, Among, ERASED_NAME, NewUser, ProfileChange, SignIn, SigningKey, Ticket,
+        TokenFamily, UserRecord,
     },
 };
 
@@ -49,7 +50,7 @@ pub(crate) async fn accounts_are_found_by_id_name_and_prefix(store: Arc<dyn Stor
     let found = store.users(&[UserId::from_u128(4), UserId::from_u128(99), one]).await.unwrap();
     assert_eq!(found.iter().map(|user| user.name.as_str()).collect::<Vec<_>>(), ["bert", "Anna"]);
 
-    store.set_disabled(UserId::from_u128(5), true).await.unwrap();
+    store.change_state(UserId::from_u128(5), AccountState::Active, AccountState::Disabled).await.unwrap();
     let first = store.users_by_prefix("AN", None, 2).await.unwrap();
     assert_eq!(first.items.iter().map(|user| user.name.as_str()).collect::<Vec<_>>(), ["Anna", "annabel"]);
     let rest = store.users_by_prefix("AN", first.next.as_deref(), 2).await.unwrap();
@@ -78,7 +79,7 @@ pub(crate) async fn people_are_found_by_their_display_name_behind_those_with_suc
             UserRecord { display_name: display_name.into(), ..account(UserId::from_u128(id), name, None) };
         store.create_user(&user).await.unwrap();
     }
-    store.set_disabled(UserId::from_u128(5), true).await.unwrap();
+    store.change_state(UserId::from_u128(5), AccountState::Active, AccountState::Disabled).await.unwrap();
     let names = async |prefix: &str| {
         let (mut found, mut cursor) = (Vec::new(), None);
         loop {
@@ -116,51 +117,42 @@ pub(crate) async fn profiles_passwords_and_states_change(store: Arc<dyn Store>) 
     );
     assert_eq!(store.user(ALICE).await.unwrap(), Some(changed));
     assert!(store.set_password(ALICE, "other").await.unwrap());
-    assert!(store.set_disabled(ALICE, true).await.unwrap());
+    assert!(store.change_state(ALICE, AccountState::Active, AccountState::Disabled).await.unwrap());
     let found = store.user(ALICE).await.unwrap().unwrap();
-    assert_eq!((found.password_hash.as_str(), found.disabled), ("other", true));
+    assert_eq!((found.password_hash.as_str(), found.is_closed()), ("other", true));
     assert_eq!(store.update_profile(BOB, &change).await.unwrap(), None);
     assert!(!store.set_password(BOB, "other").await.unwrap());
-    assert!(!store.set_disabled(BOB, true).await.unwrap());
+    assert!(!store.change_state(BOB, AccountState::Active, AccountState::Disabled).await.unwrap());
 }
 
-pub(crate) async fn a_restriction_is_independent_of_password_and_state(store: Arc<dyn Store>) {
-    let customer =
-        UserRecord { restricted: true, ..account(UserId::from_u128(0xe87e_2a10_05e2 << 80), "alien", None) };
-    for user in [&customer, &account(ALICE, "alice", None)] {
-        store.create_user(user).await.unwrap();
+pub(crate) async fn kind_state_and_password_change_independently(store: Arc<dyn Store>) {
+    use AccountKind::*;
+    use AccountState::*;
+
+    let mut expected = account(ALICE, "alice", None);
+    store.create_user(&expected).await.unwrap();
+    let kinds = [Member, Guest, BackendUser, Bot, RoomBot, System].map(|kind| (kind, Active));
+    let states = [Suspended, Disabled, Deleted, Erasing].map(|state| (Guest, state));
+    for (kind, state) in kinds.into_iter().chain(states) {
+        assert!(store.change_state(ALICE, expected.state, state).await.unwrap());
+        expected = UserRecord {
+            kind,
+            state,
+            protected: !expected.protected,
+            password_hash: format!("{kind:?}"),
+            ..expected
+        };
+        store.set_kind(ALICE, kind).await.unwrap();
+        store.set_protected(ALICE, expected.protected).await.unwrap();
+        store.set_password(ALICE, &expected.password_hash).await.unwrap();
+        assert_eq!(store.user(ALICE).await.unwrap().as_ref(), Some(&expected), "{kind:?} {state:?}");
+        let is_found = store.users_by_prefix("ali", None, 9).await.unwrap().items.len() == 1;
+        assert_eq!(is_found, state == Active && matches!(kind, Member | Guest | Bot), "{kind:?} {state:?}");
     }
-    assert_eq!(store.user(customer.user).await.unwrap(), Some(customer));
-    let state = async || {
-        let (alice, found) =
-            (store.user(ALICE).await.unwrap().unwrap(), store.users_by_prefix("ali", None, 9).await.unwrap());
-        (alice.password_hash, alice.disabled, alice.restricted, found.items.len())
-    };
-    assert!(
-        store.set_restricted(ALICE, true).await.unwrap() && store.set_password(ALICE, "other").await.unwrap()
-    );
-    assert_eq!(
-        state().await,
-        ("other".to_owned(), false, true, 1),
-        "a search finds guests, but no users of backends"
-    );
-    store.set_disabled(ALICE, true).await.unwrap();
-    assert_eq!(state().await, ("other".to_owned(), true, true, 0));
-    store.set_restricted(ALICE, false).await.unwrap();
-    assert_eq!(state().await, ("other".to_owned(), true, false, 0));
-    for (restricted, protected, disabled) in (0..8).map(|bits| (bits & 1 != 0, bits & 2 != 0, bits & 4 != 0))
-    {
-        store.set_protected(ALICE, protected).await.unwrap();
-        store.set_disabled(ALICE, disabled).await.unwrap();
-        store.set_restricted(ALICE, restricted).await.unwrap();
-        store.set_password(ALICE, "").await.unwrap();
-        assert_eq!(state().await, (String::new(), disabled, restricted, usize::from(!disabled)));
-        assert_eq!(store.user(ALICE).await.unwrap().unwrap().protected, protected);
-    }
-    store.set_disabled(ALICE, false).await.unwrap();
     store.erase_profile(ALICE).await.unwrap();
+    assert!(!store.change_state(ALICE, Suspended, Active).await.unwrap());
     assert!(store.user(ALICE).await.unwrap().unwrap().is_erased());
-    assert!(!store.set_restricted(BOB, true).await.unwrap());
+    assert!(!store.set_kind(BOB, Guest).await.unwrap());
 }
 
 pub(crate) async fn an_erased_profile_is_shut_and_its_address_free(store: Arc<dyn Store>) {
@@ -170,7 +162,7 @@ pub(crate) async fn an_erased_profile_is_shut_and_its_address_free(store: Arc<dy
     assert!(store.erase_profile(ALICE).await.unwrap());
     let found = store.user(ALICE).await.unwrap().unwrap();
     assert_eq!((found.display_name.as_str(), found.full_name, found.email), (ERASED_NAME, None, None));
-    assert!(found.disabled && found.name == "alice");
+    assert!(found.state == AccountState::Erased && found.name == "alice");
     assert!(store.erase_profile(ALICE).await.unwrap(), "as often as one likes");
     assert_eq!(store.create_user(&account(BOB, "alice", None)).await.unwrap(), NewUser::NameTaken);
     let bob = account(BOB, "bob", Some("A@example.org"));
@@ -281,8 +273,11 @@ async fn found(store: &dyn Store, among: Among, prefix: &str) -> Vec<String> {
 }
 
 pub(crate) async fn a_search_among_all_accounts_finds_disabled_ones(store: Arc<dyn Store>) {
-    let alice =
-        UserRecord { display_name: "Ms Liddell".into(), disabled: true, ..account(ALICE, "alice", None) };
+    let alice = UserRecord {
+        display_name: "Ms Liddell".into(),
+        state: AccountState::Disabled,
+        ..account(ALICE, "alice", None)
+    };
     store.create_user(&alice).await.unwrap();
     for prefix in ["al", "lid"] {
         assert_eq!(found(&*store, Among::All, prefix).await, ["alice"]);

@@ -6,7 +6,7 @@ use async_trait::async_trait;
 use protocol::{Body, DeviceId, FileId, InviteId, Kind, RoomId, UserId, entry::Role, moderation::PINS};
 use rookery_store::{
     Store, StoreError,
-    accounts::{SERVER_INVITES, SignIn, SigningKey, TokenFamily, UserRecord},
+    accounts::{AccountState, SERVER_INVITES, SignIn, SigningKey, TokenFamily, UserRecord},
     audit::AuditRecord,
     copy::{CopyReport, Progress, copy},
     emails::{Digest, DigestChoice},
@@ -47,7 +47,7 @@ impl Progress for Told {
 }
 
 fn disabled_bob() -> UserRecord {
-    UserRecord { disabled: true, avatar: Some(PICTURE), ..account(BOB, "bob") }
+    UserRecord { state: AccountState::Disabled, avatar: Some(PICTURE), ..account(BOB, "bob") }
 }
 
 fn picture() -> FileRecord {

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use rookery_store::{
     Inventory, Store, StoreError,
-    accounts::UserRecord,
+    accounts::{AccountKind, AccountState, UserRecord},
     backends::{Backend, BackendId},
     copy::copy,
     documents::{DocumentKey, Lifetime},
@@ -27,8 +27,8 @@ pub(super) async fn the_users_of_backends_are_listed_and_counted(store: Arc<dyn 
         unread_after_s: 1,
     };
     for name in ["a", "b", "c"] {
-        let account =
-            UserRecord { disabled: name == "b", restricted: true, ..account(shop.user(name), name) };
+        let state = if name == "b" { AccountState::Disabled } else { AccountState::Active };
+        let account = UserRecord { state, kind: AccountKind::BackendUser, ..account(shop.user(name), name) };
         store.create_user(&account).await.unwrap();
     }
     let (mut names, mut pager) = (Vec::new(), Pager::default());

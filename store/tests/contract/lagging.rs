@@ -7,7 +7,10 @@ use protocol::{DeviceId, FileId, InviteId, Millis, RoomId, Seq, UserId, WriterId
 use rookery_store::{
     Accounts, Audit, Documents, Emails, Files, Inventory, Listing, LogIndex, Marks, Members, Notifications,
     People, Preferences, RoomLog, Store, StoreError, Threads, Updates,
-    accounts::{Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
+    accounts::{
+        AccountKind, AccountState, Among, NewUser, ProfileChange, SignIn, SigningKey, Ticket, TokenFamily,
+        UserRecord,
+    },
     audit::{AuditRecord, Redaction},
     documents::{DocumentKey, Lifetime},
     emails::{Digest, EmailConfirmation, MailLink},
@@ -115,10 +118,10 @@ pass_on! { Accounts:
     fn all_users(cursor: Option<&str>, limit: usize) -> Listing<UserRecord>;
     fn update_profile(user: UserId, change: &ProfileChange) -> Option<UserRecord>;
     fn set_avatar(user: UserId, avatar: Option<FileId>) -> Option<FileId>;
-    fn set_restricted(user: UserId, restricted: bool) -> bool;
+    fn set_kind(user: UserId, kind: AccountKind) -> bool;
     fn set_protected(user: UserId, protected: bool) -> bool;
     fn set_password(user: UserId, password_hash: &str) -> bool;
-    fn set_disabled(user: UserId, disabled: bool) -> bool;
+    fn change_state(user: UserId, from: AccountState, to: AccountState) -> bool;
     fn erase_profile(user: UserId) -> bool;
     fn block(user: UserId, other: UserId) -> ();
     fn unblock(user: UserId, other: UserId) -> ();

@@ -6,7 +6,7 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    accounts::{NewUser, UserRecord},
+    accounts::{AccountKind, AccountState, NewUser, UserRecord},
     emails::{DIGEST_NEVER, Digest, DigestChoice, EmailConfirmation, LinkPurpose, MailLink},
     files::{
         Dimensions, FileCheck, FileContent, FileOwner, FilePurpose, FileRecord, FileSpace, FileState,
@@ -129,9 +129,9 @@ fn fay() -> UserRecord {
         email: Some("Fay@bücher.example".to_owned()),
         colour: "#123456".to_owned(),
         password_hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaA".to_owned(),
-        restricted: false,
+        kind: AccountKind::Member,
         protected: false,
-        disabled: false,
+        state: AccountState::Active,
         created_at: NOW,
         avatar: Some(PORTRAIT),
     }

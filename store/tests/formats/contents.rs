@@ -7,7 +7,9 @@ use protocol::{
 };
 use rookery_store::{
     Store,
-    accounts::{ERASED_NAME, NewUser, SignIn, SigningKey, Ticket, TokenFamily, UserRecord},
+    accounts::{
+        AccountKind, AccountState, ERASED_NAME, NewUser, SignIn, SigningKey, Ticket, TokenFamily, UserRecord,
+    },
     audit::AuditRecord,
     log::{Append, BUCKET_ROWS, BucketHeader, CasOutcome, RetentionState, Row, WriterMark},
     members::{DeletionRecord, DerivedUpdates, InviteRecord, MemberRecord, MemberState, RoomRecord},
@@ -179,17 +181,21 @@ fn accounts() -> [UserRecord; 3] {
         email: None,
         colour: "#123456".to_owned(),
         password_hash: "$argon2id$v=19$m=8,t=1,p=1$c2FsdHNhbHQ$aGFzaA".to_owned(),
-        restricted: false,
+        kind: AccountKind::Member,
         protected: false,
-        disabled: false,
+        state: AccountState::Active,
         created_at: NOW,
         avatar: None,
     };
     let ada = account(ADA, "Ada");
     [
         UserRecord { full_name: Some("Ada Example".into()), email: Some("Ada@example.org".into()), ..ada },
-        UserRecord { disabled: true, ..account(BOB, "bob") },
-        UserRecord { display_name: ERASED_NAME.to_owned(), disabled: true, ..account(CYD, "cyd") },
+        UserRecord { state: AccountState::Disabled, ..account(BOB, "bob") },
+        UserRecord {
+            display_name: ERASED_NAME.to_owned(),
+            state: AccountState::Erased,
+            ..account(CYD, "cyd")
+        },
     ]
 }
 
@@ -350,9 +356,12 @@ pub(crate) async fn assert_recent(store: &dyn Store) {
 
 async fn write_people(store: &dyn Store) {
     for account in accounts() {
-        assert_eq!(store.create_user(&UserRecord { disabled: false, ..account }).await, Ok(NewUser::Created));
+        assert_eq!(
+            store.create_user(&UserRecord { state: AccountState::Active, ..account }).await,
+            Ok(NewUser::Created)
+        );
     }
-    assert_eq!(store.set_disabled(BOB, true).await, Ok(true));
+    assert_eq!(store.change_state(BOB, AccountState::Active, AccountState::Disabled).await, Ok(true));
     assert_eq!(store.erase_profile(CYD).await, Ok(true));
     store.block(ADA, BOB).await.unwrap();
     for sign_in in sign_ins() {

@@ -5,7 +5,6 @@ use std::{fs, path::Path};
 use protocol::Seq;
 use rookery_store::{
     Accounts, Members, RoomLog,
-    members::DerivedUpdates,
     sqlite::{SqliteOptions, SqliteStore},
 };
 use rusqlite::Connection;
@@ -66,35 +65,36 @@ async fn a_data_folder_of_0_2_0_is_migrated_and_used() {
         .await;
 }
 
-/// Version 0.2.0 has these marks in the columns of the password and the slow mode. The CQL store uses the same encoding.
+/// Version 0.2.0 has these marks in the columns of the password and the slow mode.
 #[tokio::test]
-async fn guests_second_factors_and_archived_rooms_are_marked_as_in_0_2_0() {
-    let marks = |folder: &Path| -> Vec<String> {
-        let db = Connection::open(folder.join("rookery.db")).unwrap();
-        let sql = "SELECT name || password_hash || disabled FROM account UNION SELECT name || slow_mode_s FROM room";
+async fn the_marks_of_0_2_0_move_into_their_own_columns() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("rookery.db");
+    fs::copy(Release::R1d93bf12.fixture("data/rookery.db"), &file).unwrap();
+    let _store = SqliteStore::open(folder.path(), SqliteOptions::default()).unwrap();
+    let db = Connection::open(&file).unwrap();
+    let texts = |sql: &str| -> Vec<String> {
         db.prepare(sql).unwrap().query_map([], |row| row.get(0)).unwrap().map(Result::unwrap).collect()
     };
-    let folders = [tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap()];
-    fs::copy(Release::R1d93bf12.fixture("data/rookery.db"), folders[0].path().join("rookery.db")).unwrap();
-    let expected = marks(folders[0].path());
-    let [released, new] =
-        folders.each_ref().map(|folder| SqliteStore::open(folder.path(), SqliteOptions::default()).unwrap());
-    let (users, rooms) = (
-        released.all_users(None, 100).await.unwrap().items,
-        released.all_rooms(None, 100).await.unwrap().items,
+    assert_eq!(
+        texts("SELECT kind || ' ' || state || ' ' || count(*) FROM account GROUP BY kind, state ORDER BY 1"),
+        [
+            "backend_user active 3",
+            "backend_user disabled 1",
+            "backend_user erased 1",
+            "bot active 1",
+            "guest active 1",
+            "member active 4",
+            "member disabled 1",
+            "member erased 1",
+            "room_bot active 3",
+            "system active 2"
+        ]
     );
-    assert!(
-        users.iter().any(|user| user.restricted)
-            && users.iter().any(|user| user.protected)
-            && rooms.iter().any(|room| room.archived)
+    assert_eq!(texts("SELECT name FROM account WHERE protected"), ["eve"]);
+    assert_eq!(texts("SELECT DISTINCT substr(password_hash, 1, 7) FROM account ORDER BY 1"), ["", "$argon2"]);
+    assert_eq!(
+        texts("SELECT name || ' ' || slow_mode_s FROM room WHERE archived ORDER BY 1"),
+        ["Attic 7", "order-18 0"]
     );
-    for user in users {
-        new.create_user(&user).await.unwrap();
-    }
-    for room in rooms {
-        new.put_derived(room.room, &DerivedUpdates { room: Some(room), ..DerivedUpdates::default() })
-            .await
-            .unwrap();
-    }
-    assert_eq!(marks(folders[1].path()), expected);
 }

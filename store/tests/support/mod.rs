@@ -11,7 +11,7 @@ use protocol::{
 };
 use rookery_store::{
     RoomLog,
-    accounts::UserRecord,
+    accounts::{AccountKind, AccountState, UserRecord},
     log::Row,
     members::{DerivedUpdates, RoomRecord},
     owner::{AppendBatch, AppendResult, Ownership, RecoveredRoom, claim},
@@ -131,9 +131,9 @@ pub(crate) fn account(user: UserId, name: &str) -> UserRecord {
         email: Some(format!("{name}@example.org")),
         colour: "#aabbcc".to_owned(),
         password_hash: "$argon2id$".to_owned(),
-        restricted: false,
+        kind: AccountKind::Member,
         protected: false,
-        disabled: false,
+        state: AccountState::Active,
         created_at: 77,
         avatar: None,
     }

@@ -145,7 +145,12 @@ async fn members_who_have_not_read(
         let users =
             Vec::from_iter(marks.into_iter().filter(|(_, marks)| is_behind(marks)).map(|(user, _)| user));
         behind.extend(
-            store.users(&users).await?.iter().filter(|account| !account.disabled).map(|account| account.user),
+            store
+                .users(&users)
+                .await?
+                .iter()
+                .filter(|account| account.may_receive())
+                .map(|account| account.user),
         );
     }
     Ok(behind)

@@ -7,6 +7,7 @@ use outbound::{RequestError, retry_after};
 use protocol::{ErrorCode, encryption::changes_keys};
 use store::{
     Store, StoreError,
+    account_policy::{Issued, Validity},
     documents::{Record, Records},
     integrations::{Delivery, HookState, ListedHook, OutgoingHook},
 };
@@ -115,8 +116,10 @@ impl HookWorker {
         if has_commit || room.is_some_and(|room| room.encryption.is_some()) {
             return self.stop(&hook, HookState::Encrypted).await;
         }
-        if !self.is_maker_allowed(&hook).await? {
-            return self.stop(&hook, HookState::Forbidden).await;
+        match self.validity(&hook).await? {
+            Validity::Valid => {}
+            Validity::Paused => return Ok(Next::WaitForEntries),
+            Validity::Invalid => return self.stop(&hook, HookState::Forbidden).await,
         }
         let roots = self.parts.store.rows_at(hook.room, &thread_roots(&hook, &page.entries)).await?;
         for event in events(&hook, &page.entries, &roots) {
@@ -175,12 +178,13 @@ impl HookWorker {
         Some((attempt, asked.unwrap_or_default()))
     }
 
-    async fn is_maker_allowed(&self, hook: &OutgoingHook) -> Result<bool, StoreError> {
-        let store = &self.parts.store;
-        let (member, user) =
-            tokio::try_join!(store.member(hook.room, hook.created_by), store.user(hook.created_by))?;
-        let administers = member.is_some_and(|member| member.administers());
-        Ok(administers && user.is_some_and(|user| !user.disabled))
+    async fn validity(&self, hook: &OutgoingHook) -> Result<Validity, StoreError> {
+        let (store, creator) = (&*self.parts.store, hook.created_by);
+        let (member, validity) = tokio::try_join!(
+            store.member(hook.room, creator),
+            Issued::OutgoingWebhook(hook.id).validity(store, creator)
+        )?;
+        Ok(if member.is_some_and(|member| member.administers()) { validity } else { Validity::Invalid })
     }
 
     async fn stop(&self, hook: &OutgoingHook, state: HookState) -> Result<Next, ReadFailure> {

@@ -2,10 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use actors::users::SignOutScope;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::{CloseCode, ErrorCode, RoomId, UserId};
-use store::{accounts::UserRecord, backends::BackendId, members::MemberState, paging::joined_rooms};
+use protocol::{ErrorCode, RoomId, UserId};
+use store::{
+    accounts::{AccountKind, UserRecord},
+    backends::BackendId,
+    members::MemberState,
+    paging::joined_rooms,
+};
 
 use crate::{
     audit::Action,
@@ -38,14 +42,7 @@ impl Operations {
         if is_guest && self.permissions(user).await?.administration.is_some() {
             return Err(Error::new(ErrorCode::Conflict, "an administrator can't be a guest"));
         }
-        self.store.set_restricted(user, is_guest).await?;
-        self.users.profile_changed(user);
-        if is_guest {
-            self.revoke_all_invites_of(user).await?;
-            for bot in self.bots_of(user).await? {
-                self.revoke_sessions(bot, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
-            }
-        }
+        self.change_kind(user, if is_guest { AccountKind::Guest } else { AccountKind::Member }).await?;
         let action = if is_guest { Action::AccountRestricted } else { Action::AccountUnrestricted };
         self.try_audit(by.action(action, user)).await
     }

@@ -5,12 +5,13 @@ use std::ops::Range;
 use actors::SecureRandom;
 use protocol::{ErrorCode, InviteId, Millis, RoomId, UserId};
 use store::{
+    account_policy::Issued,
     accounts::SERVER_INVITES,
     members::{InviteRecord, revoke_invites_of},
     strangers::rooms_ever_of,
 };
 
-use crate::{auth::secret::InviteSecret, context::Operations, error::Error};
+use crate::{auth::secret::InviteSecret, context::Operations, error::Error, principal::OPERATOR};
 
 impl Operations {
     /// The invitation with this secret, if it is valid. The room checks it again, because only the room counts the uses
@@ -20,17 +21,20 @@ impl Operations {
         let invite = self.store.invite_by_secret(room, secret.hash()).await?.ok_or_else(invalid_invite)?;
         let used_up = invite.max_uses.is_some_and(|most| invite.uses >= most);
         let is_over = invite.revoked || used_up || invite.expires_at <= self.clock.now();
-        if is_over || (room != SERVER_INVITES && !self.may_invite(room, invite.created_by).await?) {
+        if is_over || !self.may_invite(room, invite.created_by).await? {
             return Err(invalid_invite());
         }
         Ok(invite)
     }
 
-    /// Whether the invitation links of this user are valid: only those of administrators whose account is not disabled are.
+    /// Whether the invitation links of this user are valid. For a room, the user has to administer it.
     pub async fn may_invite(&self, room: RoomId, user: UserId) -> Result<bool, Error> {
-        let (member, account) = tokio::try_join!(self.store.member(room, user), self.store.user(user))?;
-        let administers = member.is_some_and(|member| member.administers());
-        Ok(administers && account.is_some_and(|account| !account.disabled))
+        if room != SERVER_INVITES
+            && self.store.member(room, user).await?.is_none_or(|member| !member.administers())
+        {
+            return Ok(false);
+        }
+        Ok(user == OPERATOR || Issued::Invitation.is_valid(&*self.store, user).await?)
     }
 
     /// Revokes the links that a user has created, so that they stay invalid when the account is enabled again.

@@ -73,7 +73,10 @@ impl Operations {
         let link = self.store.mail_link(hash, self.clock.now()).await?;
         let link = link.filter(|link| link.purpose == purpose).ok_or_else(invalid_link)?;
         let user = self.store.user(link.user).await?;
-        let user = user.filter(|user| !user.disabled && account_state(user) == link.account_state);
+        let user = user.filter(|user| !user.is_closed() && account_state(user) == link.account_state);
+        if purpose == LinkPurpose::ResetPassword && !self.is_reset_link_allowed(link.user, hash).await? {
+            return Err(invalid_link());
+        }
         Ok(ValidLink { hash, user: user.ok_or_else(invalid_link)?, email: link.email })
     }
 }
@@ -116,9 +119,9 @@ mod tests {
             email: Some("ada@example.org".to_owned()),
             colour: "#123456".to_owned(),
             password_hash: "$argon2id$".to_owned(),
-            restricted: false,
+            kind: store::accounts::AccountKind::Member,
             protected: false,
-            disabled: false,
+            state: store::accounts::AccountState::Active,
             created_at: 2,
             avatar: None,
         };

@@ -69,7 +69,7 @@ impl Operations {
     }
 
     async fn send_reset(&self, address: IpAddr, login: &str) -> Result<(), Error> {
-        let Some(user) = self.auth.find_user(login).await?.filter(|user| !user.disabled) else {
+        let Some(user) = self.auth.find_user(login).await?.filter(|user| !user.is_closed()) else {
             return Ok(());
         };
         let Some(email) = confirmed_email(&*self.store, &user).await? else { return Ok(()) };

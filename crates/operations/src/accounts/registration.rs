@@ -95,10 +95,7 @@ impl Operations {
             OPERATOR => registration != Registration::Closed,
             // Nobody needs this link for an account, and the room decides whom it admits.
             _ if is_room && registration == Registration::Open => true,
-            creator => {
-                let is_enabled = self.store.user(creator).await?.is_some_and(|account| !account.disabled);
-                is_enabled && self.permissions_in(&document, creator).invite
-            }
+            creator => self.permissions_in(&document, creator).invite,
         };
         if is_allowed && (is_room || room == SERVER_INVITES) { Ok(invite) } else { Err(invalid_invite()) }
     }
@@ -225,7 +222,7 @@ impl Operations {
             Ok(_) => {}
             Err(refusal) if refusal.code == ErrorCode::InviteInvalid => {
                 // Other users have used the link up meanwhile, so this account should not exist.
-                self.store.set_disabled(account.user, true).await?;
+                self.disable(account.user).await?;
                 return Err(refusal.into());
             }
             Err(refusal) => {

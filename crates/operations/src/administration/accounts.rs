@@ -4,7 +4,7 @@ use actors::users::SignOutScope;
 use protocol::{CloseCode, ErrorCode, UserId};
 use search::index::Forget;
 use store::{
-    accounts::{ProfileChange, UserRecord},
+    accounts::{AccountState, ProfileChange, UserRecord},
     bots::is_bot,
     restores,
 };
@@ -33,7 +33,8 @@ impl Operations {
     pub async fn revoke_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         self.managed_account(by, user).await?;
-        self.revoke_credentials(user, CloseCode::SignedOut).await?;
+        self.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
+        self.revoke_tokens_of_bots(user).await?;
         self.try_audit(by.action(Action::SessionAllEnded, user)).await
     }
 
@@ -46,6 +47,9 @@ impl Operations {
         self.managed_account(by, user).await?;
         self.remove_role_before_disabling(by, user).await?;
         self.disable(user).await?;
+        if is_bot(user) {
+            self.revoke_everything(user).await?;
+        }
         self.try_audit(by.action(Action::AccountDisabled, user)).await
     }
 
@@ -53,15 +57,16 @@ impl Operations {
     pub async fn enable_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         let account = self.managed_account(by, user).await?;
-        if account.is_erased() && !matches!(by, Principal::Operator) {
-            return Err(erased());
+        match account.state {
+            AccountState::Active | AccountState::Suspended | AccountState::Disabled => {
+                self.enable(user).await?
+            }
+            AccountState::Erased if matches!(by, Principal::Operator) => {
+                _ = self.change_state(user, &[AccountState::Erased], AccountState::Active).await?
+            }
+            AccountState::Erasing | AccountState::Erased => return Err(erased()),
+            AccountState::Deleted => return Err(Error::new(ErrorCode::Conflict, "this bot is deleted")),
         }
-        if account.disabled {
-            // Older versions disabled accounts without revoking their links.
-            self.revoke_all_invites_of(user).await?;
-        }
-        self.store.set_disabled(user, false).await?;
-        self.users.profile_changed(user);
         self.try_audit(by.action(Action::AccountEnabled, user)).await
     }
 
@@ -125,7 +130,7 @@ impl Operations {
     pub(crate) async fn enabled_person(&self, user: UserId) -> Result<UserRecord, Error> {
         let account = self.person(user).await?;
         refuse_backend_user(user)?;
-        if account.disabled {
+        if account.is_closed() {
             return Err(Error::new(
                 ErrorCode::Conflict,
                 format!("the account {} is disabled", account.shown_name()),
@@ -137,30 +142,13 @@ impl Operations {
     /// The same, and `conflict` for a guest.
     pub(crate) async fn unrestricted_person(&self, user: UserId) -> Result<UserRecord, Error> {
         let account = self.enabled_person(user).await?;
-        if account.restricted {
+        if account.kind.is_restricted() {
             return Err(Error::new(
                 ErrorCode::Conflict,
                 format!("the account {} is a guest", account.shown_name()),
             ));
         }
         Ok(account)
-    }
-
-    pub(crate) async fn disable(&self, user: UserId) -> Result<(), Error> {
-        self.store.set_disabled(user, true).await?;
-        self.users.profile_changed(user);
-        self.revoke_credentials(user, CloseCode::Disabled).await?;
-        self.delete_reset_link(user).await?;
-        self.revoke_all_invites_of(user).await
-    }
-
-    async fn revoke_credentials(&self, user: UserId, code: CloseCode) -> Result<(), Error> {
-        self.revoke_sessions(user, SignOutScope::AllExcept(None), code).await?;
-        // Whoever had the account may have created a bot token for themselves.
-        for bot in self.bots_of(user).await? {
-            self.revoke_sessions(bot, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
-        }
-        Ok(())
     }
 }
 

@@ -1,11 +1,11 @@
 //! Lists the bots, webhooks and commands of everybody, and switches them off.
 
-use actors::users::SignOutScope;
 use futures_util::{StreamExt, TryStreamExt, stream};
-use protocol::{CloseCode, ErrorCode, RoomId, UserId};
+use protocol::{ErrorCode, RoomId, UserId};
 use serde::Serialize;
 use store::{
     Listing,
+    accounts::AccountKind,
     bots::{Bot, ListedBot, is_bot},
     documents::Record,
     integrations::{Command, HookState, IncomingHook, ListedHook, OutgoingHook, RecordId},
@@ -150,11 +150,12 @@ impl Operations {
     }
 
     async fn switch_bot(&self, bot: UserId, switched_off: bool) -> Result<(), Error> {
-        self.store.set_disabled(bot, switched_off).await?;
         if switched_off {
-            self.users.sign_out(bot, SignOutScope::AllExcept(None), CloseCode::Disabled);
+            return self.disable(bot).await;
         }
-        Ok(())
+        // If its owner has named it like the bot of a webhook, it was read as one from the columns of version 0.2.0.
+        self.store.set_kind(bot, AccountKind::Bot).await?;
+        self.enable(bot).await
     }
 
     async fn switch_in_room(
@@ -212,7 +213,8 @@ impl Operations {
         let Some(place) = room else {
             let account = self.store.user(bot).await?;
             return Ok(account.map(|account| {
-                described(IntegrationKind::Bot, account.display_name, owner, None, account.disabled)
+                let switched_off = !account.may_act();
+                described(IntegrationKind::Bot, account.display_name, owner, None, switched_off)
             }));
         };
         if let Some(hook) = self.records::<IncomingHook>().get((place.as_u128(), id)).await? {

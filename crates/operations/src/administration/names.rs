@@ -3,9 +3,11 @@
 use std::collections::{BTreeSet, HashMap};
 
 use protocol::{RoomId, UserId};
-use store::{Store, StoreError, accounts::UserRecord, audit::AuditRecord, bots::is_bot};
-
-use crate::bots::room_integrations::ROOM_BOT_PREFIX;
+use store::{
+    Store, StoreError,
+    accounts::{AccountKind, UserRecord},
+    audit::AuditRecord,
+};
 
 /// Users or rooms that are read at once.
 const PAGE: usize = 200;
@@ -75,6 +77,5 @@ pub fn ids_in(act: &AuditRecord) -> impl Iterator<Item = &str> {
 
 /// The bot of a webhook or command has a random user name, so it is called by its display name.
 fn name_of(account: UserRecord) -> String {
-    let is_room_bot = is_bot(account.user) && account.disabled && account.name.starts_with(ROOM_BOT_PREFIX);
-    if is_room_bot { account.display_name } else { account.shown_name() }
+    if account.kind == AccountKind::RoomBot { account.display_name } else { account.shown_name() }
 }

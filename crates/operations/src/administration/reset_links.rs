@@ -3,14 +3,21 @@
 use protocol::{ErrorCode, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
+    account_policy::Issued,
     documents::Record,
     emails::{LinkPurpose, MailLink, confirmed_email},
     kinds::{Kind, SLOTS},
 };
 
 use crate::{
-    accounts::mail_links::account_state, audit::Action, auth::secret::RandomSecret, context::Operations,
-    error::Error, mail, notices::Notice, principal::Principal,
+    accounts::mail_links::account_state,
+    audit::Action,
+    auth::secret::RandomSecret,
+    context::Operations,
+    error::Error,
+    mail,
+    notices::Notice,
+    principal::{OPERATOR, Principal},
 };
 
 /// How long such a link is valid: 24 hours.
@@ -100,6 +107,18 @@ impl Operations {
             return Err(Error::new(ErrorCode::NotFound, "this user has no reset link"));
         }
         self.try_audit(by.action(Action::AccountResetLinkRevoked, user)).await
+    }
+
+    /// `false` if an administrator has created the link with this hash, and has lost the right to do so.
+    pub(crate) async fn is_reset_link_allowed(&self, user: UserId, hash: [u8; 32]) -> Result<bool, Error> {
+        let link = self.records::<ResetLink>().get(key_of(user)).await?;
+        Ok(match link.filter(|link| link.hash == hash).map(|link| link.created_by) {
+            None | Some(OPERATOR) => true,
+            Some(creator) => {
+                self.administration().await?.administrators.contains(&creator)
+                    && Issued::ResetLink.is_valid(&*self.store, creator).await?
+            }
+        })
     }
 
     /// `false` if the user has none.

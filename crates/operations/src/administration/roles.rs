@@ -68,12 +68,12 @@ impl Operations {
         Ok(())
     }
 
-    /// Those whose account an earlier release has disabled, or was never stored.
+    /// Those whose account is not active, or was never stored.
     pub(crate) async fn inactive_administrators(&self) -> Result<Vec<UserId>, Error> {
         let mut administrators = self.administration().await?.administrators.clone();
         let accounts = self.store.users(&administrators).await?;
         administrators
-            .retain(|user| !accounts.iter().any(|account| account.user == *user && !account.disabled));
+            .retain(|user| !accounts.iter().any(|account| account.user == *user && account.may_act()));
         Ok(administrators)
     }
 

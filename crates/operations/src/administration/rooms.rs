@@ -7,9 +7,7 @@ use protocol::{
     entry::{Role, Visibility},
 };
 use store::{
-    Listing,
-    bots::is_bot,
-    fold,
+    Listing, fold,
     members::{MemberState, RoomRecord},
     paging::{Pager, visible_page},
     retention::RetentionPolicy,
@@ -87,15 +85,19 @@ impl Operations {
         self.try_audit(by.action(Action::RoomOwnerSet, room).with_detail(user)).await
     }
 
-    /// Makes a member owner of a room, in the name of an owner who is disabled, erased or a bot.
+    /// Makes a member owner of a room, in the name of an owner who is suspended, disabled, erased or a bot.
     ///
     /// # Errors
     /// `conflict` if the room has an owner who could do that.
     pub async fn set_room_owner(&self, by: Principal, room: RoomId, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         let owners = self.owners_of(room, usize::MAX).await?;
-        if let Some(active) =
-            self.store.users(&owners).await?.iter().find(|account| !account.disabled && !is_bot(account.user))
+        if let Some(active) = self
+            .store
+            .users(&owners)
+            .await?
+            .iter()
+            .find(|account| account.may_act() && account.kind.is_person())
         {
             let reason = format!("{} owns this room and can make others owners", active.name);
             return Err(Error::new(ErrorCode::Conflict, reason));

@@ -5,6 +5,7 @@
 use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, RoomId, UserId};
 use store::{
+    account_policy::Issued,
     accounts::{SignIn, TokenFamily},
     bots::{BotToken, Scope},
     documents::Records,
@@ -74,16 +75,19 @@ impl Auth {
         if expires_at <= self.clock.now() {
             return Err(ErrorCode::Unauthenticated);
         }
-        // An earlier release may have disabled the owner, and left the tokens.
-        match self.store.user(token.owner).await.map_err(|error| store_failed(error).code)? {
-            Some(owner) if !owner.disabled && !owner.restricted => Ok(Identity {
-                user: token.bot,
-                device: token.id,
-                expires_at,
-                rights: Rights::of(&token),
-                refresh_mark: None,
-            }),
-            Some(_) | None => Err(ErrorCode::Disabled),
+        if !Issued::Bot(token.bot)
+            .is_valid(&*self.store, token.owner)
+            .await
+            .map_err(|error| store_failed(error).code)?
+        {
+            return Err(ErrorCode::Disabled);
         }
+        Ok(Identity {
+            user: token.bot,
+            device: token.id,
+            expires_at,
+            rights: Rights::of(&token),
+            refresh_mark: None,
+        })
     }
 }

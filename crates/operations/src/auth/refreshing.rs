@@ -45,7 +45,8 @@ impl Auth {
             match self.decide(&token, &sign_in, address).await? {
                 // First: whoever knows only the id of a device learns nothing about the account.
                 Decision::Unrecognised => return Err(unknown_token().into()),
-                _ if user.disabled => return Err(disabled().into()),
+                _ if user.is_closed() => return Err(disabled().into()),
+                _ if !user.may_act() => return Err(unknown_token().into()),
                 Decision::Rotate | Decision::Reissue => {
                     if let Some(next) = self.rotate(&token, &sign_in.tokens, now).await? {
                         return Ok(self.tokens(user, next, now + self.settings.sign_in_ms, true).await?);

@@ -26,7 +26,7 @@ impl Rights {
     }
 
     pub(crate) const fn of_account(self, account: &UserRecord) -> Self {
-        Self { is_restricted: account.restricted, ..self }
+        Self { is_restricted: account.kind.is_restricted(), ..self }
     }
 
     /// Whether the account is a guest, or the user of a backend. Only requests of the REST API know that: no frame reaches a stranger.

@@ -4,11 +4,7 @@ use std::net::IpAddr;
 
 use actors::session::Refusal;
 use protocol::{DeviceId, ErrorCode, Millis, UserId};
-use store::{
-    accounts::{SignIn, TokenFamily, UserRecord},
-    backends::BackendId,
-    bots::is_bot,
-};
+use store::accounts::{AccountKind, SignIn, TokenFamily, UserRecord};
 
 use crate::{
     auth::{
@@ -141,7 +137,7 @@ impl Auth {
     async fn verified_user(&self, login: &str, password: &str, who: Guesser) -> Result<UserRecord, Refusal> {
         self.guesses.begin(who, login, self.clock.uptime()).map_err(too_many_failures)?;
         let found = self.find_user(login).await;
-        let has_password = |user: &UserRecord| !is_bot(user.user) && BackendId::of_user(user.user).is_none();
+        let has_password = |user: &UserRecord| matches!(user.kind, AccountKind::Member | AccountKind::Guest);
         let user = found.inspect_err(|_| self.guesses.not_checked(who, login))?.filter(has_password);
         let hash = user.as_ref().and_then(password_hash);
         let verified = self.passwords.verify(password, hash).await;
@@ -151,7 +147,7 @@ impl Auth {
             Some(_) | None => return Err(wrong()),
         };
         self.guesses.succeeded(who, login);
-        if user.disabled {
+        if user.is_closed() {
             return Err(disabled());
         }
         if verified == PasswordMatch::RightButOutdated { self.rehash(user, password).await } else { Ok(user) }
@@ -214,14 +210,14 @@ impl Auth {
         match still {
             Some(still)
                 if still.password_hash == user.password_hash
-                    && !still.disabled
+                    && still.may_act()
                     && (user.protected || !still.protected) =>
             {
                 self.tokens(still, token, sign_in.expires_at, false).await
             }
             changed => {
                 self.store.end_sign_in(device).await.map_err(store_failed)?;
-                Err(if changed.is_some_and(|user| user.disabled) { disabled() } else { wrong() })
+                Err(if changed.is_some_and(|user| user.is_closed()) { disabled() } else { wrong() })
             }
         }
     }

@@ -2,7 +2,7 @@
 
 use protocol::{ErrorCode, Millis};
 use store::{
-    accounts::{ProfileChange, UserRecord},
+    accounts::{AccountKind, ProfileChange, UserRecord},
     backends::{ApiKey, Backend, BackendId, KeyId, KeyScope},
     integrations::RecordId,
 };
@@ -133,13 +133,13 @@ impl Operations {
         })
     }
 
-    /// Its account is disabled, so that nobody finds it. No user can choose a name with a colon.
+    /// No user can choose a name with a colon.
     async fn name_system_user(&self, backend: &Backend, display_name: Option<String>) -> Result<(), Error> {
         let user = backend.id.system_user();
         if self.store.user(user).await?.is_none() {
             let account =
                 self.new_bot_account(format!("backend:{}", backend.name), backend.name.clone()).await?;
-            self.store_account(&UserRecord { user, disabled: true, ..account }).await?;
+            self.store_account(&UserRecord { user, kind: AccountKind::System, ..account }).await?;
         }
         if display_name.is_some() {
             self.store

@@ -151,7 +151,7 @@ impl Operations {
             self.named_room(room).await?;
             return Err(Error::new(ErrorCode::NotAMember, "`from` is not a member of this room"));
         }
-        let account = self.live_account(backend, user).await?.filter(|account| !account.disabled);
+        let account = self.live_account(backend, user).await?.filter(|account| account.may_act());
         account.map(|_| user).ok_or_else(|| Error::new(ErrorCode::Disabled, "`from` is disabled or erased"))
     }
 

@@ -35,7 +35,7 @@ impl Operations {
         };
         let disabled = || Error::new(ErrorCode::Disabled, "the account is disabled");
         let account = self.create_user(&caller, &token.claims.subject, None).await?;
-        if account.is_none_or(|account| account.disabled) {
+        if account.is_none_or(|account| !account.may_act()) {
             return Err(disabled());
         }
         let account = self.put_user(&caller, &token.claims.subject, change).await?.account;

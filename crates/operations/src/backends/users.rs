@@ -5,7 +5,7 @@
 
 use protocol::{ErrorCode, UserId};
 use store::{
-    accounts::{ProfileChange, UserRecord},
+    accounts::{AccountKind, AccountState, ProfileChange, UserRecord},
     backends::{Backend, BackendId, DataObject, ExternalId, ExternalIdentity, OwnData, UserDetails},
     documents::Record,
 };
@@ -144,8 +144,8 @@ impl Operations {
             email: None,
             colour: colour_of(user),
             password_hash: String::new(),
-            disabled: false,
-            restricted: true,
+            kind: AccountKind::BackendUser,
+            state: AccountState::Active,
             protected: false,
             created_at: self.clock.now(),
             avatar: None,
@@ -205,12 +205,12 @@ impl Operations {
         account: &UserRecord,
         disabled: bool,
     ) -> Result<bool, Error> {
-        let is_change = disabled != account.disabled;
+        let is_change = disabled != account.is_closed();
         if disabled {
             // Also in a repeat, because the first request may have ended before it closed the sockets.
             self.disable(account.user).await?;
         } else if is_change {
-            self.store.set_disabled(account.user, false).await?;
+            self.enable(account.user).await?;
         }
         if is_change {
             let action = if disabled { Action::AccountDisabled } else { Action::AccountEnabled };

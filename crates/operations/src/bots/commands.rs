@@ -3,6 +3,7 @@
 use protocol::{ErrorCode, RoomId};
 use store::{
     StoreError,
+    account_policy::Issued,
     documents::Record,
     integrations::{Command, CommandRun, RecordId},
 };
@@ -62,5 +63,16 @@ impl Operations {
         let run = own.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such use of a command"))?;
         require_joined(self.access(room, caller.user).await?.member.state)?;
         Ok(run)
+    }
+
+    /// Refuses a command as `forbidden` while its creator, whose program receives what users type, is suspended or disabled.
+    pub async fn require_valid_creator(&self, command: &Command) -> Result<(), Error> {
+        if Issued::Command(command.bot).is_valid(&*self.store, command.created_by).await? {
+            return Ok(());
+        }
+        Err(Error::new(
+            ErrorCode::Forbidden,
+            "this command is paused, because its creator's account is not active: ask an administrator",
+        ))
     }
 }

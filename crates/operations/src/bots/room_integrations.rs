@@ -3,14 +3,16 @@
 use actors::rooms::{RoomCommand, is_group};
 use protocol::{ErrorCode, RoomId, UserId, entry::Visibility};
 use serde::Serialize;
-use store::{accounts::UserRecord, documents::Record, members::RoomRecord};
+use store::{
+    accounts::{AccountKind, ROOM_BOT_PREFIX, UserRecord},
+    documents::Record,
+    members::RoomRecord,
+};
 
 use crate::{audit::Action, context::Operations, error::Error, principal::SignedIn};
 
 /// Most incoming webhooks, outgoing webhooks and commands of a room, each.
 const PER_ROOM: usize = 50;
-/// The beginning of the user names of their bots.
-pub(crate) const ROOM_BOT_PREFIX: &str = "bot-";
 
 /// Whether the bot of a webhook or command can write in its room.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
@@ -67,7 +69,8 @@ impl Operations {
         display_name: String,
     ) -> Result<UserId, Error> {
         let name = format!("{ROOM_BOT_PREFIX}{:016x}", self.random.bits() as u64);
-        let account = UserRecord { disabled: true, ..self.new_bot_account(name, display_name).await? };
+        let account =
+            UserRecord { kind: AccountKind::RoomBot, ..self.new_bot_account(name, display_name).await? };
         self.store_bot(&account, by, Some(room)).await?;
         self.admit_room_bot(by, room, account.user).await?;
         Ok(account.user)

@@ -8,6 +8,7 @@ use protocol::{ErrorCode, RoomId, UserId};
 use search::index::Forget;
 use serde::Serialize;
 use store::{
+    accounts::AccountState::{Active, Deleted, Disabled, Erasing, Suspended},
     backends::ExternalIdentity,
     bots::DeletedBot,
     documents::Record,
@@ -80,7 +81,7 @@ impl Operations {
     /// Repeats an erasure, unless the account is enabled: then the erasure has never begun, or the operator has enabled the account since.
     pub(crate) async fn finish_erasure(&self, user: UserId) -> Result<(), Error> {
         match self.store.user(user).await? {
-            Some(account) if account.disabled => self.erase_with_bots(user, &()).await,
+            Some(account) if account.is_closed() => self.erase_with_bots(user, &()).await,
             Some(_) | None => Ok(()),
         }
     }
@@ -115,7 +116,8 @@ impl Operations {
 
     async fn erase_profile(&self, user: UserId) -> Result<(), Error> {
         // First, so that no new messages arrive during the erasure. Push subscriptions are deleted with the sessions.
-        self.disable(user).await?;
+        self.store_state(user, &[Active, Suspended, Disabled, Deleted], Erasing).await?;
+        self.revoke_everything(user).await?;
         // Before the profile: see `backends/users.rs`.
         for identity in self.records::<ExternalIdentity>().list(user.as_u128()).await? {
             self.release_identity(&identity).await?;

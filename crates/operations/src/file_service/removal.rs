@@ -135,7 +135,7 @@ impl FileService {
         let (room, user) = (RoomId::from_u128(subject), UserId::from_u128(subject));
         let owner = if self.store.room(room).await?.is_some_and(|room| room.deleted) {
             FileOwner::Room(room)
-        } else if self.store.user(user).await?.is_some_and(|user| user.disabled) {
+        } else if self.store.user(user).await?.is_some_and(|user| user.is_closed()) {
             FileOwner::User(user)
         } else {
             return Ok(Next::Done);

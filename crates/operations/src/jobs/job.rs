@@ -23,6 +23,8 @@ pub(crate) enum Job {
     CheckKeys { user: UserId },
     /// The same for all users, because sessions expire without a request.
     CheckAllKeys,
+    /// Does what follows from the kind and the state of an account.
+    ApplyAccountState { user: UserId, id: RecordId },
     /// Finishes an erasure.
     EraseUser { user: UserId },
     /// Deletes the last visit of an erased user.
@@ -57,6 +59,8 @@ pub(crate) enum Job {
     EraseAllTraces,
     /// Keeps the files of open reports apart from their messages.
     KeepReportedFiles,
+    /// Moves the kind and the state of each account into their own columns.
+    ConvertAccountStates,
     /// A job of a newer version, which is left to the servers that know it.
     #[serde(other)]
     Unknown,
@@ -96,6 +100,7 @@ impl From<Conversion> for Job {
             Conversion::ErasedTraces => Self::EraseAllTraces,
             Conversion::ReportedFiles => Self::KeepReportedFiles,
             Conversion::KeyChecks => Self::ConvertKeyChecks,
+            Conversion::AccountStates => Self::ConvertAccountStates,
         }
     }
 }

@@ -6,7 +6,7 @@ use actors::users::SignOutScope;
 use protocol::{CloseCode, Millis, UserId};
 use store::{
     Store,
-    accounts::{SignIn, UserRecord},
+    accounts::{AccountKind, AccountState, SignIn, UserRecord},
     backends::{BackendId, ExternalIdentity},
     bots::is_bot,
     documents::{DocumentKey, Records},
@@ -37,7 +37,7 @@ impl Comparison<'_> {
                     self.replace_credentials(&account, &later).await?;
                     self.repeat_sign_outs(account.user).await?;
                 }
-                if later.is_erased() && !account.is_erased() || later.disabled && !account.disabled {
+                if later.is_erased() && !account.is_erased() || later.is_closed() && !account.is_closed() {
                     closed.push(later);
                 }
             }
@@ -56,7 +56,7 @@ impl Comparison<'_> {
             if is_enabled && !self.except.contains(&user.as_u128()) && store.user(user).await?.is_some() {
                 self.mirror_bots_of(user).await?;
                 self.restored.start_erasure(Operator, user, &()).await?;
-                store.set_disabled(user, false).await?;
+                store.change_state(user, AccountState::Erased, AccountState::Active).await?;
                 self.count("erased_users");
             }
         }
@@ -68,7 +68,7 @@ impl Comparison<'_> {
         let (store, mut pager) = (&*self.restored.store, Pager::default());
         while pager.has_more() {
             for later in pager.advance(self.replaced.all_users(pager.cursor(), PAGE).await?) {
-                if later.disabled
+                if later.is_closed()
                     && BackendId::of_user(later.user).is_some()
                     && store.user(later.user).await?.is_none()
                 {
@@ -87,11 +87,16 @@ impl Comparison<'_> {
 
     async fn close(&mut self, later: &UserRecord) -> Result<(), Error> {
         self.count(if later.is_erased() { "erased_users" } else { "disabled_users" });
-        if later.is_erased() {
+        if matches!(later.state, AccountState::Erasing | AccountState::Erased) {
             self.restored.erase_user(Operator, later.user, &()).await
         } else if is_bot(later.user) {
             // A bot that is switched off keeps its tokens.
-            Ok(self.restored.store.set_disabled(later.user, true).await.map(drop)?)
+            Ok(self
+                .restored
+                .store
+                .change_state(later.user, AccountState::Active, later.state)
+                .await
+                .map(drop)?)
         } else {
             self.restored.disable_account(Operator, later.user).await
         }
@@ -103,8 +108,8 @@ impl Comparison<'_> {
             store.set_password(user, &later.password_hash).await?;
             self.count("changed_passwords");
         }
-        if later.restricted && !account.restricted {
-            store.set_restricted(user, true).await?;
+        if (account.kind, later.kind) == (AccountKind::Member, AccountKind::Guest) {
+            store.set_kind(user, AccountKind::Guest).await?;
             self.count("guests");
         }
         // Whoever has the old address could reset the password.

@@ -94,7 +94,7 @@ impl Operations {
         account: UserRecord,
         new: NewDevice<'_>,
     ) -> Result<SignInTokens, Error> {
-        if account.disabled {
+        if account.is_closed() {
             self.audit_refused_sign_in(new.address, &account.name, &disabled()).await;
             return Err(disabled().into());
         }

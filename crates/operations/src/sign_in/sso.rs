@@ -138,7 +138,7 @@ impl Operations {
                 .admitted_login(provider, &attempt, response.response, Principal::Anonymous(device.address))
                 .await?;
             let account = Box::pin(self.account_of(provider, &login.claims, device.address)).await?;
-            if !account.disabled {
+            if !account.is_closed() {
                 Box::pin(self.apply_claims(account.user, provider, Some(&login.claims))).await?;
             }
             let tokens = self.start_session(account, device).await?;

@@ -183,7 +183,7 @@ impl Notifier {
         Ok(None)
     }
 
-    /// Whether the user is a member, has not read the message yet, and has not blocked its author.
+    /// Whether the user is a member, has not read the message yet, has not blocked its author, and may receive notifications.
     async fn is_new_to(&self, user: UserId, room: RoomId, message: &NewMessage) -> Result<bool, StoreError> {
         let member = self.store.member(room, user).await?;
         if member.is_none_or(|member| member.state != MemberState::Joined) {
@@ -193,7 +193,9 @@ impl Notifier {
             Some(root) => self.store.thread_of(user, room, root).await?.read,
             None => self.store.read_marks(user, &[room]).await?.first().copied().unwrap_or(0),
         };
-        Ok(read < message.seq && !self.store.blocked_by(user).await?.contains(&message.from))
+        Ok(read < message.seq
+            && !self.store.blocked_by(user).await?.contains(&message.from)
+            && self.store.user(user).await?.is_some_and(|account| account.may_receive()))
     }
 
     /// The user's newest subscriptions. Deletes those whose sign-in has expired.

@@ -26,7 +26,7 @@ use rookery_push::{Notifier, NotifierSettings, VapidKey, WebPush};
 use serde_json::{Value, json};
 use store::{
     Store,
-    accounts::{SignIn, TokenFamily, UserRecord},
+    accounts::{AccountKind, AccountState, SignIn, TokenFamily, UserRecord},
     memory::MemoryStore,
     notifications::PushSubscription,
 };
@@ -248,9 +248,9 @@ impl Scene {
             email: None,
             colour: "#123456".to_owned(),
             password_hash: String::new(),
-            restricted: false,
+            kind: AccountKind::Member,
             protected: false,
-            disabled: false,
+            state: AccountState::Active,
             created_at: NOW,
             avatar: None,
         };

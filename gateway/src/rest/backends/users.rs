@@ -75,11 +75,11 @@ impl BackendUserView {
         Self {
             id: id.to_string(),
             user_id: account.user,
+            disabled: account.is_closed(),
             name: account.display_name,
             picture: details.picture,
             data: details.own.data,
             trusted: details.own.trusted,
-            disabled: account.disabled,
         }
     }
 }

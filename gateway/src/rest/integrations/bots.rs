@@ -62,7 +62,7 @@ impl BotView {
     fn new(account: UserRecord, owner: UserId) -> Self {
         Self {
             created_at: account.created_at,
-            switched_off: account.disabled,
+            switched_off: !account.may_act(),
             profile: Profile { owner: Some(owner), ..account.into() },
         }
     }

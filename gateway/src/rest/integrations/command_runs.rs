@@ -88,6 +88,7 @@ async fn run(
     if command.switched_off {
         return Err(switched_off());
     }
+    rest.require_valid_creator(&command).await?;
     let thread = match request.thread {
         Some(seq) => {
             let message = rest.messages(caller.user, room, &[seq]).await?.pop();

@@ -129,7 +129,7 @@ impl RestContext {
     ) -> Result<RoomId, Problem> {
         let ids: Vec<UserId> = people.iter().copied().collect();
         let users = self.store.users(&ids).await?;
-        if users.len() < ids.len() || users.iter().any(|user| user.disabled) {
+        if users.len() < ids.len() || users.iter().any(|user| !user.may_be_invited()) {
             return Err(Problem::new(ErrorCode::NotFound, "no such user"));
         }
         let others: Vec<UserId> = ids.into_iter().filter(|user| *user != by).collect();

@@ -161,7 +161,7 @@ async fn direct(
 async fn create_direct(rest: &Rest, caller: SignedIn, peer: UserId) -> Result<(), Problem> {
     let by = caller.user;
     if peer != by {
-        if rest.known_user(caller, peer).await?.disabled {
+        if !rest.known_user(caller, peer).await?.may_be_invited() {
             return Err(Problem::new(ErrorCode::NotFound, "no such user"));
         }
         rest.require_not_blocked(peer, by).await?;

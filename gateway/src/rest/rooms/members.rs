@@ -11,7 +11,7 @@ use operations::{
     access::{DeferredRoom, RoomAccess},
 };
 use protocol::{
-    Millis, RoomId, UserId,
+    ErrorCode, Millis, RoomId, UserId,
     entry::{Role, Visibility},
 };
 use serde::Deserialize;
@@ -191,7 +191,9 @@ async fn invite(
     Checked(room): Checked<RoomId>,
     Item(user): Item<UserId>,
 ) -> Result<StatusCode, Problem> {
-    rest.existing_user(user).await?;
+    if rest.existing_user(user).await?.is_closed() {
+        return Err(Problem::new(ErrorCode::Conflict, "this account is disabled"));
+    }
     rest.require_not_blocked(user, caller.user).await?;
     if is_group(room) {
         rest.invite_to_group(caller.user, room, user).await?;

@@ -17,7 +17,7 @@ use rookery_test_cassandra::shared;
 use serde_json::json;
 use store::{
     Accounts,
-    accounts::{NewUser, UserRecord},
+    accounts::{AccountKind, AccountState, NewUser, UserRecord},
     log::Row,
     members::{DerivedUpdates, RoomRecord},
     owner::{self, AppendBatch, AppendResult},
@@ -110,9 +110,9 @@ impl Database {
             email: None,
             colour: "#336699".to_owned(),
             password_hash: String::new(),
-            restricted: false,
+            kind: AccountKind::Member,
             protected: false,
-            disabled: false,
+            state: AccountState::Active,
             created_at: now(),
             avatar: None,
         };

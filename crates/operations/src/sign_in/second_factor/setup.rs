@@ -161,7 +161,7 @@ impl Operations {
         }
         let account = self.store.user(pending.step.user).await?;
         let account = account
-            .filter(|account| !account.disabled && account_state(account) == pending.step.account_state);
+            .filter(|account| !account.is_closed() && account_state(account) == pending.step.account_state);
         Ok((pending, account.ok_or_else(Setup::unknown)?))
     }
 

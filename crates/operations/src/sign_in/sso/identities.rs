@@ -9,7 +9,7 @@ use identity::oidc::{Claims, Login, Provider};
 use protocol::{ErrorCode, Millis, UserId, limits};
 use serde::{Deserialize, Serialize};
 use store::{
-    accounts::{NewUser, UserRecord},
+    accounts::{AccountKind, AccountState, NewUser, UserRecord},
     backends::ExternalIdentity,
     documents::Record,
     kinds::{Kind, SLOTS},
@@ -285,8 +285,8 @@ impl Operations {
             email: None,
             colour: colour_of(user),
             password_hash: String::new(),
-            disabled: false,
-            restricted: false,
+            kind: AccountKind::Member,
+            state: AccountState::Active,
             protected: true,
             created_at: self.clock.now(),
             avatar: None,
