@@ -9,14 +9,22 @@
 //!
 //! The second limit is looser than the first: it only slows down those who guess from many networks.
 
-use std::time::Duration;
+use std::{
+    hash::{BuildHasher, RandomState},
+    time::Duration,
+};
 
+use actors::Clock;
 use protocol::{DeviceId, Millis};
+use tokio::sync::{RwLock, RwLockReadGuard};
 
 use crate::auth::{
     settings::AuthSettings,
     throttle::{Throttle, ThrottlePolicy},
 };
+
+/// Guessers share this many locks.
+const LOCKS: u64 = 256;
 
 /// Who tries a password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash)]
@@ -44,6 +52,9 @@ pub(crate) struct Guesses {
     accounts: Throttle,
     accounts_everywhere: Throttle,
     networks: Throttle,
+    /// Each attempt holds a read lock until its result is counted.
+    undecided: Vec<RwLock<()>>,
+    hasher: RandomState,
 }
 
 impl Guesses {
@@ -54,6 +65,8 @@ impl Guesses {
             accounts: throttle(settings.per_account),
             accounts_everywhere: throttle(settings.per_account_everywhere),
             networks: throttle(settings.per_address),
+            undecided: (0..LOCKS).map(|_| RwLock::default()).collect(),
+            hasher: RandomState::new(),
         }
     }
 
@@ -68,6 +81,24 @@ impl Guesses {
             }
         }
         Ok(())
+    }
+
+    /// As [`Self::begin`], but before a refusal it waits for the attempts under way, which may be successes of colleagues. Keep the guard
+    /// until the result is counted.
+    pub(crate) async fn begin_after_others(
+        &self,
+        who: Guesser,
+        name: &str,
+        clock: &dyn Clock,
+    ) -> Result<RwLockReadGuard<'_, ()>, Millis> {
+        let lock = &self.undecided[(self.hasher.hash_one(who) % LOCKS) as usize];
+        let shared = lock.read().await;
+        if self.begin(who, name, clock.uptime()).is_ok() {
+            return Ok(shared);
+        }
+        drop(shared);
+        let exclusive = lock.write().await;
+        self.begin(who, name, clock.uptime()).map(|()| exclusive.downgrade())
     }
 
     /// The password was right.

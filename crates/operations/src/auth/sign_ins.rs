@@ -135,7 +135,8 @@ impl Auth {
     /// Strangers' failures are counted by what they typed. If an address shared its count with the account's name, the limit
     /// would tell whose address it is.
     async fn verified_user(&self, login: &str, password: &str, who: Guesser) -> Result<UserRecord, Refusal> {
-        self.guesses.begin(who, login, self.clock.uptime()).map_err(too_many_failures)?;
+        let _undecided =
+            self.guesses.begin_after_others(who, login, &*self.clock).await.map_err(too_many_failures)?;
         let found = self.find_user(login).await;
         let has_password = |user: &UserRecord| matches!(user.kind, AccountKind::Member | AccountKind::Guest);
         let user = found.inspect_err(|_| self.guesses.not_checked(who, login))?.filter(has_password);

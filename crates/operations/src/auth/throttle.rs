@@ -13,9 +13,11 @@ use std::{
 
 use protocol::Millis;
 
-/// Counters, at most: some 3 MB. Keys are hashed to one of them with a random key, so attackers can neither use up the
+/// Counters, at most: some 15 MB. Keys are hashed to one of them with a random key, so attackers can neither use up the
 /// memory nor choose whom they collide with. Two keys with the same counter share their failures.
 const COUNTERS: u64 = 1 << 16;
+/// Attempts of one counter whose times are kept.
+const KEPT_TIMES: usize = 16;
 
 /// When attempts have to wait, and how long.
 #[derive(Debug, Clone, Copy)]
@@ -53,10 +55,11 @@ impl ThrottlePolicy {
     }
 }
 
-#[derive(Debug, Clone, Copy)]
+#[derive(Debug, Default)]
 struct Failures {
     count: u32,
-    last: Duration,
+    /// The uptimes of the last attempts, oldest first. When one is taken back, the wait counts from the one before.
+    times: Vec<Millis>,
 }
 
 /// Counts failures by key.
@@ -74,8 +77,9 @@ impl Throttle {
     /// Starts an attempt, which counts as a failure for now. An error is the wait in milliseconds.
     pub(crate) fn attempt(&self, key: &impl Hash, uptime: Duration) -> Result<(), Millis> {
         let mut counters = self.counters.lock().unwrap_or_else(PoisonError::into_inner);
-        let failures = counters.entry(self.counter(key)).or_insert(Failures { count: 0, last: uptime });
-        let passed = uptime.saturating_sub(failures.last).as_millis() as Millis;
+        let failures = counters.entry(self.counter(key)).or_default();
+        let now = uptime.as_millis() as Millis;
+        let passed = failures.times.last().map_or(0, |last| now.saturating_sub(*last));
         if passed >= self.policy.forget_ms {
             failures.count = 0;
         }
@@ -84,7 +88,10 @@ impl Throttle {
             return Err(wait - passed);
         }
         failures.count = failures.count.saturating_add(1);
-        failures.last = uptime;
+        if failures.times.len() == KEPT_TIMES {
+            failures.times.remove(0);
+        }
+        failures.times.push(now);
         Ok(())
     }
 
@@ -98,6 +105,9 @@ impl Throttle {
         let mut counters = self.counters.lock().unwrap_or_else(PoisonError::into_inner);
         if let Some(failures) = counters.get_mut(&self.counter(key)) {
             failures.count = failures.count.saturating_sub(1);
+            if failures.times.len() > 1 {
+                failures.times.pop();
+            }
         }
     }
 
@@ -154,6 +164,21 @@ mod tests {
         }
         for _ in 0..3 {
             assert_eq!(throttle.attempt(&"ann", ms(63_000)), Ok(()), "forgotten after a minute of quiet");
+        }
+    }
+
+    #[test]
+    fn a_success_neither_restarts_the_wait_nor_keeps_old_failures_alive() {
+        let throttle = Throttle::new(LENIENT);
+        for _ in 0..3 {
+            throttle.attempt(&"office", ms(0)).unwrap();
+        }
+        for at in [1_000, 1_000, 59_000] {
+            assert_eq!(throttle.attempt(&"office", ms(at)), Ok(()));
+            throttle.take_back(&"office");
+        }
+        for _ in 0..3 {
+            assert_eq!(throttle.attempt(&"office", ms(60_000)), Ok(()));
         }
     }
 
