@@ -26,8 +26,8 @@ const QUEUE: usize = 1_000;
 pub struct Mail {
     /// The recipient's address.
     pub to: String,
-    /// The subject, in ASCII.
-    pub subject: &'static str,
+    /// The subject.
+    pub subject: String,
     /// The text, with `\n` at the end of each line.
     pub text: String,
     /// A link that ends such mails when a program sends `POST` to it (RFC 8058).
@@ -116,7 +116,7 @@ pub(crate) fn confirm_email(to: &str, name: &str, server: &str, link: &str) -> M
          {link}\n\n\
          If not, ignore this mail: without the link, the address is not used.\n"
     );
-    Mail { to: to.to_owned(), subject: "Confirm your e-mail address", text, unsubscribe: None }
+    Mail { to: to.to_owned(), subject: "Confirm your e-mail address".into(), text, unsubscribe: None }
 }
 
 /// Has the link to choose a new password.
@@ -129,7 +129,7 @@ pub(crate) fn reset_password(to: &str, name: &str, server: &str, link: &str) -> 
          It works once. Your new password signs out all your devices.\n\n\
          If it wasn't you, ignore this mail: your password stays as it is.\n"
     );
-    Mail { to: to.to_owned(), subject: "Choose a new password", text, unsubscribe: None }
+    Mail { to: to.to_owned(), subject: "Choose a new password".into(), text, unsubscribe: None }
 }
 
 /// Tells the owner of an account that an administrator can take it over.
@@ -140,10 +140,15 @@ pub(crate) fn reset_link_created(to: &str, name: &str, server: &str) -> Mail {
          Whoever opens it within 24 hours can take over your account.\n\n\
          If you have asked for it, there is nothing to do. If not, change your password now: that makes the link invalid.\n"
     );
-    Mail { to: to.to_owned(), subject: "A link to reset your password was created", text, unsubscribe: None }
+    Mail {
+        to: to.to_owned(),
+        subject: "A link to reset your password was created".into(),
+        text,
+        unsubscribe: None,
+    }
 }
 
-/// Has a link with which one account can be created within so many `days`.
+/// Has a link with which one account can be created within so many `days`. `inviter` is an administrator's display name.
 pub(crate) fn invitation(
     to: &str,
     server_name: Option<&str>,
@@ -151,7 +156,7 @@ pub(crate) fn invitation(
     link: &str,
     days: u64,
 ) -> Mail {
-    let inviter = inviter.map_or("An administrator".to_owned(), without_link);
+    let inviter = inviter.unwrap_or("An administrator");
     let place = server_name.map_or("a Rookery chat server".to_owned(), |name| format!("the chat of {name}"));
     let time = if days == 1 { "a day".to_owned() } else { format!("{days} days") };
     let text = format!(
@@ -160,13 +165,27 @@ pub(crate) fn invitation(
          {link}\n\n\
          It works once. If you don't want an account, ignore this mail.\n"
     );
-    Mail { to: to.to_owned(), subject: "You are invited to a chat", text, unsubscribe: None }
+    Mail {
+        to: to.to_owned(),
+        subject: format!("{inviter} has invited you to {place}"),
+        text,
+        unsubscribe: None,
+    }
+}
+
+/// Repeats a notice for a user who may be unable to sign in and read it.
+pub(crate) fn notice(to: &str, name: &str, server: &str, subject: &str, notice: &str) -> Mail {
+    let text = format!(
+        "This concerns your account {name}\nat {server}\n\n{}\n",
+        notice.replace('`', "").replace(". ", ".\n")
+    );
+    Mail { to: to.to_owned(), subject: subject.to_owned(), text, unsubscribe: None }
 }
 
 /// Shows an administrator that mail works.
 pub(crate) fn test(to: &str, server: &str) -> Mail {
     let text = format!("An administrator has sent this mail to test the settings of {server}\n");
-    Mail { to: to.to_owned(), subject: "Test mail", text, unsubscribe: None }
+    Mail { to: to.to_owned(), subject: "Test mail".into(), text, unsubscribe: None }
 }
 
 /// The refusal of an administrator's request that needs mail.
@@ -182,7 +201,7 @@ pub(crate) fn email_changed(to: &str, name: &str, server: &str) -> Mail {
          If you have changed or removed it yourself, there is nothing to do.\n\n\
          If not, somebody else knows your password: change it now, and tell the people who run the server.\n"
     );
-    Mail { to: to.to_owned(), subject: "Your e-mail address was changed", text, unsubscribe: None }
+    Mail { to: to.to_owned(), subject: "Your e-mail address was changed".into(), text, unsubscribe: None }
 }
 
 /// Lists rooms with unread messages. `end` is the secret part of the link that ends these mails.
@@ -195,7 +214,7 @@ pub(crate) fn digest(to: &str, server: &str, rooms: &[String], end: &str) -> Mai
          {server}/#/end-digest/{end}\n"
     );
     let unsubscribe = Some(format!("{server}/v1/digest-end/{end}"));
-    Mail { to: to.to_owned(), subject: "Unread messages", text, unsubscribe }
+    Mail { to: to.to_owned(), subject: "Unread messages".into(), text, unsubscribe }
 }
 
 #[cfg(test)]

@@ -10,12 +10,14 @@ use serde_json::json;
 use store::{
     accounts::{AccountKind, UserRecord},
     bots::bot_id,
+    emails::confirmed_email,
 };
 use telemetry::TraceContext;
 
 use crate::{
     context::Operations,
     error::{Error, may_succeed_later},
+    mail,
     principal::Principal,
 };
 
@@ -27,7 +29,7 @@ const BOT_NAME: &str = "rookery:notices";
 pub(crate) const DISPLAY_NAMES: [&str; 2] = ["Server notices", "Hinweise des Servers"];
 
 /// The field `notice` of the message, from which clients write the text in their own language. `by` is the name of an administrator,
-/// and absent for the operator.
+/// and absent for the operator. An erasure deletes the notices that name its user in `by`, `to` or `user`.
 #[derive(Serialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub(crate) enum Notice {
@@ -36,6 +38,7 @@ pub(crate) enum Notice {
         #[serde(skip_serializing_if = "Option::is_none")]
         by: Option<String>,
     },
+    SecondFactorAdded,
     SecondFactorReset {
         #[serde(skip_serializing_if = "Option::is_none")]
         by: Option<String>,
@@ -48,6 +51,15 @@ pub(crate) enum Notice {
 }
 
 impl Notice {
+    /// `None` for a notice that is never mailed.
+    const fn mail_subject(&self) -> Option<&'static str> {
+        match self {
+            Self::SecondFactorAdded => Some("A second factor was added to your account"),
+            Self::SecondFactorReset { .. } => Some("Your second factors were removed"),
+            _ => None,
+        }
+    }
+
     fn text(&self, public_url: &str) -> String {
         let who = |by: &Option<String>| {
             by.as_ref().map_or("The operator of this server".to_owned(), |name| {
@@ -66,6 +78,11 @@ impl Notice {
                     "{} has removed your passkeys, your authenticator app and your recovery codes. Set them up again.",
                     who(by)
                 )
+            }
+            Self::SecondFactorAdded => {
+                "A passkey or an authenticator app was added to your account. If that was not you, tell an \
+                 administrator now."
+                    .to_owned()
             }
             Self::HandOver { by, to } => {
                 format!("{} has handed your rooms, bots and webhooks over to `{to}`.", who(by))
@@ -102,6 +119,24 @@ impl Operations {
             // The user has encrypted the room, or this is a repeat.
             Ok(_) | Err(_) => Ok(()),
         }
+    }
+
+    /// Sends a user a notice about their own account, also by mail. Such mails have no messages, so suspended users get them, too.
+    pub(crate) async fn tell_user(
+        &self,
+        account: &UserRecord,
+        id: u128,
+        notice: &Notice,
+    ) -> Result<(), Error> {
+        self.send_notice(account.user, id, notice).await?;
+        if let Some((mailer, subject)) = self.mailer.as_ref().zip(notice.mail_subject())
+            && !account.is_closed()
+            && let Some(email) = confirmed_email(&*self.store, account).await?
+        {
+            let server = &self.policy.public_url;
+            mailer.send(mail::notice(&email, &account.name, server, subject, &notice.text(server)));
+        }
+        Ok(())
     }
 
     /// The user name of an administrator; `None` for the operator.

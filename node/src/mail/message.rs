@@ -2,11 +2,14 @@
 
 use std::time::SystemTime;
 
-use data_encoding::BASE64_MIME;
+use data_encoding::{BASE64, BASE64_MIME};
 use lettre::Address;
 use operations::mail::Mail;
 
 use crate::config::Sender;
+
+/// Bytes in an encoded word, so that its line has at most 76 characters.
+const WORD_BYTES: usize = 39;
 
 /// The mail as the mail server gets it. `id` is random.
 pub(super) fn compose(mail: &Mail, to: &Address, sender: &Sender, date: SystemTime, id: u128) -> String {
@@ -30,10 +33,24 @@ pub(super) fn compose(mail: &Mail, to: &Address, sender: &Sender, date: SystemTi
          Content-Transfer-Encoding: {encoding}\r\n\
          \r\n\
          {body}",
-        subject = mail.subject,
+        subject = encode_header(&mail.subject),
         domain = address.domain(),
         unsubscribe = unsubscribe.unwrap_or_default(),
     )
+}
+
+/// Text as it is if it is printable ASCII, and otherwise as encoded words (RFC 2047).
+fn encode_header(mut text: &str) -> String {
+    if text.bytes().all(|byte| (b' '..=b'~').contains(&byte)) && !text.contains("=?") {
+        return text.to_owned();
+    }
+    let mut words = Vec::new();
+    while !text.is_empty() {
+        let (word, rest) = text.split_at(text.floor_char_boundary(WORD_BYTES));
+        words.push(format!("=?utf-8?B?{}?=", BASE64.encode(word.as_bytes())));
+        text = rest;
+    }
+    words.join("\r\n ")
 }
 
 /// A link with the ASCII form of its host, as headers need it.
@@ -43,7 +60,7 @@ fn ascii_url(url: &str) -> Option<String> {
     Some(format!("{scheme}://{}/{path}", idna::domain_to_ascii(host).ok()?)).filter(|url| url.is_ascii())
 }
 
-/// ASCII stays readable; only a public URL can have other characters.
+/// ASCII stays readable.
 fn encode(text: &str) -> (&'static str, String) {
     let text = text.replace('\n', "\r\n");
     if text.is_ascii() { ("7bit", text) } else { ("base64", BASE64_MIME.encode(text.as_bytes())) }
@@ -58,10 +75,17 @@ mod tests {
     use super::*;
 
     fn composed(text: &str, name: &str) -> String {
-        let mail = Mail { to: String::new(), subject: "Hello", text: text.to_owned(), unsubscribe: None };
+        let mail =
+            Mail { to: String::new(), subject: "Hello".into(), text: text.to_owned(), unsubscribe: None };
         let sender = Sender { name: name.to_owned(), address: "chat@example.com".parse().unwrap() };
         let date = UNIX_EPOCH + Duration::from_secs(784_111_777);
         compose(&mail, &"ann@example.org".parse().unwrap(), &sender, date, 7)
+    }
+
+    #[test]
+    fn a_subject_is_encoded_in_whole_characters_and_cannot_add_a_header() {
+        assert_eq!(encode_header("a\r\nBcc: b"), "=?utf-8?B?YQ0KQmNjOiBi?=");
+        assert!(encode_header(&"ü".repeat(20)).ends_with("?=\r\n =?utf-8?B?w7w=?="));
     }
 
     #[test]
@@ -87,7 +111,7 @@ mod tests {
         }
         let mail = Mail {
             to: String::new(),
-            subject: "Hello",
+            subject: "Hello".into(),
             text: String::new(),
             unsubscribe: Some("https://chat.example/v1/x".to_owned()),
         };

@@ -109,7 +109,7 @@ impl Operations {
         let url = link(&self.policy.public_url, SERVER_INVITES, &secret);
         if let Some(email) = &details.email {
             let (name, days) = (self.settings().await?.name, lifetime.div_ceil(DAY));
-            let inviter = self.name_of(by).await?;
+            let inviter = self.store.user(by.author()).await?.map(|account| account.display_name);
             self.mailer()?.send(mail::invitation(email, name.as_deref(), inviter.as_deref(), &url, days));
         }
         Ok((invite, url))

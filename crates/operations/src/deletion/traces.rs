@@ -64,7 +64,7 @@ impl Operations {
         let names_one = |body: Value| {
             accounts
                 .iter()
-                .any(|account| ["by", "to"].iter().any(|field| body["notice"][field] == account.name))
+                .any(|account| ["by", "to", "user"].iter().any(|field| body["notice"][field] == account.name))
         };
         for room in rooms_ever_of(&*self.store, NOTICES_BOT).await? {
             let mut after = 0;

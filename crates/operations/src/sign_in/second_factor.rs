@@ -67,15 +67,15 @@ impl Operations {
     /// `conflict` if they have none.
     pub async fn reset_second_factor(&self, by: Principal, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
-        self.person(user).await?;
+        let account = self.person(user).await?;
         let factors = self.second_factors(user).await?;
         if !factors.has_any() {
             // An earlier attempt may have failed at this step.
             self.settle_protection(user).await?;
             return Err(Error::new(ErrorCode::Conflict, "this user has no second factor"));
         }
-        self.send_notice(
-            user,
+        self.tell_user(
+            &account,
             self.random.bits(),
             &Notice::SecondFactorReset { by: self.name_of(by).await? },
         )

@@ -18,6 +18,7 @@ use crate::{
     auth::{resumption::SessionState, secret::RandomSecret, vault::Sealed},
     context::Operations,
     error::Error,
+    notices::Notice,
     principal::{Principal, SignedIn},
     sign_in::pending::{Pending, Step},
     validate::Validator,
@@ -192,6 +193,12 @@ impl Operations {
             Principal::User(user, address).action(Action::AccountSecondFactorAdded, user).with_detail(kind),
         )
         .await;
+        // An error would lose the recovery codes, which are shown only once.
+        if let Err(error) =
+            Box::pin(self.tell_user(account, self.random.bits(), &Notice::SecondFactorAdded)).await
+        {
+            tracing::warn!(%error, %user, "a user could not be told of their new second factor");
+        }
         let sign_in_token = if is_signed_in { None } else { Some(self.create_sign_in_token(account).await?) };
         Ok(AddedFactor { recovery_codes, sign_in_token })
     }
