@@ -159,6 +159,8 @@ pub enum AdminCommand {
     Admit,
     /// Make a user a member.
     Add(UserId),
+    /// Remove a member with their bots, or withdraw an invitation. Version 0.2.0 does not know this command.
+    Remove(UserId),
     /// Change the role of a member.
     SetRole {
         /// The member.

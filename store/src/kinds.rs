@@ -78,6 +78,7 @@ kinds! {
     ListedHook = "listed_hook", Server, Permanent;
     Command = "command", Room, Permanent;
     CommandRun = "command_run", Nobody, Expiring;
+    ArchiveLock = "archive_lock", Room, Permanent;
     PreviewSetting = "preview_setting", Room, Permanent;
     Preview = "preview", Nobody, Expiring;
     PreviewPicture = "preview_picture", Nobody, Expiring;

@@ -110,7 +110,11 @@ pub(crate) fn may_command(command: &RoomCommand, at: &CommandContext<'_>) -> Res
             return Err(forbidden("users can be blocked in direct rooms only"));
         }
         _ if direct => return Err(forbidden("a direct room can't be changed")),
-        RoomCommand::SetRole { .. } | RoomCommand::Delete => needs(at, Role::Owner)?,
+        RoomCommand::SetRole { .. } => needs(at, Role::Owner)?,
+        RoomCommand::Delete => {
+            needs(at, Role::Owner)?;
+            not_archived(at.room)?;
+        }
         RoomCommand::Invite(_)
         | RoomCommand::Kick(_)
         | RoomCommand::Ban(_)

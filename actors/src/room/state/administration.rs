@@ -30,6 +30,7 @@ impl RoomState {
             AdminCommand::Admit if self.member(by).is_known() => Ok(false),
             AdminCommand::Admit => self.may_add(record, by),
             AdminCommand::Add(user) => self.may_add(record, user),
+            AdminCommand::Remove(user) => self.may_remove(user),
             AdminCommand::SetRole { user, role } => self.may_set_role(user, role),
             AdminCommand::SetArchived(archived) => Ok(record.archived != archived),
             AdminCommand::Delete => Ok(true),
@@ -47,6 +48,15 @@ impl RoomState {
                 Err(Refusal::new(ErrorCode::Encrypted, "only its members can add users to an encrypted room"))
             }
             MemberState::Invited | MemberState::Left | MemberState::Kicked => Ok(true),
+        }
+    }
+
+    fn may_remove(&self, user: UserId) -> Result<bool, Refusal> {
+        match self.member(user).state {
+            // That refuses the last owner.
+            MemberState::Joined => self.may_set_role(user, Role::Member).map(|_| true),
+            MemberState::Invited => Ok(true),
+            MemberState::Left | MemberState::Kicked | MemberState::Banned => Ok(false),
         }
     }
 
@@ -76,6 +86,7 @@ impl RoomState {
                 return self.enqueue_member(by, &change(by, Membership::Joined, None), now, trace);
             }
             AdminCommand::Add(user) => change(user, Membership::Joined, None),
+            AdminCommand::Remove(user) => change(user, Membership::Kicked, None),
             AdminCommand::SetRole { user, role } => change(user, Membership::Role, Some(role)),
             AdminCommand::SetArchived(archived) => {
                 self.record.iter_mut().for_each(|record| record.archived = archived);

@@ -15,7 +15,7 @@ use telemetry::TraceContext;
 
 use super::{RoomState, io::RoomOutput};
 use crate::{
-    messages::{BotOwners, NewEntry, RoomCommand},
+    messages::{AdminCommand, BotOwners, NewEntry, RoomCommand},
     room::permissions,
     session::Refusal,
 };
@@ -100,7 +100,9 @@ impl RoomState {
         let Some(record) = self.record.as_ref().filter(|_| !self.is_direct()) else { return };
         let loses_access = |owner: UserId| match command {
             RoomCommand::Leave => owner == by,
-            RoomCommand::Kick(user) | RoomCommand::Ban(user) => owner == *user,
+            RoomCommand::Kick(user)
+            | RoomCommand::Ban(user)
+            | RoomCommand::Administer(AdminCommand::Remove(user)) => owner == *user,
             RoomCommand::Update { visibility, history, .. } => {
                 is_open(record.visibility, record.history)
                     && !is_open(visibility.unwrap_or(record.visibility), history.unwrap_or(record.history))

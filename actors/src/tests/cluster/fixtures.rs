@@ -503,6 +503,7 @@ fn requests_today() -> Vec<(&'static str, RoomRequest)> {
         ),
         ("admit", administer(AdminCommand::Admit)),
         ("add", administer(AdminCommand::Add(BOB))),
+        ("remove", administer(AdminCommand::Remove(BOB))),
         ("administer a role", administer(AdminCommand::SetRole { user: BOB, role: Role::Owner })),
         ("archive", administer(AdminCommand::SetArchived(true))),
         ("administer a deletion", administer(AdminCommand::Delete)),

@@ -6,11 +6,16 @@ use protocol::{
     ErrorCode, Millis, RoomId, UserId,
     entry::{Role, Visibility},
 };
+use serde::{Deserialize, Serialize};
 use store::{
-    Listing, fold,
-    members::{MemberState, RoomRecord},
+    Listing,
+    documents::Record,
+    fold,
+    kinds::Kind,
+    members::{MemberRecord, MemberState, RoomRecord, revoke_invites_of},
     paging::{Pager, visible_page},
     retention::RetentionPolicy,
+    updates::require_finalised,
 };
 
 use crate::{audit::Action, context::Operations, error::Error, principal::Principal};
@@ -31,6 +36,20 @@ pub struct RoomSummary {
     pub last_activity: Option<Millis>,
     /// Its own retention; `None` if that of the server applies.
     pub retention: Option<RetentionPolicy>,
+}
+
+/// Marks a room that an administrator has archived, so that the backend which owns it can't reopen it.
+#[derive(Clone, Serialize, Deserialize)]
+struct ArchiveLock {
+    room: RoomId,
+}
+
+impl Record for ArchiveLock {
+    const KIND: Kind = Kind::ArchiveLock;
+
+    fn key(&self) -> (u128, u128) {
+        (self.room.as_u128(), 0)
+    }
 }
 
 /// Whether it is an existing room with a name, and so neither a direct room nor a group conversation.
@@ -69,6 +88,33 @@ impl Operations {
         self.enabled_person(user).await?;
         self.rooms.administer(room, by.author(), AdminCommand::Add(user)).await?;
         self.try_audit(by.action(Action::MemberAdded, user).with_detail(room)).await
+    }
+
+    /// The members of a room, by id. The administrator need not be one of them.
+    pub async fn members_of_any_room(
+        &self,
+        by: Principal,
+        room: RoomId,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<MemberRecord>, Error> {
+        self.require_administrator(by).await?;
+        self.named_room(room).await?;
+        Ok(self.store.members(room, Some(MemberState::Joined), cursor, limit).await?)
+    }
+
+    /// Removes a member with their bots, and revokes their links to the room. The room's log shows who has done that.
+    ///
+    /// # Errors
+    /// `conflict` for the last owner.
+    pub async fn remove_any_member(&self, by: Principal, room: RoomId, user: UserId) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        self.named_room(room).await?;
+        self.existing_user(user).await?;
+        require_finalised(&*self.store, "removing a member as an administrator of the server").await?;
+        self.rooms.administer(room, by.author(), AdminCommand::Remove(user)).await?;
+        revoke_invites_of(&*self.store, room, user, self.clock.now()).await?;
+        self.try_audit(by.action(Action::MemberKicked, user).with_detail(room)).await
     }
 
     /// Makes a user the only owner of a room, and a member if necessary. The earlier owners become administrators of the room.
@@ -113,9 +159,25 @@ impl Operations {
     pub async fn set_archived(&self, by: Principal, room: RoomId, archived: bool) -> Result<(), Error> {
         self.require_administrator(by).await?;
         self.named_room(room).await?;
+        let lock = ArchiveLock { room };
+        if !archived {
+            self.records::<ArchiveLock>().delete(lock.key()).await?;
+        } else if self.store.is_finalised().await? {
+            self.records().create(&lock).await?;
+        }
         self.rooms.administer(room, by.author(), AdminCommand::SetArchived(archived)).await?;
         self.try_audit(by.action(if archived { Action::RoomArchived } else { Action::RoomUnarchived }, room))
             .await
+    }
+
+    /// Refuses a room that an administrator has archived as `forbidden`.
+    pub(crate) async fn require_no_archive_lock(&self, room: RoomId) -> Result<(), Error> {
+        match self.records::<ArchiveLock>().get(ArchiveLock { room }.key()).await? {
+            Some(_) => {
+                Err(Error::new(ErrorCode::Forbidden, "an administrator of the server has archived this room"))
+            }
+            None => Ok(()),
+        }
     }
 
     /// The room, or `not_found` if it is deleted, a direct room or a group conversation.

@@ -85,6 +85,7 @@ impl Operations {
             ));
         }
         if record.archived && change.archived == Some(false) {
+            self.require_no_archive_lock(room).await?;
             record = self.rooms.administer(room, system, AdminCommand::SetArchived(false)).await?;
         }
         let (own, has_new_data) = self.change_room_data(room, id, &change.own).await?;

@@ -233,7 +233,7 @@ impl Comparison<'_> {
     }
 
     /// Makes a permanent document what it is in the replaced database, or deletes it.
-    async fn mirror(
+    pub(super) async fn mirror(
         &mut self,
         what: &'static str,
         kind: Kind,

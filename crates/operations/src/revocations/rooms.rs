@@ -111,6 +111,7 @@ impl Comparison<'_> {
         for (member, later) in others.into_iter().chain(owners) {
             self.restrict(room, owner, &member, &later).await?;
         }
+        self.mirror("archive_locks", store::kinds::Kind::ArchiveLock, (room.as_u128(), 0)).await?;
         if later.archived && !record.archived {
             self.administer("archived_rooms", room, AdminCommand::SetArchived(true)).await?;
         }

@@ -3,7 +3,7 @@
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
 use operations::{SignedIn, administration::RoomSummary, validate::Validator};
-use protocol::{Millis, RoomId, UserId, limits::MAX_COUNTER};
+use protocol::{Millis, RoomId, UserId, entry::Role, limits::MAX_COUNTER};
 use serde::{Deserialize, Serialize};
 use store::retention::RetentionPolicy;
 use utoipa::ToSchema;
@@ -15,13 +15,16 @@ use crate::rest::{
     extract::{Confirmation, Json, Path, Query},
     problem::Problem,
     routes::{Access, Permission},
-    views::{Items, Profile, RoomView, page_size},
+    schema,
+    views::{Items, PageQuery, Profile, RoomView, page_size},
 };
 
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(list), Access::of(Permission::Administrator))
         .add(routes!(show), Access::of(Permission::Administrator))
+        .add(routes!(list_members), Access::of(Permission::Administrator))
+        .add(routes!(remove_member), Access::of(Permission::Administrator))
         .add(routes!(add_member), Access::of(Permission::Administrator))
         .add(routes!(set_owner), Access::of(Permission::Administrator))
         .add(routes!(set_archived), Access::of(Permission::Administrator))
@@ -42,6 +45,16 @@ struct AdminRoom {
     /// Its own retention. Absent if the server's applies.
     #[serde(skip_serializing_if = "Option::is_none")]
     retention: Option<Retention>,
+}
+
+/// A member, as administrators of the server see them.
+#[derive(Serialize, ToSchema)]
+struct AdminMember {
+    /// The user.
+    user: Profile,
+    /// Their role in the room.
+    #[schema(value_type = schema::Role)]
+    role: Role,
 }
 
 /// The new owner of a room.
@@ -121,6 +134,39 @@ async fn add_member(
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// List the members of a room by id, without joining it.
+#[utoipa::path(get, path = "/v1/admin/rooms/{room}/members", tag = "administration", operation_id = "list_any_members",
+    params(("room" = String, Path), PageQuery), responses((status = 200, body = Items<AdminMember>)))]
+async fn list_members(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(room): Path<RoomId>,
+    Query(query): Query<PageQuery>,
+) -> Result<Answer<Items<AdminMember>>, Problem> {
+    let page = rest
+        .members_of_any_room(caller.into(), room, query.cursor.as_deref(), page_size(query.limit))
+        .await?;
+    let found =
+        Referenced::read(&rest, page.items.iter().map(|member| member.user).collect(), [].into()).await?;
+    let items = page
+        .items
+        .iter()
+        .filter_map(|member| Some(AdminMember { user: found.user(member.user)?, role: member.role }));
+    Ok(Answer(Items { items: items.collect(), next: page.next }))
+}
+
+/// Remove a member and their bots from a room, unless they are its last owner. The members see who has done it.
+#[utoipa::path(delete, path = "/v1/admin/rooms/{room}/members/{user}", tag = "administration", operation_id = "remove_any_member",
+    params(("room" = String, Path), ("user" = String, Path)), responses((status = 204)))]
+async fn remove_member(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path((room, user)): Path<(RoomId, UserId)>,
+) -> Result<StatusCode, Problem> {
+    rest.remove_any_member(caller.into(), room, user).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
 /// Make a user the only owner of a room, and a member if necessary. The earlier owners become administrators of the room.
 #[utoipa::path(put, path = "/v1/admin/rooms/{room}/owner", tag = "administration", operation_id = "transfer_room",
     params(("room" = String, Path)), request_body = OwnerRequest, responses((status = 204)))]
@@ -135,7 +181,8 @@ async fn set_owner(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Archive a room, or make it writable again. An archived room can be read, searched, joined and left.
+/// Archive a room, or make it writable again. An archived room can be read, searched, joined and left. Its owner can't
+/// delete or reopen it.
 #[utoipa::path(put, path = "/v1/admin/rooms/{room}/archived", tag = "administration", operation_id = "set_room_archived",
     params(("room" = String, Path)), request_body = ArchiveRequest, responses((status = 204)))]
 async fn set_archived(
