@@ -25,7 +25,7 @@ pub(crate) mod usage;
 pub use evidence::{Evidence, MAX_VERSIONS};
 pub use hand_over::HandOver;
 pub use integrations::{Integration, IntegrationKind};
-pub use people::{AccountDetails, AccountSummary};
+pub use people::{AccountDetails, AccountSummary, PeopleFilter};
 pub use reset_links::ResetLink;
 pub use rooms::RoomSummary;
 pub use settings::SettingsChange;

@@ -219,6 +219,26 @@ pub(crate) enum AdminRole {
     Full,
 }
 
+/// What kind of person has an account. Guests and the users of backends know only their own rooms and the people in them.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum AccountKind {
+    Member,
+    Guest,
+    BackendUser,
+}
+
+/// Whether an account is in use. `suspended`: no identity provider confirms the user, until their next sign-in.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum AccountState {
+    Active,
+    Suspended,
+    Disabled,
+    Erasing,
+    Erased,
+}
+
 /// Which users may do something.
 #[derive(ToSchema)]
 #[schema(rename_all = "snake_case")]

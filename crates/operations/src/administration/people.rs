@@ -1,17 +1,46 @@
 //! Finds accounts, disabled ones too, and describes them.
 
+use std::collections::BTreeMap;
+
 use futures_util::future::join_all;
 use protocol::{Millis, UserId};
 use store::{
     Listing,
-    accounts::{Among, SignIn, UserRecord},
-    bots::is_bot,
+    accounts::{AccountKind, AccountState, Among, SignIn, UserRecord},
+    fold,
     members::UserRoom,
     paging::joined_rooms,
 };
 
 use super::rooms::is_named;
 use crate::{context::Operations, error::Error, principal::Principal, rights::AdminRole};
+
+/// Most reads for one page of a filtered list.
+const MAX_READS: usize = 20;
+/// Accounts that one request counts, and that are read at once for this.
+const COUNTED: usize = 10_000;
+const PAGE: usize = 1_000;
+
+/// Which people to list.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct PeopleFilter<'a> {
+    /// The beginning of their name or of a word in their display name, or their confirmed e-mail address.
+    pub text: &'a str,
+    /// Default: members and guests.
+    pub kind: Option<AccountKind>,
+    /// Default: any.
+    pub state: Option<AccountState>,
+}
+
+impl PeopleFilter<'_> {
+    fn matches(self, account: &UserRecord) -> bool {
+        // A match would reveal how the name of an erased user begins.
+        (self.text.is_empty() || !account.is_erased())
+            && account.kind.is_person()
+            && self.kind.is_none_or(|kind| kind == account.kind)
+            && self.state.is_none_or(|state| state == account.state)
+    }
+}
 
 /// An account in a list.
 #[derive(Debug)]
@@ -40,29 +69,76 @@ pub struct AccountDetails {
 }
 
 impl Operations {
-    /// The people whose name, or a word in whose display name, begins with `text`; or the one who has confirmed this e-mail address.
+    /// The people who match a filter. A page may be short or empty, and still have a next one.
     pub async fn find_people(
         &self,
         by: Principal,
-        text: &str,
+        filter: PeopleFilter<'_>,
         cursor: Option<&str>,
         limit: usize,
     ) -> Result<Listing<AccountSummary>, Error> {
         self.require_administrator(by).await?;
-        let text = text.trim().trim_start_matches('@');
-        let Listing { mut items, mut next } = if text.contains('@') {
-            Listing { items: self.store.user_by_email(text).await?.into_iter().collect(), next: None }
-        } else {
-            self.store.search_users(Among::All, text, cursor, limit).await?
-        };
-        // A cursor contains the name of the last account, and a match would reveal how that name begins.
-        while next.is_some() && items.last().is_some_and(UserRecord::is_erased) {
-            let more = self.store.search_users(Among::All, text, next.as_deref(), 1).await?;
-            items.extend(more.items);
-            next = more.next;
+        let filter = PeopleFilter { text: filter.text.trim().trim_start_matches('@'), ..filter };
+        let (mut items, mut next) = (Vec::new(), cursor.map(str::to_owned));
+        for _ in 0..MAX_READS {
+            let page = self.candidates(filter, next.as_deref(), limit - items.len()).await?;
+            items.extend(page.items.into_iter().filter(|account| filter.matches(account)));
+            next = page.next;
+            if next.is_none() || items.len() >= limit {
+                break;
+            }
         }
-        items.retain(|account| !is_bot(account.user) && (text.is_empty() || !account.is_erased()));
         Ok(Listing { items: self.summarise_accounts(items).await?, next })
+    }
+
+    /// Counts people by kind and state, among the next 10,000 accounts.
+    pub async fn count_people(
+        &self,
+        by: Principal,
+        mut cursor: Option<String>,
+    ) -> Result<Listing<((AccountKind, AccountState), u64)>, Error> {
+        self.require_administrator(by).await?;
+        let mut counts = BTreeMap::new();
+        for _ in 0..COUNTED / PAGE {
+            let page = self.store.all_users(cursor.as_deref(), PAGE).await?;
+            for account in page.items.iter().filter(|account| account.kind.is_person()) {
+                *counts.entry((account.kind, account.state)).or_default() += 1;
+            }
+            cursor = page.next;
+            if cursor.is_none() {
+                break;
+            }
+        }
+        Ok(Listing { items: counts.into_iter().collect(), next: cursor })
+    }
+
+    /// The accounts that match the filter's text.
+    async fn candidates(
+        &self,
+        PeopleFilter { text, kind, .. }: PeopleFilter<'_>,
+        cursor: Option<&str>,
+        limit: usize,
+    ) -> Result<Listing<UserRecord>, Error> {
+        if kind == Some(AccountKind::BackendUser) {
+            // No index has their names.
+            let (mut page, text) = (self.store.all_users(cursor, limit).await?, fold(text));
+            page.items.retain(|account| fold(&account.display_name).contains(&text));
+            return Ok(page);
+        }
+        if text.contains('@') {
+            return Ok(Listing {
+                items: self.store.user_by_email(text).await?.into_iter().collect(),
+                next: None,
+            });
+        }
+        let mut page = self.store.search_users(Among::All, text, cursor, limit).await?;
+        // A cursor contains the name of the last account, which must not be an erased one.
+        while page.next.is_some() && page.items.last().is_some_and(UserRecord::is_erased) {
+            let more = self.store.search_users(Among::All, text, page.next.as_deref(), 1).await?;
+            page.items.extend(more.items);
+            page.next = more.next;
+        }
+        Ok(page)
     }
 
     /// One person, with rooms, devices and bots.

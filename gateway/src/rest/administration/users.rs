@@ -3,12 +3,15 @@
 use axum::{Json as Answer, extract::State};
 use operations::{
     AdminRole, SignedIn,
-    administration::{AccountDetails, AccountSummary},
+    administration::{AccountDetails, AccountSummary, PeopleFilter},
 };
 use protocol::{Millis, UserId, entry::Role};
 use serde::{Deserialize, Serialize};
-use store::members::UserRoom;
-use utoipa::ToSchema;
+use store::{
+    accounts::{AccountKind, AccountState},
+    members::UserRoom,
+};
+use utoipa::{IntoParams, ToSchema};
 use utoipa_axum::routes;
 
 use super::views::{RoomName, SearchQuery};
@@ -24,6 +27,7 @@ use crate::rest::{
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(list), Access::of(Permission::Administrator))
+        .add(routes!(count), Access::of(Permission::Administrator))
         .add(routes!(show), Access::of(Permission::Administrator))
         .add(routes!(rename), Access::of(Permission::Administrator))
         .add(routes!(list_administrators), Access::of(Permission::Administrator))
@@ -49,6 +53,12 @@ struct AdminAccount {
     online: bool,
     /// Whether the account is erased.
     erased: bool,
+    /// Its kind. Absent on servers of version 0.2.0.
+    #[schema(value_type = schema::AccountKind, required = false)]
+    kind: AccountKind,
+    /// Its state. Absent on servers of version 0.2.0.
+    #[schema(value_type = schema::AccountState, required = false)]
+    state: AccountState,
     /// The user's role on the server, if they have one.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<schema::AdminRole>)]
@@ -64,6 +74,8 @@ impl From<AccountSummary> for AdminAccount {
             last_visit,
             online: is_online,
             erased: account.is_erased(),
+            kind: account.kind,
+            state: account.state,
             administration: role,
             user: account.into(),
         }
@@ -94,6 +106,39 @@ struct AccountRoom {
     role: Role,
 }
 
+/// Which accounts to list.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct AccountFilter {
+    /// Default: members and guests.
+    #[param(value_type = Option<schema::AccountKind>)]
+    kind: Option<AccountKind>,
+    /// Default: any.
+    #[param(value_type = Option<schema::AccountState>)]
+    state: Option<AccountState>,
+}
+
+/// Where to go on counting.
+#[derive(Deserialize, IntoParams)]
+#[into_params(parameter_in = Query)]
+struct CountQuery {
+    /// `next` of the previous page.
+    cursor: Option<String>,
+}
+
+/// The number of accounts with one kind and state.
+#[derive(Serialize, ToSchema)]
+struct AccountCount {
+    /// Their kind.
+    #[schema(value_type = schema::AccountKind)]
+    kind: AccountKind,
+    /// Their state.
+    #[schema(value_type = schema::AccountState)]
+    state: AccountState,
+    /// Their number.
+    count: u64,
+}
+
 /// New names of an account. A field that is left out keeps its value.
 #[derive(Deserialize, ToSchema)]
 struct AccountRename {
@@ -108,16 +153,30 @@ struct AccountRename {
 /// `q` is the beginning of the name or of a word in the display name, or a whole confirmed e-mail address. A page may hold fewer
 /// items than `limit`, and still have a next page.
 #[utoipa::path(get, path = "/v1/admin/users", tag = "administration", operation_id = "list_accounts",
-    params(SearchQuery), responses((status = 200, body = Items<AdminAccount>)))]
+    params(SearchQuery, AccountFilter), responses((status = 200, body = Items<AdminAccount>)))]
 async fn list(
     State(rest): State<Rest>,
     caller: SignedIn,
     Query(query): Query<SearchQuery>,
+    Query(AccountFilter { kind, state }): Query<AccountFilter>,
 ) -> Result<Answer<Items<AdminAccount>>, Problem> {
-    let text = query.q.unwrap_or_default();
+    let filter = PeopleFilter { text: query.q.as_deref().unwrap_or_default(), kind, state };
     let found =
-        rest.find_people(caller.into(), &text, query.cursor.as_deref(), page_size(query.limit)).await?;
+        rest.find_people(caller.into(), filter, query.cursor.as_deref(), page_size(query.limit)).await?;
     Ok(Answer(Items { items: found.items.into_iter().map(AdminAccount::from).collect(), next: found.next }))
+}
+
+/// Count people by kind and state. A page covers 10,000 accounts: add the pages up.
+#[utoipa::path(get, path = "/v1/admin/user-counts", tag = "administration", operation_id = "count_accounts",
+    params(CountQuery), responses((status = 200, body = Items<AccountCount>)))]
+async fn count(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Query(query): Query<CountQuery>,
+) -> Result<Answer<Items<AccountCount>>, Problem> {
+    let page = rest.count_people(caller.into(), query.cursor).await?;
+    let items = page.items.into_iter().map(|((kind, state), count)| AccountCount { kind, state, count });
+    Ok(Answer(Items { items: items.collect(), next: page.next }))
 }
 
 /// Get an account with its rooms, devices and bots.
