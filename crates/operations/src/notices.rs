@@ -48,6 +48,13 @@ pub(crate) enum Notice {
         by: Option<String>,
         to: String,
     },
+    HandOverReceived {
+        #[serde(skip_serializing_if = "Option::is_none")]
+        by: Option<String>,
+        user: String,
+        has_integrations: bool,
+        secrets_replaced: bool,
+    },
 }
 
 impl Notice {
@@ -83,6 +90,23 @@ impl Notice {
                 "A passkey or an authenticator app was added to your account. If that was not you, tell an \
                  administrator now."
                     .to_owned()
+            }
+            Self::HandOverReceived { by, user, has_integrations, secrets_replaced } => {
+                let advice = match (has_integrations, secrets_replaced) {
+                    (false, _) => "",
+                    (true, true) => {
+                        " The tokens of the bots are revoked, and outgoing webhooks and commands are switched off. Create new \
+                         ones where they are still needed, and renew the URLs of incoming webhooks."
+                    }
+                    (true, false) => {
+                        " The previous owner can still read with the old tokens, outgoing webhooks and commands. Replace \
+                         them, and renew the URLs of incoming webhooks."
+                    }
+                };
+                format!(
+                    "{} has handed the rooms, bots and webhooks of `{user}` over to you.{advice}",
+                    who(by)
+                )
             }
             Self::HandOver { by, to } => {
                 format!("{} has handed your rooms, bots and webhooks over to `{to}`.", who(by))

@@ -80,6 +80,10 @@ pub(crate) enum AdminRequest {
         user: String,
         /// Name or id of the recipient.
         to: String,
+        /// Revoke the tokens of the bots, and switch outgoing webhooks and commands off, so that the user can't read on with them.
+        #[arg(long)]
+        #[serde(default)]
+        replace_secrets: bool,
     },
     /// Disable an account: its connections close, and it can't sign in.
     Disable {

@@ -101,7 +101,9 @@ impl AdminService {
                 send_item(output, shown(&self.rename_account(Operator, user, name, display_name).await?))
                     .await
             }
-            AdminRequest::HandOver { user, to } => self.hand_over_to(&user, &to, output).await,
+            AdminRequest::HandOver { user, to, replace_secrets } => {
+                self.hand_over_to(&user, &to, replace_secrets, output).await
+            }
             AdminRequest::TransferRoom { room, user } => {
                 Ok(self.transfer_room(Operator, room, self.find(&user).await?.user).await?)
             }
@@ -202,9 +204,16 @@ impl AdminService {
         Ok(())
     }
 
-    async fn hand_over_to(&self, user: &str, to: &str, output: &OutputSender) -> Result<()> {
+    async fn hand_over_to(
+        &self,
+        user: &str,
+        to: &str,
+        replace_secrets: bool,
+        output: &OutputSender,
+    ) -> Result<()> {
         let (from, to) = (self.find(user).await?.user, self.find(to).await?.user);
-        let HandOver { rooms, bots, webhooks, skipped } = self.hand_over(Operator, from, to).await?;
+        let HandOver { rooms, bots, webhooks, skipped } =
+            self.hand_over(Operator, from, to, replace_secrets).await?;
         let skipped: Vec<RoomId> = skipped.iter().map(|room| room.room).collect();
         send_item(output, json!({ "rooms": rooms, "bots": bots, "webhooks": webhooks, "skipped": skipped }))
             .await

@@ -36,18 +36,27 @@ pub struct HandOver {
 }
 
 /// The webhooks and commands that one user has created in a room.
-struct Created {
+pub(crate) struct Created {
     incoming: Vec<IncomingHook>,
-    outgoing: Vec<OutgoingHook>,
-    commands: Vec<Command>,
+    pub(crate) outgoing: Vec<OutgoingHook>,
+    pub(crate) commands: Vec<Command>,
 }
 
 impl Operations {
     /// Makes `to` the owner of the rooms and bots of `from`, and the creator of their webhooks and commands.
     ///
+    /// `from` knows the tokens of these bots, and may own the programs that outgoing webhooks and commands send to. With
+    /// `replace_secrets`, the tokens are revoked and these webhooks and commands are switched off.
+    ///
     /// # Errors
     /// `too_many` if `to` would have too many bots; then nothing has changed.
-    pub async fn hand_over(&self, by: Principal, from: UserId, to: UserId) -> Result<HandOver, Error> {
+    pub async fn hand_over(
+        &self,
+        by: Principal,
+        from: UserId,
+        to: UserId,
+        replace_secrets: bool,
+    ) -> Result<HandOver, Error> {
         self.require_administrator(by).await?;
         let (leaver, recipient) = (self.person(from).await?, self.unrestricted_person(to).await?);
         if from == to {
@@ -62,16 +71,26 @@ impl Operations {
             let notice = Notice::HandOver { by: self.name_of(by).await?, to: recipient.name };
             self.send_notice(from, self.random.bits(), &notice).await?;
         }
+        if replace_secrets {
+            self.revoke_tokens_of_bots(from).await?;
+        }
         let mut done = HandOver::default();
         for room in rooms_ever_of(&*self.store, from).await? {
             if let Some(room) = self.store.room(room).await?.filter(is_named) {
-                self.hand_over_room(by, room, (from, to), &mut done).await?;
+                self.hand_over_room(by, room, (from, to), replace_secrets, &mut done).await?;
             }
         }
         for bot in bots {
             self.hand_over_bot(bot, from, to).await?;
             done.bots += 1;
         }
+        let notice = Notice::HandOverReceived {
+            by: self.name_of(by).await?,
+            user: leaver.shown_name(),
+            has_integrations: done.bots + done.webhooks > 0,
+            secrets_replaced: replace_secrets,
+        };
+        self.send_notice(to, self.random.bits(), &notice).await?;
         Ok(done)
     }
 
@@ -80,6 +99,7 @@ impl Operations {
         by: Principal,
         record: RoomRecord,
         (from, to): (UserId, UserId),
+        switch_off: bool,
         done: &mut HandOver,
     ) -> Result<(), Error> {
         let room = record.room;
@@ -106,7 +126,7 @@ impl Operations {
                 added => added?,
             }
         }
-        done.webhooks += self.set_creator(created, to).await?;
+        done.webhooks += self.set_creator(created, to, switch_off).await?;
         if is_owner {
             self.rooms
                 .administer(room, by.author(), AdminCommand::SetRole { user: from, role: Role::Member })
@@ -116,7 +136,7 @@ impl Operations {
         Ok(())
     }
 
-    async fn created_by(&self, user: UserId, room: RoomId) -> Result<Created, Error> {
+    pub(crate) async fn created_by(&self, user: UserId, room: RoomId) -> Result<Created, Error> {
         let room = room.as_u128();
         let mut created = Created {
             incoming: self.records().list(room).await?,
@@ -134,19 +154,27 @@ impl Operations {
         &self,
         Created { incoming, outgoing, commands }: Created,
         created_by: UserId,
+        switch_off: bool,
     ) -> Result<u64, Error> {
         for hook in &incoming {
             self.records().change(hook.key(), |hook| Some(IncomingHook { created_by, ..hook? })).await?;
         }
         for command in &commands {
-            self.records().change(command.key(), |command| Some(Command { created_by, ..command? })).await?;
+            let hand_over =
+                |old: Command| Command { created_by, switched_off: old.switched_off || switch_off, ..old };
+            self.records().change(command.key(), |command| command.map(hand_over)).await?;
         }
         for hook in &outgoing {
             let hand_over = |hook: Option<OutgoingHook>| {
                 let hook = hook?;
                 // It has stopped if its creator was disabled first.
                 let state = if hook.state == HookState::Forbidden { HookState::Active } else { hook.state };
-                Some(OutgoingHook { created_by, state, ..hook })
+                Some(OutgoingHook {
+                    created_by,
+                    state,
+                    switched_off: hook.switched_off || switch_off,
+                    ..hook
+                })
             };
             if let Some(hook) = self.records().change(hook.key(), hand_over).await? {
                 self.restart_deliveries(&hook).await?;

@@ -43,6 +43,9 @@ struct HandOverRequest {
     /// The id of the recipient.
     #[schema(value_type = String)]
     to: UserId,
+    /// Revokes the tokens of the bots, and switches outgoing webhooks and commands off, so that the previous owner can't read on with
+    /// them. Default: `false`.
+    replace_secrets: Option<bool>,
     /// Your own password, unless this device has confirmed with a passkey or a provider in the last 5 minutes.
     password: Option<String>,
 }
@@ -164,7 +167,8 @@ async fn hand_over(
     Json(request): Json<HandOverRequest>,
 ) -> Result<Answer<HandedOver>, Problem> {
     let by = rest.confirm(caller, request.password.as_deref()).await?;
-    let HandOver { rooms, bots, webhooks, skipped } = rest.hand_over(by, user, request.to).await?;
+    let HandOver { rooms, bots, webhooks, skipped } =
+        rest.hand_over(by, user, request.to, request.replace_secrets.unwrap_or(false)).await?;
     rest.integrations.outgoing.list_changed();
     Ok(Answer(HandedOver {
         rooms,
