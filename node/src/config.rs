@@ -202,6 +202,7 @@ pub(crate) struct AuthConfig {
     pub(crate) registration: Registration,
     pub(crate) passwords: bool,
     pub(crate) provider_check_s: u32,
+    pub(crate) provider_grace_s: u32,
     pub(crate) issuer: String,
     pub(crate) access_token_minutes: u32,
     pub(crate) sign_in_days: u32,
@@ -354,6 +355,7 @@ impl AuthConfig {
     fn check(&self) -> Result<()> {
         at_least("auth.access_token_minutes", self.access_token_minutes, 1)?;
         at_least("auth.provider_check_s", self.provider_check_s, 1)?;
+        at_least("auth.provider_grace_s", self.provider_grace_s, 1)?;
         at_least("auth.sign_in_days", self.sign_in_days, 1)?;
         at_least("auth.signing_key_days", self.signing_key_days, 1)?;
         let has_seal = !self.seal_secret_file.as_os_str().is_empty();

@@ -38,7 +38,13 @@ impl HealthSource for Metrics {
         let last_backup =
             tokio::task::spawn_blocking(move || folder::last_backup(&data).filter(|_| is_embedded));
         let (servers, update) = tokio::join!(self.servers(), self.cluster.finalisation.status());
-        ClusterHealth { is_embedded, servers, update, last_backup: last_backup.await.ok().flatten() }
+        ClusterHealth {
+            is_embedded,
+            servers,
+            update,
+            last_backup: last_backup.await.ok().flatten(),
+            ..ClusterHealth::default()
+        }
     }
 
     async fn send_now(&self, mail: Mail) -> Result<(), String> {

@@ -234,6 +234,7 @@ pub(crate) fn policy(config: &Config) -> Policy {
     Policy {
         public_url: public_url(&config.listen),
         passwords: config.auth.passwords,
+        provider_grace: u64::from(config.auth.provider_grace_s) * 1_000,
         registration: (config.chosen.contains_key("auth.registration") || !config.auth.passwords).then_some(
             match config.auth.registration {
                 _ if !config.auth.passwords => Registration::Closed,

@@ -100,6 +100,7 @@ kinds! {
     ExternalIdentity = "external_identity", User, Permanent;
     IdentityOwner = "identity_owner", Server, Permanent;
     ProviderAccess = "provider_access", ListedUser, Permanent;
+    ProviderUptime = "provider_uptime", Server, Permanent;
     SecondFactors = "second_factors", User, Permanent;
     Confirmation = "confirmation", User, Expiring;
     DeviceCodeGuesses = "device_code_guesses", User, Expiring;

@@ -1,18 +1,20 @@
 //! Creates accounts for the operator, and lets users change their own.
 //!
-//! * [`registration`], with [`invitations`] and [`server_invites`];
+//! * [`joining`]: what every new user passes; [`registration`], with [`invitations`] and [`server_invites`];
 //! * `emails` and `password_reset`, with `mail_links`;
 //! * [`guests`]: what restricted users may see;
-//! * `states`: changes the kind or the state of an account.
+//! * `states`: changes the kind or the state of an account; `suspension`: for users who may have left.
 
 mod emails;
 pub mod guests;
 pub mod invitations;
+pub mod joining;
 pub(crate) mod mail_links;
 mod password_reset;
 pub mod registration;
 pub mod server_invites;
 mod states;
+mod suspension;
 
 use actors::{session::Refusal, users::SignOutScope};
 use protocol::{CloseCode, ErrorCode, UserId, limits};
@@ -21,6 +23,7 @@ use store::{
     people::StatusText,
 };
 
+use self::joining::{Entrance, Newcomer};
 use crate::{
     audit::Action,
     context::Operations,
@@ -50,10 +53,14 @@ impl Operations {
             rules.user_name(name)
         })?;
         let account = self.new_record(UserId::from_u128, name, password).await?;
-        self.store_account(&account).await?;
-        self.try_audit(by.action(Action::AccountCreated, account.user)).await?;
-        self.join_first_rooms(account.user, None, false).await;
-        Ok(account)
+        let newcomer = Newcomer {
+            account,
+            entrance: Entrance::Free,
+            issuer: None,
+            verified_email: None,
+            joins_default_rooms: false,
+        };
+        Box::pin(self.admit(by, newcomer)).await
     }
 
     /// Changes the caller's profile, and returns it.
@@ -117,21 +124,25 @@ impl Operations {
         password: &str,
     ) -> Result<UserRecord, Error> {
         let password_hash = self.auth.hash_password(password).await?;
-        let user = id(self.random.bits());
-        Ok(UserRecord {
+        Ok(UserRecord { password_hash, ..self.blank_record(id(self.random.bits()), name) })
+    }
+
+    /// The record of a new member without a password.
+    pub(crate) fn blank_record(&self, user: UserId, name: String) -> UserRecord {
+        UserRecord {
             user,
             display_name: name.clone(),
             name,
             full_name: None,
             email: None,
             colour: colour_of(user),
-            password_hash,
+            password_hash: String::new(),
             kind: AccountKind::Member,
             state: AccountState::Active,
             protected: false,
             created_at: self.clock.now(),
             avatar: None,
-        })
+        }
     }
 
     /// Stores a new account, unless its name is taken.
@@ -144,7 +155,7 @@ impl Operations {
 }
 
 /// The colour of a new account.
-pub(crate) fn colour_of(user: UserId) -> String {
+fn colour_of(user: UserId) -> String {
     COLOURS[user.as_u128() as usize % COLOURS.len()].to_owned()
 }
 

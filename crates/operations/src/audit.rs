@@ -38,6 +38,8 @@ actions! {
     AccountEmailRemoved = "account.email_removed", "A user removed their e-mail address.";
     AccountDisabled = "account.disabled", "An account was disabled.";
     AccountEnabled = "account.enabled", "An account was enabled again.";
+    AccountSuspended = "account.suspended", "An account was suspended.";
+    AccountUnsuspended = "account.unsuspended", "A suspension was lifted.";
     AccountErased = "account.erased", "The erasure of an account began.";
     AccountRenamed = "account.renamed", "An administrator changed the user name or display name of an account.";
     AccountResetLinkCreated = "account.reset_link_created", "An administrator created a link to reset a password.";
@@ -51,7 +53,7 @@ actions! {
     AccountRecoveryCodesCreated = "account.recovery_codes_created", "A user replaced their recovery codes.";
     AccountLinked = "account.linked", "An account was linked to an identity provider.";
     AccountUnlinked = "account.unlinked", "Such a link was removed.";
-    AccountSignInLinkCreated = "account.sign_in_link_created", "The operator created a link that signs an administrator in.";
+    AccountSignInLinkCreated = "account.sign_in_link_created", "The operator created a link that signs a user in.";
     AdministratorAppointed = "administrator.appointed", "A user became an administrator of the server.";
     AdministratorRemoved = "administrator.removed", "A user is no longer an administrator of the server.";
     SetupLinkCreated = "setup_link.created", "A link for the first administrator was created.";
@@ -102,6 +104,8 @@ actions! {
     CommandDeleted = "command.deleted", "A command was deleted.";
     IntegrationSwitchedOff = "integration.switched_off", "A bot, webhook or command was switched off.";
     IntegrationSwitchedOn = "integration.switched_on", "A bot, webhook or command was switched on again.";
+    IntegrationExempted = "integration.exempted", "A bot, webhook or command may keep working while its owner is suspended.";
+    IntegrationExemptionRemoved = "integration.exemption_removed", "Such an exemption was removed.";
     MailTested = "mail.tested", "A test mail was sent.";
     StorageMeasured = "storage.measured", "The files of all users were counted.";
     FilesCleaned = "files.cleaned", "Files that the database does not name were deleted.";

@@ -8,7 +8,7 @@ use std::{
 
 use actors::{Clock, Rooms, SecureRandom, Users};
 use identity::{oidc::Provider, passkeys::RelyingParty};
-use protocol::{UserId, limits::Rate};
+use protocol::{Millis, UserId, limits::Rate};
 use search::IndexerHandle;
 use store::{
     Store,
@@ -27,6 +27,7 @@ use crate::{
     rate_limits::KeyedRateLimiter,
     server::{
         health::HealthSource,
+        provider_observations::ProviderObservations,
         settings::{AdministrationCache, Allowed, Registration},
         usage_counter::UsageCounter,
     },
@@ -41,6 +42,8 @@ pub struct Policy {
     pub registration: Option<Registration>,
     /// Whether users can sign in without an identity provider: with a password or a passkey.
     pub passwords: bool,
+    /// How long a user whom no identity provider confirms stays active.
+    pub provider_grace: Millis,
     /// The users with the role [`Limited`](crate::AdminRole::Limited).
     pub administrators: Vec<UserId>,
     /// Who may create bots; `None` leaves that to the administrators.
@@ -57,6 +60,7 @@ impl Default for Policy {
             public_url: "http://127.0.0.1:8080".into(),
             registration: None,
             passwords: true,
+            provider_grace: 7 * 24 * 60 * 60_000,
             administrators: Vec::new(),
             bot_creators: None,
             retention: RetentionPolicy::default(),
@@ -102,6 +106,7 @@ pub struct Operations {
     /// `None` if browsers offer no passkeys at the public URL.
     pub(crate) relying_party: Option<RelyingParty>,
     pub(crate) administration_cache: AdministrationCache,
+    pub(crate) provider_observations: ProviderObservations,
     pub(crate) usage: UsageCounter,
     pub(crate) health_source: OnceLock<Weak<dyn HealthSource>>,
     /// Held while an account is created with an invitation to the server, so that its uses are counted exactly.
@@ -141,7 +146,7 @@ impl Operations {
             mails_by_user: one_every(600, 5),
             mails_to_address: one_every(600, 3),
             resets_of_user: one_every(600, 3),
-            mails_by_administrator: one_every(10, 200),
+            mails_by_administrator: one_every(10, 500),
             server_invites: one_every(60 * 60, 20),
             integrations: one_every(24 * 60 * 60 / 200, 200),
         };
@@ -156,6 +161,7 @@ impl Operations {
             jobs,
             rates,
             administration_cache: AdministrationCache::default(),
+            provider_observations: ProviderObservations::default(),
             usage: UsageCounter::default(),
             health_source: OnceLock::new(),
             server_invites: Mutex::default(),

@@ -27,6 +27,9 @@ pub enum Error {
     /// The password is right, but not enough.
     #[error("{}", .0.message())]
     SecondFactor(SecondFactorNeeded),
+    /// A sign-in can go on in another way.
+    #[error("{}", .0.message())]
+    NextStep(NextStep),
     /// The store has failed.
     #[error(transparent)]
     Store(#[from] StoreError),
@@ -66,6 +69,39 @@ impl SecondFactorNeeded {
 impl std::fmt::Debug for SecondFactorNeeded {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_struct("SecondFactorNeeded").field("factors", &self.factors).finish_non_exhaustive()
+    }
+}
+
+/// How a refused sign-in can go on.
+#[derive(Clone)]
+pub enum NextStep {
+    /// Ask the provider to authenticate the user again.
+    Reauthenticate,
+    /// Sign in to the existing account, and link it.
+    LinkAccount,
+    /// Sign in at a provider.
+    UseProvider {
+        /// The secret with which that sign-in links the account.
+        link_token: String,
+    },
+}
+
+impl NextStep {
+    /// For people. Clients of older releases show nothing else.
+    pub const fn message(&self) -> &'static str {
+        match self {
+            Self::Reauthenticate => "the provider has to authenticate you again: please sign in once more",
+            Self::LinkAccount => {
+                "an account with your e-mail address exists: sign in to it as before and link the provider, or ask an administrator"
+            }
+            Self::UseProvider { .. } => "this server requires single sign-on: link your account in a browser",
+        }
+    }
+}
+
+impl std::fmt::Debug for NextStep {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(self.message())
     }
 }
 

@@ -56,7 +56,7 @@ pub mod validate;
 
 pub use bots::room_integrations::RoomBotState;
 pub use context::{OperationParts, Operations, Policy};
-pub use error::{Error, Factor, FieldError, SecondFactorNeeded};
+pub use error::{Error, Factor, FieldError, NextStep, SecondFactorNeeded};
 pub use notices::NOTICES_BOT;
 pub use principal::{Principal, SignedIn};
 pub use progress::Progress;

@@ -38,6 +38,26 @@ pub(crate) enum Notice {
         #[serde(skip_serializing_if = "Option::is_none")]
         by: Option<String>,
     },
+    SuspensionAhead {
+        #[serde(flatten)]
+        pausing: Pausing,
+        days: u64,
+    },
+    Suspended {
+        #[serde(flatten)]
+        pausing: Pausing,
+    },
+    Unlinked {
+        user: String,
+        provider: String,
+    },
+    GroupsOmitted {
+        user: String,
+        provider: String,
+    },
+    SsoRequired {
+        days: u64,
+    },
     SecondFactorAdded,
     SecondFactorReset {
         #[serde(skip_serializing_if = "Option::is_none")]
@@ -57,12 +77,47 @@ pub(crate) enum Notice {
     },
 }
 
+/// What pauses while a user is suspended.
+#[derive(Serialize)]
+pub(crate) struct Pausing {
+    pub(crate) user: String,
+    /// The names of their bots.
+    pub(crate) bots: Vec<String>,
+    /// The number of their outgoing webhooks.
+    pub(crate) webhooks: u64,
+    pub(crate) commands: u64,
+}
+
+impl Pausing {
+    fn text(&self) -> String {
+        let counts = [(self.webhooks, "outgoing webhook"), (self.commands, "command")]
+            .into_iter()
+            .filter(|(count, _)| *count > 0);
+        let parts = self
+            .bots
+            .iter()
+            .map(|bot| format!("the bot `{bot}`"))
+            .chain(counts.map(|(count, noun)| counted(count, noun)));
+        format!(
+            "{}. Administrators can exempt these, or hand them over.",
+            parts.collect::<Vec<_>>().join(", ")
+        )
+    }
+}
+
+fn counted(count: u64, noun: &str) -> String {
+    format!("{count} {noun}{}", if count == 1 { "" } else { "s" })
+}
+
 impl Notice {
     /// `None` for a notice that is never mailed.
     const fn mail_subject(&self) -> Option<&'static str> {
         match self {
             Self::SecondFactorAdded => Some("A second factor was added to your account"),
             Self::SecondFactorReset { .. } => Some("Your second factors were removed"),
+            Self::SuspensionAhead { .. } => Some("Sign in to keep your bots and webhooks working"),
+            Self::Suspended { .. } => Some("Your bots and webhooks are paused"),
+            Self::GroupsOmitted { .. } => Some("Your groups could not be checked"),
             _ => None,
         }
     }
@@ -108,6 +163,30 @@ impl Notice {
                     who(by)
                 )
             }
+            Self::SuspensionAhead { pausing, days } => format!(
+                "The account `{}` will be suspended unless its user signs in within {}. That will pause: {}",
+                pausing.user,
+                counted(*days, "day"),
+                pausing.text()
+            ),
+            Self::Suspended { pausing } => format!(
+                "The account `{}` is suspended until its user signs in again. That has paused: {}",
+                pausing.user,
+                pausing.text()
+            ),
+            Self::Unlinked { user, provider } => format!(
+                "`{user}` has unlinked their account from {provider}, so removing them there no longer ends their access. You \
+                 can require single sign-on at {public_url}/#/admin/settings"
+            ),
+            Self::GroupsOmitted { user, provider } => format!(
+                "{provider} leaves out the groups of `{user}`, because they are too many. So this user has nothing that groups \
+                 grant. The provider's administrator can send only the groups that are assigned to this application."
+            ),
+            Self::SsoRequired { days } => format!(
+                "This server now requires single sign-on. Link your account in your settings within {}. Otherwise you will be \
+                 signed out, and your bots, outgoing webhooks and commands will pause.",
+                counted(*days, "day")
+            ),
             Self::HandOver { by, to } => {
                 format!("{} has handed your rooms, bots and webhooks over to `{to}`.", who(by))
             }
@@ -161,6 +240,32 @@ impl Operations {
             mailer.send(mail::notice(&email, &account.name, server, subject, &notice.text(server)));
         }
         Ok(())
+    }
+
+    /// Sends a notice about this user to all other administrators.
+    pub(crate) async fn tell_administrators(
+        &self,
+        user: UserId,
+        id: u128,
+        notice: &Notice,
+    ) -> Result<(), Error> {
+        for &administrator in &self.administration().await?.administrators {
+            if administrator != user {
+                self.send_notice(administrator, id, notice).await?;
+            }
+        }
+        Ok(())
+    }
+
+    /// The user comes last, so that a repeat after a failure sends no second mail.
+    pub(crate) async fn tell_user_and_administrators(
+        &self,
+        account: &UserRecord,
+        id: u128,
+        notice: &Notice,
+    ) -> Result<(), Error> {
+        self.tell_administrators(account.user, id, notice).await?;
+        self.tell_user(account, id, notice).await
     }
 
     /// The user name of an administrator; `None` for the operator.

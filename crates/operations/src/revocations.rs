@@ -139,6 +139,7 @@ impl Comparison<'_> {
                 bot_creators,
                 second_factor,
                 second_factor_since,
+                sso_required_since,
                 ..
             } = later.settings;
             document.settings = Settings {
@@ -148,6 +149,7 @@ impl Comparison<'_> {
                 bot_creators,
                 second_factor,
                 second_factor_since,
+                sso_required_since,
                 ..document.settings.clone()
             };
             Ok(())

@@ -39,6 +39,8 @@ pub struct Permissions {
     pub create_bots: bool,
     /// Whether their password must not be enough to sign in.
     pub second_factor_required: bool,
+    /// Whether they are an administrator of a server that nobody has set up yet.
+    pub needs_setup: bool,
 }
 
 impl Permissions {
@@ -49,6 +51,7 @@ impl Permissions {
         create_rooms: false,
         create_bots: false,
         second_factor_required: false,
+        needs_setup: false,
     };
 
     /// Whether the account with these permissions has to set up a second factor.
@@ -131,6 +134,7 @@ impl Operations {
         Settings {
             registration: self.policy.registration.unwrap_or(stored.registration),
             bot_creators: self.policy.bot_creators.unwrap_or(stored.bot_creators),
+            sso_required_since: stored.sso_required_since.filter(|_| !self.providers.is_empty()),
             ..stored
         }
     }
@@ -147,6 +151,7 @@ impl Operations {
         };
         Permissions {
             administration,
+            needs_setup: is_appointed && document.needs_setup(),
             second_factor_required: is_required && self.policy.passwords,
             invite: settings.registration != Registration::Closed && allows(settings.inviters),
             create_rooms: allows(settings.room_creators),

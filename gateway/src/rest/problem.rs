@@ -10,7 +10,7 @@ use axum::{
 use files::FileError;
 use http::{HeaderValue, StatusCode, header};
 use operations::{
-    Factor, FieldError, auth::refusals::store_failed, file_service::FileServiceError,
+    Factor, FieldError, NextStep, auth::refusals::store_failed, file_service::FileServiceError,
     rate_limits::RateLimited,
 };
 use protocol::{ErrorCode, Seq};
@@ -54,6 +54,13 @@ pub(crate) struct Details {
     /// With `forbidden` for a right password: how to go on.
     #[serde(skip_serializing_if = "Option::is_none")]
     second_factor: Option<SecondFactorProblem>,
+    /// How a refused sign-in can go on. `reauthenticate`: begin again with that option. `link_account`: an account has the user's e-mail
+    /// address, so sign in to it and link the provider. `use_provider`: sign in at a provider, with `reauthenticate` and `link_token`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    next_step: Option<&'static str>,
+    /// With `use_provider`: it links the account within 10 minutes.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    link_token: Option<String>,
 }
 
 /// What a user needs besides their password.
@@ -90,6 +97,8 @@ impl Problem {
             expected: None,
             seq: None,
             second_factor: None,
+            next_step: None,
+            link_token: None,
         }))
     }
 
@@ -143,6 +152,15 @@ impl From<operations::Error> for Problem {
                 let fields =
                     fields.into_iter().map(|FieldError { field, message }| FieldProblem { field, message });
                 Self::from(refusal).with_fields(fields.collect())
+            }
+            operations::Error::NextStep(step) => {
+                let mut problem = Self::new(ErrorCode::Forbidden, step.message());
+                (problem.0.next_step, problem.0.link_token) = match step {
+                    NextStep::Reauthenticate => (Some("reauthenticate"), None),
+                    NextStep::LinkAccount => (Some("link_account"), None),
+                    NextStep::UseProvider { link_token } => (Some("use_provider"), Some(link_token)),
+                };
+                problem
             }
             operations::Error::SecondFactor(needed) => {
                 let mut problem = Self::new(ErrorCode::Forbidden, needed.message());

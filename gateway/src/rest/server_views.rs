@@ -47,6 +47,10 @@ pub(crate) struct PermissionsView {
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     #[schema(required = false)]
     needs_second_factor: bool,
+    /// Present for administrators until one of them has sent `PATCH /v1/admin/settings`, even without a change.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    needs_setup: bool,
 }
 
 impl PermissionsView {
@@ -59,6 +63,7 @@ impl PermissionsView {
             create_rooms,
             create_bots,
             needs_second_factor: permissions.lacks_second_factor(account),
+            needs_setup: permissions.needs_setup,
         }
     }
 }

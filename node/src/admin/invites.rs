@@ -16,10 +16,16 @@ impl AdminService {
         max_uses: u32,
         days: u32,
         rooms: Vec<RoomId>,
+        guest: bool,
         output: &OutputSender,
     ) -> Result<()> {
-        let wish =
-            InviteWish { lifetime: u64::from(days) * DAY_MS, max_uses: Some(max_uses), rooms, email: None };
+        let wish = InviteWish {
+            lifetime: u64::from(days) * DAY_MS,
+            max_uses: Some(max_uses),
+            rooms,
+            email: None,
+            guest,
+        };
         let (invite, url) = self.create_server_invite(Operator, wish).await?;
         let mut line = shown(&invite);
         line["url"] = url.into();

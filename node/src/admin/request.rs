@@ -90,7 +90,12 @@ pub(crate) enum AdminRequest {
         /// Name or id of the user.
         user: String,
     },
-    /// Enable a disabled account.
+    /// Suspend a user of an identity provider: their bots, outgoing webhooks, commands and links pause until their next sign-in.
+    Suspend {
+        /// Name or id of the user.
+        user: String,
+    },
+    /// Enable a disabled account, or lift a suspension.
     Enable {
         /// Name or id of the user.
         user: String,
@@ -118,6 +123,10 @@ pub(crate) enum AdminRequest {
         #[arg(long = "room", value_name = "ROOM")]
         #[serde(default)]
         rooms: Vec<RoomId>,
+        /// Make these accounts guests. Needs --room.
+        #[arg(long)]
+        #[serde(default)]
+        guest: bool,
     },
     /// List the links with which people can create an account.
     ListInvites,

@@ -122,13 +122,21 @@ impl AdminService {
                 send_item(output, json!({ "purged": self.purge_rooms(Operator, room).await? })).await
             }
             AdminRequest::CreateUser { name, password } => {
-                send_item(output, shown(&self.create_account(Operator, &name, &password.0).await?)).await
+                let mut line = shown(&self.create_account(Operator, &name, &password.0).await?);
+                if !self.policy.passwords {
+                    line["warning"] =
+                        "passwords are off: `rookery admin sign-in-link` lets this user in".into();
+                }
+                send_item(output, line).await
             }
             AdminRequest::ResetPassword { user, password } => {
                 Ok(self.set_password(Operator, self.find(&user).await?.user, &password.0).await?)
             }
             AdminRequest::Disable { user } => {
                 Ok(self.disable_account(Operator, self.find(&user).await?.user).await?)
+            }
+            AdminRequest::Suspend { user } => {
+                Ok(self.suspend_account(Operator, self.find(&user).await?.user).await?)
             }
             AdminRequest::Enable { user } => {
                 Ok(self.enable_account(Operator, self.find(&user).await?.user).await?)
@@ -137,8 +145,8 @@ impl AdminService {
                 Ok(self.revoke_account(Operator, self.find(&user).await?.user).await?)
             }
             AdminRequest::ListUsers { prefix } => self.list_users(&prefix, output).await,
-            AdminRequest::CreateInvite { max_uses, days, rooms } => {
-                self.create_invite(max_uses, days, rooms, output).await
+            AdminRequest::CreateInvite { max_uses, days, rooms, guest } => {
+                self.create_invite(max_uses, days, rooms, guest, output).await
             }
             AdminRequest::ListInvites => self.list_invites(output).await,
             AdminRequest::RevokeInvite { invite } => {

@@ -104,6 +104,11 @@ impl Claims {
         settings.admin_groups.iter().any(|group| self.is_in(group, settings))
     }
 
+    /// The user's groups that make them an administrator.
+    pub fn admin_groups(&self, settings: &ProviderSettings) -> Vec<String> {
+        settings.admin_groups.iter().filter(|group| self.is_in(group, settings)).cloned().collect()
+    }
+
     /// The ids of the rooms that the user's groups grant.
     pub fn rooms(&self, settings: &ProviderSettings) -> BTreeSet<u128> {
         settings

@@ -78,8 +78,8 @@ impl Operations {
     }
 
     /// Works in the background, because the account exists even if the mail fails.
-    pub(crate) fn ask_new_user_to_confirm(self: &Arc<Self>, user: &UserRecord) {
-        let Some(email) = user.email.clone().filter(|_| self.mailer.is_some()) else { return };
+    pub(crate) fn ask_new_user_to_confirm(self: &Arc<Self>, user: &UserRecord, email: Option<String>) {
+        let Some(email) = email.filter(|_| self.mailer.is_some()) else { return };
         // Otherwise somebody could fill a stranger's mailbox by creating accounts.
         if self.rates.mails_to_address.take(&email.to_lowercase()).is_err() {
             return;

@@ -18,7 +18,15 @@ impl Operations {
     /// exactly.
     pub async fn valid_invite(&self, room: RoomId, secret: &str) -> Result<InviteRecord, Error> {
         let secret = InviteSecret::parse(secret).ok_or_else(invalid_invite)?;
-        let invite = self.store.invite_by_secret(room, secret.hash()).await?.ok_or_else(invalid_invite)?;
+        self.valid_invite_by_hash(room, secret.hash()).await
+    }
+
+    pub(crate) async fn valid_invite_by_hash(
+        &self,
+        room: RoomId,
+        hash: [u8; 32],
+    ) -> Result<InviteRecord, Error> {
+        let invite = self.store.invite_by_secret(room, hash).await?.ok_or_else(invalid_invite)?;
         let used_up = invite.max_uses.is_some_and(|most| invite.uses >= most);
         let is_over = invite.revoked || used_up || invite.expires_at <= self.clock.now();
         if is_over || !self.may_invite(room, invite.created_by).await? {

@@ -1,25 +1,16 @@
 //! Creates the account of a client that is not signed in.
-//!
-//! If registration needs an invitation, that is a link to a room or to the server itself. A room counts the users who join it with the
-//! link, so the new user joins at once. The uses of links to the server are counted here.
 
 use std::{net::IpAddr, sync::Arc};
 
-use actors::rooms::{AdminCommand, RoomCommand};
-use protocol::{ErrorCode, InviteId, RoomId, UserId};
-use store::{
-    accounts::{SERVER_INVITES, UserRecord},
-    members::{DerivedUpdates, InviteRecord},
-};
+use protocol::{ErrorCode, RoomId, UserId};
+use store::accounts::{SERVER_INVITES, UserRecord};
 
 use crate::{
-    accounts::invitations::invalid_invite,
-    audit::Action,
+    accounts::joining::{Entrance, Invitation, Newcomer},
     auth::sign_ins::SignInTokens,
     context::Operations,
-    error::{Error, may_succeed_later},
-    jobs::Job,
-    principal::{OPERATOR, Principal},
+    error::Error,
+    principal::Principal,
     server::settings::Registration,
     validate::Validator,
 };
@@ -44,15 +35,6 @@ pub struct NewAccount<'a> {
     pub joins_default_rooms: bool,
 }
 
-/// Why a client may create an account.
-#[derive(Clone, Copy)]
-enum Admission<'a> {
-    Open,
-    Setup(&'a str),
-    ServerInvite(&'a str),
-    RoomInvite(RoomId, &'a str),
-}
-
 impl Operations {
     /// Creates an account for a client that is not signed in, and signs it in as the device `label`.
     ///
@@ -64,123 +46,56 @@ impl Operations {
         new: NewAccount<'_>,
         label: &str,
     ) -> Result<SignInTokens, Error> {
-        let admission = self.admission(&new).await?;
-        let account = self.checked_account(&new).await?;
-        let new_user = Principal::User(account.user, address);
-        let invite = match admission {
-            Admission::Open => self.store_account(&account).await.map(|()| None)?,
-            Admission::Setup(token) => {
-                self.store_first_administrator(new_user, &account, token).await.map(|()| None)?
-            }
-            Admission::ServerInvite(secret) => Some(self.store_with_server_invite(&account, secret).await?),
-            Admission::RoomInvite(room, secret) => {
-                Some(self.store_with_room_invite(&account, room, secret).await?)
-            }
+        self.require_passwords()?;
+        let invitation = match new.setup_token {
+            Some(token) => self.check_setup_link(token).await.map(|()| None)?,
+            None => self.check_registration(new.invite).await?,
         };
-        let detail = invite.map(|invite| invite.to_string()).unwrap_or_default();
-        self.audit(new_user.action(Action::AccountCreated, account.user).with_detail(detail)).await;
-        self.join_first_rooms(account.user, invite, new.joins_default_rooms).await;
-        self.ask_new_user_to_confirm(&account);
+        let entrance = match (new.setup_token, &invitation) {
+            (Some(token), _) => Entrance::Setup(token),
+            (None, Some(invitation)) => Entrance::Invited { invitation, is_needed: true },
+            (None, None) => Entrance::Free,
+        };
+        let account = self.checked_account(&new).await?;
+        let (by, entered_email) = (Principal::User(account.user, address), account.email.clone());
+        let newcomer = Newcomer {
+            account,
+            entrance,
+            issuer: None,
+            verified_email: None,
+            joins_default_rooms: new.joins_default_rooms,
+        };
+        let account = Box::pin(self.admit(by, newcomer)).await?;
+        let invited_email = invitation.and_then(|invitation| invitation.details.email).unwrap_or_default();
+        self.ask_new_user_to_confirm(
+            &account,
+            entered_email.filter(|email| !email.eq_ignore_ascii_case(&invited_email)),
+        );
         self.usage.note_active(account.user, self.clock.now());
         Ok(self.auth.create_sign_in(account, label).await?)
     }
 
-    /// The invitation with this secret, if an account can be created with it now. Otherwise `invite_invalid`.
-    pub async fn invite_for_new_account(&self, room: RoomId, secret: &str) -> Result<InviteRecord, Error> {
-        let invite = self.valid_invite(room, secret).await?;
-        let is_room = self.store.room(room).await?.is_some_and(|room| !room.deleted);
-        let document = self.administration().await?;
-        let registration = self.settings_in(&document).registration;
-        let is_allowed = match invite.created_by {
-            OPERATOR => registration != Registration::Closed,
-            // Nobody needs this link for an account, and the room decides whom it admits.
-            _ if is_room && registration == Registration::Open => true,
-            creator => self.permissions_in(&document, creator).invite,
-        };
-        if is_allowed && (is_room || room == SERVER_INVITES) { Ok(invite) } else { Err(invalid_invite()) }
-    }
-
-    /// Makes a new user a member of the rooms of their invitation, and of those for all newcomers. After a failure, a job goes on.
-    pub(crate) async fn join_first_rooms(
-        &self,
-        user: UserId,
-        invite: Option<InviteId>,
-        wants_defaults: bool,
-    ) {
-        if self.first_rooms(invite, wants_defaults).await.is_ok_and(|rooms| rooms.is_empty()) {
-            return;
-        }
-        let work = Box::pin(self.admit_to_first_rooms(user, invite, wants_defaults));
-        if let Err(error) =
-            self.jobs.run_now(Job::JoinFirstRooms { user, invite, wants_defaults }, work).await
-        {
-            tracing::warn!(%error, "a new user could not join their first rooms yet");
-        }
-    }
-
-    pub(crate) async fn admit_to_first_rooms(
-        &self,
-        user: UserId,
-        invite: Option<InviteId>,
-        wants_defaults: bool,
-    ) -> Result<(), Error> {
-        for room in self.first_rooms(invite, wants_defaults).await? {
-            match self.rooms.administer(room, user, AdminCommand::Admit).await {
-                Err(refusal) if may_succeed_later(&refusal) => return Err(refusal.into()),
-                // The room was deleted or encrypted after it was chosen.
-                Ok(_) | Err(_) => {}
-            }
-        }
-        Ok(())
-    }
-
-    async fn first_rooms(
-        &self,
-        invite: Option<InviteId>,
-        wants_defaults: bool,
-    ) -> Result<Vec<RoomId>, Error> {
-        let settings = self.settings().await?;
-        let mut rooms = if wants_defaults || settings.default_rooms_for_api {
-            settings.default_rooms
-        } else {
-            Vec::new()
-        };
-        if let Some(invite) = invite {
-            rooms.extend(self.invite_details(invite).await?.rooms);
-        }
-        Ok(rooms)
-    }
-
-    async fn admission<'a>(&self, new: &NewAccount<'a>) -> Result<Admission<'a>, Error> {
-        self.require_passwords()?;
-        if let Some(token) = new.setup_token {
-            return self.check_setup_link(token).await.map(|()| Admission::Setup(token));
-        }
-        match (self.settings().await?.registration, new.invite) {
-            (Registration::Closed, _) => {
-                Err(Error::new(ErrorCode::Forbidden, "this server accepts no new accounts"))
-            }
-            (Registration::Invited, None) => {
-                Err(Error::new(ErrorCode::Forbidden, "a new account needs an invitation link"))
-            }
+    /// Refuses a client that may not register. Returns the invitation that it uses, if any.
+    async fn check_registration(&self, link: Option<(RoomId, &str)>) -> Result<Option<Invitation>, Error> {
+        let (settings, refused) =
+            (self.settings().await?, |reason: &str| Err(Error::new(ErrorCode::Forbidden, reason)));
+        let invitation = match (settings.registration, link) {
+            (Registration::Closed, _) => return refused("this server accepts no new accounts"),
+            (Registration::Invited, None) => return refused("a new account needs an invitation link"),
             (Registration::Invited, Some((room, secret))) => {
-                self.invite_for_new_account(room, secret).await?;
-                let is_to_server = room == SERVER_INVITES;
-                Ok(if is_to_server {
-                    Admission::ServerInvite(secret)
-                } else {
-                    Admission::RoomInvite(room, secret)
-                })
+                Some(self.invite_for_new_account(room, secret).await?)
             }
-            (Registration::Open, Some((SERVER_INVITES, secret))) => {
-                match self.invite_for_new_account(SERVER_INVITES, secret).await {
-                    Ok(_) => Ok(Admission::ServerInvite(secret)),
-                    Err(Error::Refused(_)) => Ok(Admission::Open),
-                    Err(error) => Err(error),
-                }
+            // The client joins a room with its link afterwards.
+            (Registration::Open, _) => {
+                self.invitation_if_valid(link.filter(|(room, _)| *room == SERVER_INVITES)).await?
             }
-            (Registration::Open, _) => Ok(Admission::Open),
+        };
+        if settings.sso_required_since.is_some()
+            && !invitation.as_ref().is_some_and(|invitation| invitation.details.guest)
+        {
+            return refused("this server requires single sign-on: sign in through its identity provider");
         }
+        Ok(invitation)
     }
 
     async fn checked_account(&self, new: &NewAccount<'_>) -> Result<UserRecord, Error> {
@@ -193,42 +108,5 @@ impl Operations {
         rules.finish()?;
         let account = self.new_record(UserId::from_u128, name, new.password).await?;
         Ok(UserRecord { email, display_name, full_name, ..account })
-    }
-
-    /// One account at a time, so that this server counts exactly. Several servers may each accept an account for the last use.
-    async fn store_with_server_invite(&self, account: &UserRecord, secret: &str) -> Result<InviteId, Error> {
-        let _turn = self.server_invites.lock().await;
-        let InviteRecord { invite, uses, .. } = self.valid_invite(SERVER_INVITES, secret).await?;
-        self.store_account(account).await?;
-        let counted =
-            DerivedUpdates { invites: vec![(invite, uses.saturating_add(1))], ..DerivedUpdates::default() };
-        self.store.put_derived(SERVER_INVITES, &counted).await?;
-        if let Err(error) = self.note_invite_use(invite, account.user).await {
-            tracing::warn!(%error, "a new user is missing from the list of those who have used an invitation");
-        }
-        Ok(invite)
-    }
-
-    async fn store_with_room_invite(
-        &self,
-        account: &UserRecord,
-        room: RoomId,
-        secret: &str,
-    ) -> Result<InviteId, Error> {
-        let invite = self.valid_invite(room, secret).await?;
-        let id = invite.invite;
-        self.store_account(account).await?;
-        match self.rooms.command(room, account.user, RoomCommand::Join { invite: Some(invite) }).await {
-            Ok(_) => {}
-            Err(refusal) if refusal.code == ErrorCode::InviteInvalid => {
-                // Other users have used the link up meanwhile, so this account should not exist.
-                self.disable(account.user).await?;
-                return Err(refusal.into());
-            }
-            Err(refusal) => {
-                tracing::warn!(code = ?refusal.code, "a new user could not join the room of the invitation yet");
-            }
-        }
-        Ok(id)
     }
 }

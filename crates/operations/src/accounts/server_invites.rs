@@ -9,6 +9,7 @@ use store::{
     documents::Record,
     kinds::Kind,
     members::{InviteRecord, MAX_INVITES},
+    updates::require_finalised,
 };
 
 use crate::{
@@ -49,6 +50,8 @@ pub struct InviteWish {
     pub rooms: Vec<RoomId>,
     /// An address to which the link is mailed, for one use. Only for administrators.
     pub email: Option<String>,
+    /// Whether these accounts are guests. That needs `rooms`.
+    pub guest: bool,
 }
 
 /// What is stored of a link beside its [`InviteRecord`].
@@ -62,6 +65,9 @@ pub struct InviteDetails {
     pub email: Option<String>,
     /// The last [`SHOWN_USES`] users, newest first.
     pub used_by: Vec<UserId>,
+    /// Whether its users become guests.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub guest: bool,
 }
 
 impl Record for InviteDetails {
@@ -84,7 +90,7 @@ impl Operations {
     ) -> Result<(InviteRecord, String), Error> {
         let is_administrator = self.require_inviter(by, &wish).await?;
         let limits = if is_administrator { OF_ADMINISTRATORS } else { OF_MEMBERS };
-        let InviteWish { lifetime, max_uses, rooms, email } = self.checked_wish(wish, &limits).await?;
+        let wish = self.checked_wish(wish, &limits).await?;
         let now = self.clock.now();
         let count = self.store.invites(SERVER_INVITES, now).await?.len() + 1;
         Error::limit(
@@ -95,15 +101,25 @@ impl Operations {
         if !is_administrator {
             self.rates.server_invites.take(&by.author())?;
         }
+        let max_uses = wish.max_uses.or((!is_administrator).then_some(limits.uses));
+        self.store_and_mail_invite(by, InviteWish { max_uses, ..wish }).await
+    }
+
+    /// For a `wish` that has been checked.
+    pub(super) async fn store_and_mail_invite(
+        &self,
+        by: Principal,
+        wish: InviteWish,
+    ) -> Result<(InviteRecord, String), Error> {
+        let (InviteWish { lifetime, max_uses, rooms, email, guest }, now) = (wish, self.clock.now());
         if let Some(email) = &email {
             self.rates.mails_by_administrator.take(&by.author())?;
             self.rates.mails_to_address.take(&email.to_lowercase())?;
         }
-        let max_uses = max_uses.or((!is_administrator).then_some(limits.uses));
         let (invite, secret) =
             new_invite(&*self.random, SERVER_INVITES, by.author(), now..now + lifetime, max_uses);
         self.store.create_invite(&invite).await?;
-        let details = InviteDetails { invite: invite.invite, rooms, email, used_by: Vec::new() };
+        let details = InviteDetails { invite: invite.invite, rooms, email, used_by: Vec::new(), guest };
         self.records().create(&details).await?;
         self.try_audit(by.action(Action::InviteCreated, invite.invite)).await?;
         let url = link(&self.policy.public_url, SERVER_INVITES, &secret);
@@ -174,7 +190,7 @@ impl Operations {
         if self.admin_role(by).await? == Some(AdminRole::Full) {
             return Ok(true);
         }
-        let is_plain = wish.rooms.is_empty() && wish.email.is_none();
+        let is_plain = wish.rooms.is_empty() && wish.email.is_none() && !wish.guest;
         if is_plain && matches!(by, Principal::User(..)) && self.permissions(by.author()).await?.invite {
             return Ok(false);
         }
@@ -194,7 +210,11 @@ impl Operations {
             format!("1 to {uses}"),
         );
         let email = wish.email.map(|email| rules.email(&email, self.mailer.as_ref()));
+        rules.require(!wish.guest || !wish.rooms.is_empty(), "rooms", "a guest needs at least one room");
         rules.finish()?;
+        if wish.guest {
+            require_finalised(&*self.store, "inviting guests").await?;
+        }
         let max_uses = if email.is_some() { Some(1) } else { wish.max_uses };
         Ok(InviteWish {
             max_uses,

@@ -121,7 +121,8 @@ impl Operations {
             self.revoke_issued(user).await?;
         }
         match account.state {
-            AccountState::Active | AccountState::Suspended => {}
+            AccountState::Active => {}
+            AccountState::Suspended => self.apply_suspension(account, id).await?,
             // A bot that is switched off keeps its tokens.
             AccountState::Disabled if !account.kind.is_person() => {
                 self.users.sign_out(user, SignOutScope::AllExcept(None), CloseCode::Disabled);
@@ -136,6 +137,7 @@ impl Operations {
 
     pub(crate) async fn revoke_everything(&self, user: UserId) -> Result<(), Error> {
         self.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::Disabled).await?;
+        self.require_reauthentication(user).await?;
         self.delete_reset_link(user).await?;
         self.revoke_issued(user).await
     }

@@ -33,6 +33,7 @@ impl Operations {
     pub async fn revoke_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         self.managed_account(by, user).await?;
+        self.require_reauthentication(user).await?;
         self.revoke_sessions(user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
         self.revoke_tokens_of_bots(user).await?;
         self.try_audit(by.action(Action::SessionAllEnded, user)).await
@@ -53,16 +54,24 @@ impl Operations {
         self.try_audit(by.action(Action::AccountDisabled, user)).await
     }
 
-    /// Lets a user sign in again.
+    /// Lets a disabled user sign in again, or gives a suspended user a new grace period.
     pub async fn enable_account(&self, by: Principal, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         let account = self.managed_account(by, user).await?;
+        self.restart_grace_period(user).await?;
         match account.state {
-            AccountState::Active | AccountState::Suspended | AccountState::Disabled => {
-                self.enable(user).await?
+            AccountState::Suspended if self.is_admitted_by_provider(user).await? => {
+                return self.lift_suspension(by, account).await.map(drop);
             }
-            AccountState::Erased if matches!(by, Principal::Operator) => {
-                _ = self.change_state(user, &[AccountState::Erased], AccountState::Active).await?
+            AccountState::Suspended => {
+                return Err(Error::new(
+                    ErrorCode::Conflict,
+                    "no provider admits this user, so only their next sign-in lifts the suspension",
+                ));
+            }
+            AccountState::Active | AccountState::Disabled => self.enable(user).await?,
+            AccountState::Erasing | AccountState::Erased if matches!(by, Principal::Operator) => {
+                _ = self.change_state(user, &[account.state], AccountState::Active).await?
             }
             AccountState::Erasing | AccountState::Erased => return Err(erased()),
             AccountState::Deleted => return Err(Error::new(ErrorCode::Conflict, "this bot is deleted")),

@@ -1,7 +1,11 @@
 //! Asks the servers how they are doing, and tests the mail server.
 
-use std::sync::{Arc, Weak};
+use std::{
+    sync::{Arc, Weak},
+    time::Duration,
+};
 
+use futures_util::future::join_all;
 use protocol::ErrorCode;
 
 use super::integrations::Integration;
@@ -15,6 +19,9 @@ use crate::{
     validate::Validator,
 };
 
+/// The credentials at a provider are tested unless they have worked within this time.
+const PROVIDER_TEST_AGE: Duration = Duration::from_secs(60);
+
 impl Operations {
     /// Only the first call has an effect. The reference is weak, because the source holds the operations.
     pub fn set_health_source(&self, source: Weak<dyn HealthSource>) {
@@ -25,7 +32,14 @@ impl Operations {
     pub async fn cluster_health(&self, by: Principal) -> Result<(ClusterHealth, Vec<Integration>), Error> {
         self.require_administrator(by).await?;
         let source = self.running_health_source()?;
-        let (health, webhooks) = tokio::join!(source.cluster(), self.failing_webhooks());
+        let tests = join_all(
+            self.providers.iter().map(|provider| self.is_provider_down(provider, PROVIDER_TEST_AGE)),
+        );
+        let (mut health, webhooks, are_down) = tokio::join!(source.cluster(), self.failing_webhooks(), tests);
+        for (provider, is_down) in self.providers.iter().zip(are_down) {
+            health.providers_down.extend(is_down.then(|| provider.settings.label.clone()));
+            health.is_open_beside_provider |= self.is_open_beside(provider).await?;
+        }
         Ok((health, webhooks?))
     }
 

@@ -5,12 +5,14 @@ use protocol::{ErrorCode, RoomId, UserId};
 use serde::Serialize;
 use store::{
     Listing,
+    account_policy::{Exemption, Issued, Validity},
     accounts::AccountKind,
     bots::{Bot, ListedBot, is_bot},
     documents::Record,
     integrations::{Command, HookState, IncomingHook, ListedHook, OutgoingHook, RecordId},
     kinds::SLOTS,
     paging::Pager,
+    updates::require_finalised,
 };
 
 use super::rooms::CONCURRENT;
@@ -45,8 +47,25 @@ pub struct Integration {
     pub room: Option<RoomId>,
     /// Whether an administrator has switched it off.
     pub switched_off: bool,
+    /// Whether it keeps working while its owner is suspended.
+    pub is_exempt: bool,
+    /// Whether the kind and the state of its owner let it work.
+    pub validity: Validity,
     /// The record of an outgoing webhook, which has secrets.
     pub outgoing: Option<OutgoingHook>,
+}
+
+impl Integration {
+    /// `None` for what does not depend on its creator.
+    const fn issued(&self) -> Option<Issued> {
+        let bot = UserId::from_u128(self.id.as_u128());
+        match self.kind {
+            IntegrationKind::Bot => Some(Issued::Bot(bot)),
+            IntegrationKind::Command => Some(Issued::Command(bot)),
+            IntegrationKind::OutgoingWebhook => Some(Issued::OutgoingWebhook(self.id)),
+            IntegrationKind::IncomingWebhook => None,
+        }
+    }
 }
 
 impl Operations {
@@ -92,9 +111,7 @@ impl Operations {
         switched_off: bool,
     ) -> Result<(), Error> {
         self.require_administrator(by).await?;
-        let found = self.find_integration(id.as_u128()).await?;
-        let found =
-            found.ok_or_else(|| Error::new(ErrorCode::NotFound, "no such bot, webhook or command"))?;
+        let found = self.find_integration(id.as_u128()).await?.ok_or_else(no_such_integration)?;
         match found.room {
             None => self.switch_bot(UserId::from_u128(id.as_u128()), switched_off).await?,
             Some(room) => self.switch_in_room(room, &found, switched_off).await?,
@@ -103,6 +120,39 @@ impl Operations {
             if switched_off { Action::IntegrationSwitchedOff } else { Action::IntegrationSwitchedOn };
         let room = found.room.map(|room| room.to_string()).unwrap_or_default();
         self.try_audit(by.action(action, id).with_detail(room)).await
+    }
+
+    /// Lets an integration keep working while its present owner is suspended, or takes that back.
+    ///
+    /// # Errors
+    /// `conflict` for an incoming webhook, which never pauses.
+    pub async fn exempt_integration(
+        &self,
+        by: Principal,
+        id: RecordId,
+        is_exempt: bool,
+    ) -> Result<(), Error> {
+        self.require_administrator(by).await?;
+        require_finalised(&*self.store, "exempting an integration").await?;
+        let found = self.find_integration(id.as_u128()).await?.ok_or_else(no_such_integration)?;
+        let issued = found
+            .issued()
+            .ok_or_else(|| Error::new(ErrorCode::Conflict, "an incoming webhook never pauses"))?;
+        let exemption = Exemption { owner: found.owner, id };
+        if is_exempt {
+            self.records().create(&exemption).await?;
+        } else {
+            self.records::<Exemption>().delete(exemption.key()).await?;
+        }
+        if let Issued::Bot(bot) = issued {
+            self.disconnect_unless_valid(bot, found.owner).await?;
+        }
+        if let Some(hook) = &found.outgoing {
+            self.restart_deliveries(hook).await?;
+        }
+        let action =
+            if is_exempt { Action::IntegrationExempted } else { Action::IntegrationExemptionRemoved };
+        self.try_audit(by.action(action, id).with_detail(found.owner)).await
     }
 
     /// The outgoing webhooks whose last attempt has failed, or which have stopped for that reason.
@@ -184,6 +234,15 @@ impl Operations {
     }
 
     async fn find_integration(&self, id: u128) -> Result<Option<Integration>, Error> {
+        let Some(mut found) = self.stored_integration(id).await? else { return Ok(None) };
+        if let Some(issued) = found.issued() {
+            found.is_exempt = issued.is_exempt(&*self.store, found.owner).await?;
+            found.validity = issued.validity(&*self.store, found.owner).await?;
+        }
+        Ok(Some(found))
+    }
+
+    async fn stored_integration(&self, id: u128) -> Result<Option<Integration>, Error> {
         let described = |kind, name, owner, room, switched_off| Integration {
             kind,
             id: RecordId::from_u128(id),
@@ -191,6 +250,8 @@ impl Operations {
             owner,
             room,
             switched_off,
+            is_exempt: false,
+            validity: Validity::Valid,
             outgoing: None,
         };
         let bot = UserId::from_u128(id);
@@ -242,4 +303,8 @@ impl Operations {
             )
         }))
     }
+}
+
+fn no_such_integration() -> Error {
+    Error::new(ErrorCode::NotFound, "no such bot, webhook or command")
 }

@@ -40,11 +40,12 @@ impl Operations {
     /// Takes the role from an administrator, and revokes their invitations to the server and the reset links that they have created.
     ///
     /// # Errors
-    /// `conflict` for the last one, and for an account that only `admin.accounts` names.
+    /// `conflict` for the last one, for a role that a group grants, and for an account that only `admin.accounts` names.
     pub async fn remove_administrator(&self, by: Principal, user: UserId) -> Result<(), Error> {
         self.require_administrator(by).await?;
         self.person(user).await?;
         if self.administration().await?.administrators.contains(&user) {
+            self.refuse_granted_role(user).await?;
             self.remove_role(by, user, false).await
         } else if self.policy.administrators.contains(&user) {
             Err(Error::new(

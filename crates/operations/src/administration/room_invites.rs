@@ -51,7 +51,7 @@ impl Operations {
                 .filter(|member| member.invite == Some(record.invite))
                 .map(|member| member.user);
             let (invite, used_by) = (record.invite, users.take(SHOWN_USES).collect());
-            (record, InviteDetails { invite, rooms: vec![room], email: None, used_by })
+            (record, InviteDetails { invite, rooms: vec![room], used_by, ..InviteDetails::default() })
         };
         Ok(invites.into_iter().map(with_details).collect())
     }

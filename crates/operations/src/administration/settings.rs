@@ -1,6 +1,7 @@
 //! Changes the settings of the server.
 
-use protocol::{ErrorCode, FileId, RoomId, limits};
+use protocol::{ErrorCode, FileId, Millis, RoomId, limits};
+use store::updates::require_finalised;
 
 use crate::{
     audit::Action,
@@ -28,15 +29,18 @@ pub struct SettingsChange {
     pub default_rooms: Option<Vec<RoomId>>,
     pub default_rooms_for_api: Option<bool>,
     pub second_factor: Option<SecondFactorRule>,
+    pub require_sso: Option<bool>,
 }
 
 impl SettingsChange {
     /// Returns the names of the settings that have changed.
-    fn apply(self, to: &mut Settings) -> Vec<&'static str> {
+    fn apply(self, to: &mut Settings, now: Millis) -> Vec<&'static str> {
         fn set<T: PartialEq>(setting: &mut T, new: Option<T>) -> bool {
             new.filter(|new| new != setting).map(|new| *setting = new).is_some()
         }
         let unless_empty = |text: String| Some(text).filter(|text| !text.is_empty());
+        let sso_since =
+            self.require_sso.map(|is_required| is_required.then(|| to.sso_required_since.unwrap_or(now)));
         let changes = [
             ("name", set(&mut to.name, self.name.map(unless_empty))),
             ("colour", set(&mut to.colour, self.colour.map(unless_empty))),
@@ -47,6 +51,7 @@ impl SettingsChange {
             ("default_rooms", set(&mut to.default_rooms, self.default_rooms)),
             ("default_rooms_for_api", set(&mut to.default_rooms_for_api, self.default_rooms_for_api)),
             ("second_factor", set(&mut to.second_factor, self.second_factor)),
+            ("require_sso", set(&mut to.sso_required_since, sso_since)),
         ];
         changes.into_iter().filter_map(|(name, has_changed)| has_changed.then_some(name)).collect()
     }
@@ -64,9 +69,13 @@ impl Operations {
         if let Some(rooms) = change.default_rooms.take() {
             change.default_rooms = Some(self.rooms_for_newcomers("default_rooms", rooms).await?);
         }
+        if change.require_sso == Some(true) {
+            require_finalised(&*self.store, "requiring single sign-on").await?;
+        }
         let mut changed = Vec::new();
         self.change_administration(|document| {
-            changed = change.clone().apply(&mut document.settings);
+            changed = change.clone().apply(&mut document.settings, self.clock.now());
+            document.is_set_up = true;
             if changed.contains(&"second_factor") {
                 document.settings.second_factor_since = self.clock.now();
             }
@@ -138,6 +147,11 @@ impl Operations {
             let is_kept = change.bot_creators.take().is_none_or(|new| new == fixed);
             rules.require(is_kept, "bot_creators", "is fixed by bots.creators in the configuration");
         }
+        rules.require(
+            change.require_sso != Some(true) || !self.providers.is_empty(),
+            "require_sso",
+            "needs an identity provider in the configuration",
+        );
         rules.finish().map(|()| change)
     }
 }

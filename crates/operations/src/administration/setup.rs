@@ -81,7 +81,7 @@ impl Operations {
             stored => stored?,
         }
         self.audit(who.action(Action::AdministratorAppointed, user)).await;
-        if is_first_account && let Err(error) = self.create_general_room(who).await {
+        if is_first_account && let Err(error) = self.create_general_room(who, user).await {
             tracing::warn!(%error, "can't create the first room: the administrator has to create one");
         }
         Ok(())
@@ -96,11 +96,21 @@ impl Operations {
         .await
     }
 
-    async fn create_general_room(&self, who: Principal) -> Result<(), Error> {
+    /// Gives a server without rooms the same first room as the setup link does.
+    pub(crate) async fn create_first_room(&self, administrator: UserId) -> Result<(), Error> {
+        if self.permissions(administrator).await?.needs_setup
+            && self.named_rooms("", None, 1).await?.items.is_empty()
+        {
+            self.create_general_room(Principal::Operator, administrator).await?;
+        }
+        Ok(())
+    }
+
+    async fn create_general_room(&self, who: Principal, owner: UserId) -> Result<(), Error> {
         let room = RoomId::from_u128(self.random.bits());
         let new = NewRoom {
             room,
-            by: who.author(),
+            by: owner,
             peer: None,
             name: "general".to_owned(),
             topic: String::new(),

@@ -5,16 +5,13 @@
 
 use protocol::{ErrorCode, UserId};
 use store::{
-    accounts::{AccountKind, AccountState, ProfileChange, UserRecord},
+    accounts::{AccountKind, ProfileChange, UserRecord},
     backends::{Backend, BackendId, DataObject, ExternalId, ExternalIdentity, OwnData, UserDetails},
     documents::Record,
 };
 
 use super::BackendCaller;
-use crate::{
-    accounts::colour_of, audit::Action, context::Operations, error::Error, principal::SignedIn,
-    validate::Validator,
-};
+use crate::{audit::Action, context::Operations, error::Error, principal::SignedIn, validate::Validator};
 
 /// The display name of a user until the backend gives one. The product's id may be an e-mail address, which others must not see.
 const UNNAMED: &str = "Guest";
@@ -135,21 +132,11 @@ impl Operations {
         }
         let identity = ExternalIdentity { user, issuer: backend.name.clone(), subject: id.to_string() };
         self.records().create(&identity).await?;
-        let account = UserRecord {
-            user,
-            // Nobody can guess it, and so take it first.
-            name: format!("zz-{:024x}", backend.derive("name", &[id.as_bytes()]) >> 32),
-            display_name: display_name.unwrap_or(UNNAMED).to_owned(),
-            full_name: None,
-            email: None,
-            colour: colour_of(user),
-            password_hash: String::new(),
-            kind: AccountKind::BackendUser,
-            state: AccountState::Active,
-            protected: false,
-            created_at: self.clock.now(),
-            avatar: None,
-        };
+        // Nobody can guess it, and so take it first.
+        let name = format!("zz-{:024x}", backend.derive("name", &[id.as_bytes()]) >> 32);
+        let display_name = display_name.unwrap_or(UNNAMED).to_owned();
+        let account =
+            UserRecord { display_name, kind: AccountKind::BackendUser, ..self.blank_record(user, name) };
         // Another request may have created it meanwhile, and then even erased it.
         self.store.create_user(&account).await?;
         let stored = self.store.user(user).await?;

@@ -112,6 +112,13 @@ impl Comparison<'_> {
             store.set_kind(user, AccountKind::Guest).await?;
             self.count("guests");
         }
+        if (account.state, later.state) == (AccountState::Active, AccountState::Suspended) {
+            store.change_state(user, account.state, later.state).await?;
+            self.count("suspended_users");
+        }
+        for key in self.keys_in_either(Kind::Exemption, user.as_u128()).await? {
+            self.mirror("exemptions", Kind::Exemption, key).await?;
+        }
         // Whoever has the old address could reset the password.
         let email = confirmed_email(self.replaced, later).await?;
         if email != confirmed_email(store, account).await? {
@@ -146,7 +153,8 @@ impl Comparison<'_> {
                 self.mirror("sign_in_methods", kind, key).await?;
             }
         }
-        Ok(())
+        // A sign-out since the backup must still hold against the provider's cookie.
+        self.restored.require_reauthentication(user).await
     }
 
     /// Revokes the sessions that were revoked, and gives a bot the tokens that it had last.

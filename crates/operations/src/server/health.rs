@@ -32,6 +32,10 @@ pub struct ClusterHealth {
     pub servers: Vec<ServerHealth>,
     /// The update from the previous release.
     pub update: UpdateStatus,
+    /// The labels of the identity providers that are down.
+    pub providers_down: Vec<String>,
+    /// Whether anybody can register, although a provider limits who may enter.
+    pub is_open_beside_provider: bool,
 }
 
 /// How far the update from the previous release has come.
@@ -148,10 +152,12 @@ problems! {
     NoBackup = "no_backup", "No backup has been made.", "Run `rookery admin backup FILE` every day, and keep the file on another machine.";
     OldBackup = "old_backup", "The last backup is more than a week old.", "Check the scheduled task that runs `rookery admin backup`.";
     FailingWebhooks = "failing_webhooks", "Outgoing webhooks are failing.", "Ask their creators to repair the receivers, or switch the webhooks off.";
+    ProviderDown = "provider_down", "An identity provider is unreachable or refuses this server, so its users can't sign in.", "Test it in the settings. Its client secret may have expired. Its users' sessions last for 24 more hours at most.";
+    OpenRegistration = "open_registration", "Anybody can register with a password, although an identity provider limits who may enter.", "In the settings, allow registration only by invitation, or require single sign-on.";
     Unreachable = "server_unreachable", "The server does not answer.", "Check that it runs, and that the other servers can reach it.";
     Outdated = "outdated_server", "The server runs the previous release.", "Update it.";
     OldServerVanished = "old_server_vanished", "The server vanished while it ran the previous release, so the update can't be finalised.", "Start it with this version, or make sure that it has stopped and run `rookery admin confirm-stopped NAME`.";
-    UpdatePending = "update_pending", "The update is not finalised, so some new features are waiting.", "That happens automatically once all servers have run this version for a while. To do it now, run `rookery admin finalise-update`.";
+    UpdatePending = "update_pending", "The update is not finalised, so some new features are waiting.", "That happens automatically once all servers have run this version for a while. Once no older server is left, you can also run `rookery admin finalise-update`.";
     UpdateHeld = "update_held", "The update is held back, so some new features are waiting.", "Once you no longer need the way back, run `rookery admin finalise-update`.";
     DiskFull = "disk_full", "A disk is almost full.", "Enlarge it, or set a retention for large rooms.";
     JobBacklog = "job_backlog", "Background jobs are overdue or have failed.", "They are repeated automatically. If this lasts, look at the server's errors and at the database.";
@@ -166,6 +172,8 @@ impl ClusterHealth {
             (Problem::NoBackup, self.is_embedded && self.last_backup.is_none()),
             (Problem::OldBackup, self.last_backup.is_some_and(|at| at + OLD_BACKUP < now)),
             (Problem::FailingWebhooks, has_failing_webhooks),
+            (Problem::ProviderDown, !self.providers_down.is_empty()),
+            (Problem::OpenRegistration, self.is_open_beside_provider),
             (
                 Problem::UpdatePending,
                 matches!(self.update.state, UpdateState::Blocked | UpdateState::Waiting),

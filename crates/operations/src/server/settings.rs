@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use protocol::{FileId, Millis, RoomId, UserId};
 use serde::{Deserialize, Serialize};
-use store::{documents::Record, kinds::Kind};
+use store::{accounts::AccountKind, documents::Record, kinds::Kind};
 
 /// Who may create an account.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
@@ -70,6 +70,16 @@ pub struct Settings {
     pub second_factor: SecondFactorRule,
     /// When that was last changed.
     pub second_factor_since: Millis,
+    /// Since when everybody but guests has to sign in through an identity provider.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sso_required_since: Option<Millis>,
+}
+
+impl Settings {
+    /// Whether such accounts have to sign in through an identity provider.
+    pub fn requires_provider_of(&self, kind: AccountKind) -> bool {
+        self.sso_required_since.is_some() && kind == AccountKind::Member
+    }
 }
 
 /// The link with which the first administrator creates their account.
@@ -88,10 +98,20 @@ pub(crate) struct Administration {
     pub(crate) settings: Settings,
     /// Whether the list of all bots includes those that earlier releases have created.
     pub(crate) are_bots_listed: bool,
+    /// Whether an administrator has saved the settings, even without a change.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_set_up: bool,
 }
 
 impl Administration {
     pub(crate) const KEY: (u128, u128) = (0, 0);
+
+    /// Whether nobody has decided about the settings yet. Version 0.2.0 did not record that.
+    pub(crate) fn needs_setup(&self) -> bool {
+        !self.is_set_up
+            && Settings { default_rooms: Vec::new(), logo: None, ..self.settings.clone() }
+                == Settings::default()
+    }
 }
 
 impl Record for Administration {

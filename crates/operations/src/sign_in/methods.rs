@@ -12,8 +12,8 @@ use crate::{context::Operations, error::Error, principal::Principal, sign_in::se
 pub struct SignInMethods {
     /// Whether the account has a password, and is not linked.
     pub password: bool,
-    /// The identities at providers.
-    pub identities: Vec<ExternalIdentity>,
+    /// The identities at providers, each with what the provider calls the user.
+    pub identities: Vec<(ExternalIdentity, Option<String>)>,
     /// Whether it has an authenticator app.
     pub totp: bool,
     /// The passkeys, oldest first.
@@ -36,10 +36,14 @@ impl Operations {
             self.second_factors(user),
             self.permissions(user)
         )?;
+        let mut named = Vec::new();
+        for identity in &identities {
+            named.push((identity.clone(), self.name_at_provider(user, &identity.issuer).await?));
+        }
         Ok(SignInMethods {
             password: !account.password_hash.is_empty() && identities.is_empty(),
             second_factor_required: permissions.second_factor_required && identities.is_empty(),
-            identities,
+            identities: named,
             totp: factors.has_totp(),
             recovery_codes: factors.recovery_codes_left(),
             passkeys: factors.passkeys,

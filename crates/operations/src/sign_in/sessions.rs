@@ -85,6 +85,17 @@ impl Operations {
             };
         self.refuse_linked(account.user).await?;
         self.check_second_factor(&account, request.code, device.address).await?;
+        self.start_session_without_provider(account, device).await
+    }
+
+    /// Signs in a user who has proved who they are with a password or a passkey.
+    pub(crate) async fn start_session_without_provider(
+        &self,
+        account: UserRecord,
+        device: NewDevice<'_>,
+    ) -> Result<SignInTokens, Error> {
+        self.check_provider_requirement(&account).await?;
+        let account = self.lift_suspension(Principal::User(account.user, device.address), account).await?;
         self.start_session(account, device).await
     }
 
@@ -142,6 +153,9 @@ impl Operations {
         if self.store.sign_in(device).await?.is_none_or(|session| session.user != caller.user) {
             return Err(Error::new(ErrorCode::NotFound, "no such device"));
         }
+        if device != caller.device {
+            self.require_reauthentication(caller.user).await?;
+        }
         self.sign_out(caller.user, caller.address, device).await
     }
 
@@ -154,6 +168,7 @@ impl Operations {
 
     /// Signs out all of the caller's devices.
     pub async fn sign_out_everywhere(&self, caller: SignedIn) -> Result<(), Error> {
+        self.require_reauthentication(caller.user).await?;
         self.revoke_sessions(caller.user, SignOutScope::AllExcept(None), CloseCode::SignedOut).await?;
         self.audit(caller.action(Action::SessionAllEnded, caller.user)).await;
         Ok(())
@@ -219,7 +234,7 @@ impl Operations {
     pub(crate) fn counted<T>(&self, method: AuthMethod, result: Result<T, Error>) -> Result<T, Error> {
         self.auth.events().counted(method, result, |error| match error {
             Error::Refused(refusal) => refusal.code.into(),
-            Error::Fields { .. } | Error::SecondFactor(_) => AuthOutcome::Refused,
+            Error::Fields { .. } | Error::SecondFactor(_) | Error::NextStep(_) => AuthOutcome::Refused,
             Error::Store(_) => AuthOutcome::Failed,
         })
     }

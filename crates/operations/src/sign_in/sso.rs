@@ -2,16 +2,27 @@
 //!
 //! * `identities`: finds, creates, links and unlinks accounts by issuer and subject;
 //! * `access`: which devices depend on which session at a provider; `grants`: the role and the rooms that groups grant;
-//! * `checks`: asks the providers whether these sessions are still valid, and accepts their logouts.
+//! * `profiles`: the name and the address that follow a provider; `requirement`: single sign-on for everybody;
+//! * `checks` and `renewals`: ask the providers whether these sessions are still valid; `logout`: accepts their logouts;
+//! * `grace`: suspends users whom no provider confirms; `availability`: outages; `reauthentication`: after a sign-out.
 //!
 //! ```text
 //!   authorize ──▶ provider ──▶ sign_in_with_provider ──▶ account, grants, session ◀── checks, logout
 //! ```
 
 pub(crate) mod access;
+mod availability;
 mod checks;
+mod grace;
 mod grants;
 pub(crate) mod identities;
+mod logout;
+mod profiles;
+mod reauthentication;
+mod renewals;
+mod requirement;
+
+use std::net::IpAddr;
 
 use identity::oidc::{Attempt, Login, OidcError, Provider};
 pub use identity::oidc::{Check, Outcome};
@@ -23,8 +34,9 @@ use crate::{
     audit::Action,
     auth::{events::AuthMethod, sign_ins::SignInTokens},
     context::Operations,
-    error::Error,
+    error::{Error, NextStep},
     principal::{Principal, SignedIn},
+    server::settings::Registration,
     sign_in::{
         confirmation::RECENT,
         pending::{Step, StepSecret},
@@ -62,11 +74,22 @@ pub struct ProviderResponse<'a> {
     pub response: &'a str,
 }
 
+/// What a user brings to a sign-in, besides the provider's response. Not `Debug`, because of the secrets.
+#[derive(Clone, Copy, Default)]
+pub struct Arrival<'a> {
+    /// The room and the secret of an invitation link.
+    pub invite: Option<(RoomId, &'a str)>,
+    /// That of [`NextStep::UseProvider`].
+    pub link_token: Option<&'a str>,
+}
+
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) struct Authorization {
     provider: String,
     /// `None` for a sign-in.
     caller: Option<(DeviceId, Purpose)>,
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    reauthenticate: bool,
 }
 
 impl Step for Authorization {
@@ -78,11 +101,19 @@ impl Authorization {
     fn attempt(&self, secret: &StepSecret) -> Attempt {
         Attempt {
             // The session that the browser happens to have at the provider may be somebody else's.
-            asks_again: matches!(self.caller, Some((_, Purpose::Link | Purpose::Confirm))),
+            asks_again: self.reauthenticate || self.caller.is_some(),
             secret: *secret.bytes(),
             is_confirmation: matches!(self.caller, Some((_, Purpose::Confirm))),
         }
     }
+}
+
+/// An authorization that a browser has come back from.
+struct Begun<'a> {
+    provider: &'a Provider,
+    purpose: Option<Purpose>,
+    attempt: Attempt,
+    at: Millis,
 }
 
 impl Operations {
@@ -97,12 +128,18 @@ impl Operations {
         self.providers.iter().find(|provider| provider.settings.issuer == issuer)
     }
 
-    /// Begins a sign-in.
+    /// Begins a sign-in. With `reauthenticate`, the provider is asked not to accept the browser's session there.
     ///
     /// # Errors
     /// `unavailable` if the provider has never been reached.
-    pub async fn authorize(&self, provider: &str) -> Result<AuthorizationRequest, Error> {
-        self.begin_authorization(self.provider(provider)?, None).await
+    pub async fn authorize(
+        &self,
+        provider: &str,
+        address: IpAddr,
+        reauthenticate: bool,
+    ) -> Result<AuthorizationRequest, Error> {
+        let provider = self.provider(provider)?;
+        self.begin_authorization(provider, None, self.take_refusal(address).await? || reauthenticate).await
     }
 
     /// The same for a signed-in user. Only [`Purpose::Link`] needs a confirmation.
@@ -119,32 +156,21 @@ impl Operations {
             Purpose::Test => self.require_administrator(caller.into()).await?,
             Purpose::Confirm => {}
         }
-        self.begin_authorization(provider, Some((caller.device, purpose))).await
+        self.begin_authorization(provider, Some((caller.device, purpose)), false).await
     }
 
     /// Completes a sign-in. The first one creates the account.
     ///
     /// # Errors
     /// `not_found` for a used secret; `invalid` for the response to another attempt; `forbidden` if the provider or the operator's limits
-    /// refuse the user; `disabled`; `unavailable`.
+    /// refuse the user; `disabled`; `unavailable`; [`Error::NextStep`].
     pub async fn sign_in_with_provider(
         &self,
         response: ProviderResponse<'_>,
+        arrival: Arrival<'_>,
         device: NewDevice<'_>,
     ) -> Result<SignInTokens, Error> {
-        let signed_in = async {
-            let (provider, _, attempt) = self.take_authorization(&response, None).await?;
-            let login = self
-                .admitted_login(provider, &attempt, response.response, Principal::Anonymous(device.address))
-                .await?;
-            let account = Box::pin(self.account_of(provider, &login.claims, device.address)).await?;
-            if !account.is_closed() {
-                Box::pin(self.apply_claims(account.user, provider, Some(&login.claims))).await?;
-            }
-            let tokens = self.start_session(account, device).await?;
-            self.note_provider_session(tokens.user.user, tokens.device, provider, &login).await?;
-            Ok(tokens)
-        };
+        let signed_in = Box::pin(self.try_sign_in_with_provider(response, arrival, device));
         self.counted(AuthMethod::Provider, signed_in.await)
     }
 
@@ -156,20 +182,25 @@ impl Operations {
         &self,
         caller: SignedIn,
         response: ProviderResponse<'_>,
+        invite: Option<(RoomId, &str)>,
     ) -> Result<Vec<Check>, Error> {
-        let (provider, purpose, attempt) = self.take_authorization(&response, Some(caller.device)).await?;
+        let Begun { provider, purpose, attempt, at } =
+            self.take_authorization(&response, Some(caller.device)).await?;
         if purpose == Some(Purpose::Test) {
             return match Box::pin(provider.finish(&attempt, response.response, self.clock.now())).await {
                 Ok(login) => self
                     .note_new_credential(caller.user, provider, &login)
                     .await
-                    .map(|()| provider.diagnose_login(&login, self.clock.now())),
+                    .map(|()| provider.diagnose_login(&login, at)),
                 Err(error) => Ok(vec![Outcome::Error.of("sign_in", error)]),
             };
         }
         let login = self.admitted_login(provider, &attempt, response.response, caller.into()).await?;
         if purpose == Some(Purpose::Link) {
             Box::pin(self.link(caller, provider, &login)).await?;
+            if let Some(invitation) = self.invitation_if_valid(invite).await? {
+                self.accept_as_existing_user(caller.user, &invitation).await?;
+            }
         } else if self.owner_of(&provider.settings.issuer, login.claims.subject()).await? == Some(caller.user)
         {
             self.note_confirmation(caller.user, caller.device, RECENT).await?;
@@ -192,6 +223,12 @@ impl Operations {
                           domains or groups";
             checks.push(Outcome::Warning.of("admission", detail));
         }
+        if self.is_open_beside(provider).await? {
+            checks.push(Outcome::Warning.of(
+                "admission",
+                "registration is open, so anybody can get around domains and groups with a password",
+            ));
+        }
         for (group, room) in &provider.settings.rooms {
             let room = RoomId::from_u128(*room);
             checks.push(match self.named_room(room).await {
@@ -207,14 +244,57 @@ impl Operations {
         Ok(checks)
     }
 
+    /// Whether anybody can register with a password, although this provider limits who may enter.
+    pub(crate) async fn is_open_beside(&self, provider: &Provider) -> Result<bool, Error> {
+        let settings = self.settings().await?;
+        let is_limited = !provider.settings.domains.is_empty() || !provider.settings.groups.is_empty();
+        Ok(is_limited && settings.registration == Registration::Open && settings.sso_required_since.is_none())
+    }
+
+    async fn try_sign_in_with_provider(
+        &self,
+        response: ProviderResponse<'_>,
+        arrival: Arrival<'_>,
+        device: NewDevice<'_>,
+    ) -> Result<SignInTokens, Error> {
+        let (Begun { provider, attempt, .. }, address) =
+            (self.take_authorization(&response, None).await?, device.address);
+        let login =
+            self.admitted_login(provider, &attempt, response.response, Principal::Anonymous(address)).await?;
+        if let Some(token) = arrival.link_token {
+            if !attempt.asks_again {
+                return Err(Error::NextStep(NextStep::Reauthenticate));
+            }
+            let user = self.take_link_token(token).await?;
+            self.claim_identity(user, address, provider, &login.claims).await?;
+            self.expire_strays(user, Millis::MAX).await?;
+        }
+        let invitation = self.invitation_if_valid(arrival.invite).await?;
+        let mut account =
+            Box::pin(self.account_of(provider, &login.claims, invitation.as_ref(), address)).await?;
+        let user = account.user;
+        if !account.is_closed() {
+            self.check_authentication_time(user, provider, &attempt, &login.claims, address).await?;
+            Box::pin(self.apply_claims(user, provider, &login.claims)).await?;
+            account = self.lift_suspension(Principal::User(user, address), account).await?;
+            if let Some(invitation) = &invitation {
+                self.accept_as_existing_user(user, invitation).await?;
+            }
+        }
+        let tokens = self.start_session(account, device).await?;
+        self.note_provider_session(user, tokens.device, provider, &login).await?;
+        Ok(tokens)
+    }
+
     async fn begin_authorization(
         &self,
         provider: &Provider,
         caller: Option<(DeviceId, Purpose)>,
+        reauthenticate: bool,
     ) -> Result<AuthorizationRequest, Error> {
         let (secret, step) = (
             StepSecret::random(&*self.random),
-            Authorization { provider: provider.settings.name.clone(), caller },
+            Authorization { provider: provider.settings.name.clone(), caller, reauthenticate },
         );
         let url = Box::pin(provider.authorization_url(&step.attempt(&secret)))
             .await
@@ -228,9 +308,10 @@ impl Operations {
         &self,
         response: &ProviderResponse<'_>,
         device: Option<DeviceId>,
-    ) -> Result<(&Provider, Option<Purpose>, Attempt), Error> {
+    ) -> Result<Begun<'_>, Error> {
         let secret = StepSecret::parse(response.secret).ok_or_else(Authorization::unknown)?;
-        let step: Authorization = self.finish_step(self.pending_under(secret.bytes()).await?).await?;
+        let pending = self.pending_under::<Authorization>(secret.bytes()).await?;
+        let (at, step) = (pending.lifetime.from, self.finish_step(pending).await?);
         let (begun_by, purpose) = step.caller.unzip();
         if step.provider != response.provider || begun_by != device {
             return Err(Error::new(
@@ -238,7 +319,7 @@ impl Operations {
                 "this response belongs to another attempt to sign in",
             ));
         }
-        Ok((self.provider(&step.provider)?, purpose, step.attempt(&secret)))
+        Ok(Begun { provider: self.provider(&step.provider)?, purpose, attempt: step.attempt(&secret), at })
     }
 
     /// A user who is refused here also loses the sessions and grants that they have from this provider.
@@ -249,13 +330,15 @@ impl Operations {
         response: &str,
         who: Principal,
     ) -> Result<Login, Error> {
-        let login = Box::pin(provider.finish(attempt, response, self.clock.now()))
-            .await
-            .map_err(|error| refusal(provider, error))?;
+        let finished = Box::pin(provider.finish(attempt, response, self.clock.now())).await;
+        if matches!(finished, Ok(_) | Err(OidcError::Unavailable(_))) {
+            self.note_provider_works(provider, finished.is_ok());
+        }
+        let login = finished.map_err(|error| refusal(provider, error))?;
         let Err(error) = login.claims.admit(&provider.settings) else { return Ok(login) };
         self.audit(who.action(Action::SessionRefused, &provider.settings.name).with_detail(&error)).await;
         if let Some(user) = self.owner_of(&provider.settings.issuer, login.claims.subject()).await? {
-            Box::pin(self.shut_out(user, provider, &error.to_string())).await?;
+            Box::pin(self.shut_out(user, provider, &login.claims, &error.to_string())).await?;
         }
         Err(refusal(provider, error))
     }

@@ -38,10 +38,11 @@ impl Operations {
     /// and when it expires.
     ///
     /// # Errors
-    /// `conflict` for other users.
+    /// `conflict` for other users, unless they have no other way in because passwords are off and they are not linked.
     pub async fn create_sign_in_link(&self, user: UserId) -> Result<(String, Millis), Error> {
         let account = self.enabled_person(user).await?;
-        if self.permissions(user).await?.administration.is_none() {
+        let has_other_way = self.policy.passwords || self.is_linked(user).await?;
+        if has_other_way && self.permissions(user).await?.administration.is_none() {
             let reason = format!("{} is no administrator: run `rookery admin appoint` first", account.name);
             return Err(Error::new(ErrorCode::Conflict, reason));
         }
@@ -70,8 +71,9 @@ impl Operations {
         let account = account.ok_or_else(SignInToken::unknown)?;
         if !token.is_from_operator {
             self.refuse_linked(token.user).await?;
-            return self.start_session(account, device).await;
+            return self.start_session_without_provider(account, device).await;
         }
+        let account = self.lift_suspension(Principal::Operator, account).await?;
         let tokens = self.start_session(account, device).await?;
         self.note_confirmation(token.user, tokens.device, CONFIRMED).await?;
         self.note_session_without_provider(token.user, tokens.device).await?;

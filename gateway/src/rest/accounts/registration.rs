@@ -2,7 +2,7 @@
 
 use axum::{Json as Answer, extract::State};
 use http::StatusCode;
-use operations::Registration;
+use operations::{Registration, accounts::joining::Invitation};
 use protocol::Millis;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -44,6 +44,13 @@ struct SignInOptions {
     passkey_origin: Option<String>,
     /// The identity providers.
     providers: Vec<ProviderName>,
+    /// Present if everybody but guests has to sign in through a provider.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    require_sso: bool,
+    /// The URL to which providers send the browser back, so a sign-in has to begin there. Absent without providers.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    return_url: Option<String>,
 }
 
 /// An identity provider.
@@ -56,9 +63,11 @@ struct ProviderName {
 }
 
 impl SignInOptions {
-    fn of(rest: &Rest) -> Self {
+    fn of(rest: &Rest, require_sso: bool) -> Self {
         let settings = rest.providers.iter().map(|provider| &provider.settings);
         Self {
+            require_sso,
+            return_url: (!rest.providers.is_empty()).then(|| rest.policy.public_url.clone()),
             passwords: rest.policy.passwords,
             passkey_origin: rest.passkey_origin().map(str::to_owned),
             providers: settings
@@ -83,6 +92,13 @@ struct CheckedInvite {
     /// The display name of its creator. Absent for the operator.
     #[serde(skip_serializing_if = "Option::is_none")]
     invited_by: Option<String>,
+    /// The address that it was mailed to, which the account gets.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    email: Option<String>,
+    /// Present if the account will be a guest.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    guest: bool,
 }
 
 pub(super) fn routes() -> Routes {
@@ -102,7 +118,7 @@ async fn registration(State(rest): State<Rest>) -> Result<Answer<RegistrationInf
         registration: settings.registration,
         mail,
         server,
-        sign_in: SignInOptions::of(&rest),
+        sign_in: SignInOptions::of(&rest, settings.sso_required_since.is_some()),
     }))
 }
 
@@ -126,7 +142,12 @@ async fn check_invite(
     AnonymousClient(_): AnonymousClient,
     Json(link): Json<InviteLink>,
 ) -> Result<Answer<CheckedInvite>, Problem> {
-    let invite = rest.invite_for_new_account(link.room, &link.secret).await?;
+    let Invitation { record: invite, details } = rest.invite_for_new_account(link.room, &link.secret).await?;
     let invited_by = rest.store.user(invite.created_by).await?.map(|creator| creator.display_name);
-    Ok(Answer(CheckedInvite { expires_at: invite.expires_at, invited_by }))
+    Ok(Answer(CheckedInvite {
+        expires_at: invite.expires_at,
+        invited_by,
+        email: details.email,
+        guest: details.guest,
+    }))
 }

@@ -39,6 +39,9 @@ struct ClusterHealth {
     job_backlog: u64,
     /// The outgoing webhooks whose last attempt has failed.
     failing_webhooks: Vec<IntegrationView>,
+    /// The labels of the identity providers that are down. Absent on servers of version 0.2.0.
+    #[schema(required = false)]
+    providers_down: Vec<String>,
     /// Whether a mail server is configured.
     mail: bool,
     /// The servers, by name.
@@ -173,6 +176,7 @@ async fn show(State(rest): State<Rest>, caller: SignedIn) -> Result<Answer<Clust
         last_backup: cluster.last_backup,
         job_backlog: backlogs.max().unwrap_or(0),
         failing_webhooks: integrations::views(&rest, failing).await?,
+        providers_down: cluster.providers_down,
         mail: rest.mailer.is_some(),
         servers: cluster.servers.into_iter().map(ServerState::from).collect(),
         problems,

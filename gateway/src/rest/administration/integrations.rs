@@ -8,7 +8,10 @@ use operations::{
     administration::{Integration, IntegrationKind},
 };
 use serde::{Deserialize, Serialize};
-use store::integrations::{HookState, RecordId};
+use store::{
+    account_policy::Validity,
+    integrations::{HookState, RecordId},
+};
 use utoipa::ToSchema;
 use utoipa_axum::routes;
 
@@ -25,6 +28,7 @@ use crate::rest::{
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(list), Access::of(Permission::Administrator))
+        .add(routes!(exempt), Access::of(Permission::Administrator))
         .add(routes!(switch), Access::of(Permission::Administrator))
 }
 
@@ -48,6 +52,14 @@ pub(super) struct IntegrationView {
     room: Option<RoomName>,
     /// Whether an administrator has switched it off.
     switched_off: bool,
+    /// Present if it keeps working while its owner is suspended.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    exempt: bool,
+    /// Present if it does not work because of its owner's account, which is suspended or disabled, for example.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    paused: bool,
     /// Whether an outgoing webhook delivers.
     #[serde(skip_serializing_if = "Option::is_none")]
     #[schema(value_type = Option<schema::HookState>)]
@@ -64,19 +76,30 @@ struct IntegrationSwitch {
     switched_off: bool,
 }
 
+/// Whether an integration keeps working while its owner is suspended.
+#[derive(Deserialize, ToSchema)]
+struct IntegrationExemption {
+    /// `true` exempts it, and `false` takes that back.
+    exempt: bool,
+}
+
 pub(super) async fn views(rest: &Rest, all: Vec<Integration>) -> Result<Vec<IntegrationView>, Problem> {
     let (owners, rooms) =
         (all.iter().map(|one| one.owner).collect(), all.iter().filter_map(|one| one.room).collect());
     let found = Referenced::read(rest, owners, rooms).await?;
-    let view = |Integration { kind, id, name, owner, room, switched_off, outgoing }| IntegrationView {
-        kind,
-        id,
-        name: outgoing.as_ref().map_or(name, |hook| host_of(&hook.receiver)),
-        owner: found.user(owner),
-        room: found.rooms(room.as_slice()).pop(),
-        switched_off,
-        state: outgoing.as_ref().map(|hook| hook.state),
-        failures: outgoing.map(|hook| hook.failures),
+    let view = |Integration { kind, id, name, owner, room, switched_off, is_exempt, validity, outgoing }| {
+        IntegrationView {
+            kind,
+            id,
+            name: outgoing.as_ref().map_or(name, |hook| host_of(&hook.receiver)),
+            owner: found.user(owner),
+            room: found.rooms(room.as_slice()).pop(),
+            switched_off,
+            exempt: is_exempt,
+            paused: validity != Validity::Valid,
+            state: outgoing.as_ref().map(|hook| hook.state),
+            failures: outgoing.map(|hook| hook.failures),
+        }
     };
     Ok(all.into_iter().map(view).collect())
 }
@@ -105,6 +128,20 @@ async fn switch(
     Json(request): Json<IntegrationSwitch>,
 ) -> Result<StatusCode, Problem> {
     rest.switch_integration(caller.into(), id, request.switched_off).await?;
+    rest.integrations.outgoing.list_changed();
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Let a bot, outgoing webhook or command keep working while its present owner is suspended, or take that back.
+#[utoipa::path(put, path = "/v1/admin/integrations/{integration}/exemption", tag = "administration", operation_id = "exempt_integration",
+    params(("integration" = String, Path)), request_body = IntegrationExemption, responses((status = 204)))]
+async fn exempt(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(id): Path<RecordId>,
+    Json(request): Json<IntegrationExemption>,
+) -> Result<StatusCode, Problem> {
+    rest.exempt_integration(caller.into(), id, request.exempt).await?;
     rest.integrations.outgoing.list_changed();
     Ok(StatusCode::NO_CONTENT)
 }

@@ -46,6 +46,8 @@ struct ServerInviteOptions {
     rooms: Option<Vec<RoomId>>,
     /// An address to which the server mails the link, which then has one use. Only for administrators.
     email: Option<String>,
+    /// Makes these accounts guests, which needs `rooms`. Only for administrators.
+    guest: Option<bool>,
 }
 
 /// An invitation link with its users, and without its secret.
@@ -69,6 +71,10 @@ struct ServerInvite {
     /// The address that it was mailed to, until it is used.
     #[serde(skip_serializing_if = "Option::is_none")]
     email: Option<String>,
+    /// Present if its users become guests.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    #[schema(required = false)]
+    guest: bool,
     /// The rooms that it leads into.
     rooms: Vec<RoomName>,
     /// Its last 20 users, the newest first.
@@ -103,6 +109,7 @@ async fn views(
         max_uses: record.max_uses,
         uses: record.uses,
         email: details.email,
+        guest: details.guest,
         rooms: found.rooms(&details.rooms),
         used_by: found.users(&details.used_by),
     };
@@ -122,9 +129,15 @@ async fn create(
     caller: SignedIn,
     MaybeJson(request): MaybeJson<ServerInviteOptions>,
 ) -> Result<(StatusCode, Answer<CreatedServerInvite>), Problem> {
-    let ServerInviteOptions { expires_in_s, max_uses, rooms, email } = request;
+    let ServerInviteOptions { expires_in_s, max_uses, rooms, email, guest } = request;
     let lifetime = expires_in_s.unwrap_or(DEFAULT_S).saturating_mul(1_000);
-    let wish = InviteWish { lifetime, max_uses, rooms: rooms.unwrap_or_default(), email };
+    let wish = InviteWish {
+        lifetime,
+        max_uses,
+        rooms: rooms.unwrap_or_default(),
+        email,
+        guest: guest.unwrap_or(false),
+    };
     let (record, url) = rest.create_server_invite(caller.into(), wish).await?;
     let invite = with_details(&rest, vec![record]).await?.pop().expect("each link has a view");
     Ok((StatusCode::CREATED, Answer(CreatedServerInvite { invite, url })))

@@ -50,6 +50,9 @@ struct ServerSettings {
     /// Who needs a second factor besides their password.
     #[schema(value_type = schema::SecondFactorRule)]
     second_factor: SecondFactorRule,
+    /// Whether everybody but guests has to sign in through an identity provider. Absent on servers of version 0.2.0.
+    #[schema(required = false)]
+    require_sso: bool,
     /// The settings that the configuration sets, and that can't be changed here: `registration` and `bot_creators`.
     fixed: Vec<&'static str>,
     /// The retention of rooms that have none of their own. The configuration sets it.
@@ -91,6 +94,9 @@ struct ServerSettingsUpdate {
     /// Who needs a second factor. The sessions of those who have none expire after an hour.
     #[schema(value_type = Option<schema::SecondFactorRule>)]
     second_factor: Option<SecondFactorRule>,
+    /// Whether everybody but guests has to sign in through an identity provider. Users who have not linked their accounts are suspended
+    /// after `auth.provider_grace_s`.
+    require_sso: Option<bool>,
 }
 
 async fn view(rest: &Rest, settings: Settings) -> Result<Answer<ServerSettings>, Problem> {
@@ -106,6 +112,7 @@ async fn view(rest: &Rest, settings: Settings) -> Result<Answer<ServerSettings>,
         default_rooms: found.rooms(&settings.default_rooms),
         default_rooms_for_api: settings.default_rooms_for_api,
         second_factor: settings.second_factor,
+        require_sso: settings.sso_required_since.is_some(),
         fixed: fixed.into_iter().flatten().collect(),
         retention: rest.policy.retention.into(),
         retention_step: BUCKET_ROWS,
@@ -139,6 +146,7 @@ async fn change(
         default_rooms: request.default_rooms,
         default_rooms_for_api: request.default_rooms_for_api,
         second_factor: request.second_factor,
+        require_sso: request.require_sso,
     };
     view(&rest, rest.change_settings(caller.into(), change).await?).await
 }

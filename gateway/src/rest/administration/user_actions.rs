@@ -19,6 +19,7 @@ use crate::rest::{
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(disable), Access::of(Permission::Administrator))
+        .add(routes!(suspend), Access::of(Permission::Administrator))
         .add(routes!(enable), Access::of(Permission::Administrator))
         .add(routes!(sign_out), Access::of(Permission::Administrator))
         .add(routes!(erase), Access::of(Permission::Administrator))
@@ -75,7 +76,19 @@ async fn disable(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Let a user sign in again.
+/// Suspend a user of an identity provider now. Their sessions expire, and what they have issued pauses until their next sign-in.
+#[utoipa::path(post, path = "/v1/admin/users/{user}/suspend", tag = "administration", operation_id = "suspend_account",
+    params(("user" = String, Path)), responses((status = 204)))]
+async fn suspend(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Path(user): Path<UserId>,
+) -> Result<StatusCode, Problem> {
+    rest.suspend_account(caller.into(), user).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Let a disabled user sign in again, or give a suspended user a new grace period.
 #[utoipa::path(post, path = "/v1/admin/users/{user}/enable", tag = "administration", operation_id = "enable_account",
     params(("user" = String, Path)), responses((status = 204)))]
 async fn enable(

@@ -53,6 +53,9 @@ struct LinkedIdentity {
     label: String,
     /// Its issuer URL.
     issuer: String,
+    /// The e-mail address or the name of the user there, if it is known.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    account: Option<String>,
 }
 
 /// A passkey.
@@ -73,10 +76,15 @@ struct PasskeyView {
 
 impl MethodsView {
     pub(crate) fn new(rest: &Rest, methods: SignInMethods) -> Self {
-        let identity = |ExternalIdentity { issuer, .. }| {
+        let identity = |(ExternalIdentity { issuer, .. }, account)| {
             let settings = rest.provider_of(&issuer).map(|provider| &provider.settings);
             let label = settings.map_or(&issuer, |settings| &settings.label).clone();
-            LinkedIdentity { provider: settings.map(|settings| settings.name.clone()), label, issuer }
+            LinkedIdentity {
+                provider: settings.map(|settings| settings.name.clone()),
+                label,
+                issuer,
+                account,
+            }
         };
         let passkeys = methods.passkeys.into_iter();
         Self {

@@ -9,7 +9,7 @@ use axum::{
 use http::{HeaderMap, StatusCode, Uri};
 use operations::{
     SignedIn,
-    sign_in::sso::{AuthorizationRequest, Check, Outcome, ProviderResponse, Purpose},
+    sign_in::sso::{Arrival, AuthorizationRequest, Check, Outcome, ProviderResponse, Purpose},
 };
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -18,8 +18,9 @@ use utoipa_axum::routes;
 use crate::rest::{
     accounts::new_session::{SignInResponse, SigningIn, sign_in_request},
     context::{Rest, Routes},
-    extract::{AnonymousClient, Json, Path, unreadable},
+    extract::{AnonymousClient, Json, MaybeJson, Path, unreadable},
     problem::Problem,
+    rooms::invites::InviteLink,
     routes::{Access, Permission},
     schema,
 };
@@ -43,6 +44,13 @@ struct ProviderAuthorization {
     secret: String,
 }
 
+/// How to begin a sign-in at a provider.
+#[derive(Default, Deserialize, ToSchema)]
+struct ProviderSignInOptions {
+    /// Asks the provider not to accept the session that the browser has there. Set it after a sign-out. Default: `false`.
+    reauthenticate: Option<bool>,
+}
+
 /// Why a signed-in user goes to a provider.
 #[derive(Deserialize, ToSchema)]
 struct ProviderPurpose {
@@ -62,6 +70,8 @@ struct ProviderReturn {
     secret: String,
     /// The query string of the callback.
     response: String,
+    /// When linking: the invitation link that the user has opened. If it is valid, they join its rooms.
+    invite: Option<InviteLink>,
 }
 
 sign_in_request! {
@@ -73,6 +83,10 @@ sign_in_request! {
         secret: String,
         /// The query string of the callback.
         response: String,
+        /// The invitation link that the user has opened. If it is valid, they join its rooms.
+        invite: Option<InviteLink>,
+        /// From a refusal with the `next_step` `use_provider`: links that account.
+        link_token: Option<String>,
     }
 }
 
@@ -86,7 +100,8 @@ pub(crate) struct ProviderChecks {
 /// One such result.
 #[derive(Serialize, ToSchema)]
 struct ProviderCheck {
-    /// What was tested: `discovery`, `keys`, `client`, `redirect_uri`, `admission`, `rooms`, `sign_in`, `claims`, `groups` or `session`.
+    /// What was tested: `discovery`, `keys`, `client`, `redirect_uri`, `admission`, `rooms`, `sign_in`, `claims`, `groups`, `session` or
+    /// `reauthentication`.
     name: &'static str,
     /// Whether it has passed.
     #[schema(value_type = schema::CheckOutcome)]
@@ -110,13 +125,15 @@ fn created(
 
 /// Begin to sign in at a provider.
 #[utoipa::path(post, path = "/v1/sso/{provider}/authorizations", tag = "sign-in", operation_id = "begin_provider_sign_in",
-    params(("provider" = String, Path)), responses((status = 201, body = ProviderAuthorization)), security(()))]
+    params(("provider" = String, Path)), request_body = Option<ProviderSignInOptions>,
+    responses((status = 201, body = ProviderAuthorization)), security(()))]
 async fn authorize(
     State(rest): State<Rest>,
-    _: AnonymousClient,
+    AnonymousClient(address): AnonymousClient,
     Path(provider): Path<String>,
+    MaybeJson(options): MaybeJson<ProviderSignInOptions>,
 ) -> Result<(StatusCode, Answer<ProviderAuthorization>), Problem> {
-    Ok(created(rest.authorize(&provider).await?))
+    Ok(created(rest.authorize(&provider, address, options.reauthenticate.unwrap_or(false)).await?))
 }
 
 /// The redirect URI of a provider.
@@ -144,8 +161,12 @@ async fn sign_in_with_provider(
 ) -> Result<Response, Problem> {
     let (device, ProviderSignIn { provider, secret, response, .. }) =
         (request.device(&rest, &headers)?, &request);
+    let arrival = Arrival {
+        invite: request.invite.as_ref().map(|link| (link.room, link.secret.as_str())),
+        link_token: request.link_token.as_deref(),
+    };
     let tokens = rest
-        .sign_in_with_provider(ProviderResponse { provider, secret, response }, device.at(address))
+        .sign_in_with_provider(ProviderResponse { provider, secret, response }, arrival, device.at(address))
         .await?;
     Ok(device.response(tokens).await)
 }
@@ -184,8 +205,11 @@ async fn finish(
     caller: SignedIn,
     Json(request): Json<ProviderReturn>,
 ) -> Result<Answer<ProviderChecks>, Problem> {
-    let ProviderReturn { provider, secret, response } = &request;
+    let ProviderReturn { provider, secret, response, invite } = &request;
+    let invite = invite.as_ref().map(|link| (link.room, link.secret.as_str()));
     Ok(Answer(
-        rest.finish_authorization(caller, ProviderResponse { provider, secret, response }).await?.into(),
+        rest.finish_authorization(caller, ProviderResponse { provider, secret, response }, invite)
+            .await?
+            .into(),
     ))
 }

@@ -140,7 +140,8 @@ pub(super) async fn check(server: &RestServer) {
     for slot in 0..SLOTS {
         server
             .operations
-            .check_provider_sessions(slot, Duration::from_secs(2), &CancellationToken::new())
-            .await;
+            .check_provider_sessions(slot, Duration::from_secs(2), Duration::ZERO, &CancellationToken::new())
+            .await
+            .unwrap();
     }
 }

@@ -48,7 +48,7 @@ impl Operations {
         let user = UserId::from_u128(assertion.user().unwrap_or_default());
         self.use_passkey(user, challenge, &assertion, ErrorCode::Unauthenticated).await?;
         self.refuse_linked(user).await?;
-        self.start_session(self.own_record(user).await?, device).await
+        self.start_session_without_provider(self.own_record(user).await?, device).await
     }
 
     /// Lets the caller's device do grave actions for a few minutes.

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use identity::oidc::{Login, Provider};
+use identity::oidc::{Login, Provider, UserInfoResult};
 use protocol::{DeviceId, Millis, UserId};
 use serde::{Deserialize, Serialize};
 use store::{
@@ -19,22 +19,46 @@ use crate::{auth::vault::Sealed, context::Operations, error::Error};
 /// Most sessions at providers of one user. With a further one, the devices of the oldest have to sign in again.
 const MAX_SESSIONS: usize = 20;
 
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct ProviderAccess {
     pub(super) user: UserId,
     /// Oldest first.
     pub(super) sessions: Vec<ProviderSession>,
     /// When a server last began to check them.
     pub(super) checked_at: Millis,
-    /// What each issuer grants.
+    /// What each issuer that admits the user grants.
     pub(super) wanted: BTreeMap<String, Grants>,
     /// The sum of that, when it was last carried out.
     pub(super) applied: Grants,
     /// The part of it that the user did not have before, and that can therefore be taken away.
     pub(super) owned: Grants,
+    /// What each issuer has last said of the user.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) profiles: BTreeMap<String, ProviderProfile>,
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) grace: GracePeriod,
+    /// When devices of the user were last signed out from elsewhere.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) signed_out_at: Option<Millis>,
 }
 
-#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ProviderProfile {
+    pub(super) name: Option<String>,
+    pub(super) email: Option<String>,
+    /// The user's groups that make them an administrator.
+    pub(super) admin_groups: Vec<String>,
+    pub(super) omits_groups: bool,
+}
+
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct GracePeriod {
+    /// The uptime of each issuer when it last confirmed the user. It is missing from a sign-in until the next check.
+    pub(super) since: BTreeMap<String, Millis>,
+    pub(super) is_warned: bool,
+}
+
+#[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct ProviderSession {
     /// Empty for a session from the operator's link.
     pub(super) issuer: String,
@@ -49,6 +73,37 @@ pub(super) struct ProviderSession {
     /// When the provider last vouched for it.
     pub(super) confirmed_at: Millis,
     pub(super) devices: Vec<DeviceId>,
+    /// The most that the UserInfo endpoint has said in this session.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) user_info: UserInfoLevel,
+    /// Checks since the last confirmation that suggest a disabled user.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) doubts: u32,
+}
+
+#[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum UserInfoLevel {
+    #[default]
+    Nothing,
+    Subject,
+    Profile,
+}
+
+impl UserInfoLevel {
+    /// `None` if the result says nothing about the user.
+    pub(super) const fn of(result: UserInfoResult) -> Option<Self> {
+        match result {
+            UserInfoResult::Refused => Some(Self::Nothing),
+            UserInfoResult::NoProfile => Some(Self::Subject),
+            UserInfoResult::Profile => Some(Self::Profile),
+            UserInfoResult::RateLimited(_) | UserInfoResult::Unavailable | UserInfoResult::NotOffered => None,
+        }
+    }
+}
+
+fn is_default<T: Default + PartialEq>(value: &T) -> bool {
+    *value == T::default()
 }
 
 impl Record for ProviderAccess {
@@ -61,13 +116,13 @@ impl Record for ProviderAccess {
 
 impl ProviderAccess {
     fn none(user: UserId) -> Self {
-        let (sessions, checked_at, wanted, applied, owned) = Default::default();
-        Self { user, sessions, checked_at, wanted, applied, owned }
+        Self { user, ..Self::default() }
     }
 
     /// Adds a session, or renews the same one. A resumed device leaves its earlier session.
     fn add(&mut self, mut new: ProviderSession) {
         self.release(&new.devices);
+        self.grace = GracePeriod::default();
         for same in self.sessions.extract_if(.., |old| old.issuer == new.issuer && old.sid == new.sid) {
             new.devices.extend(same.devices);
             new.earlier_sids.extend(same.earlier_sids);
@@ -143,22 +198,10 @@ impl Operations {
         if !self.is_linked(user).await? {
             return Ok(());
         }
-        let (issuer, subject, earlier_sids, issued_at, credential) = Default::default();
         let (sid, confirmed_at) = (Some(device.to_string()), self.clock.now());
-        self.add_session(
-            user,
-            ProviderSession {
-                issuer,
-                subject,
-                sid,
-                earlier_sids,
-                issued_at,
-                credential,
-                confirmed_at,
-                devices: vec![device],
-            },
-        )
-        .await
+        let session =
+            ProviderSession { sid, confirmed_at, devices: vec![device], ..ProviderSession::default() };
+        self.add_session(user, session).await
     }
 
     pub(super) async fn note_provider_session(
@@ -177,6 +220,8 @@ impl Operations {
             credential: Some(self.auth.vault().await?.seal(user, &login.credential, &*self.random)),
             confirmed_at: self.clock.now(),
             devices: vec![device],
+            user_info: UserInfoLevel::of(login.user_info).unwrap_or_default(),
+            doubts: 0,
         };
         self.add_session(user, session).await
     }
@@ -292,6 +337,8 @@ mod tests {
             let (issuer, sid, devices) =
                 (issuer.to_owned(), Some(device.to_string()), vec![DeviceId::from_u128(device)]);
             access.add(ProviderSession {
+                user_info: UserInfoLevel::Profile,
+                doubts: 0,
                 issuer,
                 subject,
                 sid,

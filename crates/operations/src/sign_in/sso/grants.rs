@@ -27,18 +27,49 @@ pub(super) struct Grants {
 }
 
 impl Operations {
-    /// Brings a user's role and rooms in line with these claims; `None` grants nothing.
+    /// Brings a user's role, rooms and profile in line with these claims.
     pub(super) async fn apply_claims(
         &self,
         user: UserId,
         provider: &Provider,
-        claims: Option<&Claims>,
+        claims: &Claims,
     ) -> Result<(), Error> {
-        let grants = claims.map(|claims| Grants {
+        self.apply_groups(user, provider, claims).await?;
+        self.follow_profile(user, provider, claims).await
+    }
+
+    /// The same without the profile.
+    pub(super) async fn apply_groups(
+        &self,
+        user: UserId,
+        provider: &Provider,
+        claims: &Claims,
+    ) -> Result<(), Error> {
+        let grants = Grants {
             administrator: claims.is_administrator(&provider.settings),
             rooms: claims.rooms(&provider.settings).into_iter().map(RoomId::from_u128).collect(),
-        });
-        self.grant(user, &provider.settings.issuer, grants).await
+        };
+        self.grant(user, &provider.settings.issuer, Some(grants)).await
+    }
+
+    /// Refuses a user whose groups make them an administrator as `conflict`: the next check would give a removed role back.
+    pub(crate) async fn refuse_granted_role(&self, user: UserId) -> Result<(), Error> {
+        let access = self.provider_access(user).await?;
+        for Provider { settings, .. } in &self.providers {
+            let is_granted = access.wanted.get(&settings.issuer).is_some_and(|grants| grants.administrator);
+            let profile = access.profiles.get(&settings.issuer);
+            let mut groups = settings.admin_groups.clone();
+            groups.retain(|group| profile.is_none_or(|profile| profile.admin_groups.contains(group)));
+            if is_granted && !groups.is_empty() {
+                let reason = format!(
+                    "the group {} at {} grants this role: remove the user from it there",
+                    groups.join(", "),
+                    settings.label
+                );
+                return Err(Error::new(ErrorCode::Conflict, reason));
+            }
+        }
+        Ok(())
     }
 
     /// Replaces what this issuer grants. A room that the user has left since it was granted stays left.
@@ -86,7 +117,8 @@ impl Operations {
                 tracing::warn!(%user, reason = %refusal.message, "a user does not get the role that their group grants");
                 Ok(())
             }
-            appointed => appointed,
+            Err(error) => Err(error),
+            Ok(()) => self.create_first_room(user).await,
         }
     }
 

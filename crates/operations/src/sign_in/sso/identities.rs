@@ -9,18 +9,20 @@ use identity::oidc::{Claims, Login, Provider};
 use protocol::{ErrorCode, Millis, UserId, limits};
 use serde::{Deserialize, Serialize};
 use store::{
-    accounts::{AccountKind, AccountState, NewUser, UserRecord},
+    accounts::UserRecord,
     backends::ExternalIdentity,
     documents::Record,
+    fold,
     kinds::{Kind, SLOTS},
 };
-use unicode_normalization::UnicodeNormalization;
 
+use super::access::ProviderProfile;
 use crate::{
-    accounts::colour_of,
+    accounts::joining::{Entrance, Invitation, Newcomer},
     audit::Action,
     context::Operations,
-    error::Error,
+    error::{Error, NextStep},
+    notices::Notice,
     principal::{Principal, SignedIn},
     server::settings::Registration,
     validate::Validator,
@@ -65,7 +67,7 @@ impl Operations {
     /// the account has no other provider.
     ///
     /// # Errors
-    /// `not_found`; `conflict` unless the caller can sign in otherwise.
+    /// `not_found`; `conflict` unless the caller can sign in otherwise; `forbidden` if single sign-on is required.
     pub async fn unlink_own(
         &self,
         caller: SignedIn,
@@ -73,16 +75,22 @@ impl Operations {
         password: Option<&str>,
     ) -> Result<(), Error> {
         self.confirm_unless_new(caller, password).await?;
-        let (issuer, identities) =
-            (&self.provider(provider)?.settings.issuer, self.identities(caller.user).await?);
-        let found = identities.iter().find(|identity| identity.issuer == *issuer);
+        let (settings, identities) =
+            (&self.provider(provider)?.settings, self.identities(caller.user).await?);
+        let found = identities.iter().find(|identity| identity.issuer == settings.issuer);
         let identity = found
             .ok_or_else(|| Error::new(ErrorCode::NotFound, "your account is not linked to this provider"))?;
-        let has_password =
-            self.policy.passwords && !self.own_record(caller.user).await?.password_hash.is_empty();
+        let account = self.own_record(caller.user).await?;
+        if self.settings().await?.requires_provider_of(account.kind) {
+            return Err(Error::new(ErrorCode::Forbidden, "this server requires single sign-on"));
+        }
+        let has_password = self.policy.passwords && !account.password_hash.is_empty();
         if identities.len() == 1 && !has_password {
             return Err(Error::new(ErrorCode::Conflict, "you could no longer sign in without this provider"));
         }
+        // First, so that no failure leaves the account unlinked without a notice.
+        let notice = Notice::Unlinked { user: account.name, provider: settings.label.clone() };
+        self.tell_administrators(caller.user, self.random.bits(), &notice).await?;
         Box::pin(self.remove_link(caller.into(), identity, (identities.len() == 1).then_some(caller))).await
     }
 
@@ -131,6 +139,7 @@ impl Operations {
         &self,
         provider: &Provider,
         claims: &Claims,
+        invitation: Option<&Invitation>,
         address: IpAddr,
     ) -> Result<UserRecord, Error> {
         let issuer = &provider.settings.issuer;
@@ -140,7 +149,7 @@ impl Operations {
         };
         let account = match known {
             Some(account) => account,
-            None => self.create_for(provider, claims, address).await?,
+            None => self.create_for(provider, claims, invitation, address).await?,
         };
         self.store_identity(&ExternalIdentity {
             user: account.user,
@@ -161,8 +170,25 @@ impl Operations {
         provider: &Provider,
         login: &Login,
     ) -> Result<(), Error> {
-        let (user, issuer, subject) =
-            (caller.user, provider.settings.issuer.clone(), login.claims.subject().to_owned());
+        let user = caller.user;
+        self.claim_identity(user, caller.address, provider, &login.claims).await?;
+        // A device that has come through another provider stays with that one.
+        if self.provider_access(user).await?.devices().all(|device| device != caller.device) {
+            self.note_provider_session(user, caller.device, provider, login).await?;
+        }
+        self.expire_strays(user, Millis::MAX).await?;
+        self.apply_claims(user, provider, &login.claims).await
+    }
+
+    /// From then on, this identity signs in to the user's account.
+    pub(super) async fn claim_identity(
+        &self,
+        user: UserId,
+        address: IpAddr,
+        provider: &Provider,
+        claims: &Claims,
+    ) -> Result<(), Error> {
+        let (issuer, subject) = (provider.settings.issuer.clone(), claims.subject().to_owned());
         let key = IdentityOwner::key_of(&issuer, &subject);
         let seen: Option<IdentityOwner> = self.records().get(key).await?;
         let holder = self.store.user(seen.as_ref().map_or(user, |owner| owner.user)).await?;
@@ -177,14 +203,10 @@ impl Operations {
         }
         self.protect(user).await?;
         self.store_identity(&ExternalIdentity { user, issuer: issuer.clone(), subject }).await?;
-        // A device that has come through another provider stays with that one.
-        if self.provider_access(user).await?.devices().all(|device| device != caller.device) {
-            self.note_provider_session(user, caller.device, provider, login).await?;
-        }
         self.settle_protection(user).await?;
-        self.audit(caller.action(Action::AccountLinked, user).with_detail(issuer)).await;
-        self.expire_strays(user, Millis::MAX).await?;
-        self.apply_claims(user, provider, Some(&login.claims)).await
+        self.audit(Principal::User(user, address).action(Action::AccountLinked, user).with_detail(issuer))
+            .await;
+        Ok(())
     }
 
     async fn remove_link(
@@ -207,6 +229,8 @@ impl Operations {
         .await?;
         if is_last {
             self.delete_access(user).await?;
+        } else {
+            self.change_access(user, |access| _ = access.profiles.remove(issuer)).await?;
         }
         self.records::<ExternalIdentity>().delete(identity.key()).await?;
         self.settle_protection(user).await?;
@@ -232,15 +256,16 @@ impl Operations {
         &self,
         provider: &Provider,
         claims: &Claims,
+        invitation: Option<&Invitation>,
         address: IpAddr,
     ) -> Result<UserRecord, Error> {
-        if provider.settings.admits_the_public() && self.settings().await?.registration != Registration::Open
-        {
+        if invitation.is_none() && self.needs_invitation(provider).await? {
             return Err(Error::new(
                 ErrorCode::Forbidden,
                 "this server accepts no new accounts from this provider",
             ));
         }
+        self.refuse_second_account(provider, claims).await?;
         let (key, base) = (
             IdentityOwner::key_of(&provider.settings.issuer, claims.subject()),
             user_name_of(claims.handles()),
@@ -248,7 +273,8 @@ impl Operations {
         for attempt in 1..=NAME_TRIES {
             let seen: Option<IdentityOwner> = self.records().get(key).await?;
             if let Some(owner) = &seen
-                && let Some(account) = self.create_claimed(owner, provider, claims, address).await?
+                && let Some(account) =
+                    self.create_claimed(owner, provider, claims, invitation, address).await?
             {
                 return Ok(account);
             }
@@ -266,48 +292,61 @@ impl Operations {
         Err(Error::new(ErrorCode::Unavailable, "can't find a free user name: try again"))
     }
 
+    async fn needs_invitation(&self, provider: &Provider) -> Result<bool, Error> {
+        Ok(provider.settings.admits_the_public() && self.settings().await?.registration != Registration::Open)
+    }
+
+    /// Refuses a new user whose verified address an account has confirmed, if they could link that account. They can't if it belongs to
+    /// another user of this provider, or only to providers that are no longer configured.
+    async fn refuse_second_account(&self, provider: &Provider, claims: &Claims) -> Result<(), Error> {
+        let Some(email) = claims.trusted_email(&provider.settings) else { return Ok(()) };
+        let Some(holder) = self.store.user_by_email(email).await? else { return Ok(()) };
+        let issuer = &provider.settings.issuer;
+        if self.owner_of(issuer, claims.subject()).await? == Some(holder.user) {
+            // A simultaneous sign-in has just created it.
+            return Ok(());
+        }
+        let linked = self.identities(holder.user).await?;
+        let can_sign_in =
+            linked.is_empty() || linked.iter().any(|one| self.provider_of(&one.issuer).is_some());
+        if !can_sign_in || linked.iter().any(|one| one.issuer == *issuer) {
+            tracing::warn!(holder = %holder.user, "a new user of a provider has the e-mail address of another account");
+            return Ok(());
+        }
+        Err(Error::NextStep(NextStep::LinkAccount))
+    }
+
     /// The account that `owner` names. `None` if it is erased, or can't be created because its name is taken.
     async fn create_claimed(
         &self,
         &IdentityOwner { user, ref name, .. }: &IdentityOwner,
         provider: &Provider,
         claims: &Claims,
+        invitation: Option<&Invitation>,
         address: IpAddr,
     ) -> Result<Option<UserRecord>, Error> {
-        let full_name: String =
-            claims.name().unwrap_or_default().chars().take(limits::DISPLAY_NAME_CHARS).collect();
-        let full_name = Validator::check(|rules| rules.display_name(&full_name)).ok();
-        let account = UserRecord {
-            user,
-            name: name.clone(),
-            display_name: full_name.clone().unwrap_or_else(|| name.clone()),
-            full_name,
-            email: None,
-            colour: colour_of(user),
-            password_hash: String::new(),
-            kind: AccountKind::Member,
-            state: AccountState::Active,
-            protected: true,
-            created_at: self.clock.now(),
-            avatar: None,
-        };
-        if self.store.user(user).await?.is_none()
-            && self.store.create_user(&account).await? == NewUser::Created
-        {
-            let email = claims.trusted_email(&provider.settings);
-            // If another account has confirmed the address, this one has none.
-            if let Some(email) =
-                email.and_then(|email| Validator::check(|rules| rules.email(email, None)).ok())
-            {
-                self.store.confirm_email(user, &email).await?;
+        if self.store.user(user).await?.is_none() {
+            let ProviderProfile { name: full_name, email, .. } = ProviderProfile::of(provider, claims);
+            let display_name = full_name.clone().unwrap_or_else(|| name.clone());
+            let is_needed = self.needs_invitation(provider).await?;
+            let newcomer = Newcomer {
+                account: UserRecord {
+                    display_name,
+                    full_name,
+                    protected: true,
+                    ..self.blank_record(user, name.clone())
+                },
+                entrance: invitation
+                    .map_or(Entrance::Free, |invitation| Entrance::Invited { invitation, is_needed }),
+                issuer: Some(&provider.settings.issuer),
+                verified_email: email,
+                joins_default_rooms: true,
+            };
+            match self.admit(Principal::User(user, address), newcomer).await {
+                Ok(_) => {}
+                Err(Error::Fields { refusal, .. }) if refusal.code == ErrorCode::Taken => {}
+                Err(error) => return Err(error),
             }
-            self.audit(
-                Principal::User(user, address)
-                    .action(Action::AccountCreated, user)
-                    .with_detail(&provider.settings.issuer),
-            )
-            .await;
-            self.join_first_rooms(user, None, true).await;
         }
         Ok(self.store.user(user).await?.filter(|account| !account.is_erased()))
     }
@@ -321,8 +360,9 @@ impl Operations {
 /// A valid user name from the first text that has enough allowed characters.
 fn user_name_of<'a>(texts: impl Iterator<Item = &'a str>) -> String {
     let simplified = |text: &str| -> String {
-        let letters = text.trim().nfkd().map(|c| if c == ' ' { '.' } else { c.to_ascii_lowercase() });
-        let allowed = letters.filter(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-'));
+        let letters =
+            fold(text.trim()).replace(' ', ".").replace('þ', "th").replace('ŋ', "n").replace('ə', "e");
+        let allowed = letters.chars().filter(|c| c.is_ascii_alphanumeric() || matches!(c, '_' | '.' | '-'));
         allowed.take(limits::USER_NAME_CHARS - NUMBER_CHARS).collect::<String>().trim_matches('.').to_owned()
     };
     texts
@@ -334,6 +374,15 @@ fn user_name_of<'a>(texts: impl Iterator<Item = &'a str>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_user_name_loses_no_latin_letter() {
+        for (name, expected) in
+            [("Søren.Groß", "soren.gross"), ("Łukasz", "lukasz"), ("Þóra Đặng", "thora.dang")]
+        {
+            assert_eq!(user_name_of([name].into_iter()), expected);
+        }
+    }
 
     #[test]
     fn any_claims_give_a_valid_user_name() {

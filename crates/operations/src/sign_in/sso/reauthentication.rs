@@ -1,0 +1,80 @@
+//! Keeps a device that was signed out from coming back with the provider's cookie alone.
+//!
+//! The server learns who is signing in only from the provider's response. If that rests on an authentication from before the sign-out, the
+//! server refuses it, and the next attempt asks the provider to authenticate the user again.
+
+use std::net::IpAddr;
+
+use identity::oidc::{Attempt, Claims, Provider};
+use protocol::{ErrorCode, Millis, UserId};
+use serde::{Deserialize, Serialize};
+
+use crate::{
+    context::Operations,
+    error::{Error, NextStep},
+    rate_limits::network_of,
+    sign_in::pending::Step,
+};
+
+/// For this long after a sign-out, a provider that names no time of authentication is asked to authenticate at each sign-in.
+const COOKIE_LIFETIME: Millis = 30 * 24 * 60 * 60_000;
+/// The times in a token are whole seconds.
+const ROUNDING: Millis = 1_000;
+
+/// A refusal, stored under the client's network. It lets clients go on that don't know [`NextStep::Reauthenticate`].
+#[derive(Clone, Serialize, Deserialize)]
+struct Refused {}
+
+impl Step for Refused {
+    const NAME: &'static str = "request to authenticate again";
+    const LIFETIME: Millis = 10 * 60_000;
+}
+
+impl Operations {
+    /// Call this before devices are signed out from elsewhere: they may be in other hands.
+    pub(crate) async fn require_reauthentication(&self, user: UserId) -> Result<(), Error> {
+        if self.is_linked(user).await? {
+            self.change_access(user, |access| access.signed_out_at = Some(self.clock.now())).await?;
+        }
+        Ok(())
+    }
+
+    /// Whether a sign-in from this network was refused by [`Self::check_authentication_time`] since the last call.
+    pub(super) async fn take_refusal(&self, address: IpAddr) -> Result<bool, Error> {
+        match self.pending_under::<Refused>(&network_of(address).to_be_bytes()).await {
+            Ok(pending) => Ok(self.finish_step(pending).await.is_ok()),
+            Err(Error::Refused(_)) => Ok(false),
+            Err(error) => Err(error),
+        }
+    }
+
+    pub(super) async fn check_authentication_time(
+        &self,
+        user: UserId,
+        provider: &Provider,
+        attempt: &Attempt,
+        claims: &Claims,
+        address: IpAddr,
+    ) -> Result<(), Error> {
+        let Some(signed_out_at) = self.provider_access(user).await?.signed_out_at else { return Ok(()) };
+        // Each duration comes from one clock, so the provider's may differ from ours.
+        let since_sign_out = self.clock.now().abs_diff(signed_out_at);
+        let is_fresh = match claims.authenticated_at() {
+            Some(at) => claims.issued_at().saturating_sub(at) <= since_sign_out + ROUNDING,
+            None => attempt.asks_again || since_sign_out > COOKIE_LIFETIME,
+        };
+        if is_fresh {
+            return Ok(());
+        }
+        if attempt.asks_again {
+            let label = &provider.settings.label;
+            return Err(Error::new(
+                ErrorCode::Forbidden,
+                format!("you were signed out: sign out at {label}, too, and then sign in again"),
+            ));
+        }
+        // It fails if another refusal from this network is stored, which does as well.
+        _ = self.store_step(&network_of(address).to_be_bytes(), Refused {}).await;
+        Err(Error::NextStep(NextStep::Reauthenticate))
+    }
+}
