@@ -1,6 +1,6 @@
 //! Creates accounts for the operator, and lets users change their own.
 //!
-//! * [`joining`]: what every new user passes; [`registration`], with [`invitations`] and [`server_invites`];
+//! * [`joining`]: what every new user passes; [`registration`], with [`invitations`], [`server_invites`] and [`invite_lists`];
 //! * `emails` and `password_reset`, with `mail_links`;
 //! * [`guests`]: what restricted users may see;
 //! * `states`: changes the kind or the state of an account; `suspension`: for users who may have left.
@@ -8,6 +8,7 @@
 mod emails;
 pub mod guests;
 pub mod invitations;
+pub mod invite_lists;
 pub mod joining;
 pub(crate) mod mail_links;
 mod password_reset;

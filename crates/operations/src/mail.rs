@@ -4,6 +4,7 @@
 //! server, which have no line breaks, and links to this server.
 
 mod address;
+pub(crate) mod recipients;
 
 use std::sync::{
     Arc,
@@ -80,6 +81,11 @@ impl Mailer {
             self.counters.dropped.add(1);
             tracing::warn!("a mail was dropped, because too many are waiting");
         }
+    }
+
+    /// How many more mails the queue accepts now.
+    pub(crate) fn free_places(&self) -> usize {
+        QUEUE.saturating_sub(self.counters.waiting.get() as usize)
     }
 
     /// Whether the mail server has said that it takes addresses that are not ASCII. The task that sends the mails sets it.

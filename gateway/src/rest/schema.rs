@@ -239,6 +239,17 @@ pub(crate) enum AccountState {
     Erased,
 }
 
+/// Only `invited` gets a mail. `already_invited`: the address has an unused invitation to the same rooms. `rate_limited`: try it later.
+#[derive(ToSchema)]
+#[schema(rename_all = "snake_case")]
+pub(crate) enum InviteOutcome {
+    Invited,
+    AlreadyInvited,
+    HasAccount,
+    Invalid,
+    RateLimited,
+}
+
 /// Which users may do something.
 #[derive(ToSchema)]
 #[schema(rename_all = "snake_case")]

@@ -29,14 +29,14 @@ const DAY: Millis = 24 * 60 * 60_000;
 pub const SHOWN_USES: usize = 20;
 
 /// What a link may allow.
-struct Limits {
+pub(super) struct Limits {
     days: u64,
     uses: u32,
     /// Valid links of everybody, beyond which no more are made. Members leave some to the administrators.
     links: usize,
 }
 
-const OF_ADMINISTRATORS: Limits = Limits { days: 365, uses: 10_000, links: MAX_INVITES };
+pub(super) const OF_ADMINISTRATORS: Limits = Limits { days: 365, uses: 10_000, links: MAX_INVITES };
 const OF_MEMBERS: Limits = Limits { days: 30, uses: 25, links: MAX_INVITES / 2 };
 
 /// What a new link allows.
@@ -182,7 +182,7 @@ impl Operations {
     }
 
     /// Refuses a caller who may not create this link. Returns whether they are an administrator.
-    async fn require_inviter(&self, by: Principal, wish: &InviteWish) -> Result<bool, Error> {
+    pub(super) async fn require_inviter(&self, by: Principal, wish: &InviteWish) -> Result<bool, Error> {
         if self.settings().await?.registration == Registration::Closed {
             let reason = "nobody can create an account with a link while auth.registration is \"closed\"";
             return Err(Error::new(ErrorCode::Conflict, reason));
@@ -197,7 +197,7 @@ impl Operations {
         Err(Error::new(ErrorCode::Forbidden, "only administrators of this server may create such a link"))
     }
 
-    async fn checked_wish(&self, wish: InviteWish, limits: &Limits) -> Result<InviteWish, Error> {
+    pub(super) async fn checked_wish(&self, wish: InviteWish, limits: &Limits) -> Result<InviteWish, Error> {
         if wish.email.is_some() && self.mailer.is_none() {
             return Err(mail::not_configured());
         }

@@ -5,7 +5,10 @@ use futures_util::future::try_join_all;
 use http::StatusCode;
 use operations::{
     SignedIn,
-    accounts::server_invites::{InviteDetails, InviteWish},
+    accounts::{
+        invite_lists::InviteOutcome,
+        server_invites::{InviteDetails, InviteWish},
+    },
 };
 use protocol::{InviteId, Millis, RoomId};
 use serde::{Deserialize, Serialize};
@@ -16,10 +19,11 @@ use utoipa_axum::routes;
 use super::views::{Referenced, RoomName};
 use crate::rest::{
     context::{Rest, Routes},
-    extract::{MaybeJson, Path, Query},
+    extract::{Json, MaybeJson, Path, Query},
     problem::Problem,
     routes::{Access, Permission},
-    views::{Items, PageQuery, Profile, page_size},
+    schema,
+    views::{All, Items, PageQuery, Profile, page_size},
 };
 
 /// The default validity, in seconds: 7 days.
@@ -28,6 +32,7 @@ const DEFAULT_S: u64 = 7 * 24 * 60 * 60;
 pub(super) fn routes() -> Routes {
     Routes::default()
         .add(routes!(create), Access::of(Permission::SignedIn))
+        .add(routes!(invite_list), Access::of(Permission::Administrator))
         .add(routes!(list), Access::of(Permission::Administrator))
         .add(routes!(revoke), Access::of(Permission::Administrator))
         .add(routes!(list_of_rooms), Access::of(Permission::Administrator))
@@ -48,6 +53,32 @@ struct ServerInviteOptions {
     email: Option<String>,
     /// Makes these accounts guests, which needs `rooms`. Only for administrators.
     guest: Option<bool>,
+}
+
+/// People to invite by mail.
+#[derive(Deserialize, ToSchema)]
+struct InviteList {
+    /// At most 500 e-mail addresses, as they come from a spreadsheet or a mail program. Names and further columns are ignored.
+    recipients: String,
+    /// How long the links are valid, in seconds: at most 365 days. Default: 7 days.
+    expires_in_s: Option<u64>,
+    /// The ids of at most 20 rooms that the new accounts join.
+    #[schema(value_type = Option<Vec<String>>)]
+    rooms: Option<Vec<RoomId>>,
+    /// Makes these accounts guests, which needs `rooms`.
+    guest: Option<bool>,
+    /// Only reports what would happen.
+    dry_run: Option<bool>,
+}
+
+/// An entry of such a list.
+#[derive(Serialize, ToSchema)]
+struct InvitedRecipient {
+    /// The address, or a line that has none.
+    recipient: String,
+    /// What has become of it.
+    #[schema(value_type = schema::InviteOutcome)]
+    outcome: InviteOutcome,
 }
 
 /// An invitation link with its users, and without its secret.
@@ -141,6 +172,30 @@ async fn create(
     let (record, url) = rest.create_server_invite(caller.into(), wish).await?;
     let invite = with_details(&rest, vec![record]).await?.pop().expect("each link has a view");
     Ok((StatusCode::CREATED, Answer(CreatedServerInvite { invite, url })))
+}
+
+/// Mail a link for one account to each address in a list. After an error, repeat the request: nobody is invited twice.
+#[utoipa::path(post, path = "/v1/admin/invite-lists", tag = "administration", operation_id = "invite_list",
+    request_body = InviteList, responses((status = 200, body = All<InvitedRecipient>)))]
+async fn invite_list(
+    State(rest): State<Rest>,
+    caller: SignedIn,
+    Json(request): Json<InviteList>,
+) -> Result<Answer<All<InvitedRecipient>>, Problem> {
+    let wish = InviteWish {
+        lifetime: request.expires_in_s.unwrap_or(DEFAULT_S).saturating_mul(1_000),
+        rooms: request.rooms.unwrap_or_default(),
+        guest: request.guest.unwrap_or(false),
+        ..InviteWish::default()
+    };
+    let entries =
+        rest.invite_list(caller.into(), &request.recipients, wish, request.dry_run.unwrap_or(false)).await?;
+    Ok(Answer(All {
+        items: entries
+            .into_iter()
+            .map(|(recipient, outcome)| InvitedRecipient { recipient, outcome })
+            .collect(),
+    }))
 }
 
 /// List the links to the server, the newest first. One that is used up stays in the list until it expires.

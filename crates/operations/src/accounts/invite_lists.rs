@@ -1,0 +1,145 @@
+//! Mails an invitation to each address in a pasted list. A repeat invites only those who were left out.
+
+use std::collections::HashSet;
+
+use futures_util::{StreamExt, TryStreamExt, stream};
+use protocol::ErrorCode;
+use serde::Serialize;
+use store::{
+    accounts::SERVER_INVITES,
+    members::{InviteRecord, MAX_INVITES},
+};
+
+use super::server_invites::{InviteDetails, InviteWish, OF_ADMINISTRATORS};
+use crate::{
+    context::Operations,
+    error::Error,
+    mail::{self, recipients::recipients},
+    principal::Principal,
+    validate::Validator,
+};
+
+/// Most entries of one list.
+const MAX_RECIPIENTS: usize = 500;
+/// Recipients that are handled at the same time.
+const CONCURRENT: usize = 16;
+
+/// What has become of an entry of the list.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+pub enum InviteOutcome {
+    /// The mail is queued, or would be.
+    Invited,
+    /// The address has an unused invitation to the same rooms.
+    AlreadyInvited,
+    /// An account has confirmed the address.
+    HasAccount,
+    /// It is not an address that the mail server accepts.
+    Invalid,
+    /// Too many mails were sent lately, to this address or by this administrator.
+    RateLimited,
+}
+
+impl Operations {
+    /// Invites everybody in `list` as `wish` says, and returns the outcome for each entry. A `dry_run` changes nothing.
+    ///
+    /// # Errors
+    /// As [`Self::create_server_invite`]. After `too_many` and `overloaded`, nobody was invited.
+    pub async fn invite_list(
+        &self,
+        by: Principal,
+        list: &str,
+        wish: InviteWish,
+        dry_run: bool,
+    ) -> Result<Vec<(String, InviteOutcome)>, Error> {
+        self.require_administrator(by).await?;
+        self.require_inviter(by, &wish).await?;
+        let (mailer, entries) = (self.mailer.as_ref().ok_or_else(mail::not_configured)?, recipients(list));
+        Validator::check(|rules| rules.require(!entries.is_empty(), "recipients", "has no e-mail address"))?;
+        Error::limit(
+            entries.len(),
+            MAX_RECIPIENTS,
+            format!("a list has at most {MAX_RECIPIENTS} recipients"),
+        )?;
+        let wish = &self.checked_wish(InviteWish { max_uses: Some(1), ..wish }, &OF_ADMINISTRATORS).await?;
+        let links = self.store.invites(SERVER_INVITES, self.clock.now()).await?;
+        let invited = &self.invited_addresses(&links, wish).await?;
+        let checks = stream::iter(entries).map(|entry| self.check_recipient(entry, invited));
+        let checked: Vec<_> = checks.buffered(CONCURRENT).try_collect().await?;
+        let new = checked.iter().filter(|(_, outcome)| *outcome == InviteOutcome::Invited).count();
+        Error::limit(
+            links.len() + new,
+            MAX_INVITES,
+            format!("a server has at most {MAX_INVITES} invitation links: revoke some"),
+        )?;
+        if dry_run {
+            return Ok(checked);
+        }
+        if new > mailer.free_places() {
+            return Err(Error::new(ErrorCode::Overloaded, "too many mails are waiting to be sent"));
+        }
+        stream::iter(checked)
+            .map(|entry| self.invite_recipient(by, wish, entry))
+            .buffered(CONCURRENT)
+            .try_collect()
+            .await
+    }
+
+    /// The addresses, in lower case, that have a working invitation like this one.
+    async fn invited_addresses(
+        &self,
+        links: &[InviteRecord],
+        wish: &InviteWish,
+    ) -> Result<HashSet<String>, Error> {
+        let mut working = HashSet::new();
+        for creator in links.iter().map(|link| link.created_by).collect::<HashSet<_>>() {
+            if self.may_invite(SERVER_INVITES, creator).await? {
+                working
+                    .extend(links.iter().filter(|link| link.created_by == creator).map(|link| link.invite));
+            }
+        }
+        let is_alike = |details: &InviteDetails| {
+            working.contains(&details.invite) && details.rooms == wish.rooms && details.guest == wish.guest
+        };
+        let all = self.records::<InviteDetails>().list_all(0).await?;
+        Ok(all
+            .into_iter()
+            .filter(is_alike)
+            .filter_map(|details| Some(details.email?.to_lowercase()))
+            .collect())
+    }
+
+    async fn check_recipient(
+        &self,
+        entry: String,
+        invited: &HashSet<String>,
+    ) -> Result<(String, InviteOutcome), Error> {
+        Ok(match Validator::check(|rules| rules.email(&entry, self.mailer.as_ref())) {
+            Err(_) => (entry, InviteOutcome::Invalid),
+            Ok(email) if self.store.user_by_email(&email).await?.is_some() => {
+                (email, InviteOutcome::HasAccount)
+            }
+            Ok(email) if invited.contains(&email.to_lowercase()) => (email, InviteOutcome::AlreadyInvited),
+            Ok(email) => (email, InviteOutcome::Invited),
+        })
+    }
+
+    async fn invite_recipient(
+        &self,
+        by: Principal,
+        wish: &InviteWish,
+        (email, outcome): (String, InviteOutcome),
+    ) -> Result<(String, InviteOutcome), Error> {
+        if outcome != InviteOutcome::Invited {
+            return Ok((email, outcome));
+        }
+        match self.store_and_mail_invite(by, InviteWish { email: Some(email.clone()), ..wish.clone() }).await
+        {
+            Ok(_) => Ok((email, outcome)),
+            Err(Error::Refused(refusal)) if refusal.code == ErrorCode::RateLimited => {
+                Ok((email, InviteOutcome::RateLimited))
+            }
+            Err(error) => Err(error),
+        }
+    }
+}
