@@ -59,6 +59,10 @@ export interface CheckedInvite {
   expires_at: Millis;
   /** The display name of its creator. */
   invited_by?: string;
+  /** The e-mail address that it was sent to, which the account gets. */
+  email?: string;
+  /** The account will be a guest. */
+  guest?: boolean;
 }
 
 /** Who may create an account: everybody, people with an invitation link, or nobody. */
@@ -78,6 +82,10 @@ export interface SignInOptions {
   /** The only origin whose pages can use passkeys. */
   passkey_origin?: string;
   providers: Provider[];
+  /** Everybody but guests has to sign in through a provider. */
+  require_sso?: boolean;
+  /** The URL to which providers send the browser back, so a sign-in has to begin there. */
+  return_url?: string;
 }
 
 /** What the server offers to people without a session. */

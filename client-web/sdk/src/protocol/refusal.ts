@@ -14,6 +14,13 @@ export class Refusal extends Error {
   override name = "Refusal";
   /** The problem's `second_factor`: the password was right, but is not enough. Continue with `@rookery/sdk/signin`. */
   declare secondFactor?: SecondFactorNeeded;
+  /**
+   * How a refused sign-in can continue. `reauthenticate`: go to the provider again with that method. `link_account`: an account has the
+   * user's e-mail address, so sign in to it and link the provider. `use_provider`: go to a provider with `reauthenticate` and `linkToken`.
+   */
+  declare nextStep?: "reauthenticate" | "link_account" | "use_provider";
+  /** With `use_provider`: links the account within 10 minutes. */
+  declare linkToken?: string;
   constructor(
     readonly code: ErrorCode,
     message: string,
@@ -43,5 +50,6 @@ export async function readAnswer<T>(response: Response): Promise<T> {
     (problem["fields"] as { field: string; message: string }[] | undefined) ?? [],
   );
   if (problem["second_factor"]) refusal.secondFactor = problem["second_factor"] as SecondFactorNeeded;
+  if (problem["next_step"]) Object.assign(refusal, { nextStep: problem["next_step"], linkToken: problem["link_token"] });
   throw refusal;
 }

@@ -18,6 +18,8 @@ export interface Profile extends WithOwnData<"user"> {
   avatar?: string;
   /** The account is disabled: the user can't sign in, and reads nothing. */
   disabled?: boolean;
+  /** The account is suspended: the user reads nothing until their identity provider signs them in again. */
+  suspended?: boolean;
   /** The account is a program. Missing for human users. */
   bot?: true;
   /** The bot's owner. Only `rest.user` returns this field. */
@@ -53,6 +55,8 @@ export interface Permissions {
   create_bots: boolean;
   /** The account has to set up a second factor. Otherwise the session expires at its next refresh. */
   needs_second_factor?: boolean;
+  /** For administrators: none of them has saved the server's settings yet. */
+  needs_setup?: boolean;
 }
 /** The name and look that the administrators have given the server. */
 export interface ServerInfo {

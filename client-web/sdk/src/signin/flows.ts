@@ -39,7 +39,12 @@ export class SignInFlows {
     return this.ask<Authorization>("POST", `/v1/sso/${encodeURIComponent(provider)}/authorizations`);
   }
 
-  /** The first sign-in creates the account. Refused with `forbidden` if the user has cancelled or is not admitted. */
+  /** As `authorize`, but asks the provider not to accept the session that the browser has there. Use it after a sign-out. */
+  reauthenticate(provider: string): Promise<Authorization> {
+    return this.ask<Authorization>("POST", `/v1/sso/${encodeURIComponent(provider)}/authorizations`, { reauthenticate: true });
+  }
+
+  /** The first sign-in creates the account. Refused with `forbidden` if the user has cancelled or is not admitted, or with a `nextStep`. */
   withProvider(response: ProviderResponse): Promise<LiveSession> {
     return this.auth.signInWith((device) => this.ask<Session>("POST", "/v1/sessions/sso", { ...response, ...device }));
   }

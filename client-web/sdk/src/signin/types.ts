@@ -1,5 +1,5 @@
 /** The JSON objects of single sign-on, second factors and device codes. */
-import type { Millis } from "../protocol/wire.js";
+import type { Id, Millis } from "../protocol/wire.js";
 
 /** The start of a round trip to a provider, valid for 10 minutes. Send the browser to `url`, and keep `secret` until it returns. */
 export interface Authorization {
@@ -14,6 +14,10 @@ export interface ProviderResponse {
   secret: string;
   /** The query string, without the question mark. */
   response: string;
+  /** The invitation link that the user has opened. If it is valid, they join its rooms. */
+  invite?: { room: Id; secret: string } | undefined;
+  /** The `linkToken` of a refused sign-in, whose account is then linked. */
+  link_token?: string | undefined;
 }
 
 /** One finding of an administrator's test of a provider. */
@@ -75,6 +79,8 @@ export interface Identity {
   provider?: string;
   label: string;
   issuer: string;
+  /** The user's e-mail address or name at the provider. */
+  account?: string;
 }
 
 /** The ways in which an account can sign in. */
