@@ -1,6 +1,5 @@
 <script lang="ts">
   import { paintAccent } from "./lib/settings/accent.js";
-  import { account, UNFINISHED_SETUP } from "./lib/storage/account.js";
   import { chat } from "./lib/chat.svelte.js";
   import { withDot } from "./lib/notifications/favicon.js";
   import { language, t } from "./lib/settings/language.svelte.js";
@@ -12,6 +11,7 @@
   import Entrance from "./parts/Entrance.svelte";
   import Logo from "./parts/Logo.svelte";
   import SignIn from "./SignIn.svelte";
+  import { linking } from "./signin/linking.svelte.js";
 
   /** `isPopup`: this window has passed a provider's response to another one, and the browser may refuse to close it. */
   let { isPopup }: { isPopup: boolean } = $props();
@@ -46,16 +46,16 @@
   });
 
   const route = $derived(router.current);
-  // Until the setup is finished, anybody can register.
-  const isUnnamedServer = $derived(chat.permissions.administration === "full" && !chat.server.name);
+  // Until the setup is finished, anybody can register. Before the start, the permissions are those of the last visit.
   $effect(() => {
-    if (isUnnamedServer && account.get(UNFINISHED_SETUP)) router.replace("#/setup");
+    if (chat.started && chat.permissions.needs_setup && route.page === "rooms") router.replace("#/setup");
   });
   const loadSetup = async () => (await loadShell()).loadSetup();
 
   let isSetupHeld = $state(false);
   const needsFactor = $derived(chat.phase === "ready" && (chat.permissions.needs_second_factor || isSetupHeld));
-  const isAboutSignIn = $derived(route.page === "sso" || route.page === "sign-in" ? chat.phase !== "starting" : needsFactor || (route.page === "device" && chat.phase === "ready"));
+  const isLinking = $derived(chat.phase === "ready" ? !!linking.provider : !!linking.token);
+  const isAboutSignIn = $derived(route.page === "sso" || route.page === "sign-in" ? chat.phase !== "starting" : needsFactor || isLinking || (route.page === "device" && chat.phase === "ready"));
 </script>
 
 {#snippet starting(error?: string)}
@@ -73,9 +73,11 @@
   {#key route}<MailLink {route} />{/key}
 {:else if isAboutSignIn}
   {#await loadSignIn()}{@render starting()}
-  {:then { DeviceApproval, ProviderReturn, RequiredSetup, SignInLink }}
+  {:then { DeviceApproval, LinkProvider, ProviderReturn, RequiredProvider, RequiredSetup, SignInLink }}
     {#if route.page === "sso"}{#key route}<ProviderReturn {route} />{/key}
     {:else if route.page === "sign-in"}{#key route}<SignInLink token={route.token} />{/key}
+    {:else if chat.phase !== "ready"}<RequiredProvider />
+    {:else if linking.provider}<LinkProvider provider={linking.provider} />
     {:else if needsFactor}<RequiredSetup onhold={(isHeld) => (isSetupHeld = isHeld)} />
     {:else if route.page === "device"}{#key route}<DeviceApproval given={route.code} />{/key}{/if}
   {:catch}{@render starting(t.reasons["unreachable"])}{/await}

@@ -8,8 +8,8 @@
   import Failure from "./parts/Failure.svelte";
   import PasswordField from "./parts/PasswordField.svelte";
 
-  /** `link`: what the page was opened with. `ondead`: the server no longer accepts that link. */
-  let { link, ondead }: { link: Pick<Registration, "invite" | "setup_token">; ondead: () => void } = $props();
+  /** `link`: what the page was opened with. `hasEmail`: it gives the account an e-mail address. `ondead`: the server no longer accepts that link. */
+  let { link, hasEmail = false, ondead }: { link: Pick<Registration, "invite" | "setup_token">; hasEmail?: boolean; ondead: () => void } = $props();
 
   const drawNumber = () => 100 + Math.floor(Math.random() * 900);
   const number = drawNumber();
@@ -61,11 +61,13 @@
     </small>
   </div>
   <PasswordField bind:value={password} isNew error={about("password")} />
-  <div class="field">
-    <label for="email">{t.email} <span class="soft">{t.optional}</span></label>
-    <input class="input" id="email" type="email" bind:value={email} autocomplete="email" />
-    {#if about("email")}<small class="error">{about("email")}</small>{/if}
-  </div>
+  {#if !hasEmail}
+    <div class="field">
+      <label for="email">{t.email} <span class="soft">{t.optional}</span></label>
+      <input class="input" id="email" type="email" bind:value={email} autocomplete="email" />
+      {#if about("email")}<small class="error">{about("email")}</small>{/if}
+    </div>
+  {/if}
   <Failure error={!isAboutField && attempt.failure} />
   <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : t.createAccount}</button>
 </form>

@@ -14,6 +14,7 @@
   import StorageNote from "./parts/StorageNote.svelte";
   import RegistrationForm from "./RegistrationForm.svelte";
   import SignInButtons from "./SignInButtons.svelte";
+  import { enterOrLink, linking } from "./signin/linking.svelte.js";
 
   let chosen = $state<"in" | "new">();
   let name = $state("");
@@ -35,9 +36,11 @@
   /** What the server has said about the last link. */
   let checked = $state.raw<Partial<CheckedInvite> | "checking" | "dead">({});
   const invite = $derived(checked === "dead" ? undefined : link);
-  const mayRegister = $derived(policy === "open" || (policy === "invited" && !!invite));
+  const details = $derived(typeof checked === "object" ? checked : {});
+  const needsProvider = $derived(hasProviders && !!options?.sign_in?.require_sso && !details.guest);
+  const mayRegister = $derived(!needsProvider && (policy === "open" || (policy === "invited" && !!invite)));
   // Whoever has signed in in this browser before wants to do it again; a stranger has no account yet.
-  const mode = $derived(mayRegister ? (chosen ?? ((chat.isKnown && !isServerLink) || route.page === "device" ? "in" : "new")) : "in");
+  const mode = $derived(mayRegister ? (chosen ?? ((chat.isKnown && !isServerLink) || linking.provider || route.page === "device" ? "in" : "new")) : "in");
 
   // Without an answer, the form is shown: the server decides anyway.
   chat.accountOptions().then((told) => (options = told), () => (options = { registration: "open", mail: false }));
@@ -62,17 +65,18 @@
   });
   const lead = $derived.by(() => {
     if (route.page === "device") return t.signInForDevice;
+    if (linking.provider) return t.signInToLink(isolated(linking.provider.label));
     // A closed server accepts no link for new accounts, but a link to a room still works after signing in.
-    if (link && !isServerLink && policy === "closed") return t.invitedToRoom;
+    if (link && !isServerLink && (policy === "closed" || needsProvider)) return t.invitedToRoom;
+    if (invite && needsProvider) return t.invitedToSignIn;
     if (!invite || !mayRegister) return mode === "in" ? t.continueWhere : t.onlyNameAndPassword;
     if (!isServerLink) return t.invitedToRoomNew;
-    const inviter = typeof checked === "object" && checked.invited_by;
-    return inviter ? t.invitedToServerBy(isolated(inviter)) : t.invitedToServer;
+    return details.invited_by ? t.invitedToServerBy(isolated(details.invited_by)) : t.invitedToServer;
   });
 
   const submit = attempt.submit(async () => {
     try {
-      await chat.enter(() => chat.rookery.signIn(name.trim(), password));
+      await enterOrLink(() => chat.rookery.signIn(name.trim(), password));
     } catch (error) {
       const needed = (error as Refusal).secondFactor;
       if (!needed) throw error;
@@ -95,6 +99,7 @@
   {#if checked === "dead" && policy !== "closed"}<p class="note danger" role="alert">{policy === "open" ? t.deadLinkButOpen : t.deadLink}</p>{/if}
   {#if chat.areKeysKept}<p class="note" role="status">{t.signedOutWithKeys}</p>
   {:else if chat.wasSignedOut}<p class="note" role="status">{t.signedOut}</p>{/if}
+  {#if details.email || details.guest}<p class="note invited">{details.email ? t.invitationFor(isolated(details.email)) : ""} {details.guest ? t.invitedAsGuest : ""}</p>{/if}
   <StorageNote />
   {#if options?.sign_in}<SignInButtons options={options.sign_in} />{/if}
   {#if mayRegister}
@@ -103,10 +108,11 @@
       <button type="button" aria-pressed={mode === "in"} onclick={() => change("in")}>{t.signIn}</button>
     </div>
   {/if}
-  {#if mode === "new"}<RegistrationForm link={invite ? { invite } : {}} ondead={() => (checked = "dead")} />
+  {#if mode === "new"}<RegistrationForm link={invite ? { invite } : {}} hasEmail={!!details.email} ondead={() => (checked = "dead")} />
   {:else if isForgotten}<ForgotPassword typed={name} hasMail={!!options?.mail} onclose={() => (isForgotten = false)} />
   {:else if hasPasswords}
     <form class="form" onsubmit={submit}>
+      {#if needsProvider}<p class="soft tiny">{t.passwordsOnlyFor}</p>{/if}
       <div class="field">
         <label for="name">{options?.mail ? t.nameOrEmail : t.userName}</label>
         <input class="input" id="name" bind:value={name} required maxlength="254" autocomplete="username" autocapitalize="none" spellcheck="false" />
@@ -114,7 +120,7 @@
       </div>
       <PasswordField bind:value={password} error={about("password")} />
       <Failure error={!fields.length && attempt.failure} {why} />
-      <button class="button primary" disabled={attempt.busy}>{attempt.busy ? t.moment : t.signIn}</button>
+      <button class="button" class:primary={!needsProvider} disabled={attempt.busy}>{attempt.busy ? t.moment : t.signIn}</button>
       <button class="link" type="button" onclick={() => (isForgotten = true)}>{t.forgotPassword}</button>
     </form>
   {/if}
@@ -128,5 +134,6 @@
   .modes button { min-height: 34px; border: 0; border-radius: 9px; background: none; color: var(--soft); font-size: var(--text-m); font-weight: 550; }
   .modes button[aria-pressed="true"] { background: var(--raised); color: var(--ink); box-shadow: 0 1px 3px rgb(0 0 0 / 14%); }
   .link { font-size: var(--text-m); }
+  .invited { overflow-wrap: anywhere; }
   .hint { text-align: center; }
 </style>

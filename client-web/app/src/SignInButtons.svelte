@@ -14,9 +14,9 @@
   let why = $state.raw<(error: unknown) => string>(() => t.reasons["unreachable"]!);
 
   const withProvider = (name: string) => attempt.run(async () => {
-    const { goToProvider, providerReason } = await loadSignIn();
+    const { signInWithProvider, providerReason } = await loadSignIn();
     why = providerReason;
-    await goToProvider(name);
+    await signInWithProvider(name, options.return_url);
   });
 
   const withPasskey = () => attempt.run(async () => {
@@ -29,7 +29,7 @@
 <!-- Recursive, because the code of an each block would add 1.5 kB to the first page. -->
 {#snippet buttons([first, ...others]: Provider[])}
   {#if first}
-    <button class="button" class:primary={!options.passwords} type="button" disabled={attempt.busy} onclick={() => withProvider(first.name)}>{t.signInWith(isolated(first.label))}</button>
+    <button class="button" class:primary={!options.passwords || options.require_sso} type="button" disabled={attempt.busy} onclick={() => withProvider(first.name)}>{t.signInWith(isolated(first.label))}</button>
     {@render buttons(others)}
   {/if}
 {/snippet}

@@ -19,6 +19,7 @@ beforeAll(async () => {
   server = await (await new Server({ ...WITHOUT_LIMITS, ROOKERY__AUTH__REGISTRATION: "open" }, await freePort()).start()).serveDistAtPublicUrl();
   [ada, bob] = [client(), client()];
   await ada.register({ name: "ada", display_name: "Ada", password: PASSWORD, setup_token: await server.setupToken() });
+  await ada.auth.request("PATCH", "/v1/admin/settings", {});
   await bob.register({ name: "bob", display_name: "Bob", password: PASSWORD });
   // Passkeys need a host name.
   person = await Person.arrive("ada", server.page.replace("127.0.0.1", "localhost"), { fullBrowser: true });
@@ -135,9 +136,11 @@ test("an administrator who requires a second factor sets up an app at once, and 
   await press(page, "Use a recovery code");
   await enter("Recovery code for signing in", "01234-56789-ABCDE-FGHJK-MNPQR");
   await sees("so it was not sent");
+  for (const code of recoveryCodes.slice(4)) await new SignInFlows(ada).withCode("ada", PASSWORD, code);
   await enter("Recovery code for signing in", recoveryCodes[0]!);
+  await sees("You have only 3 recovery codes left.");
   await person.openSettings("Account");
-  await sees("9 left");
+  await sees("You have only 3 recovery codes left. Create new ones, so that");
   await press(page, "Create new codes");
   await press(dialog(person, "Create new recovery codes?"), "Create new codes");
   await press(page, "I have saved them");
@@ -169,7 +172,12 @@ test.skipIf(isFirefox)("a passkey alone signs in, and confirms the reset of anot
     options: { protocol: "ctap2", transport: "internal", hasResidentKey: true, hasUserVerification: true, isUserVerified: true },
   });
   await signOut();
+  await enterPassword("ada");
+  await sees("Your password was right");
   server.admin(["reset-second-factor", "ada"]);
+  await enter("Code from your authenticator app", "123456");
+  await sees("Your second factor was just reset");
+  await press(page, "Back to signing in");
   await enterPassword("ada");
   await press(page, /^Passkey/);
   await page.getByLabel("Name of the passkey").fill("Laptop");

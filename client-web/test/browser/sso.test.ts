@@ -5,7 +5,7 @@ import { afterAll, afterEach, beforeAll, expect, test } from "vitest";
 import { Provider } from "../provider.js";
 import { freePort, Server, WITHOUT_LIMITS } from "../server.js";
 import { PASSWORD } from "../users.js";
-import { createRoomToEncrypt, dialog, openRoom, press, saveCode, switchOn } from "./encrypting.js";
+import { createRoomToEncrypt, dialog, press, saveCode, switchOn } from "./encrypting.js";
 import { Person } from "./person.js";
 
 const settings: Record<string, string> = { ...WITHOUT_LIMITS, ROOKERY__AUTH__REGISTRATION: "open" };
@@ -28,6 +28,7 @@ beforeAll(async () => {
   await provider.client(server.page, "acme");
   ada = new Rookery({ server: server.url, client: "sdk" });
   await ada.register({ name: "ada", display_name: "Ada", password: PASSWORD, setup_token: await server.setupToken() });
+  await ada.auth.request("PATCH", "/v1/admin/settings", {});
   room = (await ada.rest.createRoom({ name: "plans", visibility: "private" })).id;
   person = await Person.arrive("grace", server.page);
   page = person.page;
@@ -69,7 +70,6 @@ test("a cancelled, a foreign and a replayed response are explained, and a first 
 
   await press(page, SIGN_IN);
   const [callback] = await Promise.all([page.waitForRequest(/\/v1\/sso\/acme\/callback/), signInAt(page, "grace")]);
-  await press(page, /^Join/);
   await page.getByRole("heading", { name: "plans", level: 1 }).waitFor();
 
   const { url } = await ada.auth.askAnonymously<{ url: string }>("POST", "/v1/sso/acme/authorizations");
@@ -81,12 +81,13 @@ test("a cancelled, a foreign and a replayed response are explained, and a first 
   }
   await person.openSettings("Account");
   await sees("signs in only through a linked provider");
+  await sees(/Linked to .?grace@example.org/);
   expect(await page.getByText("Change password").count()).toBe(0);
   await press(page, "Close");
 });
 
-test("the keys of an encrypted room outlast a back-channel logout", async () => {
-  const vault = await createRoomToEncrypt(person, "vault");
+test("the open room and its keys outlast a back-channel logout", async () => {
+  await createRoomToEncrypt(person, "vault");
   await switchOn(person);
   await saveCode(person);
   await person.say("before the logout");
@@ -95,7 +96,6 @@ test("the keys of an encrypted room outlast a back-channel logout", async () => 
   const body = new URLSearchParams({ logout_token: await provider.logoutToken("grace") });
   expect((await fetch(`${server.url}/v1/sso/acme/logout`, { method: "POST", body })).ok).toBe(true);
   await sees("this device is still unlocked");
-  await openRoom(person, vault);
   // The provider still has its session, and asks nothing.
   await press(page, SIGN_IN);
   await person.hears("before the logout");

@@ -2,6 +2,7 @@
   import type { Id, ListedRoom } from "@rookery/sdk";
   import { onDestroy } from "svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { isActive } from "../lib/people/profiles.js";
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { readReason } from "../lib/files/filereasons.js";
   import { fold } from "../lib/search/fold.js";
@@ -20,7 +21,7 @@
   let text = $state("");
   const MOST = 50;
   const order = new FixedOrder<ListedRoom>(({ id }) => id);
-  const found = $derived(order.of(chat.rooms).filter((room) => room.role && !isReadOnly(room) && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
+  const found = $derived(order.of(chat.rooms).filter((room) => room.role && !isReadOnly(room) && isActive(chat.peerOf(room)) && fold(chat.title(room)).includes(fold(text.trim()))).slice(0, MOST));
   const highlighted = new Highlighted(() => found, ({ id }) => id);
 
   /** Closing the dialog cancels the download of files. */

@@ -46,7 +46,7 @@
     <li class="line">
       <Avatar size="small" name={one.display_name} colour={one.colour} avatar={one.avatar} />
       <span class="cut" dir="auto">{one.display_name}{one.id === chat.me?.id ? t.isYou : ""}</span><span class="soft tiny">@{one.name}</span>
-      <AccountBadge profile={one} />
+      <AccountBadge profile={one} withState />
       {#if one.bot}
         {#if withoutOwner.includes(one.id)}<WithoutOwner />{/if}
         <button class="button small danger" type="button" aria-label={t.removeBot(one.display_name)} onclick={() => (removing = one)}>{t.remove}</button>

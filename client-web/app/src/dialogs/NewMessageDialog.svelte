@@ -2,6 +2,7 @@
   import type { Profile } from "@rookery/sdk";
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { isActive } from "../lib/people/profiles.js";
   import { isNotices, MOST_OTHERS } from "../lib/rooms/conversations.js";
   import { t } from "../lib/settings/language.svelte.js";
   import Dialog from "../parts/Dialog.svelte";
@@ -16,7 +17,7 @@
   let search: PeopleSearch;
   /** The user, for notes, and those with whom they have talked last. */
   const MOST_RECENT = 5;
-  const recent = chat.rooms.filter((room) => room.peer && !isNotices(room)).sort((a, b) => (b.last?.at ?? 0) - (a.last?.at ?? 0)).slice(0, MOST_RECENT);
+  const recent = chat.rooms.filter((room) => room.peer && !isNotices(room) && isActive(chat.peerOf(room))).sort((a, b) => (b.last?.at ?? 0) - (a.last?.at ?? 0)).slice(0, MOST_RECENT);
   const first = [...recent.map(({ peer }) => peer!), ...(chat.me ? [chat.me] : [])];
 
   function add(profile: Profile) {

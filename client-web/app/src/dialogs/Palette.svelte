@@ -1,7 +1,8 @@
 <script lang="ts">
   import type { ListedRoom, Profile, RestRoom } from "@rookery/sdk";
-  import { badgeOf } from "../lib/messages/author.js";
+  import { listBadgeOf } from "../lib/messages/author.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { isActive } from "../lib/people/profiles.js";
   import { iconOf } from "../lib/rooms/conversations.js";
   import { fold } from "../lib/search/fold.js";
   import { Highlighted, inSight } from "../lib/input/highlighted.svelte.js";
@@ -109,7 +110,7 @@
     const name = wanted.replace(/^@/, "").toLowerCase();
     const [users, found] = await Promise.allSettled([rest.findUsers(name, MOST), rest.publicRooms(wanted, null, MOST * 2)]);
     if (wanted !== text.trim()) return;
-    people = users.status === "fulfilled" ? users.value.items.filter((one) => one.id !== chat.me?.id) : [];
+    people = users.status === "fulfilled" ? users.value.items.filter((one) => one.id !== chat.me?.id && isActive(one)) : [];
     rooms = found.status === "fulfilled" ? found.value.items : [];
     searched = wanted;
     chat.rookery.people.learn(people);
@@ -154,11 +155,11 @@
         {#each group.choices as choice (choice.key)}
           {@const at = choices.indexOf(choice)}
           <!-- svelte-ignore a11y_click_events_have_key_events, a11y_interactive_supports_focus -->
-          <div class="item" role="option" id="{id}-{at}" aria-label={[choice.label, badgeOf(choice.face), choice.more, choice.unread ? t.newCount(choice.unread) : ""].filter(Boolean).join(" ")}
+          <div class="item" role="option" id="{id}-{at}" aria-label={[choice.label, listBadgeOf(choice.face), choice.more, choice.unread ? t.newCount(choice.unread) : ""].filter(Boolean).join(" ")}
             aria-selected={highlighted.is(choice)} {@attach highlighted.is(choice) && inSight} onpointermove={() => highlighted.goTo(choice)} onclick={() => run(choice)}>
             {#if choice.face}<Avatar size="small" name={choice.face.display_name} colour={choice.face.colour} avatar={choice.face.avatar} />{:else}<span class="sign"><Icon name={choice.icon ?? "hash"} size={16} /><AvatarImage avatar={choice.avatar} width={22} /></span>{/if}
             <span class="name cut" class:unread={!!choice.unread} dir="auto">{choice.text}</span>
-            <AccountBadge profile={choice.face} />
+            <AccountBadge profile={choice.face} withState />
             <span class="grow soft tiny cut" dir="auto">{choice.more}</span>
             {#if choice.unread}<span class="soft tiny">{t.newCount(choice.unread)}</span>{/if}
           </div>

@@ -81,7 +81,7 @@
     <div class="line">
       {#if direct && !isNotices(room) && !isOwnNotes(room, chat.me?.id)}<button class="button danger" type="button" onclick={block}>{t.block(room.peer?.display_name ?? "")}</button>{/if}
       <button class="button danger" type="button" onclick={() => (asking = "leave")}><Icon name="leave" size={18} />{t.leave}</button>
-      {#if room.role === "owner" && !direct}<button class="button danger" type="button" onclick={() => (asking = "delete")}><Icon name="trash" size={18} />{t.delete}</button>{/if}
+      {#if room.role === "owner" && !direct && !room.archived}<button class="button danger" type="button" onclick={() => (asking = "delete")}><Icon name="trash" size={18} />{t.delete}</button>{/if}
     </div>
   {/if}
 </Dialog>

@@ -10,6 +10,7 @@
   import { keys } from "./keys.svelte.js";
   import Limits from "./Limits.svelte";
   import { nameOf } from "./remarks.js";
+  import AccountBadge from "../parts/AccountBadge.svelte";
 
   /** Who has the keys of a room, and their safety numbers. */
   let { status, invited, unlisted, onletin, onclose }: {
@@ -35,7 +36,7 @@
         {@const isMe = user === chat.me?.id}
         <li class="line">
           <div class="grow">
-            <p class="cut"><bdi>{chat.name(user)}</bdi>{isMe ? t.isYou : ""} <span class="soft tiny">@{chat.profile(user)?.name}</span></p>
+            <p class="cut"><bdi>{chat.name(user)}</bdi>{isMe ? t.isYou : ""} <span class="soft tiny">@{chat.profile(user)?.name}</span> <AccountBadge profile={chat.profile(user)} withState /></p>
             <p class="soft tiny">{[words.standings[standing], invited.includes(user) && words.invited, is_verified && !isMe && words.verified].filter(Boolean).join(" · ")}</p>
             {#if unlisted.some((one) => one.user === user)}<p class="tiny warning">{words.notListed}</p>{/if}
           </div>

@@ -6,7 +6,7 @@ import {
 } from "@rookery/sdk";
 import { SvelteMap } from "svelte/reactivity";
 import type { EncryptionParts } from "../encryption/encryption.js";
-import { account, DRAFTS } from "./storage/account.js";
+import { account, DRAFTS, INTERRUPTED_AT } from "./storage/account.js";
 import { countWanted, isThreadWanted } from "./notifications/attention.js";
 import { authorName } from "./messages/author.js";
 import { Batch } from "./time/batch.js";
@@ -37,6 +37,8 @@ import { editOf } from "./messages/unfurls.js";
 const SIGNED_IN = "signed_in";
 /** Set when somebody has signed in in this browser, and kept. */
 const KNOWN = "known";
+/** The device id of the last sign-in at a provider, until a user signs out. See `signin/departure.ts`. */
+export const PROVIDER_DEVICE = "provider-device";
 /** Set by the SDK while it stores anything about encrypted rooms. */
 const KEYS = "keys";
 /** Set for the page after the reload, when the session has ended by itself. */
@@ -218,8 +220,13 @@ class Chat {
     if (route.page === "setup") router.replace("#/setup");
     else if (route.page === "invite" && isForServer(route.room)) router.replace("#/");
     await this.#start();
+    this.openFirstRoom();
+  }
+
+  /** Opens a newcomer's first room, unless the URL names another page or the set-up comes first. */
+  openFirstRoom(): void {
     const first = this.rooms.find((room) => room.role && !room.archived && !isConversation(room));
-    if (first && router.current.page === "rooms") router.go(roomHref(first.id));
+    if (first && router.current.page === "rooms" && !this.permissions.needs_setup) router.go(roomHref(first.id));
   }
 
   /** Shows a new name or look of the server, in all tabs. Other fields of the argument are ignored. */
@@ -310,6 +317,11 @@ class Chat {
     const profile = this.profiles.get(user);
     if (!profile || this.started) this.rookery.people.profile(user);
     return profile;
+  }
+
+  /** The other user of a direct conversation, as last loaded. */
+  peerOf({ peer }: MyRoom): Profile | undefined {
+    return peer ? (this.profiles.get(peer.id) ?? peer) : undefined;
   }
 
   name(user: Id): string {
@@ -478,6 +490,7 @@ class Chat {
 
   /** `isHandled`: another tab has deleted what must not stay. */
   async #signedOut(reason: string, isHandled = false): Promise<void> {
+    if (reason === "asked") browser.set(PROVIDER_DEVICE, null);
     const keysKept = isHandled || (await this.rookery.keysKept());
     // If another user has signed in in this browser, the page reloads with their session.
     if (reason !== "other_user") browser.set(SIGNED_IN, null);
@@ -493,6 +506,7 @@ class Chat {
     const { user } = account;
     const isPlain = (draft: string) => this.rooms.some(({ id, encrypted }) => !encrypted && draft.includes(id));
     for (const draft of account.names(DRAFTS)) if (!keepsUnsent && !isPlain(draft)) account.set(draft, null);
+    if (keepsUnsent && !isHandled && router.current.page === "room") account.set(INTERRUPTED_AT, location.hash);
     account.leave(reason === "ended");
     await Promise.all([deleteCopy(), closeNotifications(), forgetSubscription(), !keepsUnsent && user && this.#forgetUnsent(user)]);
     if (known && reason === "ended") tab.set(FAREWELL, true);

@@ -3,6 +3,7 @@
   import { attachments } from "../lib/files/attachments.svelte.js";
   import { levelOf } from "../lib/notifications/attention.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { absenceOf } from "../lib/people/profiles.js";
   import { isolated } from "../lib/markup/direction.js";
   import { drafts } from "../lib/composer/drafts.svelte.js";
   import { gistOf } from "../lib/messages/gist.js";
@@ -27,8 +28,9 @@
   const countsAll = $derived(levelOf(room, notifications.of(room.id)) === "all");
   const isMuted = $derived(notifications.isMuted(room.id));
   const doing = $derived(room.peer && chat.statusText(room.peer.id));
+  const absence = $derived(absenceOf(chat.peerOf(room)));
   /** Shown on desktops, too. */
-  const remark = $derived(room.archived ? t.archived : !room.role && room.invited_by ? t.invitedBy(isolated(room.invited_by.display_name)) : "");
+  const remark = $derived(room.archived ? t.archived : absence ? t.absences[absence] : !room.role && room.invited_by ? t.invitedBy(isolated(room.invited_by.display_name)) : "");
   const preview = $derived.by(() => {
     if (chat.typing.get(room.id)?.some((user) => user !== chat.me?.id)) return t.isTyping;
     const { last } = room;

@@ -1,10 +1,10 @@
 <script lang="ts">
   import type { Profile } from "@rookery/sdk";
-  import { badgeOf } from "../lib/messages/author.js";
+  import { badgeOf, listBadgeOf } from "../lib/messages/author.js";
 
-  /** Says if an account is a bot, a guest or a backend. */
-  let { profile }: { profile: Profile | undefined } = $props();
-  const text = $derived(badgeOf(profile));
+  /** Says if an account is a bot, a guest or a backend. `withState`: also if it is suspended or disabled. */
+  let { profile, withState = false }: { profile: Profile | undefined; withState?: boolean } = $props();
+  const text = $derived(withState ? listBadgeOf(profile) : badgeOf(profile));
 </script>
 
 {#if text}<span class="badge">{text}</span>{/if}

@@ -1,8 +1,9 @@
 <script lang="ts">
   import type { Id, Profile } from "@rookery/sdk";
   import { untrack } from "svelte";
-  import { badgeOf } from "../lib/messages/author.js";
+  import { listBadgeOf } from "../lib/messages/author.js";
   import { chat } from "../lib/chat.svelte.js";
+  import { isActive } from "../lib/people/profiles.js";
   import { Directory } from "../lib/people/directory.svelte.js";
   import { Highlighted, inSight } from "../lib/input/highlighted.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
@@ -76,7 +77,7 @@
     try {
       const page = await chat.rookery.rest.findUsers(text, everybody ? 50 : 10);
       if (text !== wanted) return;
-      found = page.items.filter((profile) => everybody || profile.id !== chat.me?.id);
+      found = page.items.filter((profile) => everybody || (profile.id !== chat.me?.id && isActive(profile)));
       chat.rookery.people.learn(found);
       searched = text;
       failure = null;
@@ -104,10 +105,10 @@
     <li>
       <button class="item" type="button" data-highlighted={highlighted.is(profile)} {@attach highlighted.is(profile) && inSight}
         onpointermove={() => highlighted.goTo(profile)} onfocus={() => highlighted.goTo(profile)} onclick={() => onchoose(profile)}
-        aria-label={[`${act} ${name}`, `@${profile.name}`, about, badgeOf(profile), status && t.status[status]].filter(Boolean).join(", ")}>
+        aria-label={[`${act} ${name}`, `@${profile.name}`, about, listBadgeOf(profile), status && t.status[status]].filter(Boolean).join(", ")}>
         <Avatar name={profile.display_name} colour={profile.colour} avatar={profile.avatar} {status} />
         <span class="grow"><span class="cut name" dir="auto">{name}</span> <span class="soft tiny cut">@{profile.name}{#if about}{" · "}<bdi>{about}</bdi>{/if}</span></span>
-        <AccountBadge profile={profile} />
+        <AccountBadge profile={profile} withState />
         <span class="act soft tiny" data-text={act}></span>
       </button>
     </li>

@@ -49,12 +49,13 @@
         <p class="soft">{[handleOf(profile), !(profile.bot && status === "offline") && t.status[status]].filter(Boolean).join(" · ")}</p>
         {#if owner}<p>{t.ownedBy(isolated(chat.name(owner)))}</p>{/if}
         {#if doing}<p dir="auto">{doing.text}{#if doing.until}<span class="soft tiny"> · {t.untilWhen(shortMoment(doing.until))}</span>{/if}</p>{/if}
-        {#if profile.disabled}<p class="soft">{t.isDisabled}</p>{/if}
+        {#if profile.disabled}<p class="soft">{t.isDisabled}</p>
+        {:else if profile.suspended}<p class="soft">{t.readsLater(isolated(profile.display_name))}</p>{/if}
       </div>
       {#if hasUserName(profile)}
         <div class="line">
           <!-- The bots of webhooks and commands have no owner, and read nothing. -->
-          {#if !profile.bot || owner}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{me ? words.notes : t.message}</button>{/if}
+          {#if profile.bot ? owner : !profile.disabled}<button class="button primary small" type="button" onclick={() => write(profile)}><Icon name="message" size={16} />{me ? words.notes : t.message}</button>{/if}
           <button class="button small" type="button" onclick={() => { void chat.copy(`@${profile.name}`); onclose(); }}><Icon name="copy" size={16} />{t.copyName}</button>
         </div>
       {/if}

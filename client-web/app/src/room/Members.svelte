@@ -139,7 +139,7 @@
             <button class="who" type="button" onclick={(event) => chat.showProfile(member.user.id, event.currentTarget)}>
               <Avatar size="small" name={member.user.display_name} colour={member.user.colour} avatar={member.user.avatar} picture={member.user.picture} status={member.state === "banned" ? undefined : me ? chat.status : (chat.presence.get(member.user.id) ?? "offline")} />
               <span class="cut" dir="auto">{member.user.display_name}{me ? t.isYou : ""}</span>
-              <AccountBadge profile={member.user} />
+              <AccountBadge profile={member.user} withState />
               {#if member.without_owner}<WithoutOwner />{/if}
               {#if member.role !== "member" && member.state !== "banned"}<span class="role">{t.roles[member.role]}</span>{/if}
               {#if isMuted(member)}<span class="soft tiny" title={t.mutedUntil(moment(member.muted_until!))}>{t.muted}</span>{/if}

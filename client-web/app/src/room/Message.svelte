@@ -26,7 +26,7 @@
   import { isReadOnly } from "../lib/rooms/conversations.js";
   import { isolated, isRightToLeft } from "../lib/markup/direction.js";
   import { likes } from "../lib/composer/emoji.svelte.js";
-  import { gist } from "../lib/messages/gist.js";
+  import { gist, noticeIn } from "../lib/messages/gist.js";
   import { isEmbedded } from "../lib/page/host.js";
   import { bareTime, clockTime, shortMoment, t, wholeMoment } from "../lib/settings/language.svelte.js";
   import type { Quotation } from "../lib/timeline/log.svelte.js";
@@ -74,7 +74,7 @@
   const isForMe = $derived(line.from !== me && !line.masked && (line.mentions.room || line.mentions.users.includes(me)));
   /** Only the active message has places where the Tab key stops. */
   const stop = $derived(active || isPreview ? 0 : -1);
-  const notice = $derived(noticeOf(line.entry));
+  const notice = $derived(noticeIn(line.entry));
   const readOnly = $derived(isReadOnly(chat.room(room)));
   const showsWho = longPress((anchor) => actions.open("reactions", line, anchor));
   /** The menu of a long press has all actions, so the buttons would only cover text. */
@@ -128,7 +128,7 @@
     {/if}
     {#if line.masked}<p class="masked">{line.masked === "deleted" ? t.messageDeleted : t.messageErased}</p>
     {:else if notice}
-      <p class="text">{t.notice(notice)} {#if notice.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
+      <p class="text">{notice} {#if noticeOf(line.entry)?.type === "report"}<a href={adminHref("reports")} tabindex={stop}>{t.openReports}</a>{/if}</p>
     {:else}
       {#if cards.length}<Cards lead={leadOf(line.body)} {cards} pictures={unfurled.pictures} mentions={line.mentions} {stop} />{#if line.isEdited}<p class="soft tiny">{t.edited}</p>{/if}
       {:else if line.text || line.isEdited}<div class="text" dir="auto"><Markup text={line.text} mentions={line.mentions} rooms={linkedRooms(line.entry.body)} {stop} remark={line.isEdited ? t.edited : ""} /></div>{/if}

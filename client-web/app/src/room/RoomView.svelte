@@ -8,6 +8,7 @@
   import PinsDialog from "../dialogs/PinsDialog.svelte";
   import RoomDialog from "../dialogs/RoomDialog.svelte";
   import { chat } from "../lib/chat.svelte.js";
+  import { absenceOf } from "../lib/people/profiles.js";
   import { invitedIn, isConversation, isReadable, isReadOnly } from "../lib/rooms/conversations.js";
   import { isolated } from "../lib/markup/direction.js";
   import { dropZone } from "../lib/files/drop.js";
@@ -119,7 +120,7 @@
   /** The title of a group names them, but they read only what is written after they have joined. */
   const invited = $derived(listed?.people ? invitedIn(timeline.entries).map((user) => isolated(chat.name(user))) : []);
   /** Nobody reads what is written to a disabled account. */
-  const absent = $derived(listed?.peer && (chat.profiles.get(listed.peer.id) ?? listed.peer).disabled ? chat.title(listed) : "");
+  const absence = $derived(listed && absenceOf(chat.peerOf(listed)));
 </script>
 
 <main class="room" class:wide={panel && !conversation} class:reading={thread !== null && !isLocked}>
@@ -141,8 +142,8 @@
       {#if readOnly}<ReadOnlyNote room={listed} />
       {:else if !chat.encryption?.isLocked(listed)}
         {#if invited.length}<p class="note absent">{t.notJoinedYet(invited)}</p>{/if}
-        {#if absent}<p class="note absent">{t.cantRead(absent)}</p>{/if}
-        <Composer bind:this={composer} room={listed} disabled={!!absent} oneditlast={() => messages?.editLast() ?? false} />
+        {#if absence}<p class="note absent">{(absence === "disabled" ? t.cantRead : t.readsLater)(chat.title(listed))}</p>{/if}
+        <Composer bind:this={composer} room={listed} disabled={absence === "disabled"} oneditlast={() => messages?.editLast() ?? false} />
       {/if}
       <p class="typing soft cut" aria-live="polite">{typingIn(id)}</p>
     </section>

@@ -32,7 +32,7 @@
 
   // The administrator has opened the link once more, and continues where they were.
   $effect(() => {
-    if (link === "dead" && chat.permissions.administration === "full") router.replace(chat.server.name ? "#/" : "#/setup");
+    if (link === "dead" && chat.permissions.administration === "full") router.replace("#/");
   });
 </script>
 

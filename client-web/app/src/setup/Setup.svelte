@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { NewServerInvite } from "@rookery/sdk";
   import { onMount } from "svelte";
-  import { account, UNFINISHED_SETUP } from "../lib/storage/account.js";
+  import { account } from "../lib/storage/account.js";
   import { Attempt } from "../lib/errors/attempt.svelte.js";
   import { chat } from "../lib/chat.svelte.js";
   import { t } from "../lib/settings/language.svelte.js";
@@ -28,7 +28,6 @@
   const load = () => loading.run(async () => {
     last = account.get(LAST_STEP) as typeof last;
     settings = await loadSettings();
-    account.set(UNFINISHED_SETUP, settings.name ? null : true);
   });
   const isAdministrator = $derived(chat.permissions.administration === "full");
   $effect(() => {
@@ -38,7 +37,6 @@
   onMount(() => () => account.set(LAST_STEP, null));
 
   async function saved(changed: ServerSettings) {
-    account.set(UNFINISHED_SETUP, null);
     last = changed.registration === "closed" ? {} : { invite: await chat.rookery.rest.createServerInvite() };
     account.set(LAST_STEP, last);
   }

@@ -10,7 +10,7 @@
   import AddOwnFactor from "./AddOwnFactor.svelte";
   import ChangeDialog, { type Change } from "./ChangeDialog.svelte";
   import MethodRow from "./MethodRow.svelte";
-  import { credentials, own } from "./methods.svelte.js";
+  import { credentials, FEW_CODES, own } from "./methods.svelte.js";
   import { codeOf } from "./reasons.js";
   import RecoveryCodes from "./RecoveryCodes.svelte";
 
@@ -52,6 +52,7 @@
     {/if}
     {#if count}<MethodRow name={words.recoveryCodes} detail={words.codesLeft(methods.recovery_codes)} act={words.newCodes} onclick={askNewCodes} />{/if}
   </ul>
+  {#if count && methods.recovery_codes <= FEW_CODES}<p class="note danger" role="status">{words.fewCodes(methods.recovery_codes)} {words.newCodesAdvice}</p>{/if}
   <div class="line">
     {#if own.canUsePasskeys}<button class="button" type="button" onclick={() => (adding = "passkey")}>{words.add.passkey}</button>{/if}
     {#if !methods.totp}<button class="button" type="button" onclick={() => (adding = "totp")}>{words.add.totp}</button>{/if}

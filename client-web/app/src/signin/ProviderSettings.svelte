@@ -41,8 +41,8 @@
     <h3 {id}>{words.singleSignOn}</h3>
     {#if methods.identities.length}<p class="soft tiny">{words.onlyProviders}</p>{/if}
     <ul>
-      {#each methods.identities as { provider, label }}
-        <MethodRow name={label} detail={provider ? words.linked : words.providerGone} act={provider && words.unlink} label={words.unlinkNamed(label)} isDangerous
+      {#each methods.identities as { provider, label, account }}
+        <MethodRow name={label} detail={!provider ? words.providerGone : account ? words.linkedAs(isolated(account)) : words.linked} act={provider && words.unlink} label={words.unlinkNamed(label)} isDangerous
           onclick={() => askUnlink(provider!, isolated(label))} />
       {/each}
       {#each unlinked as { name, label } (name)}

@@ -10,6 +10,8 @@
   import { words } from "../texts/signin.js";
   import AddFactor from "./AddFactor.svelte";
   import CodeInput from "./CodeInput.svelte";
+  import { enterOrLink } from "./linking.svelte.js";
+  import { FEW_CODES, own } from "./methods.svelte.js";
   import { factorReason, passkeyReason } from "./reasons.js";
   import { signIn, signInWithPasskey } from "./ways.js";
 
@@ -36,8 +38,16 @@
     const isForEncryption = code.replace(/[^a-z\d]/gi, "").length === ENCRYPTION_CODE_LENGTH;
     why = isForEncryption ? () => words.isEncryptionCode : factorReason;
     if (isForEncryption) throw new Error("not a code for signing in");
-    await chat.enter(() => signIn.withCode(name, password, code.replace(/\s/g, "")));
+    const isRecovery = field === "recovery_code";
+    await enterOrLink(() => signIn.withCode(name, password, code.replace(/\s/g, "")));
+    if (isRecovery && chat.started) await warnOfFewCodes();
   });
+
+  async function warnOfFewCodes() {
+    await own.load();
+    const count = own.methods?.recovery_codes ?? Infinity;
+    if (count <= FEW_CODES) chat.tell(`${words.fewCodes(count)} ${words.newCodesInSettings}`);
+  }
 
   function withPasskey() {
     why = passkeyReason;
@@ -55,7 +65,7 @@
 {#if setup}
   <Entrance title={words.setUpTitle} lead={entering ? "" : words.setUpLead}>
     <!-- If that sign-in has failed, the user signs in with the new factor. -->
-    <AddFactor {setup} kinds={hasPasskeys ? ["passkey", "totp"] : ["totp"]} {onadded} ondone={() => chat.enter(() => entering!).catch(onclose)} onexpired={onclose} />
+    <AddFactor {setup} kinds={hasPasskeys ? ["passkey", "totp"] : ["totp"]} {onadded} ondone={() => enterOrLink(() => entering!).catch(onclose)} onexpired={onclose} />
     {#if !entering}<button class="link" type="button" onclick={onclose}>{t.backToSignIn}</button>{/if}
   </Entrance>
 {:else}

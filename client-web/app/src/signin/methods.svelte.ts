@@ -3,6 +3,9 @@ import type { SignInOptions } from "@rookery/sdk";
 import { canUsePasskeys, Credentials, type SignInMethods } from "@rookery/sdk/signin";
 import { chat } from "../lib/chat.svelte.js";
 
+/** A user with this many recovery codes or fewer is asked to create new ones. */
+export const FEW_CODES = 3;
+
 export const credentials = new Credentials(chat.rookery);
 
 class Own {

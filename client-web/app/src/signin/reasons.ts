@@ -25,6 +25,7 @@ export function providerReason(error: unknown): string {
 /** For the steps that take a code, or add a factor. */
 export function factorReason(error: unknown): string {
   if (error instanceof DOMException) return browserReason(error);
+  if (error instanceof Refusal && error.secondFactor?.setup_token) return words.factorWasReset;
   if (fieldsOf(error).some(({ field }) => field === "code")) return words.wrongCode;
   return { rate_limited: words.tooManyCodes, not_found: words.setupExpired }[codeOf(error)] ?? reason(error);
 }

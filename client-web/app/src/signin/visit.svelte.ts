@@ -1,7 +1,9 @@
 /** Sends a signed-in user to a provider in another window, and waits for the response. `lib/page/providerwindow.ts` is the other end. */
-import type { Authorization, ProviderCheck } from "@rookery/sdk/signin";
+import { Refusal } from "@rookery/sdk";
+import type { Authorization, ProviderCheck, ProviderResponse } from "@rookery/sdk/signin";
 import { stateOf, VISIT, type Visit } from "../lib/page/providerwindow.js";
 import { browser } from "../lib/storage/storage.js";
+import { words } from "../texts/signin.js";
 import { credentials } from "./methods.svelte.js";
 
 /** Null if the browser blocks it. */
@@ -10,6 +12,13 @@ function openWindow(): Window | null {
   // Without HTTPS, browsers ignore the policy that keeps the provider's pages away from this one.
   if (opened) opened.opener = null;
   return opened;
+}
+
+/** Refuses a visit whose response would arrive at another origin, whose storage this page can't read. */
+function checkReturn(authorization: Authorization): Authorization {
+  const { origin } = new URL(new URL(authorization.url).searchParams.get("redirect_uri") ?? location.href);
+  if (origin !== location.origin) throw new Refusal("conflict", words.providersOnlyAt(origin), 0);
+  return authorization;
 }
 
 /** The one visit that this page waits for. */
@@ -39,13 +48,16 @@ export class ProviderVisit {
   #turn = 0;
 
   /** Call it directly from a click: browsers block windows that open later. Returns null if it was cancelled. */
-  run(provider: string, purpose: "confirm" | "test"): Promise<ProviderCheck[] | null> {
-    return this.#visit(provider, credentials.authorize(provider, purpose), openWindow());
+  async run(provider: string, purpose: "confirm" | "test"): Promise<ProviderCheck[] | null> {
+    const response = await this.#visit(provider, credentials.authorize(provider, purpose), openWindow());
+    return response && credentials.complete(response);
   }
 
   /** The server may ask for a confirmation first, so the window opens only after its response. */
-  async link(provider: string, password: string | undefined): Promise<boolean> {
-    return !!(await this.#visit(provider, credentials.authorize(provider, "link", password)));
+  async link(provider: string, password: string | undefined, invite?: ProviderResponse["invite"]): Promise<boolean> {
+    const response = await this.#visit(provider, credentials.authorize(provider, "link", password));
+    if (response) await credentials.complete({ ...response, invite });
+    return !!response;
   }
 
   readonly cancel = (): void => {
@@ -53,9 +65,9 @@ export class ProviderVisit {
     if (waiting?.visit === this) end(null);
   };
 
-  async #visit(provider: string, authorizing: Promise<Authorization>, opened?: Window | null): Promise<ProviderCheck[] | null> {
+  async #visit(provider: string, authorizing: Promise<Authorization>, opened?: Window | null): Promise<ProviderResponse | null> {
     const turn = ++this.#turn;
-    const { url, secret } = await authorizing.catch((error: unknown) => {
+    const { url, secret } = await authorizing.then(checkReturn).catch((error: unknown) => {
       opened?.close();
       throw error;
     });
@@ -69,6 +81,6 @@ export class ProviderVisit {
     this.url = url;
     (opened === undefined ? openWindow() : opened)?.location.replace(url);
     const response = await new Promise<string | null>((resolve) => (waiting = { visit: this, state, resolve }));
-    return response === null ? null : credentials.complete({ provider, secret, response });
+    return response === null ? null : { provider, secret, response };
   }
 }

@@ -1,5 +1,4 @@
 /** Alle Texte auf Deutsch. */
-import type { Notice } from "@rookery/sdk";
 import type { Happening } from "../lib/timeline/lines.js";
 import type { Texts } from "./en.js";
 
@@ -37,7 +36,6 @@ export const de: Texts = {
   serverNotices: "Hinweise des Servers",
   aboutNotices: "Zu deinem Konto und zu diesem Server",
   noticesNote: "Diese Hinweise sind automatisch. Antworten liest niemand.",
-  notice: (notice) => noticeText(notice),
   openReports: "Meldungen öffnen",
 
   disconnected: (reason) => (reason ? `Getrennt: ${reason}` : "Getrennt"),
@@ -56,12 +54,17 @@ export const de: Texts = {
   signInWithPasskey: "Mit Passkey anmelden",
   or: "oder",
   noWayIn: "Passwörter sind ausgeschaltet, und es ist kein Anbieter eingerichtet. Frage den Betreiber des Servers.",
-  onlyThroughProvider: "Dieses Konto meldet sich nur über seinen Anbieter an. Nimm den Knopf oben.",
+  onlyThroughProvider: "Dieses Konto nutzt Single Sign-on statt eines Passworts. Nimm oben den Knopf deiner Organisation.",
   signInForDevice: "Melde dich zuerst hier an, und erlaube dann dein anderes Gerät.",
   closeWindow: "Du kannst dieses Fenster schließen",
   continueInOpener: "Mach auf der Seite weiter, auf der du begonnen hast.",
   invitedToServer: "Du wurdest eingeladen. Lege ein Konto an, um zu beginnen.",
   invitedToServerBy: (name) => `${name} hat dich eingeladen. Lege ein Konto an, um zu beginnen.`,
+  invitedToSignIn: "Du wurdest eingeladen. Melde dich mit dem Konto deiner Organisation an.",
+  invitationFor: (email) => `Diese Einladung ist für ${email}.`,
+  invitedAsGuest: "Du wirst Gast sein und nur die Räume sehen, in die du eingeladen wirst.",
+  signInToLink: (provider) => `Melde dich an wie bisher. Danach kannst du ${provider} verknüpfen.`,
+  passwordsOnlyFor: "Ein Passwort brauchst du nur als Gast, oder um ein bestehendes Konto zu verknüpfen.",
   deadLink: "Mit diesem Einladungslink lässt sich kein Konto anlegen. Vielleicht ist er abgelaufen, aufgebraucht oder zurückgezogen. Bitte um einen neuen.",
   deadLinkButOpen: "Dieser Einladungslink gilt nicht mehr, aber du kannst auch ohne ihn ein Konto anlegen.",
   registrationClosed: "Dieser Server nimmt zurzeit keine neuen Konten an. Frag die Person, die dich eingeladen hat.",
@@ -443,6 +446,8 @@ export const de: Texts = {
   setStatus: "Status setzen",
   removeStatus: "Status entfernen",
   untilWhen: (when) => `bis ${when}`,
+  absences: { suspended: "Ruht", disabled: "Gesperrt" },
+  readsLater: (name) => `${name} kann Nachrichten erst nach der nächsten Anmeldung lesen: Das Konto ruht.`,
   isDisabled: "Dieses Konto ist gesperrt.",
   cantRead: (name) => `${name} kann das nicht lesen: Das Konto ist gesperrt.`,
 
@@ -576,6 +581,7 @@ function membership(what: Happening & { type: "membership" }, from: string, name
     const who = what.authority === "operator" ? "Der Betreiber des Servers" : `${name(from)}, Admin dieses Servers,`;
     const role = what.role === "member" ? "Mitglied" : what.role === "admin" ? "Admin" : "Besitzer";
     if (what.change === "role") return `${who} hat ${what.user === from ? "sich selbst" : whom} zum ${role} dieses Raums gemacht`;
+    if (what.change === "kicked" && by) return `${who} hat ${whom} entfernt`;
     if (what.change === "joined") return `${who} hat ${by ? whom : "sich selbst"} hinzugefügt`;
   }
   switch (what.change) {
@@ -592,12 +598,4 @@ function membership(what: Happening & { type: "membership" }, from: string, name
     case "unblocked": return `${whom} ist nicht mehr blockiert`;
     default: return `${whom}: ${String(what.change)}`;
   }
-}
-
-function noticeText(notice: Notice): string {
-  if (notice.type === "report") return "Eine Nachricht wurde gemeldet.";
-  const who = notice.by ? `Admin @${notice.by}` : "Der Betreiber des Servers";
-  if (notice.type === "hand_over") return `${who} hat deine Räume, Bots und Webhooks an @${notice.to} übergeben.`;
-  if (notice.type === "second_factor_reset") return `${who} hat deinen zweiten Faktor zurückgesetzt. Richte in den Einstellungen unter „Konto“ einen neuen ein. Wenn du nicht darum gebeten hast, sag sofort einem Admin Bescheid.`;
-  return `${who} hat einen Link angelegt, der dein Passwort zurücksetzt. Wer ihn hat, kann dein Konto übernehmen. Wenn du nicht darum gebeten hast, sag sofort einem Admin Bescheid.`;
 }

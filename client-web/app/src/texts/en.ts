@@ -1,5 +1,4 @@
 /** All texts of the application, in English. Other languages have the same names: the compiler finds what is missing. */
-import type { Notice } from "@rookery/sdk";
 import type { Happening } from "../lib/timeline/lines.js";
 
 type Names = (user: string) => string;
@@ -38,7 +37,6 @@ export const en = {
   serverNotices: "Server notices",
   aboutNotices: "About your account and this server",
   noticesNote: "These notices are automatic. Nobody reads replies.",
-  notice: (notice: Notice) => noticeText(notice),
   openReports: "Open the reports",
 
   // Connection
@@ -59,12 +57,17 @@ export const en = {
   signInWithPasskey: "Sign in with a passkey",
   or: "or",
   noWayIn: "Passwords are switched off, and no provider is set up. Ask the server's operator.",
-  onlyThroughProvider: "This account signs in only through its provider. Use the button above.",
+  onlyThroughProvider: "This account uses single sign-on instead of a password. Use your organisation's button above.",
   signInForDevice: "Sign in here first, and then approve your other device.",
   closeWindow: "You can close this window",
   continueInOpener: "Continue on the page where you began.",
   invitedToServer: "You have been invited. Create an account to begin.",
   invitedToServerBy: (name: string) => `${name} has invited you. Create an account to begin.`,
+  invitedToSignIn: "You have been invited. Sign in with your organisation's account to begin.",
+  invitationFor: (email: string) => `This invitation is for ${email}.`,
+  invitedAsGuest: "You will be a guest, and see only the rooms that you are invited to.",
+  signInToLink: (provider: string) => `Sign in the way you did before. Then you can link ${provider}.`,
+  passwordsOnlyFor: "Use a password only as a guest, or to link an existing account.",
   deadLink: "This invitation link can't be used to create an account. It may have expired, or been used up or withdrawn. Ask for a new one.",
   deadLinkButOpen: "This invitation link no longer works, but you can create an account without it.",
   registrationClosed: "This server accepts no new accounts at the moment. Ask the person who invited you.",
@@ -461,6 +464,8 @@ export const en = {
   setStatus: "Set status",
   removeStatus: "Remove status",
   untilWhen: (when: string) => `until ${when}`,
+  absences: { suspended: "Suspended", disabled: "Disabled" },
+  readsLater: (name: string) => `${name} can't read messages until they sign in again: the account is suspended.`,
   isDisabled: "This account is disabled.",
   cantRead: (name: string) => `${name} can't read this: the account is disabled.`,
 
@@ -605,6 +610,7 @@ function membership(what: Happening & { type: "membership" }, from: string, name
   if (what.authority) {
     const who = what.authority === "operator" ? "The server's operator" : `${name(from)}, an administrator of this server,`;
     if (what.change === "role") return `${who} made ${what.user === from ? "themselves" : whom} ${role} of this room`;
+    if (what.change === "kicked" && by) return `${who} removed ${whom}`;
     if (what.change === "joined") return by ? `${who} added ${whom}` : `${whom} joined, using their rights as an administrator of this server`;
   }
   switch (what.change) {
@@ -621,14 +627,6 @@ function membership(what: Happening & { type: "membership" }, from: string, name
     case "unblocked": return `${whom} was unblocked`;
     default: return `${whom}: ${String(what.change)}`;
   }
-}
-
-function noticeText(notice: Notice): string {
-  if (notice.type === "report") return "A message was reported.";
-  const who = notice.by ? `The administrator @${notice.by}` : "The server's operator";
-  if (notice.type === "hand_over") return `${who} handed your rooms, bots and webhooks over to @${notice.to}.`;
-  if (notice.type === "second_factor_reset") return `${who} reset your second factor. Set up a new one under “Account” in the settings. If you did not ask for this, tell an administrator at once.`;
-  return `${who} created a link that resets your password. Whoever has it can take over your account. If you did not ask for it, tell an administrator at once.`;
 }
 
 /** The texts in one language. */

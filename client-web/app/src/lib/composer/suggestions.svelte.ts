@@ -7,6 +7,7 @@ import { emojiGroups, findEmoji, type Emoji } from "./emoji.svelte.js";
 import { isEmbedded } from "../page/host.js";
 import { NAMES_OF_EVERYBODY } from "../markup/mentions.js";
 import type { RoomPeople } from "../people/people.js";
+import { isActive } from "../people/profiles.js";
 import { roomLinks } from "../rooms/roomlinks.svelte.js";
 import { keyOf } from "../markup/roomtags.js";
 
@@ -111,7 +112,7 @@ export class Suggester {
 
 async function findAnybody(prefix: string): Promise<Suggestion[]> {
   const found = prefix && !chat.isRestricted ? await chat.rookery.rest.findUsers(prefix.toLowerCase(), MOST).catch(() => null) : null;
-  const others = found?.items.filter(({ id }) => id !== chat.me?.id) ?? [];
+  const others = found?.items.filter(isActive).filter(({ id }) => id !== chat.me?.id) ?? [];
   // Nothing is left to complete in a whole name, and Enter runs the command.
   return others.some(({ name }) => name === prefix.toLowerCase()) ? [] : others.map((person) => ({ type: "person", person }));
 }

@@ -2,12 +2,18 @@
 import type { Profile } from "@rookery/sdk";
 import { isolated } from "../markup/direction.js";
 import { t } from "../settings/language.svelte.js";
-import { kindOf } from "../people/profiles.js";
+import { absenceOf, kindOf } from "../people/profiles.js";
 
 /** "Bot", "Guest" or "System"; empty for other accounts. */
 export function badgeOf(profile: Profile | undefined): string {
   const kind = kindOf(profile);
   return kind ? t[kind] : "";
+}
+
+/** The badge in a list of people, which also says "Suspended" or "Disabled". */
+export function listBadgeOf(profile: Profile | undefined): string {
+  const absence = absenceOf(profile);
+  return [badgeOf(profile), absence && t.absences[absence]].filter(Boolean).join(" · ");
 }
 
 /** A bot is named as one, because it can have a person's name. */

@@ -1,8 +1,10 @@
 /** A message in one line, for lists, quotations and notifications. */
-import { filesOf, noticeOf, textOf, type Entry, type FileInfo } from "@rookery/sdk";
+import { filesOf, textOf, type Entry, type FileInfo } from "@rookery/sdk";
+import { noticeText } from "../../texts/notices.js";
+import { chat } from "../chat.svelte.js";
 import { shortcodes } from "../composer/emoji.svelte.js";
 import { kindOf } from "../files/files.js";
-import { t } from "../settings/language.svelte.js";
+import { language, t } from "../settings/language.svelte.js";
 import { plain } from "../markup/markup.js";
 
 /** What stands for files without a text: "Picture", "3 pictures", or the name of a file. */
@@ -18,8 +20,10 @@ export function nameFiles(files: readonly FileInfo[]): string {
 /** The text of a message, or what stands for its files. */
 export const gist = (text: string, files: readonly FileInfo[] = []): string => shortcodes.replace(plain(text)) || nameFiles(files);
 
+/** A notice of the server, in the user's language. */
+export const noticeIn = (entry: Pick<Entry, "from" | "body">): string | undefined => noticeText(entry, language.code, chat.me?.name);
+
 export function gistOf(entry: Pick<Entry, "from" | "body" | "sealed">): string {
   if (entry.sealed) return t.messageHidden;
-  const notice = noticeOf(entry);
-  return notice ? t.notice(notice) : gist(textOf(entry), filesOf(entry));
+  return noticeIn(entry) ?? gist(textOf(entry), filesOf(entry));
 }

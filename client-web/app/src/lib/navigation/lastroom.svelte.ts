@@ -1,5 +1,6 @@
 /** Opens the page in the room in which the user was last. */
 import { chat } from "../chat.svelte.js";
+import { account, INTERRUPTED_AT } from "../storage/account.js";
 import { keepLastRoom, lastRoom } from "./places.js";
 import { roomHref, router, threadHref } from "./route.svelte.js";
 
@@ -8,7 +9,12 @@ export function resumeLastRoom(): void {
   const last = lastRoom();
   // The copy of the last visit may lack a room that was just joined.
   const exists = last && (!chat.started || chat.room(last.room)?.role);
-  if (exists && !location.hash) router.replace(last.thread ? threadHref(last.room, last.thread) : roomHref(last.room));
+  const interrupted = account.get(INTERRUPTED_AT);
+  account.set(INTERRUPTED_AT, null);
+  // The set-up opens only from the list of rooms.
+  const mayResume = router.current.page === "rooms" && !chat.permissions.needs_setup;
+  if (mayResume && typeof interrupted === "string") router.replace(interrupted);
+  else if (mayResume && exists && !location.hash) router.replace(last.thread ? threadHref(last.room, last.thread) : roomHref(last.room));
 
   const route = $derived(router.current);
   const isMember = $derived(route.page === "room" && !!chat.room(route.room)?.role);

@@ -3,7 +3,7 @@ import { bodyOf, type Id, type ListedRoom, type Mentions, type Profile } from "@
 import { chat } from "../chat.svelte.js";
 import { fold } from "../search/fold.js";
 import { isSmallRoom, namedIn, NAMES_OF_EVERYBODY, namesIn, personIn } from "../markup/mentions.js";
-import { hasUserName } from "./profiles.js";
+import { hasUserName, isActive } from "./profiles.js";
 
 /** Those who wrote or came last are suggested first: as many entries are looked at. */
 const RECENT_ENTRIES = 200;
@@ -36,7 +36,7 @@ export class RoomPeople {
   find(text: string, most: number): Profile[] {
     const wanted = fold(text);
     const fits = ({ name, display_name }: Profile) => name.startsWith(wanted) || fold(display_name).split(/[\s._-]+/).some((word) => word.startsWith(wanted));
-    return this.#all().filter(hasUserName).filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
+    return this.#all().filter(hasUserName).filter(isActive).filter(fits).sort((a, b) => Number(b.name === wanted) - Number(a.name === wanted)).slice(0, most);
   }
 
   /** Whom a text names, also if the user may not mention everybody. A reply mentions the author of its target, unless that is a bot. */
@@ -58,7 +58,7 @@ export class RoomPeople {
     const unknown = [...new Set(names)].filter((name) => !personIn(name, (one) => inside.has(one) || undefined));
     const found = await Promise.all(unknown.slice(0, MOST_LOOKED_UP).map(async (name) => {
       const { items } = await chat.rookery.rest.findUsers(name.slice(1).replace(/[._-]+$/, "").toLowerCase());
-      return personIn(name, (one) => items.find((profile) => profile.name === one))?.person ?? [];
+      return personIn(name, (one) => items.find((profile) => profile.name === one && isActive(profile)))?.person ?? [];
     }));
     return this.#members.length ? [...new Map(found.flat().map((profile) => [profile.id, profile])).values()] : [];
   }

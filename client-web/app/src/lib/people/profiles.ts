@@ -11,6 +11,14 @@ export const handleOf = (profile: Pick<Profile, "name" | "external" | "system"> 
 export const kindOf = (profile: Pick<Profile, "bot" | "guest" | "external" | "system"> | undefined): "system" | "bot" | "guest" | null =>
   profile?.system ? "system" : profile?.bot ? "bot" : profile?.guest && !profile.external ? "guest" : null;
 
+type State = Pick<Profile, "disabled" | "suspended">;
+
+/** Why a user reads nothing at present. Lists say so beside the name. */
+export const absenceOf = (profile: State | undefined): "disabled" | "suspended" | null => (profile?.disabled ? "disabled" : profile?.suspended ? "suspended" : null);
+
+/** Only active users are suggested. */
+export const isActive = (profile: State | undefined): boolean => !absenceOf(profile);
+
 /** Whether this author is the backend of a room. Only the server sets these fields, so no user can pass for it. */
 export const isSystemIn = (room: Pick<RestRoom, "created_by" | "external_id"> | undefined, author: Id): boolean =>
   room?.external_id !== undefined && room.created_by === author;

@@ -13,8 +13,8 @@ const ALL = "account.";
 export const UNSENT = "unsent.";
 /** The name of a draft has this, and then its place. */
 export const DRAFTS = `${UNSENT}draft.`;
-/** Set while the first administrator has not yet chosen who may register. */
-export const UNFINISHED_SETUP = "unfinished-setup";
+/** The hash of the room that was open when the session ended by itself. */
+export const INTERRUPTED_AT = `${UNSENT}interrupted-at`;
 
 class Account {
   /** Null while nobody is signed in. */

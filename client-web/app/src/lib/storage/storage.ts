@@ -6,6 +6,7 @@ import { isEmbedded } from "../page/host.js";
 import { ownName } from "../page/place.js";
 
 const PREFIX = ownName("rookery.");
+const PROBE = "probe";
 
 /** Values as JSON, by name. */
 class Values {
@@ -24,6 +25,14 @@ class Values {
   /** Whether the browser lets the page keep data. */
   get isKept(): boolean {
     return this.#storage !== null;
+  }
+
+  /** Whether a new value would outlast this page: the storage is neither blocked nor full. */
+  get isWritable(): boolean {
+    this.set(PROBE, true);
+    const isStored = !this.#spare.has(PROBE);
+    this.set(PROBE, null);
+    return isStored;
   }
 
   /** The value as it is written there; null without one. */
