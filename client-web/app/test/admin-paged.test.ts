@@ -59,3 +59,12 @@ test("a failed search removes the results of the search before, and is continued
   expect(list.state).toMatchObject({ items: ["found"], failure: null });
   expect(source.mock.calls.flat()).toEqual([null, "1", "1"]);
 });
+
+test("short pages are followed until there are enough new items", async () => {
+  const list = new Paged<string>((item) => item, 2);
+  list.show(pages(["a"], [], ["b"], ["c"], []));
+  await settled(list);
+  expect(list.state).toMatchObject({ items: ["a", "b"], next: "3" });
+  await list.more();
+  expect(list.state).toMatchObject({ items: ["a", "b", "c"], next: null, busy: false });
+});

@@ -5,7 +5,7 @@ import { changesOf, draftOf } from "../src/admin/settings/changes.js";
 
 const settings: Settings = {
   name: "Acme", registration: "invited", inviters: "everybody", room_creators: "everybody", bot_creators: "everybody",
-  default_rooms: [{ id: "1", name: "general" }], default_rooms_for_api: false, second_factor: "optional",
+  default_rooms: [{ id: "1", name: "general" }], default_rooms_for_api: false, second_factor: "optional", require_sso: false,
   fixed: [], retention: {}, retention_step: 4096, mail: false, files: true,
 };
 

@@ -154,8 +154,15 @@ test("invitations are made by link and by mail, name who used them, and are revo
 
   await press("Invite people");
   await press("By e-mail", dialog());
-  await dialog().getByLabel("E-mail").fill("new@example.com");
-  await confirm("Send the invitation");
+  await dialog().getByLabel("E-mail").fill("Nora New <new@example.com>\nbroken@");
+  await dialog().getByLabel("Invite as guests").check();
+  await press("Add a room", dialog());
+  await choose("plans");
+  await confirm("Send invitations");
+  for (const text of ["1 person invited", "No valid address"]) await sees(text, dialog());
+  await isAccessible("the outcomes of a list");
+  await press("Continue", dialog());
+  await sees("Guest", item("new@example.com"));
   expect(await mails.link()).toContain("/invite/");
   for (const text of ["Used by Lim", "1 used, no limit", "Bob (@bob)"]) {
     await press("Revoke", item(text));
@@ -220,13 +227,17 @@ test("a webhook is switched off and handed over", async () => {
   await page.goto(`${server.page}/#/admin/people/${bob.me}`);
   await press("Hand over");
   await choose("@lim");
+  expect(await dialog().getByLabel("Replace tokens and secrets").isChecked()).toBe(true);
   await confirm("Hand over", PASSWORD);
   await sees("Handed over: 1 room, 0 bots and 1 webhook.", page.locator("body"));
 });
 
-test("a room gets a member, an owner and a retention, and is archived", async () => {
+test("a room loses and gets a member, gets an owner and a retention, and is archived", async () => {
   await open("Rooms");
   await page.getByRole("link", { name: "plans" }).click();
+  await page.getByRole("button", { name: /^Remove .?Bob/ }).click();
+  await confirm("Remove");
+  await item("@bob").waitFor({ state: "detached" });
   await press("Add somebody");
   await choose("@ada");
   await sees("Its members will see that you have added yourself.", dialog());

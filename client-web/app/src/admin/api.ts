@@ -5,11 +5,12 @@ import { chat } from "../lib/chat.svelte.js";
 import type { Password } from "../signin/proof.svelte.js";
 import type { Cursor } from "./paged.js";
 import type {
-  Account, AccountDetails, ActivityEntry, ActivityFilter, AdminRoom, Backend, ConfiguredProvider, DailyUsage, HandOver, Health, Integration, Invitation,
-  InvitationRequest, KeyRequest, Report, ReportedFile, ResetLink, Retention, RoomName, Settings, SettingsChange, StorageUse,
+  Account, AccountCount, AccountDetails, AccountFilter, ActivityEntry, ActivityFilter, AdminRoom, Backend, ConfiguredProvider, DailyUsage, HandOver,
+  Health, Integration, Invitation, InvitationRequest, InvitedRecipient, KeyRequest, Report, ReportedFile, ResetLink, Retention, RoomMember, RoomName, Settings,
+  SettingsChange, StorageUse,
 } from "./resources.js";
 
-const PAGE_SIZE = 50;
+export const PAGE_SIZE = 50;
 
 const ask = <T = void>(method: string, path: string, body?: unknown): Promise<T> => chat.rookery.auth.request<T>(method, `/v1/${path}`, body);
 
@@ -19,15 +20,18 @@ function page<T>(path: string, cursor: Cursor, filter: object = {}): Promise<Lis
 }
 
 export const api = {
-  users: (q: string, cursor: Cursor) => page<Account>("admin/users", cursor, { q }),
+  users: (q: string, cursor: Cursor, filter?: AccountFilter) => page<Account>("admin/users", cursor, { q, ...filter }),
+  userCounts: (cursor: Cursor) => page<AccountCount>("admin/user-counts", cursor, { limit: null }),
   administrators: () => ask<List<Account>>("GET", "admin/administrators"),
   user: (user: Id) => ask<AccountDetails>("GET", `admin/users/${user}`),
   rename: (user: Id, names: { name?: string; display_name?: string }) => ask<Account>("PATCH", `admin/users/${user}`, names),
   disable: (user: Id) => ask("POST", `admin/users/${user}/disable`),
+  suspend: (user: Id) => ask("POST", `admin/users/${user}/suspend`),
   enable: (user: Id) => ask("POST", `admin/users/${user}/enable`),
   signOut: (user: Id) => ask("POST", `admin/users/${user}/sign-out`),
   erase: (user: Id, password: Password) => ask("POST", `admin/users/${user}/erase`, { password }),
-  handOver: (user: Id, to: Id, password: Password) => ask<HandOver>("POST", `admin/users/${user}/hand-over`, { to, password }),
+  handOver: (user: Id, to: Id, replace_secrets: boolean, password: Password) =>
+    ask<HandOver>("POST", `admin/users/${user}/hand-over`, { to, replace_secrets, password }),
   setRole: (user: Id, administrator: boolean, password: Password) => ask("PUT", `admin/users/${user}/role`, { administrator, password }),
   setGuest: (user: Id, isGuest: boolean) => ask(isGuest ? "PUT" : "DELETE", `admin/users/${user}/guest`),
   signInMethods: (user: Id) => ask<SignInMethods>("GET", `admin/users/${user}/sign-in`),
@@ -39,6 +43,7 @@ export const api = {
   revokeResetLink: (user: Id) => ask("DELETE", `admin/users/${user}/reset-link`),
   invitations: (cursor: Cursor) => page<Invitation>("admin/invites", cursor),
   invite: (request: InvitationRequest) => ask<Invitation & { url: string }>("POST", "invites", request),
+  inviteList: (recipients: string, request: InvitationRequest) => ask<List<InvitedRecipient>>("POST", "admin/invite-lists", { recipients, ...request }),
   revokeInvitation: (id: Id) => ask("DELETE", `admin/invites/${id}`),
   roomInvitations: (cursor: Cursor) => page<Invitation>("admin/room-invites", cursor),
   revokeRoomInvitation: (room: RoomName, id: Id) => ask("DELETE", `admin/rooms/${room.id}/invites/${id}`),
@@ -54,6 +59,8 @@ export const api = {
 
   rooms: (q: string, cursor: Cursor) => page<AdminRoom>("admin/rooms", cursor, { q }),
   room: (room: Id) => ask<AdminRoom>("GET", `admin/rooms/${room}`),
+  members: (room: Id, cursor: Cursor) => page<RoomMember>(`admin/rooms/${room}/members`, cursor),
+  removeMember: (room: Id, user: Id) => ask("DELETE", `admin/rooms/${room}/members/${user}`),
   addMember: (room: Id, user: Id) => ask("PUT", `admin/rooms/${room}/members/${user}`),
   setOwner: (room: Id, user: Id, password: Password) => ask("PUT", `admin/rooms/${room}/owner`, { user, password }),
   setArchived: (room: Id, archived: boolean) => ask("PUT", `admin/rooms/${room}/archived`, { archived }),
@@ -78,6 +85,7 @@ export const api = {
   activity: (filter: ActivityFilter, cursor: Cursor) => page<ActivityEntry>("activity", cursor, filter),
 
   integrations: (cursor: Cursor) => page<Integration>("admin/integrations", cursor),
+  exemptIntegration: (id: Id, exempt: boolean) => ask("PUT", `admin/integrations/${id}/exemption`, { exempt }),
   switchIntegration: (id: Id, switched_off: boolean) => ask("PUT", `admin/integrations/${id}`, { switched_off }),
 
   backends: () => ask<List<Backend>>("GET", "admin/backends"),

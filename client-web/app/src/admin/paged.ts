@@ -25,7 +25,8 @@ export class Paged<T> {
   #notify: (() => void) | undefined;
   readonly #subscribe = createSubscriber((notify) => void (this.#notify = notify));
 
-  constructor(readonly keyOf: (item: T) => string) {}
+  /** `least`: `more` follows short pages until it has this many new items. */
+  constructor(readonly keyOf: (item: T) => string, private readonly least = 1) {}
 
   /** Reactive. */
   get state(): Readonly<State<T>> {
@@ -52,11 +53,12 @@ export class Paged<T> {
     const [turn, source] = [++this.#turn, this.#source];
     if (!source) return;
     this.#set({ busy: true, failure: null });
+    const wanted = (this.#isOutdated ? 0 : (this.#state.items?.length ?? 0)) + this.least;
     try {
       while (this.#state.busy) {
         const page = await source(this.#state.next);
         if (turn !== this.#turn) return;
-        this.#append(page);
+        this.#append(page, wanted);
       }
     } catch (failure) {
       if (turn === this.#turn) this.#set({ busy: false, failure, ...(this.#isOutdated && { items: null }) });
@@ -72,13 +74,13 @@ export class Paged<T> {
     this.#set({ items: this.#state.items?.filter((one) => !isGone(one)) ?? null });
   }
 
-  #append({ items, next = null }: List<T>): void {
+  #append({ items, next = null }: List<T>, wanted: number): void {
     const known = this.#isOutdated ? [] : (this.#state.items ?? []);
     // An item can be on two pages if the list has changed in between.
     const all = [...new Map([...known, ...items].map((item) => [this.keyOf(item), item])).values()];
     if (next && all.length === known.length) return this.#set({ next });
     this.#isOutdated = false;
-    this.#set({ items: all, next, busy: false });
+    this.#set({ items: all, next, busy: !!next && all.length < wanted });
   }
 
   #set(change: Partial<State<T>>): void {

@@ -6,6 +6,18 @@ export interface RoomName {
   name: string;
 }
 
+export type AccountKind = "member" | "guest" | "backend_user";
+export type AccountState = "active" | "suspended" | "disabled" | "erasing" | "erased";
+/** An empty `kind` means members and guests, and an empty `state` any. */
+export interface AccountFilter {
+  kind: AccountKind | "";
+  state: AccountState | "";
+}
+export interface AccountCount {
+  kind: AccountKind;
+  state: AccountState;
+  count: number;
+}
 export interface Account {
   user: Profile;
   full_name?: string;
@@ -14,6 +26,8 @@ export interface Account {
   last_visit?: Millis;
   online: boolean;
   erased: boolean;
+  /** Absent on servers of version 0.2.0. */
+  state?: AccountState;
   /** `limited`: named in `admin.accounts`, and may only read the activity log and dismiss reports. */
   administration?: "full" | "limited";
 }
@@ -45,6 +59,7 @@ export interface Invitation {
   max_uses?: number;
   uses: number;
   email?: string;
+  guest?: boolean;
   rooms: RoomName[];
   /** The newest 20. */
   used_by: Profile[];
@@ -53,7 +68,12 @@ export interface InvitationRequest {
   expires_in_s: number;
   max_uses?: number;
   rooms: Id[];
-  email?: string;
+  guest: boolean;
+}
+export interface InvitedRecipient {
+  /** An e-mail address, or a line that has none. */
+  recipient: string;
+  outcome: "invited" | "already_invited" | "has_account" | "invalid" | "rate_limited";
 }
 
 export interface Report extends MessageReport {
@@ -80,6 +100,10 @@ export interface AdminRoom extends RestRoom {
   /** Absent if the server's default applies. */
   retention?: Retention;
 }
+export interface RoomMember {
+  user: Profile;
+  role: Role;
+}
 
 export type Who = "everybody" | "administrators";
 /** The settings that the form changes. An empty `name` or `colour` removes it. */
@@ -94,6 +118,7 @@ export interface SettingsChange {
   default_rooms_for_api: boolean;
   /** Which accounts with a password need a second factor. */
   second_factor: "optional" | Who;
+  require_sso: boolean;
 }
 export interface Settings extends Omit<SettingsChange, "name" | "colour" | "default_rooms"> {
   name?: string;
@@ -126,6 +151,10 @@ export interface Integration {
   owner?: Profile;
   room?: RoomName;
   switched_off: boolean;
+  /** It does not work because of the state of its owner's account. */
+  paused?: boolean;
+  /** It keeps working while its owner is suspended. */
+  exempt?: boolean;
   state?: OutgoingHook["state"];
   failures?: number;
 }
@@ -149,6 +178,8 @@ export interface Health {
   last_backup?: Millis;
   job_backlog: number;
   failing_webhooks: Integration[];
+  /** Their labels. */
+  providers_down?: string[];
   mail: boolean;
   servers: ServerHealth[];
   /** `text` and `advice` are in English. */

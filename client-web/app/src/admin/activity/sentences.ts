@@ -19,6 +19,7 @@ const plain = (text: string): Part => ({ text, isName: false });
 /** Some actions have a second sentence, `ACTION:VARIANT`. */
 function variantOf({ action, actor, subject, detail, user_name, room_name }: ActivityEntry): string {
   if (action === "account.renamed") return detail ? "name" : "";
+  if (action === "account.suspended") return detail && (!actor || actor === subject) ? "reason" : "";
   if (action.startsWith("invite.")) return room_name ? "room" : "";
   // Of all integrations, only outgoing webhooks have no bot.
   if (action.startsWith("integration.")) return detail && !user_name ? "room" : "";

@@ -22,8 +22,8 @@
 <Page title={common.sections.health} help={words.help}>
   {#snippet actions()}<button class="button" type="button" onclick={() => Promise.all([health.load(), usage.load()])}>{common.refresh}</button>{/snippet}
   <WhenLoaded loaded={health}>
-    {#snippet children({ problems, version, database, last_backup, job_backlog, servers, failing_webhooks, mail })}
-      <Problems {problems} />
+    {#snippet children({ problems, providers_down, version, database, last_backup, job_backlog, servers, failing_webhooks, mail })}
+      <Problems {problems} providersDown={providers_down ?? []} />
       <dl class="card padded facts">
         <div><dt>{words.version}</dt><dd>{version}</dd></div>
         <div><dt>{words.database}</dt><dd>{words.databases[database]}</dd></div>

@@ -4,7 +4,7 @@
   import type { Health } from "../resources.js";
   import { words } from "../texts/health.js";
 
-  let { problems }: { problems: Health["problems"] } = $props();
+  let { problems, providersDown }: { problems: Health["problems"]; providersDown: string[] } = $props();
 </script>
 
 <!-- Commands and configuration keys stand between backticks. -->
@@ -14,10 +14,11 @@
   <ul class="stack" aria-label={words.problems}>
     {#each problems as problem}
       {@const translated = words.advice[problem.code]}
+      {@const subject = problem.code === "provider_down" ? providersDown.join(", ") : problem.server}
       <li class="note warn" lang={translated ? language.code : "en"}>
         <Icon name="warn" />
         <div>
-          <p class="title">{problem.server ? `${problem.server}: ` : ""}{@render withCode((translated ?? problem).text)}</p>
+          <p class="title">{subject ? `${subject}: ` : ""}{@render withCode((translated ?? problem).text)}</p>
           <p>{@render withCode((translated ?? problem).advice)}</p>
         </div>
       </li>

@@ -13,17 +13,19 @@
   import Page from "../parts/Page.svelte";
   import PagedList from "../parts/PagedList.svelte";
   import WhenLoaded from "../parts/WhenLoaded.svelte";
-  import type { Invitation, ResetLink } from "../resources.js";
+  import type { Invitation, InvitedRecipient, ResetLink } from "../resources.js";
   import { words as common } from "../texts/common.js";
   import { words } from "../texts/invitations.js";
   import InvitationRow from "./InvitationRow.svelte";
   import NewInvitationDialog from "./NewInvitationDialog.svelte";
+  import OutcomesDialog from "./OutcomesDialog.svelte";
 
   const settings = new Loaded(api.settings);
   const toServer = new Paged<Invitation>(({ id }) => id);
   const toRooms = new Paged<Invitation>(({ id }) => id);
   const resets = new Paged<ResetLink>(({ user }) => user.id);
   let isInviting = $state(false);
+  let mailed = $state.raw<InvitedRecipient[] | null>(null);
   let made = $state.raw<(Invitation & { url: string }) | null>(null);
 
   $effect(() => toServer.show(api.invitations));
@@ -31,7 +33,12 @@
   $effect(() => resets.show(api.resetLinks));
 
   function oncreated(invitation: Invitation & { url: string }) {
-    if (!invitation.email) made = invitation;
+    made = invitation;
+    toServer.reload();
+  }
+
+  function onmailed(recipients: InvitedRecipient[]) {
+    mailed = recipients;
     toServer.reload();
   }
 
@@ -104,5 +111,6 @@
   </Group>
 </Page>
 
-{#if isInviting && settings.value}<NewInvitationDialog settings={settings.value} {oncreated} onclose={() => (isInviting = false)} />
+{#if isInviting && settings.value}<NewInvitationDialog settings={settings.value} {oncreated} {onmailed} onclose={() => (isInviting = false)} />
+{:else if mailed}<OutcomesDialog recipients={mailed} onclose={() => (mailed = null)} />
 {:else if made}<LinkDialog title={t.invitePeople} label={t.invitationLink} url={made.url} help={t.validUntil(moment(made.expires_at))} onclose={() => (made = null)} />{/if}

@@ -1,27 +1,29 @@
 <script lang="ts">
-  import Field from "../../integrations/Field.svelte";
   import { t } from "../../lib/settings/language.svelte.js";
   import { api } from "../api.js";
   import { roomNameOf } from "../format.js";
   import ActionDialog from "../parts/ActionDialog.svelte";
   import RoomsField from "../parts/RoomsField.svelte";
-  import type { Invitation, RoomName, Settings } from "../resources.js";
+  import type { Invitation, InvitedRecipient, RoomName, Settings } from "../resources.js";
   import { words } from "../texts/invitations.js";
 
-  let { settings, oncreated, onclose }: { settings: Settings; oncreated: (invitation: Invitation & { url: string }) => void; onclose: () => void } = $props();
+  let { settings, oncreated, onmailed, onclose }: {
+    settings: Settings; oncreated: (invitation: Invitation & { url: string }) => void; onmailed: (recipients: InvitedRecipient[]) => void; onclose: () => void;
+  } = $props();
   const DAY_S = 86_400;
   const DAYS = [1, 7, 30, 90, 365];
   const id = $props.id();
   let byMail = $state(false);
-  let email = $state("");
+  let recipients = $state("");
+  let guest = $state(false);
   let days = $state(7);
   let max_uses = $state<number | null>(null);
   let rooms = $state.raw<RoomName[]>([]);
 
   async function run() {
-    const limit = byMail ? { email } : max_uses ? { max_uses } : {};
-    oncreated(await api.invite({ expires_in_s: days * DAY_S, rooms: rooms.map((room) => room.id), ...limit }));
-    return byMail ? words.mailed(email) : undefined;
+    const request = { expires_in_s: days * DAY_S, rooms: rooms.map((room) => room.id), guest };
+    if (byMail) onmailed((await api.inviteList(recipients, request)).items);
+    else oncreated(await api.invite({ ...request, ...(max_uses && { max_uses }) }));
   }
 </script>
 
@@ -32,7 +34,12 @@
       <button type="button" aria-pressed={byMail} onclick={() => (byMail = true)}>{words.byMail}</button>
     </div>
   {/if}
-  {#if byMail}<Field label={t.email} help={words.mailHelp} type="email" required bind:value={email} />
+  {#if byMail}
+    <div class="field">
+      <label for="{id}-list">{words.recipients}</label>
+      <textarea class="input" id="{id}-list" rows="4" required autocapitalize="none" spellcheck="false" aria-describedby="{id}-help" bind:value={recipients}></textarea>
+      <small id="{id}-help">{words.mailHelp}</small>
+    </div>
   {:else}
     <div class="field">
       <label for="{id}-uses">{words.maxUses}</label>
@@ -43,5 +50,13 @@
     <label for="{id}-days">{words.validFor}</label>
     <select class="input" id="{id}-days" bind:value={days}>{#each DAYS as count (count)}<option value={count}>{t.duration(count * DAY_S)}</option>{/each}</select>
   </div>
-  <RoomsField label={t.rooms} help={words.roomsHelp(settings.default_rooms.map(roomNameOf).join(", "))} bind:rooms />
+  <label class="choice">
+    <input type="checkbox" bind:checked={guest} {@attach (box) => box.setCustomValidity(guest && !rooms.length ? words.guestsNeedRooms : "")} />
+    <span>{words.asGuests}<small>{words.guestsHelp}</small></span>
+  </label>
+  <RoomsField label={t.rooms} help={words.roomsHelp(guest ? "" : settings.default_rooms.map(roomNameOf).join(", "))} bind:rooms />
 </ActionDialog>
+
+<style>
+  textarea { height: auto; padding-block: var(--s2); resize: vertical; }
+</style>

@@ -8,7 +8,7 @@
   import { nameOf } from "../format.js";
   import { words } from "../texts/people.js";
 
-  /** A user's picture and names. `isLink`: to their page, which bots don't have. `children`: tags after the name. */
+  /** A user's picture and names. `isLink`: to their page, which bots don't have. `children`: tags after the name, in place of the account's state. */
   let { user, isLink = false, more = "", children }: { user: Profile; isLink?: boolean; more?: string | undefined; children?: Snippet } = $props();
 </script>
 
@@ -18,7 +18,7 @@
     <span class="line wrap">
       {#if isLink && !user.bot}<a class="title cut" dir="auto" href={adminHref("people", user.id)}>{nameOf(user)}</a>
       {:else}<span class="title cut" dir="auto">{nameOf(user)}</span>{/if}
-      <AccountBadge profile={user} />
+      <AccountBadge profile={user} withState={!children} />
       {@render children?.()}
     </span>
     <span class="cut soft tiny">{handleOf(user) || words.ofBackend}{more ? ` · ${more}` : ""}</span>

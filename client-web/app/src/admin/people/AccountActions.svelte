@@ -2,10 +2,12 @@
   import type { Profile } from "@rookery/sdk";
   import { chat } from "../../lib/chat.svelte.js";
   import { moment, t } from "../../lib/settings/language.svelte.js";
-  import { hasUserName } from "../../lib/people/profiles.js";
+  import { hasUserName, isActive } from "../../lib/people/profiles.js";
+  import type { Password } from "../../signin/proof.svelte.js";
   import { admin, type Question } from "../admin.svelte.js";
   import { api } from "../api.js";
   import { fullNameOf, nameOf, roomNameOf } from "../format.js";
+  import ActionDialog from "../parts/ActionDialog.svelte";
   import ActionRow from "../parts/ActionRow.svelte";
   import ChoosePerson from "../parts/ChoosePerson.svelte";
   import Group from "../parts/Group.svelte";
@@ -22,6 +24,8 @@
   const isAdministrator = $derived(account.administration === "full");
   let dialog = $state<"rename" | "recipient" | null>(null);
   let link = $state.raw<{ url: string; expires_at: number } | null>(null);
+  let recipient = $state.raw<Profile | null>(null);
+  let replacesSecrets = $state(true);
   /** The rooms that the last hand-over has left out. */
   let skipped = $state.raw<RoomName[]>([]);
 
@@ -53,26 +57,26 @@
     title: words.askUnrestrict(name), effects: [words.unrestrictEffect], act: words.unrestrict,
     run: () => api.setGuest(user.id, false).then(() => words.unrestricted),
   });
-  const askHandOver = (to: Profile) => ask({
-    title: words.askHandOver(name, fullNameOf(to)), effects: words.handOverEffects(nameOf(to)), act: words.handOver, needsPassword: true,
-    async run(password) {
-      const result = await api.handOver(user.id, to.id, password);
-      skipped = result.skipped;
-      return words.handedOver(result.rooms, result.bots, result.webhooks);
-    },
-  });
+  const askHandOver = (to: Profile) => ([recipient, replacesSecrets] = [to, true]);
   const askDisable = () => ask({
     title: words.askDisable(name), effects: words.disableEffects, act: words.disable, isDangerous: true,
     run: () => api.disable(user.id).then(() => words.wasDisabled),
   });
   const askEnable = () => ask({
-    title: words.askEnable(name), effects: [words.enableEffect], act: words.enable,
+    title: words.askEnable(name), effects: [user.suspended ? words.liftEffect : words.enableEffect], act: words.enable,
     run: () => api.enable(user.id).then(() => words.wasEnabled),
   });
   const askErase = () => ask({
     title: words.askErase(name), effects: words.eraseEffects, act: words.erase, isDangerous: true, needsPassword: true,
     run: (password) => api.erase(user.id, password).then(() => words.wasErased),
   });
+
+  async function handOver(password: Password): Promise<string> {
+    const result = await api.handOver(user.id, recipient!.id, replacesSecrets, password);
+    skipped = result.skipped;
+    await reload();
+    return words.handedOver(result.rooms, result.bots, result.webhooks);
+  }
 </script>
 
 <!-- A backend names its users, and signs them in. -->
@@ -95,6 +99,7 @@
   <ul class="card rows">
     {#if hasUserName(user)}<ActionRow {...words.rows.handOver} act={words.handOver} onclick={() => (dialog = "recipient")} />{/if}
     {#if !isSelf}
+      {#if user.suspended}<ActionRow {...words.rows.suspension} act={words.enable} onclick={askEnable} />{/if}
       <ActionRow {...words.rows.access} act={user.disabled ? words.enable : words.disable} isDangerous={!user.disabled} onclick={user.disabled ? askEnable : askDisable} />
       <ActionRow {...words.rows.erase} act={words.erase} isDangerous onclick={askErase} />
     {/if}
@@ -104,7 +109,15 @@
 
 {#if dialog === "rename"}<RenameDialog {user} {reload} onclose={() => (dialog = null)} />{/if}
 {#if dialog === "recipient"}
-  <ChoosePerson title={words.chooseRecipient} accepts={({ id, disabled }) => id !== user.id && !disabled} onchoose={askHandOver} onclose={() => (dialog = null)} />
+  <ChoosePerson title={words.chooseRecipient} accepts={(one) => one.id !== user.id && isActive(one)} onchoose={askHandOver} onclose={() => (dialog = null)} />
+{:else if recipient}
+  <ActionDialog title={words.askHandOver(name, fullNameOf(recipient))} effects={words.handOverEffects(nameOf(recipient))} act={words.handOver} needsPassword
+    run={handOver} onclose={() => (recipient = null)}>
+    <label class="choice">
+      <input type="checkbox" bind:checked={replacesSecrets} />
+      <span>{words.replaceSecrets}<small>{replacesSecrets ? words.secretsReplaced : words.secretsKept}</small></span>
+    </label>
+  </ActionDialog>
 {/if}
 <!-- After the question has closed, which takes the keyboard back to its button. -->
 {#if link && !admin.question}

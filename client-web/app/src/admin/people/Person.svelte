@@ -1,7 +1,7 @@
 <script lang="ts">
   import type { Id } from "@rookery/sdk";
   import { moment, t } from "../../lib/settings/language.svelte.js";
-  import { handleOf, hasUserName } from "../../lib/people/profiles.js";
+  import { handleOf, hasUserName, isActive } from "../../lib/people/profiles.js";
   import { adminHref } from "../../lib/navigation/route.svelte.js";
   import Avatar from "../../parts/Avatar.svelte";
   import { admin } from "../admin.svelte.js";
@@ -38,7 +38,7 @@
   <WhenLoaded {loaded}>
     {#snippet children(account)}
       <dl class="card padded facts">
-        <div><dt>{words.account}</dt><dd class="line wrap">{#if account.administration || account.user.disabled}<AccountTags {account} />{:else}{words.active}{/if}</dd></div>
+        <div><dt>{words.account}</dt><dd class="line wrap">{#if account.administration || !isActive(account.user)}<AccountTags {account} />{:else}{words.states.active}{/if}</dd></div>
         <div><dt>{words.lastVisit}</dt><dd><LastVisit {account} /></dd></div>
         <div><dt>{words.joined}</dt><dd>{date(account.created_at)}</dd></div>
         <div><dt>{t.email}</dt><dd>{account.email ?? t.noEmail}</dd></div>

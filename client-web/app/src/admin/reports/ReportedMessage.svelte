@@ -45,7 +45,7 @@
 </script>
 
 <li class="card padded stack">
-  <PersonLabel user={author} more={place} isLink={admin.isFull}>{#if author.disabled}<span class="tag danger">{people.disabled}</span>{/if}</PersonLabel>
+  <PersonLabel user={author} more={place} isLink={admin.isFull} />
   <ReportedTexts {reports} noText={words.noText} />
   {#if admin.isFull && reports.some(({ verified }) => verified)}<ReportedFiles {report} />{/if}
   <ul>

@@ -3,16 +3,20 @@
   import { chat } from "../../lib/chat.svelte.js";
   import { moment, t } from "../../lib/settings/language.svelte.js";
   import { adminHref, router } from "../../lib/navigation/route.svelte.js";
+  import { isActive } from "../../lib/people/profiles.js";
   import { admin } from "../admin.svelte.js";
   import { api } from "../api.js";
   import { date, fullNameOf, nameOf, number, retentionName, roomNameOf } from "../format.js";
   import { Loaded } from "../loaded.svelte.js";
+  import { Paged } from "../paged.js";
   import ActionRow from "../parts/ActionRow.svelte";
   import ChoosePerson from "../parts/ChoosePerson.svelte";
   import Group from "../parts/Group.svelte";
   import Page from "../parts/Page.svelte";
+  import PagedList from "../parts/PagedList.svelte";
+  import PersonLabel from "../parts/PersonLabel.svelte";
   import WhenLoaded from "../parts/WhenLoaded.svelte";
-  import type { AdminRoom } from "../resources.js";
+  import type { AdminRoom, RoomMember } from "../resources.js";
   import { words as common } from "../texts/common.js";
   import { words } from "../texts/rooms.js";
   import RetentionDialog from "./RetentionDialog.svelte";
@@ -26,6 +30,8 @@
   const name = $derived(room ? roomNameOf(room) : words.room);
   let dialog = $state<"member" | "owner" | "retention" | null>(null);
   const close = () => (dialog = null);
+  const members = new Paged<RoomMember>(({ user }) => user.id);
+  $effect(() => members.show((cursor) => api.members(id, cursor)));
 
   /** Shows the room as an action has left it, and passes the action's notice on. */
   async function changed(notice: string): Promise<string> {
@@ -38,11 +44,20 @@
 
   const askAdd = (user: Profile) => admin.ask({
     title: words.askAdd(fullNameOf(user), name), effects: [...ownEntry(user), words.addEffect(room?.history === "all")], act: t.add,
-    run: () => api.addMember(id, user.id).then(() => changed(words.added(nameOf(user)))),
+    run: () => api.addMember(id, user.id).then(() => members.reload()).then(() => changed(words.added(nameOf(user)))),
+  });
+  const askRemove = (user: Profile) => admin.ask({
+    title: words.askRemove(fullNameOf(user), name), effects: [words.removeEffect, ...(room?.visibility === "public" ? [words.mayReturn] : [])], act: words.remove, isDangerous: true,
+    async run() {
+      await api.removeMember(id, user.id);
+      // Their bots have left, too.
+      members.reload();
+      return changed(words.removed(nameOf(user)));
+    },
   });
   const askOwner = (user: Profile) => admin.ask({
     title: words.askOwner(fullNameOf(user), name), effects: [...ownEntry(user), words.ownerEffect], act: t.makeOwner, needsPassword: true,
-    run: (password) => api.setOwner(id, user.id, password).then(() => changed(words.ownerSet(nameOf(user)))),
+    run: (password) => api.setOwner(id, user.id, password).then(() => members.reload()).then(() => changed(words.ownerSet(nameOf(user)))),
   });
   const askArchive = () => admin.ask({
     title: words.askArchive(name), effects: [words.archiveEffect], act: words.archive,
@@ -95,10 +110,26 @@
           <ActionRow title={words.deleteTitle} help={words.deleteHelp} act={t.delete} isDangerous onclick={askDelete} />
         </ul>
       </Group>
+      <Group title={t.memberList}>
+        <PagedList list={members} empty={words.noMembers}>
+          {#snippet children(items)}
+            <ul class="card rows">
+              {#each items as { user, role } (user.id)}
+                <li>
+                  <PersonLabel {user} more={t.roles[role]} isLink />
+                  {#if role !== "owner" || room.owners.length > 1}
+                    <button class="button small danger" type="button" aria-label={t.removeNamed(nameOf(user))} onclick={() => askRemove(user)}>{words.remove}</button>
+                  {/if}
+                </li>
+              {/each}
+            </ul>
+          {/snippet}
+        </PagedList>
+      </Group>
       {#if dialog === "retention"}<RetentionDialog {room} {settings} onsaved={() => changed(t.saved)} onclose={close} />{/if}
     {/snippet}
   </WhenLoaded>
 </Page>
 
-{#if dialog === "member"}<ChoosePerson title={t.addSomebody} accepts={(user) => !user.disabled} onchoose={askAdd} onclose={close} />{/if}
-{#if dialog === "owner"}<ChoosePerson title={words.changeOwner} accepts={(user) => !user.disabled} onchoose={askOwner} onclose={close} />{/if}
+{#if dialog === "member"}<ChoosePerson title={t.addSomebody} accepts={isActive} onchoose={askAdd} onclose={close} />{/if}
+{#if dialog === "owner"}<ChoosePerson title={words.changeOwner} accepts={isActive} onchoose={askOwner} onclose={close} />{/if}

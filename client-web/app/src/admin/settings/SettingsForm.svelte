@@ -10,6 +10,7 @@
   import Logo from "../../parts/Logo.svelte";
   import { api } from "../api.js";
   import { retentionName, whyRefused } from "../format.js";
+  import { Loaded } from "../loaded.svelte.js";
   import Group from "../parts/Group.svelte";
   import RoomsField from "../parts/RoomsField.svelte";
   import type { Settings } from "../resources.js";
@@ -23,6 +24,8 @@
   const RIGHTS = ["inviters", "room_creators", "bot_creators"] as const;
   const id = $props.id();
   const attempt = new Attempt();
+  const providers = new Loaded(api.providers);
+  const lacksProvider = $derived(providers.value?.items.length === 0);
   let draft = $state(untrack(() => draftOf(settings)));
   const changes = $derived(changesOf(settings, draft));
   const isChanged = $derived(Object.keys(changes).length > 0);
@@ -109,6 +112,10 @@
         {/each}
         <p class="help" id="{id}-factor-help">{words.secondFactorHelp}</p>
       </fieldset>
+      <label class="choice">
+        <input type="checkbox" disabled={lacksProvider && !settings.require_sso} bind:checked={draft.require_sso} />
+        <span>{words.requireSso}<small>{lacksProvider ? words.needsProvider : words.requireSsoHelp}</small></span>
+      </label>
     </div>
   </Group>
 

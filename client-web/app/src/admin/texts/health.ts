@@ -13,6 +13,14 @@ const en = {
     disk_full: { text: "A disk is almost full.", advice: "Free some space or enlarge the disk. A full disk takes no new messages or files." },
     job_backlog: { text: "Background jobs are piling up.", advice: "Look at the errors under Activity, and check that the database responds quickly." },
     failing_webhooks: { text: "Webhooks are failing.", advice: "Ask their owners to check the receivers, or switch the webhooks off below." },
+    provider_down: {
+      text: "The provider is unreachable or refuses this server, so its users can't sign in.",
+      advice: "Test it under Single sign-on. Its client secret may have expired. Its users' sessions last for 24 more hours at most.",
+    },
+    open_registration: {
+      text: "Anybody can register with a password, although a provider limits who may enter.",
+      advice: "Under Settings, let only invited people create an account, or require single sign-on.",
+    },
     mail_failing: { text: "Mail can't be sent.", advice: "Send a test mail below to see the reason, and check `[mail]` in the configuration." },
     server_unreachable: { text: "The server does not respond.", advice: "Check that it is running and that the other servers can reach it, and read its log." },
     outdated_server: { text: "The server runs an older version.", advice: "Update it." },
@@ -22,7 +30,7 @@ const en = {
     },
     update_pending: {
       text: "The update is not finalised, so some new features are waiting.",
-      advice: "That happens automatically once all servers have run this version for a while. To do it now, run `rookery admin finalise-update`.",
+      advice: "That happens automatically once all servers have run this version for a while. Once no older server is left, you can also run `rookery admin finalise-update`.",
     },
     update_held: {
       text: "The update is held back, so some new features are waiting.",
@@ -86,6 +94,14 @@ const de: typeof en = {
     disk_full: { text: "Ein Datenträger ist fast voll.", advice: "Schaffe Platz oder vergrößere ihn. Ein voller Datenträger nimmt keine Nachrichten oder Dateien mehr an." },
     job_backlog: { text: "Hintergrundaufgaben stauen sich.", advice: "Sieh dir die Fehler unter „Aktivität“ an, und prüfe, ob die Datenbank schnell antwortet." },
     failing_webhooks: { text: "Webhooks schlagen fehl.", advice: "Bitte ihre Besitzer, die Empfänger zu prüfen, oder schalte die Webhooks unten aus." },
+    provider_down: {
+      text: "Der Anbieter ist nicht erreichbar oder weist diesen Server ab, daher kann sich niemand über ihn anmelden.",
+      advice: "Teste ihn unter „Single Sign-on“. Vielleicht ist das Client-Secret abgelaufen. Bestehende Sitzungen gelten noch höchstens 24 Stunden.",
+    },
+    open_registration: {
+      text: "Alle können sich mit einem Passwort registrieren, obwohl ein Anbieter den Zugang beschränkt.",
+      advice: "Erlaube unter „Einstellungen“ nur Eingeladenen ein neues Konto, oder verlange Single Sign-on.",
+    },
     mail_failing: { text: "Mails lassen sich nicht senden.", advice: "Sende unten eine Testmail, um den Grund zu sehen, und prüfe `[mail]` in der Konfiguration." },
     server_unreachable: { text: "Der Server antwortet nicht.", advice: "Prüfe, ob er läuft und die anderen Server ihn erreichen, und lies sein Log." },
     outdated_server: { text: "Der Server hat eine ältere Version.", advice: "Aktualisiere ihn." },
@@ -95,7 +111,7 @@ const de: typeof en = {
     },
     update_pending: {
       text: "Das Update ist nicht abgeschlossen, deshalb warten manche neuen Funktionen.",
-      advice: "Das geschieht automatisch, wenn alle Server eine Weile mit dieser Version gelaufen sind. Sofort geht es mit `rookery admin finalise-update`.",
+      advice: "Das geschieht automatisch, wenn alle Server eine Weile mit dieser Version gelaufen sind. Sobald kein älterer Server mehr läuft, geht es auch mit `rookery admin finalise-update`.",
     },
     update_held: {
       text: "Der Abschluss des Updates ist aufgeschoben, deshalb warten manche neuen Funktionen.",

@@ -7,6 +7,9 @@ const en = {
   kinds: { bot: "Bot", incoming_webhook: "Incoming webhook", command: "Command", outgoing_webhook: "Outgoing webhook" },
   inRoom: (room: string) => `in ${room}`,
   off: "Switched off",
+  paused: "Paused",
+  pausedWhy: "Its owner's account is not active, or no longer has the rights for it.",
+  exempt: "Exempt: keeps working while its owner is suspended",
   switchOff: "Switch off",
   askOff: (name: string) => `Switch off ${name}?`,
   offEffects: {
@@ -29,6 +32,9 @@ const de: typeof en = {
   kinds: { bot: "Bot", incoming_webhook: "Eingehender Webhook", command: "Befehl", outgoing_webhook: "Ausgehender Webhook" },
   inRoom: (room) => `in ${room}`,
   off: "Ausgeschaltet",
+  paused: "Pausiert",
+  pausedWhy: "Das Konto des Besitzers ist nicht aktiv oder hat die Rechte dafür nicht mehr.",
+  exempt: "Ausnahme: läuft weiter, während das Konto des Besitzers ruht",
   switchOff: "Ausschalten",
   askOff: (name) => `${name} ausschalten?`,
   offEffects: {

@@ -1,5 +1,6 @@
 /** The texts of the section "Invitations". */
 import { inLanguage } from "../../lib/settings/language.svelte.js";
+import { inEnglish, inGerman } from "./plural.js";
 
 const en = {
   help: "Everything that lets people in, and who has used it.",
@@ -25,13 +26,19 @@ const en = {
   revoked: "The link was revoked.",
   byLink: "By link",
   byMail: "By e-mail",
-  mailHelp: "The link in the mail works for one person.",
+  recipients: "E-mail addresses",
+  mailHelp: "Type or paste up to 500, also from a spreadsheet or a mail program. Each gets a link for one person.",
+  asGuests: "Invite as guests",
+  guestsHelp: "Guests see only the rooms that they are invited to, and the people in them.",
+  guestsNeedRooms: "Add at least one room for the guests.",
   maxUses: "Number of people",
   unlimited: "No limit",
   validFor: "Valid for",
   roomsHelp: (always: string) => `Whoever creates an account with this invitation joins these rooms.${always ? ` All newcomers also join: ${always}.` : ""}`,
-  send: "Send the invitation",
-  mailed: (email: string) => `The invitation is on its way to ${email}.`,
+  send: "Send invitations",
+  mailed: (count: number) => `${inEnglish(count, "person", "people")} invited`,
+  outcomes: { invited: "Invited", already_invited: "Already invited", has_account: "Has an account", invalid: "No valid address", rate_limited: "Not sent" },
+  sendAgain: "The limit for mails was reached. Send the same list again later: nobody is invited twice.",
 };
 
 const de: typeof en = {
@@ -58,13 +65,19 @@ const de: typeof en = {
   revoked: "Der Link wurde widerrufen.",
   byLink: "Per Link",
   byMail: "Per E-Mail",
-  mailHelp: "Der Link in der Mail gilt für eine Person.",
+  recipients: "E-Mail-Adressen",
+  mailHelp: "Bis zu 500, auch aus einer Tabelle oder einem Mailprogramm eingefügt. Jede bekommt einen Link für eine Person.",
+  asGuests: "Als Gäste einladen",
+  guestsHelp: "Gäste sehen nur die Räume, in die sie eingeladen werden, und die Personen darin.",
+  guestsNeedRooms: "Füge mindestens einen Raum für die Gäste hinzu.",
   maxUses: "Anzahl der Personen",
   unlimited: "Unbegrenzt",
   validFor: "Laufzeit",
   roomsHelp: (always) => `Wer mit dieser Einladung ein Konto anlegt, tritt diesen Räumen bei.${always ? ` Alle Neuen kommen außerdem in: ${always}.` : ""}`,
-  send: "Einladung senden",
-  mailed: (email) => `Die Einladung an ${email} ist unterwegs.`,
+  send: "Einladungen senden",
+  mailed: (count) => `${inGerman(count, "Person", "Personen")} eingeladen`,
+  outcomes: { invited: "Eingeladen", already_invited: "Schon eingeladen", has_account: "Hat ein Konto", invalid: "Keine gültige Adresse", rate_limited: "Nicht gesendet" },
+  sendAgain: "Die Grenze für Mails ist erreicht. Sende dieselbe Liste später noch einmal: Niemand wird doppelt eingeladen.",
 };
 
 export const words = inLanguage({ en, de });

@@ -18,6 +18,12 @@ const en = {
   addEffect: (readsEarlier: boolean) =>
     `The new member joins at once and can read ${readsEarlier ? "all messages, also earlier ones" : "messages from now on"}. The room shows that you did this as an administrator.`,
   addSelfEffect: "This room is private. Its members will see that you have added yourself.",
+  noMembers: "This room has no members.",
+  remove: "Remove",
+  askRemove: (name: string, room: string) => `Remove ${name} from ${room}?`,
+  removeEffect: "They and their bots leave the room, and their invitation links to it are revoked. Their messages stay. The room shows that you did this as an administrator.",
+  mayReturn: "This room is public, so they can join it again.",
+  removed: (name: string) => `${name} was removed from the room.`,
   added: (name: string) => `${name} is a member of the room.`,
 
   ownerHelp: "The owner can do everything in the room.",
@@ -41,7 +47,7 @@ const en = {
   isArchived: "This room is archived. Its members can read and search it, but not write.",
   archive: "Archive",
   askArchive: (room: string) => `Archive ${room}?`,
-  archiveEffect: "Nobody can write, react or change anything there, including bots and webhooks. The messages stay readable and searchable. You can undo this.",
+  archiveEffect: "Nobody can write, react or change anything there, including bots and webhooks. The messages stay readable and searchable. You can undo this; the room's owner can neither reopen nor delete it.",
   wasArchived: "The room was archived.",
   unarchive: "Unarchive",
   askUnarchive: (room: string) => `Unarchive ${room}?`,
@@ -72,6 +78,12 @@ const de: typeof en = {
   addEffect: (readsEarlier) =>
     `Das neue Mitglied tritt sofort bei und kann ${readsEarlier ? "alle Nachrichten lesen, auch frühere" : "Nachrichten ab jetzt lesen"}. Der Raum zeigt, dass du das als Administrator getan hast.`,
   addSelfEffect: "Dieser Raum ist privat. Seine Mitglieder sehen, dass du dich selbst hinzugefügt hast.",
+  noMembers: "Dieser Raum hat keine Mitglieder.",
+  remove: "Entfernen",
+  askRemove: (name, room) => `${name} aus ${room} entfernen?`,
+  removeEffect: "Die Person und ihre Bots verlassen den Raum, und ihre Einladungslinks dorthin werden widerrufen. Ihre Nachrichten bleiben. Der Raum zeigt, dass du das als Administrator getan hast.",
+  mayReturn: "Dieser Raum ist öffentlich, sie kann also wieder beitreten.",
+  removed: (name) => `${name} wurde aus dem Raum entfernt.`,
   added: (name) => `${name} ist Mitglied des Raums.`,
 
   ownerHelp: "Wem der Raum gehört, darf darin alles.",
@@ -95,7 +107,7 @@ const de: typeof en = {
   isArchived: "Dieser Raum ist archiviert. Seine Mitglieder können ihn lesen und durchsuchen, aber nicht schreiben.",
   archive: "Archivieren",
   askArchive: (room) => `${room} archivieren?`,
-  archiveEffect: "Niemand kann dort schreiben, reagieren oder etwas ändern, auch keine Bots und Webhooks. Die Nachrichten bleiben lesbar und durchsuchbar. Du kannst das rückgängig machen.",
+  archiveEffect: "Niemand kann dort schreiben, reagieren oder etwas ändern, auch keine Bots und Webhooks. Die Nachrichten bleiben lesbar und durchsuchbar. Du kannst das rückgängig machen; der Inhaber kann den Raum weder öffnen noch löschen.",
   wasArchived: "Der Raum wurde archiviert.",
   unarchive: "Wieder öffnen",
   askUnarchive: (room) => `${room} wieder öffnen?`,

@@ -16,7 +16,7 @@ const en = {
   outcomes: { ok: "OK", warning: "Warning", error: "Error" },
   checks: {
     discovery: "Discovery", keys: "Signing keys", client: "Client ID and secret", redirect_uri: "Redirect URI", admission: "Who may enter", rooms: "Rooms",
-    sign_in: "Sign-in", claims: "Claims", groups: "Groups", session: "Session",
+    sign_in: "Sign-in", claims: "Claims", groups: "Groups", session: "Session", reauthentication: "Asking again after a sign-out",
   } as Record<string, string>,
 
   waysIn: "Ways to sign in",
@@ -37,10 +37,19 @@ const en = {
   ],
   wasReset: "The second factor was reset.",
   linkedTo: (providers: string) => `They sign in only through ${providers}.`,
+  suspension: "Removed at the provider?",
+  suspensionHelp: "Suspend the account now, instead of waiting for the grace period to end.",
+  suspend: "Suspend",
+  askSuspend: (name: string) => `Suspend ${name}?`,
+  suspendEffects: [
+    "They are signed out. Their links pause, and so do their bots, outgoing webhooks and commands that are not exempt. Nothing is deleted.",
+    "Their next sign-in at the provider lifts the suspension. To keep them out in any case, disable the account.",
+  ],
+  wasSuspended: "The account was suspended.",
   unlink: "Unlink",
   askUnlink: (name: string) => `Unlink ${name} from all providers?`,
   unlinkEffects: [
-    "They are signed out, and lose the role and the rooms that their groups have given them. The providers can then neither sign them in to this account nor lock them out. Their next sign-in at a provider creates a new account.",
+    "They are signed out, and lose the role and the rooms that their groups have given them. The providers can then neither sign them in to this account nor lock them out. Their next sign-in at a provider creates a new account, or asks them to link this one if it has their e-mail address.",
     "If they had a password, it works again. Otherwise they need a reset link. If passwords are switched off, they can't sign in to this account at all.",
   ],
   wasUnlinked: "The account was unlinked.",
@@ -60,7 +69,7 @@ const de: typeof en = {
   outcomes: { ok: "OK", warning: "Warnung", error: "Fehler" },
   checks: {
     discovery: "Discovery", keys: "Signaturschlüssel", client: "Client-ID und Secret", redirect_uri: "Redirect-URI", admission: "Wer hinein darf", rooms: "Räume",
-    sign_in: "Anmeldung", claims: "Claims", groups: "Gruppen", session: "Sitzung",
+    sign_in: "Anmeldung", claims: "Claims", groups: "Gruppen", session: "Sitzung", reauthentication: "Erneute Abfrage nach dem Abmelden",
   },
 
   waysIn: "Wege zur Anmeldung",
@@ -81,10 +90,19 @@ const de: typeof en = {
   ],
   wasReset: "Der zweite Faktor wurde zurückgesetzt.",
   linkedTo: (providers) => `Die Person meldet sich nur über ${providers} an.`,
+  suspension: "Beim Anbieter entfernt?",
+  suspensionHelp: "Lass das Konto sofort ruhen, statt das Ende der Frist abzuwarten.",
+  suspend: "Ruhen lassen",
+  askSuspend: (name) => `Das Konto von ${name} ruhen lassen?`,
+  suspendEffects: [
+    "Die Person wird abgemeldet. Ihre Links pausieren, ebenso ihre Bots, ausgehenden Webhooks und Befehle ohne Ausnahmeregel. Nichts wird gelöscht.",
+    "Ihre nächste Anmeldung beim Anbieter hebt das auf. Soll sie in jedem Fall draußen bleiben, sperre das Konto.",
+  ],
+  wasSuspended: "Das Konto ruht.",
   unlink: "Trennen",
   askUnlink: (name) => `${name} von allen Anbietern trennen?`,
   unlinkEffects: [
-    "Die Person wird abgemeldet und verliert die Rolle und die Räume aus ihren Gruppen. Die Anbieter können sie dann weder bei diesem Konto anmelden noch aussperren. Ihre nächste Anmeldung bei einem Anbieter legt ein neues Konto an.",
+    "Die Person wird abgemeldet und verliert die Rolle und die Räume aus ihren Gruppen. Die Anbieter können sie dann weder bei diesem Konto anmelden noch aussperren. Ihre nächste Anmeldung bei einem Anbieter legt ein neues Konto an, oder bittet sie, dieses zu verknüpfen, wenn es ihre E-Mail-Adresse hat.",
     "Hatte sie ein Passwort, gilt es wieder. Sonst braucht sie einen Passwort-Link. Sind Passwörter ausgeschaltet, kann sie sich bei diesem Konto gar nicht mehr anmelden.",
   ],
   wasUnlinked: "Das Konto wurde getrennt.",
