@@ -45,6 +45,7 @@ const breakStorage = (reopens: boolean) => ada.page.evaluate((reopens) => {
 async function expectNothingCoveredOnPhone(): Promise<void> {
   const { page } = ada;
   const size = page.viewportSize()!;
+  await page.evaluate(() => void (location.hash = "#/"));
   await page.setViewportSize({ width: 320, height: 568 });
   await page.getByRole("button", { name: "Show recovery code" }).waitFor();
   await page.getByRole("button", { name: /^Find/ }).click({ trial: true, timeout: 5_000 });
