@@ -57,7 +57,7 @@ struct ServerInviteOptions {
 
 /// People to invite by mail.
 #[derive(Deserialize, ToSchema)]
-struct InviteList {
+struct InviteListRequest {
     /// At most 500 e-mail addresses, as they come from a spreadsheet or a mail program. Names and further columns are ignored.
     recipients: String,
     /// How long the links are valid, in seconds: at most 365 days. Default: 7 days.
@@ -176,11 +176,11 @@ async fn create(
 
 /// Mail a link for one account to each address in a list. After an error, repeat the request: nobody is invited twice.
 #[utoipa::path(post, path = "/v1/admin/invite-lists", tag = "administration", operation_id = "invite_list",
-    request_body = InviteList, responses((status = 200, body = All<InvitedRecipient>)))]
+    request_body = InviteListRequest, responses((status = 200, body = All<InvitedRecipient>)))]
 async fn invite_list(
     State(rest): State<Rest>,
     caller: SignedIn,
-    Json(request): Json<InviteList>,
+    Json(request): Json<InviteListRequest>,
 ) -> Result<Answer<All<InvitedRecipient>>, Problem> {
     let wish = InviteWish {
         lifetime: request.expires_in_s.unwrap_or(DEFAULT_S).saturating_mul(1_000),

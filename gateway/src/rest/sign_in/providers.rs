@@ -18,7 +18,7 @@ use utoipa_axum::routes;
 use crate::rest::{
     accounts::new_session::{SignInResponse, SigningIn, sign_in_request},
     context::{Rest, Routes},
-    extract::{AnonymousClient, Json, MaybeJson, Path, unreadable},
+    extract::{AnonymousClient, Json, MaybeJson, Path, unless_empty, unreadable},
     problem::Problem,
     rooms::invites::InviteLink,
     routes::{Access, Permission},
@@ -84,6 +84,7 @@ sign_in_request! {
         /// The query string of the callback.
         response: String,
         /// The invitation link that the user has opened. If it is valid, they join its rooms.
+        #[serde(default, deserialize_with = "unless_empty")]
         invite: Option<InviteLink>,
         /// From a refusal with the `next_step` `use_provider`: links that account.
         link_token: Option<String>,
