@@ -26,10 +26,22 @@ impl Operations {
         from: &[AccountState],
         to: AccountState,
     ) -> Result<bool, Error> {
+        self.change_state_and(user, from, to, async {}).await
+    }
+
+    /// The same, and runs `on_change` right after the write, so also if the rest fails and is left to the job.
+    pub(super) async fn change_state_and(
+        &self,
+        user: UserId,
+        from: &[AccountState],
+        to: AccountState,
+        on_change: impl Future<Output = ()> + Send,
+    ) -> Result<bool, Error> {
         let (id, mut is_changed) = (RecordId::from_u128(self.random.bits()), false);
         let change = async {
             let Some(account) = self.store_state(user, from, to).await? else { return Ok(()) };
             is_changed = true;
+            on_change.await;
             self.apply_state(&account, id).await
         };
         self.jobs.run_now(Job::ApplyAccountState { user, id }, Box::pin(change)).await?;

@@ -39,10 +39,8 @@ impl Operations {
     /// Suspends an account if it is active. `reason` is for the activity log.
     pub(crate) async fn suspend(&self, by: Principal, user: UserId, reason: &str) -> Result<(), Error> {
         require_finalised(&*self.store, "suspending an account").await?;
-        if self.change_state(user, &[AccountState::Active], AccountState::Suspended).await? {
-            self.audit(by.action(Action::AccountSuspended, user).with_detail(reason)).await;
-        }
-        Ok(())
+        let audit = self.audit(by.action(Action::AccountSuspended, user).with_detail(reason));
+        self.change_state_and(user, &[AccountState::Active], AccountState::Suspended, audit).await.map(drop)
     }
 
     /// Lifts the suspension of an account, if it has one, and returns the account as it is then.
