@@ -134,6 +134,8 @@ impl Operations {
         // Some providers renew the tokens of a disabled user, and only say less about that user than before.
         match UserInfoLevel::of(renewal.user_info) {
             Some(level) if level < session.user_info => renewed.doubts += 1,
+            // An outage of UserInfo does not clear an earlier doubt.
+            None if session.doubts > 0 && session.user_info > UserInfoLevel::Nothing => {}
             level => {
                 renewed.user_info = level.unwrap_or(session.user_info);
                 (renewed.doubts, renewed.confirmed_at) = (0, self.clock.now());
