@@ -34,7 +34,7 @@ const keys = [newKey()];
 /** A client must have a redirect URI, so there is one that no test uses. */
 const redirectUris = new Set([`${issuer}/unused`]);
 const client = { logoutUri: undefined, hasRefreshTokens: true, claimsIn: "id_token", hasSid: true };
-/** By `sub`: `{ claims, isDisabled }`. */
+/** By `sub`: `{ claims, isDisabled, quirks }`. */
 const accounts = new Map();
 /** By `sub`: the session id of the latest sign-in. */
 const latestSids = new Map();
@@ -77,7 +77,8 @@ function configuration() {
     rotateRefreshToken: true,
     cookies: { keys: ["test"], names: cookieNames, long: { sameSite: "lax" } },
     ttl: Object.fromEntries(["AccessToken", "AuthorizationCode", "Grant", "IdToken", "Interaction", "RefreshToken", "Session"].map((kind) => [kind, LIFETIME_S])),
-    httpOptions: () => ({ signal: AbortSignal.timeout(LOGOUT_MS) }),
+    // The servers of the API tests have this name and no socket, so it is not looked up.
+    httpOptions: ({ hostname }) => ({ signal: hostname === "chat.test" ? AbortSignal.abort() : AbortSignal.timeout(LOGOUT_MS) }),
     // The library's own pages load fonts from the internet.
     renderError: (context, { error, error_description }) => void (context.body = page("Error", escaped(`${error}: ${error_description}`))),
     features: {
@@ -91,10 +92,17 @@ function configuration() {
   };
 }
 
-function findAccount(_, sub, token) {
+function findAccount(context, sub, token) {
   const account = accounts.get(sub);
   // The library fails if a browser's session has no account, so only tokens are refused.
   if (!account || (token && account.isDisabled)) return undefined;
+  const { renewal, userinfo } = account.quirks ?? {};
+  if (token?.kind === "RefreshToken" && renewal) {
+    if (renewal.retry_after_s) context.set("retry-after", renewal.retry_after_s);
+    throw Object.assign(new Error(renewal.error), { statusCode: renewal.status, expose: true });
+  }
+  if (token?.kind === "AccessToken" && userinfo === "down") throw Object.assign(new Error("temporarily_unavailable"), { statusCode: 503, expose: true });
+  if (token?.kind === "AccessToken" && userinfo) return userinfo === "empty" ? { accountId: sub, claims: () => ({ sub }) } : undefined;
   return { accountId: sub, claims: () => ({ ...account.claims, sub }) };
 }
 
@@ -113,7 +121,7 @@ async function interact(request, response) {
   const account = accounts.get(form.get("user"));
   if (form.has("cancel")) return finish({ error: "access_denied", error_description: "The user cancelled." });
   if (!account || account.isDisabled) return finish({ error: "access_denied", error_description: "The account is unknown or disabled." });
-  return finish({ login: { accountId: form.get("user") } });
+  return finish({ login: { accountId: form.get("user"), ts: account.quirks?.auth_time } });
 }
 
 async function grant({ grantId, session, params }) {
@@ -175,6 +183,10 @@ const controls = {
   },
   disable({ sub }) {
     known(accounts, sub).isDisabled = true;
+  },
+  /** Replaces a user's quirks: `renewal: { status, error, retry_after_s }`, `userinfo: "empty" | "refused" | "down"`, and a fixed `auth_time`. */
+  quirks({ sub, ...quirks }) {
+    known(accounts, sub).quirks = quirks;
   },
   async authorize({ url, sub, browser }) {
     if (new URL(url).origin !== issuer) throw new Error(`${url} does not belong to ${issuer}`);

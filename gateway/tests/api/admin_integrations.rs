@@ -16,7 +16,7 @@ use crate::support::{
 };
 
 /// Ann's bot, the path of her incoming webhook, and the receiver of her command and her outgoing webhook.
-async fn one_of_each(
+pub(crate) async fn one_of_each(
     server: &RestServer,
     ann: &SignedInUser,
     room: RoomId,

@@ -39,7 +39,7 @@ async fn the_list_has_disabled_people_and_no_bots() {
         (column(&found, "/user/name"), &found[0]["user"]["disabled"]),
         (vec!["ann".into(), "cleo".into()], &json!(true))
     );
-    let first = server.admin_get(&boss, "users?limit=3").await;
+    let first = server.admin_get(&boss, "users?limit=2").await;
     let second = server.admin_get(&boss, &format!("users?cursor={}", first["next"].as_str().unwrap())).await;
     assert_eq!(
         [&first, &second].map(|page| column(&page["items"], "/user/name")).concat(),

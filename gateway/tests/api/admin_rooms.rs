@@ -35,7 +35,12 @@ async fn direct_rooms_and_group_conversations_do_not_exist_for_administrators() 
     for room in [&direct, &group].map(|room| room["id"].as_str().unwrap()) {
         let requests =
             ["GET rooms/ID", "PUT rooms/ID/members/ME", "PUT rooms/ID/owner", "PUT rooms/ID/archived"];
-        for request in requests.into_iter().chain(["PUT rooms/ID/retention", "POST rooms/ID/delete"]) {
+        for request in requests.into_iter().chain([
+            "PUT rooms/ID/retention",
+            "POST rooms/ID/delete",
+            "GET rooms/ID/members",
+            "DELETE rooms/ID/members/ME",
+        ]) {
             let request = request.replace("ID", room).replace("ME", &boss.id.to_string());
             server
                 .administer(&boss, &request, json!({ "user": boss.id, "archived": true }))

@@ -4,12 +4,16 @@
 #[path = "../support/mod.rs"]
 mod support;
 
+mod admin_hand_over;
 mod admin_integrations;
+mod admin_invite_lists;
 mod admin_invites;
 mod admin_people;
+mod admin_people_filters;
 mod admin_purge;
 mod admin_reports;
 mod admin_rights;
+mod admin_room_control;
 mod admin_rooms;
 mod admin_settings;
 mod admin_setup;

@@ -2,10 +2,17 @@
 
 mod authenticator;
 mod device_codes;
+mod joining;
 mod provider;
+mod provider_faults;
+mod provider_health;
 mod provider_sessions;
+mod reauthentication;
+mod requirement;
 mod second_factors;
 mod single_sign_on;
+mod suspension;
+mod throttling;
 
 use std::sync::Arc;
 
@@ -13,7 +20,7 @@ use actors::Clock;
 use identity::oidc::Provider;
 use operations::Policy;
 use serde_json::{Value, json};
-use store::{Store, memory::MemoryStore};
+use store::{Store, accounts::AccountState, memory::MemoryStore};
 
 use crate::support::rest::{PASSWORD, RestServer, SignedInUser, TestResponse, server_with_providers};
 
@@ -32,12 +39,25 @@ async fn nth_server(
 ) -> RestServer {
     let server = server_with_providers(store, providers, policy).await;
     server.random.seek(1_000 + number * 1_000_000);
-    let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
-    server.clock.set_error(now - server.clock.now().cast_signed());
+    server.use_real_time();
     server
 }
 
 impl RestServer {
+    fn use_real_time(&self) {
+        let now = std::time::UNIX_EPOCH.elapsed().unwrap().as_millis() as i64;
+        self.clock.set_error(0);
+        self.clock.set_error(now - self.clock.now().cast_signed());
+    }
+
+    async fn account_state(&self, person: &SignedInUser) -> AccountState {
+        self.store.user(person.id).await.unwrap().unwrap().state
+    }
+
+    async fn mail_subjects(&self) -> Vec<String> {
+        self.mails().await.into_iter().map(|mail| mail.subject).collect()
+    }
+
     async fn post_json(&self, path: &str, body: Value) -> TestResponse {
         self.post(path).json(body).send().await
     }

@@ -1,6 +1,7 @@
 //! Administrators of the server, and their requests.
 
 use operations::{NOTICES_BOT, Principal};
+use percent_encoding::{NON_ALPHANUMERIC, utf8_percent_encode};
 use protocol::RoomId;
 use serde_json::{Value, json};
 
@@ -27,6 +28,19 @@ impl RestServer {
     /// The answer to `GET /v1/admin/…`.
     pub async fn admin_get(&self, by: &SignedInUser, path: &str) -> Value {
         self.get(&format!("/v1/admin/{path}")).by(by).send().await.expect(200).json()
+    }
+
+    /// A [`column`] of all pages of such a list, sorted. `path` has a query.
+    pub async fn admin_pages(&self, by: &SignedInUser, path: &str, pointer: &str) -> Vec<String> {
+        let mut page = self.admin_get(by, path).await;
+        let mut all = column(&page["items"], pointer);
+        while let Some(next) = page["next"].as_str() {
+            let cursor = utf8_percent_encode(next, NON_ALPHANUMERIC).to_string();
+            page = self.admin_get(by, &format!("{path}&cursor={cursor}")).await;
+            all.extend(column(&page["items"], pointer));
+        }
+        all.sort();
+        all
     }
 
     pub async fn change_settings(&self, by: &SignedInUser, change: Value) -> Value {

@@ -68,8 +68,13 @@ pub const PATIENCE: Duration = Duration::from_secs(20);
 
 /// Waits until something holds.
 pub async fn eventually(what: &str, holds: impl Fn() -> bool) {
+    eventually_async(what, async || holds()).await;
+}
+
+/// The same for a condition that needs a request.
+pub async fn eventually_async(what: &str, holds: impl AsyncFn() -> bool) {
     let waited = timeout(PATIENCE, async {
-        while !holds() {
+        while !holds().await {
             tokio::time::sleep(Duration::from_millis(5)).await;
         }
     });

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use protocol::RoomId;
 use serde_json::{Value, json};
 
-use super::rest::{ORIGIN, RestServer, SignedInUser, TestResponse};
+use super::rest::{ORIGIN, RestServer, SECURE_ORIGIN, SignedInUser, TestResponse};
 
 impl RestServer {
     /// Ann, who owns a private room.
@@ -100,5 +100,6 @@ impl RestServer {
 
 /// The path of an address on the test's server.
 pub fn path_of(url: &Value) -> String {
-    url.as_str().unwrap().strip_prefix(ORIGIN).unwrap().to_owned()
+    let url = url.as_str().unwrap();
+    url.strip_prefix(ORIGIN).or(url.strip_prefix(SECURE_ORIGIN)).unwrap().to_owned()
 }

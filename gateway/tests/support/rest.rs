@@ -348,6 +348,10 @@ impl RestServer {
         signed_in(&self.post("/v1/sessions").json(body).send().await.expect(200))
     }
 
+    pub async fn me(&self, person: &SignedInUser) -> Value {
+        self.get("/v1/me").by(person).send().await.expect(200).json()
+    }
+
     pub async fn refresh(&self, token: &str) -> TestResponse {
         self.post("/v1/sessions/refresh").json(json!({ "refresh_token": token })).send().await
     }

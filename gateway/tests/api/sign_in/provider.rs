@@ -84,6 +84,29 @@ impl TestProvider {
         self.follow(server, begun, sub).await
     }
 
+    /// The same with these options, in a browser that keeps its cookies. `sub` signs in only if the provider asks.
+    pub(super) async fn visit_in(
+        &self,
+        browser: &str,
+        server: &RestServer,
+        sub: &str,
+        options: Value,
+    ) -> Value {
+        let begun = server.post_json(&format!("/v1/sso/{}/authorizations", self.name), options).await;
+        self.follow_in(Some(browser), server, begun, sub).await
+    }
+
+    /// The number of requests to the token endpoint.
+    pub(super) async fn token_requests(&self) -> u64 {
+        self.control("stats", json!({})).await["token"].as_u64().unwrap()
+    }
+
+    /// Creates a user at the provider, and signs them in.
+    pub(super) async fn new_user(&self, server: &RestServer, name: &str, groups: &[&str]) -> SignedInUser {
+        self.account(name, claims(name, groups)).await;
+        self.sign_in(server, name).await
+    }
+
     pub(super) async fn try_sign_in(&self, server: &RestServer, sub: &str) -> TestResponse {
         server.post_json("/v1/sessions/sso", self.visit(server, sub).await).await
     }
@@ -117,8 +140,19 @@ impl TestProvider {
     }
 
     async fn follow(&self, server: &RestServer, begun: TestResponse, sub: &str) -> Value {
+        self.follow_in(None, server, begun, sub).await
+    }
+
+    pub(super) async fn follow_in(
+        &self,
+        browser: Option<&str>,
+        server: &RestServer,
+        begun: TestResponse,
+        sub: &str,
+    ) -> Value {
         let begun = begun.expect(201).json();
-        let back = self.control("authorize", json!({ "url": begun["url"], "sub": sub })).await;
+        let back =
+            self.control("authorize", json!({ "url": begun["url"], "sub": sub, "browser": browser })).await;
         let callback = format!("/v1/sso/{}/callback?{}", self.name, back["response"].as_str().unwrap());
         let redirect = server.get(&callback).send().await.expect(303);
         let page = format!("{SECURE_ORIGIN}/#/sso/{}?", self.name);
@@ -132,6 +166,16 @@ impl Drop for TestProvider {
         // It exits when its standard input is closed, which `wait` does.
         _ = self.process.wait();
     }
+}
+
+/// The claims of a user with a verified address at `example.org`.
+pub(super) fn claims(name: &str, groups: &[&str]) -> Value {
+    json!({ "email": format!("{name}@example.org"), "email_verified": true, "groups": groups })
+}
+
+/// Admits the group `staff`, and makes the group `leads` administrators.
+pub(super) fn staff_and_leads(settings: &mut ProviderSettings) {
+    (settings.groups, settings.admin_groups) = (vec!["staff".into()], vec!["leads".into()]);
 }
 
 /// One round of checks. Those within a second of the last one are skipped.

@@ -247,7 +247,10 @@ async fn a_required_factor_is_set_up_before_the_next_session_and_an_administrato
         .await
         .expect(204);
     assert!(setup_token().await.is_string() && !server.is_protected(&ann).await);
-    assert_eq!(server.notices(&back).await, [json!({ "type": "second_factor_reset", "by": "boss" })]);
+    assert_eq!(
+        server.notices(&back).await,
+        [json!({ "type": "second_factor_added" }), json!({ "type": "second_factor_reset", "by": "boss" })]
+    );
 }
 
 #[tokio::test]
@@ -269,4 +272,22 @@ async fn a_setup_token_is_invalid_after_a_sign_out_a_new_password_or_fifteen_min
             "{event}"
         );
     }
+}
+
+#[tokio::test]
+async fn the_owner_gets_a_notice_and_a_mail_when_a_factor_is_added_or_reset() {
+    let server = server_of(Vec::new()).await;
+    let boss = server.administrator("boss").await;
+    let ann = crate::rest_mail::confirmed(&server, "ann", "ann@example.org").await;
+    server.add_passkey(&ann).await;
+    server.add_app(&server.setup_token(&ann).await).await;
+    assert_eq!(server.mail_subjects().await, ["A second factor was added to your account"; 2]);
+    server
+        .administer(&boss, &format!("POST users/{}/reset-second-factor", ann.id), json!({}))
+        .await
+        .expect(204);
+    assert_eq!(server.mail_subjects().await, ["Your second factors were removed"]);
+    let added = json!({ "type": "second_factor_added" });
+    let reset = json!({ "type": "second_factor_reset", "by": "boss" });
+    assert_eq!(server.notices(&server.sign_in("ann").await).await, [added.clone(), added, reset]);
 }

@@ -14,7 +14,13 @@ async fn an_account_belongs_to_issuer_and_subject_and_never_to_an_equal_name_or_
     let (staff, partners) = (TestProvider::start("staff").await, TestProvider::start("partners").await);
     let server = server_of(vec![staff.plain(), partners.plain()]).await;
     let local = confirmed(&server, "ann", "ann@example.org").await;
-    let claims = json!({ "preferred_username": "Ann", "name": "Ann Öz", "email": "ann@example.org", "email_verified": true });
+    let mut claims = json!({ "preferred_username": "Ann", "name": "Ann Öz", "email": "ann@example.org", "email_verified": true });
+    staff.account("1", claims.clone()).await;
+    assert_eq!(
+        staff.try_sign_in(&server, "1").await.refused("forbidden").json()["next_step"],
+        "link_account"
+    );
+    claims["email_verified"] = false.into();
     staff.account("1", claims.clone()).await;
     partners.account("1", claims).await;
     let (first, second) = (staff.visit(&server, "1").await, staff.visit(&server, "1").await);
@@ -116,7 +122,7 @@ async fn only_users_of_the_configured_domain_and_group_enter_wherever_their_clai
         ),
         (json!({ "email": "a@example.org", "email_verified": true }), "in no group"),
         (json!({ "email": "a@example.org", "email_verified": true, "groups": 7 }), "in no group"),
-        (json!({ "email": 7 }), "unavailable"),
+        (json!({ "email": 7 }), "no verified e-mail address"),
     ];
     for (number, (claims, _)) in cases.iter().enumerate() {
         provider.account(&number.to_string(), claims.clone()).await;
@@ -199,7 +205,9 @@ async fn without_passwords_the_operator_still_lets_an_administrator_in_while_the
         .refused("forbidden");
     server.post_json("/v1/password-reset", json!({ "name": "ann" })).await.refused("forbidden");
 
-    assert!(server.operations.create_sign_in_link(ann.id).await.is_err());
+    assert!(before.operations.create_sign_in_link(ann.id).await.is_err(), "her password works there");
+    assert!(server.operations.create_sign_in_link(ann.id).await.is_ok(), "she has no other way to link");
+    assert!(server.operations.create_sign_in_link(boss.id).await.is_err(), "linked, and no administrator");
     server.operations.appoint(Principal::Operator, boss.id).await.unwrap();
     let (link, _) = server.operations.create_sign_in_link(boss.id).await.unwrap();
     let token = json!({ "token": link.rsplit('/').next() });
@@ -220,7 +228,7 @@ async fn without_passwords_the_operator_still_lets_an_administrator_in_while_the
 }
 
 /// The checks that have not passed.
-fn findings(response: TestResponse) -> String {
+pub(super) fn findings(response: TestResponse) -> String {
     let checks = response.expect(200).json()["checks"].as_array().unwrap().clone();
     let failed = checks.iter().filter(|check| check["outcome"] != "ok");
     failed
@@ -263,7 +271,11 @@ async fn the_test_for_administrators_names_what_is_wrong() {
     })])
     .await;
     let boss = server.administrator("boss").await;
-    assert_eq!(findings(server.post("/v1/admin/sso/staff/test").by(&boss).send().await), "");
+    let ann = server.sign_up("ann").await;
+    let test = async || findings(server.post("/v1/admin/sso/staff/test").by(&boss).send().await);
+    assert!(test().await.starts_with("warning admission: registration is open"));
+    server.change_settings(&boss, json!({ "registration": "invited" })).await;
+    assert_eq!(test().await, "");
     provider.account("a", json!({ "email": "a@example.org" })).await;
     provider.configure(json!({ "refresh_tokens": false })).await;
     let found = findings(provider.visit_for("test", &server, &boss, "a").await);
@@ -271,6 +283,6 @@ async fn the_test_for_administrators_names_what_is_wrong() {
         assert!(found.contains(part), "{found}");
     }
     assert_eq!(server.methods_of(&boss).await["identities"], json!([]));
-    let by_member = server.post("/v1/me/sso/staff/authorizations").by(&server.sign_up("ann").await);
+    let by_member = server.post("/v1/me/sso/staff/authorizations").by(&ann);
     by_member.json(json!({ "purpose": "test" })).send().await.refused("forbidden");
 }

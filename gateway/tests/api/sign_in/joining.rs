@@ -1,0 +1,109 @@
+//! What users get who come through a provider: the set-up, their invitation, their name and their address.
+
+use serde_json::{Value, json};
+
+use super::{
+    provider::{TestProvider, check, claims, staff_and_leads},
+    server_of,
+};
+use crate::{
+    rest_mail::confirmed,
+    support::{
+        administrators::{column, invite_in},
+        rest::signed_in,
+    },
+};
+
+#[tokio::test]
+async fn an_administrator_by_group_sees_the_setup_and_keeps_the_role() {
+    let provider = TestProvider::start("staff").await;
+    let server = server_of(vec![provider.with(staff_and_leads)]).await;
+    let ann = provider.new_user(&server, "ann", &["staff"]).await;
+    let lead = provider.new_user(&server, "lead", &["staff", "leads"]).await;
+    assert_eq!(server.me(&ann).await["permissions"]["needs_setup"], Value::Null);
+    assert_eq!(server.me(&lead).await["permissions"]["needs_setup"], true);
+    assert_eq!(server.room_names(&lead).await, ["general"]);
+    server.change_settings(&lead, json!({})).await;
+    assert_eq!(server.me(&lead).await["permissions"]["needs_setup"], Value::Null);
+
+    let (boss, request) = (server.administrator("boss").await, format!("PUT users/{}/role", lead.id));
+    let refusal =
+        server.administer(&boss, &request, json!({ "administrator": false })).await.refused("conflict");
+    assert!(refusal.text.contains("the group leads at staff"), "{}", refusal.text);
+}
+
+#[tokio::test]
+async fn an_invitation_counts_for_new_and_existing_users_but_overrides_no_limit() {
+    let provider = TestProvider::start("staff").await;
+    let server = server_of(vec![provider.with(staff_and_leads)]).await;
+    let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
+    let arrive = async |name: &str, group: &str, link: &Value| {
+        provider.account(name, claims(name, &[group])).await;
+        let mut request = provider.visit(&server, name).await;
+        request["invite"] = invite_in(&link["url"]);
+        server.post_json("/v1/sessions/sso", request).await
+    };
+    let rooms_with = async |name: &str, link: &Value| {
+        server.room_names(&signed_in(&arrive(name, "staff", link).await.expect(200))).await
+    };
+    let invite =
+        async |wish: Value| server.post("/v1/invites").by(&boss).json(wish).send().await.expect(201).json();
+    let link = invite(json!({ "rooms": [room], "max_uses": 2 })).await;
+    arrive("eve", "alumni", &link).await.refused("forbidden");
+    provider.new_user(&server, "old", &["staff"]).await;
+    for name in ["new", "new", "old"] {
+        assert_eq!(rooms_with(name, &link).await, ["Ovens"]);
+    }
+    assert!(rooms_with("late", &link).await.is_empty(), "the link is used up");
+    assert_eq!(
+        column(&server.admin_get(&boss, "invites").await["items"][0]["used_by"], "/name"),
+        ["old", "new"]
+    );
+
+    let of_room = server.post(&format!("/v1/rooms/{room}/invites")).by(&ann).send().await.expect(201).json();
+    assert_eq!(rooms_with("friend", &of_room).await, ["Ovens"]);
+    let for_guests = invite(json!({ "rooms": [room], "guest": true })).await;
+    assert_eq!(arrive("guest", "staff", &for_guests).await.json()["user"]["guest"], true);
+    assert_eq!(arrive("late", "staff", &for_guests).await.expect(200).json()["user"]["guest"], Value::Null);
+}
+
+#[tokio::test]
+async fn a_colleague_with_an_account_is_asked_to_link_it() {
+    let provider = TestProvider::start("staff").await;
+    let server = server_of(vec![provider.plain()]).await;
+    let kim = confirmed(&server, "kim", "kim@example.org").await;
+    provider.account("1", claims("Kim", &[])).await;
+    assert_eq!(
+        provider.try_sign_in(&server, "1").await.refused("forbidden").json()["next_step"],
+        "link_account"
+    );
+    assert_eq!(server.methods_of(&kim).await["identities"], json!([]));
+    provider.visit_for("link", &server, &kim, "1").await.expect(200);
+    assert_eq!(provider.sign_in(&server, "1").await.id, kim.id);
+
+    provider.account("2", claims("kim", &[])).await;
+    assert_eq!(provider.sign_in(&server, "2").await.name, "kim2", "the provider has reused the address");
+    assert_eq!(server.store.user_by_email("kim@example.org").await.unwrap().unwrap().user, kim.id);
+}
+
+#[tokio::test]
+async fn the_display_name_and_a_verified_address_follow_the_provider_but_the_user_name_stays() {
+    let provider = TestProvider::start("staff").await;
+    let server = server_of(vec![provider.plain()]).await;
+    confirmed(&server, "kim", "kim@x.org").await;
+    provider.account("1", json!({ "preferred_username": "Søren.Groß", "name": "Søren Groß" })).await;
+    let user = provider.sign_in(&server, "1").await;
+    server.patch("/v1/me").by(&user).json(json!({ "display_name": "Sø" })).send().await.expect(200);
+    for (name, email, is_verified, expected) in [
+        ("Søren Groß", "gross@x.org", true, ["Sø", "gross@x.org"]),
+        ("Søren Berg", "berg@x.org", false, ["Søren Berg", "gross@x.org"]),
+        ("Søren Berg", "berg@x.org", true, ["Søren Berg", "berg@x.org"]),
+        ("Søren Berg", "kim@x.org", true, ["Søren Berg", ""]),
+    ] {
+        provider.account("1", json!({ "name": name, "email": email, "email_verified": is_verified })).await;
+        check(&server).await;
+        let account = server.store.user(user.id).await.unwrap().unwrap();
+        assert_eq!(account.name, "soren.gross");
+        assert_eq!([account.display_name, account.email.unwrap_or_default()], expected);
+    }
+}
