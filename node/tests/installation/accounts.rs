@@ -41,6 +41,9 @@ impl Installation {
 
     /// Creates an account by its first sign-in through the provider or the backend.
     pub(crate) async fn admit(&mut self, name: &str, login: Login) {
+        if matches!(login, Login::Provider) {
+            self.provider.add_account(name).await;
+        }
         self.model.logins.insert(name.to_owned(), login);
         let session = self.sign_in(name, &[]).await.unwrap();
         self.sessions.insert(name.to_owned(), session);
@@ -72,9 +75,9 @@ impl Installation {
         let call = match &self.model.logins[name] {
             Login::Password => with_password(None),
             Login::SecondFactor { recovery_code } => with_password(Some(recovery_code)),
-            Login::Provider => {
-                return Ok(self.provider.sign_in(name, &self.server, &self.server).await);
-            }
+            // After a restore, the provider has to authenticate the user again.
+            Login::Provider => Call::new(ANONYMOUS, "POST /v1/sessions/sso")
+                .with(self.provider.authorize(name, None, &self.server).await),
             Login::Backend => Call::new(ANONYMOUS, "POST /v1/sessions/external")
                 .with(json!({ "token": customer_token(&self.api_key, name) })),
         };
@@ -105,7 +108,7 @@ impl Installation {
         Ok(())
     }
 
-    fn session_from(&self, response: Value) -> Rest {
+    pub(crate) fn session_from(&self, response: Value) -> Rest {
         self.server.rest().signed_in(serde_json::from_value(response).unwrap())
     }
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use protocol::Encoding;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use crate::{
     accounts::{BOT, CUSTOMER, Login, SHOP, USERS},
@@ -102,14 +102,17 @@ pub(crate) async fn personal_data(site: &mut Installation, name: &str) -> Vec<St
 
     site.send(name, "PUT /v1/me/notifications", json!({ "show_text": true })).await;
     site.send(name, &format!("PUT /v1/rooms/{square}/notifications"), json!({ "level": "all" })).await;
-    let keys = json!({ "p256dh": PUSH_KEY, "auth": "A".repeat(22) });
     let endpoint = site.receivers.url(&format!("/{endpoint}"));
-    site.send(name, "PUT /v1/me/push", json!({ "endpoint": endpoint, "keys": keys })).await;
+    site.send(name, "PUT /v1/me/push", push_subscription(&endpoint)).await;
     site.send(name, &format!("PUT /v1/rooms/{square}/read"), json!({ "seq": 2 })).await;
     // Leaves a last-seen time.
     socket(&site.sessions[name], Encoding::Json, BTreeMap::new()).await;
 
     markers.into()
+}
+
+pub(crate) fn push_subscription(endpoint: &str) -> Value {
+    json!({ "endpoint": endpoint, "keys": { "p256dh": PUSH_KEY, "auth": "A".repeat(22) } })
 }
 
 async fn messages(site: &mut Installation) {

@@ -84,8 +84,29 @@ pub(crate) fn text(value: &Value) -> String {
     value.as_str().unwrap().to_owned()
 }
 
+/// Sends a request, and repeats it while the server is unavailable.
+pub(crate) async fn call_as(by: &Rest, request: &str, body: &Value) -> Answer {
+    let (method, path) = request.split_once(' ').unwrap();
+    let attempts = async {
+        loop {
+            let body = (!body.is_null()).then(|| body.clone());
+            let answer = by.call(method.parse().unwrap(), path, body).await.unwrap();
+            if answer.status != 503 && (answer.status != 429 || method != "GET") {
+                return answer;
+            }
+            tokio::time::sleep(POLL).await;
+        }
+    };
+    within(request, attempts).await
+}
+
 impl Installation {
-    pub(crate) async fn start(seed: u64, engine: Engine, keyspaces: usize) -> Self {
+    pub(crate) async fn start(
+        seed: u64,
+        engine: Engine,
+        keyspaces: usize,
+        settings: &[(&str, &str)],
+    ) -> Self {
         let (provider, receivers) = (TestProvider::start(), Receivers::start().await);
         // Mail needs the public URL before the start.
         let address = format!("127.0.0.1:{}", free_port());
@@ -98,7 +119,8 @@ impl Installation {
             ("ROOMS__OFFLINE_AFTER_MS", "100"),
             ("STORE__SYNCHRONOUS", "normal"),
         ];
-        let mut server = Server::prepare(&[&own[..], &provider.variables(), &receivers.variables()].concat());
+        let mut server =
+            Server::prepare(&[&own[..], settings, &provider.variables(), &receivers.variables()].concat());
         for rate in RATES {
             server.set_variable(&format!("ROOKERY__LIMITS__{rate}_PER_SECOND"), "100000");
             server.set_variable(&format!("ROOKERY__LIMITS__{rate}_BURST"), "100000");
@@ -126,6 +148,7 @@ impl Installation {
             violations: Violations::default(),
         };
         site.run();
+        site.provider.register(&site.server).await;
         site.sessions.insert(ANONYMOUS.to_owned(), site.server.rest());
         site
     }
@@ -135,20 +158,8 @@ impl Installation {
         format!("{label}{:016x}", self.random.next())
     }
 
-    /// Sends a request, and repeats it while the server is unavailable.
     pub(crate) async fn call(&self, Call { by, request, body }: &Call) -> Answer {
-        let (method, path) = request.split_once(' ').unwrap();
-        let attempts = async {
-            loop {
-                let body = (!body.is_null()).then(|| body.clone());
-                let answer = self.sessions[by].call(method.parse().unwrap(), path, body).await.unwrap();
-                if answer.status != 503 && (answer.status != 429 || method != "GET") {
-                    return answer;
-                }
-                tokio::time::sleep(POLL).await;
-            }
-        };
-        within(request, attempts).await
+        call_as(&self.sessions[by], request, body).await
     }
 
     /// Sends a request whose failure is a violation.

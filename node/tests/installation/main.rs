@@ -13,6 +13,8 @@
 //! * [`features`], [`encrypted`]: what is stored to stay; [`subjects`]: what is stored to be removed;
 //! * [`operator`]: backups, restores and moves; [`storage`], [`cql`]: direct access to databases and files;
 //! * the checks: [`views`], [`probes`], [`work`], [`feed`], [`leftovers`] and [`coverage`]; [`violations`]: their results.
+//!
+//! [`lost_access`] is a test of its own, which shares the installation's parts.
 
 #![expect(clippy::unwrap_used, reason = "a test that can't go on fails")]
 
@@ -24,6 +26,7 @@ mod features;
 mod feed;
 mod installation;
 mod leftovers;
+mod lost_access;
 mod model;
 mod operator;
 mod probes;

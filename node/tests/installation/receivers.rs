@@ -24,7 +24,7 @@ pub(crate) const FEED: &str = "/feed";
 /// Both servers stop with the test's runtime.
 pub(crate) struct Receivers {
     https: HttpsServer,
-    /// The path and body of each request with JSON.
+    /// The path and body of each request. A body that is not JSON is null.
     requests: Arc<Mutex<Vec<(String, Value)>>>,
     mail_port: String,
     mails: Arc<Mutex<Vec<String>>>,
@@ -35,9 +35,8 @@ impl Receivers {
         let (requests, mails) = (Arc::new(Mutex::new(Vec::new())), Arc::new(Mutex::new(Vec::new())));
         let (log, mailbox) = (Arc::clone(&requests), Arc::clone(&mails));
         let https = HttpsServer::start(move |request| {
-            if let Ok(body) = serde_json::from_slice::<Value>(request.body()) {
-                log.lock().unwrap().push((request.uri().path().to_owned(), body));
-            }
+            let body: Value = serde_json::from_slice(request.body()).unwrap_or_default();
+            log.lock().unwrap().push((request.uri().path().to_owned(), body));
             async { Response::default() }
         })
         .await;

@@ -57,6 +57,9 @@ pub(crate) const SHORT_PLAN: &[Round] = &[
     &[Step::Move],
 ];
 
+/// The server stores the uptime of providers at this interval.
+const SETTINGS: &[(&str, &str)] = &[("AUTH__PROVIDER_CHECK_S", "5")];
+
 const RANDOM_STEPS: usize = 30;
 /// With more subjects, the watched lists would need a second page.
 const MAX_CREATIONS: usize = 3;
@@ -96,7 +99,7 @@ fn keyspaces_needed(first: Engine, plan: &[Round]) -> usize {
 
 pub(crate) async fn run(seed: u64, engine: Engine, plan: &[Round]) -> Installation {
     let began = Instant::now();
-    let mut site = Installation::start(seed, engine, keyspaces_needed(engine, plan)).await;
+    let mut site = Installation::start(seed, engine, keyspaces_needed(engine, plan), SETTINGS).await;
     site.violations.begin_step(format!("seed {seed}, setup on {engine:?}"));
     features::use_all(&mut site).await;
     site.accept_views().await;

@@ -25,6 +25,8 @@ pub(crate) async fn create_all(site: &mut Installation) -> Vec<Subject> {
         encrypted::reported_message(site).await,
         room(site).await,
         backend_room(site).await,
+        archived_room(site).await,
+        suspended_user(site).await,
     ];
     all.extend(logins(site).await);
     all.extend(roles(site).await);
@@ -83,6 +85,7 @@ async fn erased_user(site: &mut Installation) -> Subject {
         site.send(&name, "PUT /v1/groups", json!({ "users": [site.id("sue"), site.id("mia")] })).await;
     let bot_name = site.marker("bot");
     let bot = site.create_bot(&name, &bot_name, &square).await;
+    site.check_call(&exemption(&bot, true)).await;
     site.say(&bot_name, &square, bot_words).await;
     let mut traces = Trace::markers(personal.iter().chain(&markers));
     traces.extend([Trace::UserName(name.clone()), Trace::User(id.clone())]);
@@ -180,6 +183,46 @@ async fn backend_room(site: &mut Installation) -> Subject {
         scope: vec![room],
         probes: vec![download, Probe::shows(SHOP, &format!("{path}/entries"), words)],
         traces: Trace::markers(&markers),
+        ..Subject::default()
+    }
+}
+
+/// A backend can't reopen a room that an administrator has archived.
+async fn archived_room(site: &mut Installation) -> Subject {
+    let put = format!("PUT /v1/backend/rooms/{}", site.marker("archived"));
+    let room = text(&site.send(SHOP, &put, json!({})).await["room_id"]);
+    let archive =
+        Call::new("olga", &format!("PUT /v1/admin/rooms/{room}/archived")).with(json!({ "archived": true }));
+    let reopen = Call::new(SHOP, &put).with(json!({ "archived": false }));
+    access("writable room", &room, Action::Request(archive), Probe::Succeeds(reopen))
+}
+
+fn exemption(integration: &str, exempt: bool) -> Call {
+    Call::new("olga", &format!("PUT /v1/admin/integrations/{integration}/exemption"))
+        .with(json!({ "exempt": exempt }))
+}
+
+/// The user has two exempt commands, and one of them loses its exemption.
+async fn suspended_user(site: &mut Installation) -> Subject {
+    let name = site.marker("suspended");
+    site.admit(&name, Login::Provider).await;
+    // Signing in after a restore would lift the suspension.
+    site.model.logins.remove(&name);
+    let (id, room) = (site.id(&name), site.create_room(&name, &name, &["pest"]).await);
+    let create = async |command: &str| {
+        let body = json!({ "name": command, "url": site.receivers.url("/program") });
+        let bot = text(&site.send(&name, &format!("POST /v1/rooms/{room}/commands"), body).await["bot"]);
+        site.check_call(&exemption(&bot, true)).await;
+        (bot, Probe::Succeeds(Call::new("pest", &format!("POST /v1/rooms/{room}/commands/{command}/runs"))))
+    };
+    let ((_, kept), (bot, paused)) = (create("kept").await, create("paused").await);
+    site.model.invariants.push(kept);
+    let state = Call::new("olga", "GET /v1/admin/users?state=suspended&limit=100");
+    Subject {
+        name: "suspended user",
+        removal: vec![Action::Request(exemption(&bot, false)), Action::Command(format!("suspend {name}"))],
+        probes: vec![paused, Probe::Lacks(state, id.clone())],
+        scope: vec![id],
         ..Subject::default()
     }
 }

@@ -42,14 +42,31 @@ impl TestProvider {
             .unwrap()
     }
 
+    /// Lets the provider redirect to this server.
+    pub(crate) async fn register(&self, server: &Server) {
+        self.control("client", json!({ "public_url": server.url(), "name": "staff" })).await;
+    }
+
+    pub(crate) async fn add_account(&self, name: &str) {
+        self.control("account", json!({ "sub": name, "claims": { "preferred_username": name } })).await;
+    }
+
+    /// Visits the provider and returns the body for `POST /v1/sessions/sso`. Without a `browser`, the user authenticates again.
+    pub(crate) async fn authorize(&self, name: &str, browser: Option<&str>, server: &Server) -> Value {
+        let options = browser.is_none().then(|| json!({ "reauthenticate": true }));
+        let begun: Value =
+            server.rest().fetch(HttpMethod::POST, "/v1/sso/staff/authorizations", options).await.unwrap();
+        let mut request =
+            self.control("authorize", json!({ "url": begun["url"], "sub": name, "browser": browser })).await;
+        (request["provider"], request["secret"]) = ("staff".into(), begun["secret"].clone());
+        request
+    }
+
     /// Begins on one server, and completes on another. The user's name is also that of their browser.
     pub(crate) async fn sign_in(&self, name: &str, begins: &Server, completes: &Server) -> Rest {
-        self.control("client", json!({ "public_url": begins.url(), "name": "staff" })).await;
-        self.control("account", json!({ "sub": name, "claims": { "preferred_username": name } })).await;
-        let begun = done(&begins.rest(), "POST /v1/sso/staff/authorizations", Value::Null).await;
-        let mut request =
-            self.control("authorize", json!({ "url": begun["url"], "sub": name, "browser": name })).await;
-        (request["provider"], request["secret"]) = ("staff".into(), begun["secret"].clone());
+        self.register(begins).await;
+        self.add_account(name).await;
+        let request = self.authorize(name, Some(name), begins).await;
         let session =
             completes.rest().fetch(HttpMethod::POST, "/v1/sessions/sso", Some(request)).await.unwrap();
         completes.rest().signed_in(session)

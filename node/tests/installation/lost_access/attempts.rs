@@ -1,0 +1,189 @@
+//! Tries the holdings after a loss, and compares the results with the table.
+
+use client::{
+    Rest,
+    net::{Message, Received, Socket},
+};
+use protocol::{Encoding, ServerFrame};
+use serde_json::{Value, json};
+
+use super::{
+    ADMINISTRATOR,
+    case::{Case, id, login, secret_of},
+    table::{Holding, Loss, Origin, expected},
+};
+use crate::{
+    installation::call_as,
+    support::{until, uploads, within},
+};
+
+/// The text of the messages that are sent after the loss.
+pub(super) const NEWS: &str = "Confidential news";
+
+/// How a holding is tried.
+pub(super) enum Attempt {
+    /// The request succeeds, and its response contains `shows`.
+    Request {
+        token: Option<String>,
+        request: String,
+        body: Value,
+        shows: String,
+    },
+    /// A new connection is accepted with this ticket.
+    Identify(String),
+    /// The connection receives the news, or can open the room again.
+    Listen(Box<Socket>),
+    Download(String),
+    /// The receiver is told of the news.
+    Receive,
+    SignIn,
+}
+
+impl Attempt {
+    /// Uses only the access token, which the client would otherwise refresh.
+    pub(super) fn request(by: &Rest, request: &str, shows: &str) -> Self {
+        let token = Some(by.session().access_token.clone());
+        Self::Request { token, request: request.to_owned(), body: Value::Null, shows: shows.to_owned() }
+    }
+
+    pub(super) fn anonymous(request: &str, body: Value) -> Self {
+        Self::Request { token: None, request: request.to_owned(), body, shows: String::new() }
+    }
+
+    pub(super) fn password_reset(link: &Value) -> Self {
+        let body = json!({ "token": secret_of(link), "new_password": "another long password" });
+        Self::anonymous("PUT /v1/password-reset", body)
+    }
+}
+
+/// When a holding is tried.
+#[derive(Clone, Copy)]
+pub(super) enum Phase {
+    /// Right after the loss.
+    Requests,
+    /// When the user's connections are closed, because connected users get no notifications.
+    Deliveries,
+    /// Last, because these attempts change passwords or lift a suspension.
+    Changes,
+}
+
+impl Phase {
+    fn includes(self, holding: Holding) -> bool {
+        match self {
+            Self::Requests => holding < Holding::PushSubscription,
+            Self::Deliveries => (Holding::PushSubscription..Holding::IssuedResetLink).contains(&holding),
+            Self::Changes => holding >= Holding::IssuedResetLink,
+        }
+    }
+}
+
+pub(super) async fn open_room(socket: &mut Socket, room: &str) {
+    // If the connection is closed, the next read shows that.
+    _ = socket.send_raw(Message::text(json!({ "type": "open", "id": 1, "room": room }).to_string())).await;
+}
+
+/// Whether a welcome, an opened room or the news arrive before a request is refused or the connection closes.
+async fn is_served(socket: &mut Socket) -> bool {
+    loop {
+        match within("a frame", socket.receive()).await {
+            Received::Frame(frame) => match *frame {
+                ServerFrame::Welcome(_) | ServerFrame::Opened(_) => return true,
+                ServerFrame::Entries(new) if json!(new.entries).to_string().contains(NEWS) => return true,
+                ServerFrame::Error(error) if error.id.is_some() => return false,
+                _ => {}
+            },
+            Received::End(_) => return false,
+            Received::Alive | Received::Unreadable(_) => {}
+        }
+    }
+}
+
+impl Case<'_> {
+    pub(super) async fn send_news(&self) {
+        if self.loss != Loss::RoomDeleted {
+            self.post(json!({ "text": NEWS })).await;
+        }
+    }
+
+    /// Mentions the user and then the colleague, and waits for the colleague's deliveries. What the user has not received by then was
+    /// withheld.
+    pub(super) async fn mention_and_await_controls(&self) {
+        let receivers = &self.site.receivers;
+        let [push, hook] =
+            [Holding::PushSubscription, Holding::OutgoingWebhook].map(|holding| self.control_path(holding));
+        receivers.take(&self.path(Holding::PushSubscription));
+        receivers.take(&push);
+        if self.loss == Loss::RoomDeleted || self.loss.origin() == Origin::Backend {
+            return;
+        }
+        self.post(json!({ "text": NEWS, "mentions": { "users": [id(&self.user)] } })).await;
+        let administrator = &self.site.sessions[ADMINISTRATOR];
+        self.in_room(&self.colleague, &format!("POST /members/{}/invite", id(administrator)), Value::Null)
+            .await;
+        self.in_room(administrator, "POST /join", Value::Null).await;
+        let body = json!({ "text": "Control", "mentions": { "users": [id(&self.colleague)] } });
+        self.in_room(administrator, "POST /entries", json!({ "kind": "message", "body": body })).await;
+        until(&push, || !receivers.take(&push).is_empty()).await;
+        until(&hook, || json!(receivers.take(&hook)).to_string().contains("Control")).await;
+    }
+
+    pub(super) async fn check(&mut self, phase: Phase) {
+        let due: Vec<_> = self.attempts.extract_if(.., |holding, _| phase.includes(*holding)).collect();
+        for (holding, attempt) in due {
+            let works = Box::pin(self.works(holding, attempt)).await;
+            if Some(works) != expected(self.loss, holding) {
+                let result = if works { "still works" } else { "does not work" };
+                self.site.violations.add(format!("after {:?}, {holding:?} {result}", self.loss));
+            }
+        }
+    }
+
+    async fn works(&self, holding: Holding, attempt: Attempt) -> bool {
+        let server = &self.site.server;
+        match attempt {
+            Attempt::Request { token, request, body, shows } => {
+                let by = token.map_or_else(|| server.rest(), |token| server.rest().with_token(&token));
+                self.response(&by, &request, &body)
+                    .await
+                    .is_some_and(|body| body.to_string().contains(&shows))
+            }
+            Attempt::Identify(ticket) => {
+                let mut socket = Socket::connect(&server.address(), Encoding::Json, "").await.unwrap();
+                let identify = json!({ "type": "identify", "ticket": ticket });
+                socket.send_raw(Message::text(identify.to_string())).await.unwrap();
+                is_served(&mut socket).await
+            }
+            Attempt::Listen(mut socket) => {
+                open_room(&mut socket, &self.room).await;
+                is_served(&mut socket).await
+            }
+            Attempt::Download(url) => uploads::open(server, &url).await.status == 200,
+            Attempt::Receive => self.has_received(holding).await,
+            Attempt::SignIn => {
+                let (request, body) = login(self.site, self.loss.origin(), &self.name).await;
+                self.response(&server.rest(), request, &body).await.is_some()
+            }
+        }
+    }
+
+    /// `None` for a refusal. A rate limit or a failure of the server must not pass for one.
+    async fn response(&self, by: &Rest, request: &str, body: &Value) -> Option<Value> {
+        let answer = call_as(by, request, body).await;
+        if answer.status == 429 || answer.status >= 500 {
+            self.site.violations.add(format!("after {:?}, {request} gets {}", self.loss, answer.body));
+        }
+        (answer.status < 300).then_some(answer.body)
+    }
+
+    async fn has_received(&self, holding: Holding) -> bool {
+        let path = self.path(holding);
+        // Notifications are encrypted.
+        let is_news = |body: &Value| holding == Holding::PushSubscription || body.to_string().contains(NEWS);
+        let has_arrived = || self.site.receivers.take(&path).iter().any(is_news);
+        if expected(self.loss, holding) == Some(true) {
+            until(&format!("{holding:?} after {:?}", self.loss), has_arrived).await;
+            return true;
+        }
+        has_arrived()
+    }
+}

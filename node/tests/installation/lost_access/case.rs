@@ -1,0 +1,312 @@
+//! A user with every holding. They administer the server, and a private room that a colleague owns.
+
+use std::{collections::BTreeMap, time::UNIX_EPOCH};
+
+use client::{Rest, net::Socket};
+use protocol::{Encoding, ServerFrame};
+use serde_json::{Value, json};
+
+use super::{
+    ADMINISTRATOR, STAFF,
+    attempts::{Attempt, NEWS, open_room},
+    table::{Holding, Loss, Origin, expected},
+};
+use crate::{
+    accounts::SHOP,
+    features::push_subscription,
+    installation::{Installation, call_as, text},
+    support::{PASSWORD, frame_that, programs::customer_token, socket, uploads},
+};
+
+/// How long the URL of a file may outlast any loss.
+const FILE_URL_MS: u64 = 5 * 60_000;
+
+pub(super) struct Case<'a> {
+    pub(super) site: &'a Installation,
+    pub(super) loss: Loss,
+    pub(super) name: String,
+    pub(super) user: Rest,
+    /// Loses nothing. For the user of a backend, it is another user of that backend.
+    pub(super) colleague: Rest,
+    pub(super) room: String,
+    /// The holdings that have not been tried yet.
+    pub(super) attempts: BTreeMap<Holding, Attempt>,
+    bot: Option<Rest>,
+}
+
+/// Sends a request that has to succeed.
+pub(super) async fn send(by: &Rest, request: &str, body: Value) -> Value {
+    let answer = call_as(by, request, &body).await;
+    assert!(answer.status < 300, "{request}: {}", answer.body);
+    answer.body
+}
+
+pub(super) fn id(user: &Rest) -> String {
+    user.session().user.id.to_string()
+}
+
+/// A session of an administrator that needs no password for sensitive actions.
+pub(super) async fn confirmed_session(site: &Installation, name: &str) -> Rest {
+    new_session(site, "POST /v1/sessions/token", sign_in_link(site, name)).await
+}
+
+async fn new_session(site: &Installation, request: &str, body: Value) -> Rest {
+    site.session_from(send(&site.server.rest(), request, body).await)
+}
+
+fn sign_in_link(site: &Installation, name: &str) -> Value {
+    json!({ "token": secret_of(&site.admin(&format!("sign-in-link {name}")).unwrap()) })
+}
+
+pub(super) fn secret_of(link: &Value) -> String {
+    text(&link["url"]).rsplit('/').next().unwrap().to_owned()
+}
+
+/// Creates or changes the user's account at the provider.
+pub(super) async fn set_group(site: &Installation, name: &str, group: &str) {
+    let claims = json!({ "preferred_username": name, "teams": [group] });
+    site.provider.control("account", json!({ "sub": name, "claims": claims })).await;
+}
+
+/// The request with which a user signs in on a new device.
+pub(super) async fn login(site: &Installation, origin: Origin, name: &str) -> (&'static str, Value) {
+    match origin {
+        Origin::Password => ("POST /v1/sessions", json!({ "name": name, "password": PASSWORD })),
+        Origin::Provider => {
+            ("POST /v1/sessions/sso", site.provider.authorize(name, None, &site.server).await)
+        }
+        Origin::Backend => {
+            ("POST /v1/sessions/external", json!({ "token": customer_token(&site.api_key, name) }))
+        }
+    }
+}
+
+pub(super) async fn sign_in(site: &Installation, origin: Origin, name: &str) -> Rest {
+    let (request, body) = login(site, origin, name).await;
+    new_session(site, request, body).await
+}
+
+async fn create_user(site: &Installation, origin: Origin, name: &str) -> Rest {
+    match origin {
+        Origin::Password => {
+            let account =
+                json!({ "name": name, "password": PASSWORD, "email": format!("{name}@example.org") });
+            return new_session(site, "POST /v1/accounts", account).await;
+        }
+        Origin::Provider => set_group(site, name, STAFF).await,
+        Origin::Backend => {}
+    }
+    sign_in(site, origin, name).await
+}
+
+impl<'a> Case<'a> {
+    pub(super) async fn create(site: &'a Installation, loss: Loss) -> Self {
+        let [name, other] = ["user", "colleague"].map(|label| format!("{label}{:02}", loss as u8));
+        let user = create_user(site, loss.origin(), &name).await;
+        let (colleague, room);
+        if loss.origin() == Origin::Backend {
+            colleague = create_user(site, Origin::Backend, &other).await;
+            let members = json!({ "members": [name, other] });
+            room = text(&site.send(SHOP, &format!("PUT /v1/backend/rooms/{name}"), members).await["room_id"]);
+        } else {
+            colleague = site.server.user(&other).await;
+            let private = json!({ "name": name, "visibility": "private" });
+            room = text(&send(&colleague, "POST /v1/rooms", private).await["id"]);
+        }
+        let mut case = Self { site, loss, name, user, colleague, room, attempts: BTreeMap::new(), bot: None };
+        if loss.origin() != Origin::Backend {
+            case.add_roles_and_controls().await;
+        }
+        // Backwards, so that the ticket is the newest.
+        for &holding in Holding::ALL.iter().rev().filter(|&&holding| expected(loss, holding).is_some()) {
+            let attempt = Box::pin(case.acquire(holding)).await;
+            case.attempts.insert(holding, attempt);
+        }
+        case
+    }
+
+    /// Sends a request such as `POST /leave` to the room.
+    pub(super) async fn in_room(&self, by: &Rest, request: &str, body: Value) -> Value {
+        send(by, &self.room_request(request), body).await
+    }
+
+    /// Sends a request such as `POST /disable` about the user, as an administrator.
+    pub(super) async fn administer(&self, request: &str, body: Value) -> Value {
+        let request = request.replacen(' ', &format!(" /v1/admin/users/{}", id(&self.user)), 1);
+        self.site.send(ADMINISTRATOR, &request, body).await
+    }
+
+    /// The path at the receiver for the colleague's holding of this kind.
+    pub(super) fn control_path(&self, holding: Holding) -> String {
+        format!("{}/control", self.path(holding))
+    }
+
+    /// The path at the receiver for a holding.
+    pub(super) fn path(&self, holding: Holding) -> String {
+        format!("/{}/{holding:?}", self.name)
+    }
+
+    fn room_request(&self, request: &str) -> String {
+        request.replacen(' ', &format!(" /v1/rooms/{}", self.room), 1)
+    }
+
+    async fn add_roles_and_controls(&mut self) {
+        let (user, colleague) = (id(&self.user), &self.colleague);
+        self.administer("PUT /role", json!({ "administrator": true })).await;
+        self.in_room(colleague, &format!("POST /members/{user}/invite"), Value::Null).await;
+        self.in_room(&self.user, "POST /join", Value::Null).await;
+        self.in_room(colleague, &format!("PUT /members/{user}/role"), json!({ "role": "admin" })).await;
+        let url = |holding| self.site.receivers.url(&self.control_path(holding));
+        self.in_room(colleague, "POST /outgoing-hooks", json!({ "url": url(Holding::OutgoingWebhook) }))
+            .await;
+        send(colleague, "PUT /v1/me/push", push_subscription(&url(Holding::PushSubscription))).await;
+        let bot = self.create_bot("bot").await;
+        send(&self.user, &format!("PUT /v1/bots/{}/rooms/{}", id(&bot), self.room), Value::Null).await;
+        self.bot = Some(bot);
+    }
+
+    /// Gives the user a holding, and returns how to try it.
+    async fn acquire(&self, holding: Holding) -> Attempt {
+        let Self { site, name, user, colleague, .. } = self;
+        let (bot, url) = (|| self.bot.as_ref().unwrap(), site.receivers.url(&self.path(holding)));
+        let history = self.room_request("GET /entries?after=0");
+        match holding {
+            Holding::Ticket => {
+                Attempt::Identify(text(&send(user, "POST /v1/tickets", Value::Null).await["ticket"]))
+            }
+            Holding::AccessToken => Attempt::request(user, "GET /v1/me", ""),
+            Holding::RefreshToken => Attempt::anonymous(
+                "POST /v1/sessions/refresh",
+                json!({ "refresh_token": user.session().refresh_token }),
+            ),
+            Holding::ApprovedDeviceCode => self.device_code().await,
+            Holding::SetupToken => {
+                let token = send(user, "POST /v1/me/second-factor-setups", json!({})).await;
+                Attempt::anonymous("POST /v1/second-factor/totp", token)
+            }
+            Holding::AdministratorRole => Attempt::request(user, "GET /v1/admin/settings", ""),
+            Holding::History => Attempt::request(user, &history, NEWS),
+            Holding::Socket => Attempt::Listen(self.listen(user).await),
+            Holding::LateAnswer => {
+                let run = text(&self.in_room(user, "POST /commands/command/runs", Value::Null).await["id"]);
+                Attempt::request(user, &self.room_request(&format!("GET /commands/command/runs/{run}")), "")
+            }
+            Holding::FileUrl => self.file_url().await,
+            Holding::BotToken => Attempt::request(bot(), "GET /v1/me", ""),
+            Holding::BotHistory => Attempt::request(bot(), &history, NEWS),
+            Holding::BotSocket => Attempt::Listen(self.listen(bot()).await),
+            Holding::ExemptBotToken => {
+                let bot = self.create_bot("exempt").await;
+                self.exempt(&id(&bot)).await;
+                Attempt::request(&bot, "GET /v1/me", "")
+            }
+            Holding::Command | Holding::ExemptCommand => {
+                let name = format!("{holding:?}").to_lowercase();
+                let command = self.in_room(user, "POST /commands", json!({ "name": name, "url": url })).await;
+                if holding == Holding::ExemptCommand {
+                    self.exempt(&text(&command["bot"])).await;
+                }
+                Attempt::request(colleague, &self.room_request(&format!("POST /commands/{name}/runs")), "")
+            }
+            Holding::IncomingWebhook => {
+                let hook = self.in_room(user, "POST /hooks", json!({ "name": "Alerts" })).await;
+                Attempt::anonymous(
+                    &format!("POST /v1/hooks/{}", secret_of(&hook)),
+                    json!({ "text": "Alert" }),
+                )
+            }
+            Holding::RoomInvitation => self.invitation(&self.room_request("POST /invites")).await,
+            Holding::ServerInvitation => self.invitation("POST /v1/invites").await,
+            Holding::SearchResult => {
+                Attempt::request(colleague, &format!("GET /v1/users?prefix={name}"), &id(user))
+            }
+            Holding::PushSubscription => {
+                send(user, "PUT /v1/me/push", push_subscription(&url)).await;
+                Attempt::Receive
+            }
+            Holding::OutgoingWebhook | Holding::ExemptWebhook => {
+                let hook = self.in_room(user, "POST /outgoing-hooks", json!({ "url": url })).await;
+                if holding == Holding::ExemptWebhook {
+                    self.exempt(&text(&hook["id"])).await;
+                }
+                Attempt::Receive
+            }
+            Holding::IssuedResetLink => Attempt::password_reset(&self.issue_reset_link().await),
+            Holding::ConfirmationLink => {
+                let token =
+                    site.receivers.mailed_token(&format!("{name}@example.org"), "confirm-email").await;
+                Attempt::anonymous("PUT /v1/email-confirmation", json!({ "token": token }))
+            }
+            Holding::Login => Attempt::SignIn,
+            Holding::SignInLink => Attempt::anonymous("POST /v1/sessions/token", sign_in_link(site, name)),
+            Holding::ReceivedResetLink => {
+                Attempt::password_reset(&self.administer("POST /reset-link", json!({})).await)
+            }
+        }
+    }
+
+    async fn create_bot(&self, label: &str) -> Rest {
+        let bot = send(&self.user, "POST /v1/bots", json!({ "name": format!("{label}{}", self.name) })).await;
+        let request = format!("POST /v1/bots/{}/tokens", text(&bot["id"]));
+        let token = send(&self.user, &request, json!({ "scopes": ["read", "write"] })).await;
+        let user = json!({ "id": bot["id"], "name": label });
+        self.site.session_from(json!({ "user": user, "device": token["id"], "access_token": token["token"] }))
+    }
+
+    async fn exempt(&self, id: &str) {
+        let request = format!("PUT /v1/admin/integrations/{id}/exemption");
+        self.site.send(ADMINISTRATOR, &request, json!({ "exempt": true })).await;
+    }
+
+    async fn listen(&self, by: &Rest) -> Box<Socket> {
+        let (mut socket, _) = socket(by, Encoding::Json, BTreeMap::new()).await;
+        open_room(&mut socket, &self.room).await;
+        frame_that(&mut socket, |frame| matches!(frame, ServerFrame::Opened(_)).then_some(())).await;
+        Box::new(socket)
+    }
+
+    async fn device_code(&self) -> Attempt {
+        let code = send(&self.site.server.rest(), "POST /v1/device-codes", json!({})).await;
+        send(&self.user, &format!("POST /v1/device-codes/{}/approval", text(&code["user_code"])), json!({}))
+            .await;
+        Attempt::anonymous("POST /v1/sessions/device", json!({ "device_code": code["device_code"] }))
+    }
+
+    async fn file_url(&self) -> Attempt {
+        let room = self.room.parse().unwrap();
+        let file = uploads::upload(&self.site.server, &self.colleague, room, "plan.txt", b"plan").await;
+        let seq = self.post(json!({ "text": "", "files": [file] })).await;
+        let links = self
+            .in_room(&self.user, "POST /links", json!({ "files": [{ "seq": seq, "file": file["id"] }] }))
+            .await;
+        let now = UNIX_EPOCH.elapsed().unwrap().as_millis() as u64;
+        assert!(
+            links["links"][0]["expires_at"].as_u64().is_some_and(|at| at <= now + FILE_URL_MS),
+            "{links}"
+        );
+        Attempt::Download(text(&links["links"][0]["url"]))
+    }
+
+    async fn invitation(&self, request: &str) -> Attempt {
+        let url = text(&send(&self.user, request, json!({})).await["url"]);
+        let mut parts = url.rsplit('/');
+        Attempt::anonymous("POST /v1/invites/check", json!({ "secret": parts.next(), "room": parts.next() }))
+    }
+
+    async fn issue_reset_link(&self) -> Value {
+        let request = format!("POST /v1/admin/users/{}/reset-link", id(&self.colleague));
+        if self.loss.origin() == Origin::Password {
+            return send(&self.user, &request, json!({ "password": PASSWORD })).await;
+        }
+        let confirmed = confirmed_session(self.site, &self.name).await;
+        let link = send(&confirmed, &request, json!({})).await;
+        // The grace period would wait for this session.
+        send(&confirmed, &format!("DELETE /v1/sessions/{}", confirmed.session().device), Value::Null).await;
+        link
+    }
+
+    /// Sends a message as the colleague, and returns its sequence number.
+    pub(super) async fn post(&self, body: Value) -> Value {
+        self.in_room(&self.colleague, "POST /entries", json!({ "kind": "message", "body": body })).await["seq"].take()
+    }
+}

@@ -1,0 +1,134 @@
+//! A new state or kind of account, a new issued thing or a new kind of document does not compile until it has its place in the table.
+
+use protocol::UserId;
+use store::{
+    account_policy::Issued,
+    accounts::{AccountKind, AccountState},
+    integrations::RecordId,
+    kinds::Kind,
+};
+
+use super::table::{Holding, Loss, Origin, expected};
+
+/// Whether the user's account has this state after the loss.
+pub(super) fn leads_to_state(loss: Loss, state: AccountState) -> bool {
+    let suspended = matches!(loss, Loss::Suspended | Loss::NoLongerAdmitted | Loss::GracePeriodOver);
+    let disabled = matches!(loss, Loss::Disabled | Loss::DisabledByBackend);
+    let erased = matches!(loss, Loss::Erased | Loss::ErasedByBackend);
+    match state {
+        AccountState::Active => !(suspended || disabled || erased),
+        AccountState::Suspended => suspended,
+        AccountState::Disabled => disabled,
+        AccountState::Erasing | AccountState::Erased => erased,
+        // Only for bots.
+        AccountState::Deleted => false,
+    }
+}
+
+/// Whether the user's account is of this kind after the loss.
+pub(super) fn leads_to_kind(loss: Loss, kind: AccountKind) -> bool {
+    match kind {
+        AccountKind::Member => loss != Loss::MadeGuest && loss.origin() != Origin::Backend,
+        AccountKind::Guest => loss == Loss::MadeGuest,
+        AccountKind::BackendUser => loss.origin() == Origin::Backend,
+        AccountKind::Bot | AccountKind::RoomBot | AccountKind::System => false,
+    }
+}
+
+const fn issued_as(issued: Issued) -> &'static [Holding] {
+    match issued {
+        Issued::Bot(_) => &[Holding::BotToken, Holding::BotHistory],
+        Issued::OutgoingWebhook(_) => &[Holding::OutgoingWebhook],
+        Issued::Command(_) => &[Holding::Command],
+        Issued::Invitation => &[Holding::RoomInvitation, Holding::ServerInvitation],
+        Issued::ResetLink => &[Holding::IssuedResetLink],
+    }
+}
+
+/// The holdings through which a document grants access.
+const fn granted_by(kind: Kind) -> &'static [Holding] {
+    match kind {
+        Kind::Bot | Kind::OwnedBot | Kind::BotToken => &[Holding::BotToken],
+        Kind::Exemption => &[Holding::ExemptBotToken, Holding::ExemptWebhook, Holding::ExemptCommand],
+        Kind::IncomingHook => &[Holding::IncomingWebhook],
+        Kind::OutgoingHook => &[Holding::OutgoingWebhook],
+        Kind::Command => &[Holding::Command],
+        Kind::CommandRun => &[Holding::LateAnswer],
+        Kind::ExternalIdentity | Kind::IdentityOwner | Kind::SecondFactors | Kind::Backend => {
+            &[Holding::Login]
+        }
+        Kind::ProviderAccess | Kind::Confirmation | Kind::ResumedSession => {
+            &[Holding::AccessToken, Holding::RefreshToken]
+        }
+        Kind::PendingSignIn => &[Holding::ApprovedDeviceCode, Holding::SetupToken, Holding::SignInLink],
+        Kind::Administration => &[Holding::AdministratorRole],
+        Kind::InviteDetails => &[Holding::ServerInvitation],
+        Kind::ResetLink => &[Holding::IssuedResetLink, Holding::ReceivedResetLink],
+        // These grant no access to a user.
+        Kind::DeletedBot
+        | Kind::Position
+        | Kind::InboxEntry
+        | Kind::ListedHook
+        | Kind::ArchiveLock
+        | Kind::PreviewSetting
+        | Kind::Preview
+        | Kind::PreviewPicture
+        | Kind::KeyBox
+        | Kind::KeyOwner
+        | Kind::KeyPackages
+        | Kind::KeyApproval
+        | Kind::KeyBackup
+        | Kind::KeyCheck
+        | Kind::OwedKeys
+        | Kind::Commit
+        | Kind::CommitGroup
+        | Kind::CommitSummary
+        | Kind::ReportedKeys
+        | Kind::ReportedFiles
+        | Kind::ProviderUptime
+        | Kind::DeviceCodeGuesses
+        | Kind::UserDetails
+        | Kind::RoomDetails
+        | Kind::FeedRoom
+        | Kind::FeedPage
+        | Kind::FeedEnd
+        | Kind::FeedCursors
+        | Kind::FeedWebhook
+        | Kind::Job
+        | Kind::PendingPurge
+        | Kind::Restore
+        | Kind::ListedBot
+        | Kind::DailyUsage
+        | Kind::StorageUsage => &[],
+    }
+}
+
+#[test]
+fn everything_issued_pauses_during_a_suspension() {
+    let (bot, hook) = (UserId::from_u128(1), RecordId::from_u128(1));
+    let all = [
+        Issued::Bot(bot),
+        Issued::OutgoingWebhook(hook),
+        Issued::Command(bot),
+        Issued::Invitation,
+        Issued::ResetLink,
+    ];
+    for &holding in all.into_iter().flat_map(issued_as) {
+        assert_eq!(expected(Loss::Suspended, holding), Some(false), "{holding:?}");
+        assert_eq!(expected(Loss::SuspendedAndBack, holding), Some(true), "{holding:?}");
+    }
+}
+
+#[test]
+fn all_access_that_a_document_grants_can_be_lost() {
+    for &holding in Kind::ALL.iter().copied().flat_map(granted_by) {
+        assert!(Loss::ALL.iter().any(|&loss| expected(loss, holding) == Some(false)), "{holding:?}");
+    }
+}
+
+#[test]
+fn every_holding_works_in_the_control() {
+    for &holding in Holding::ALL {
+        assert_eq!(expected(Loss::Nothing, holding), Some(true), "{holding:?}");
+    }
+}

@@ -1,0 +1,239 @@
+//! The ways to lose access, what a user can hold, and what the manual promises for each pair.
+
+/// Declares an enum with a list of its variants, so that none can be left out.
+macro_rules! listed {
+    ($(#[$doc:meta])* enum $name:ident { $($(#[$variant_doc:meta])* $variant:ident,)* }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+        pub(super) enum $name { $($(#[$variant_doc])* $variant,)* }
+
+        impl $name {
+            pub(super) const ALL: &[Self] = &[$(Self::$variant),*];
+        }
+    };
+}
+
+listed! {
+    /// What happens to a user. Those that wait for the provider come first, to save time.
+    enum Loss {
+        /// The provider has disabled the user, which looks like the end of a session.
+        GracePeriodOver,
+        /// The user has left the group that the provider admits.
+        NoLongerAdmitted,
+        /// By an administrator.
+        Suspended,
+        /// The user has signed in again on another device.
+        SuspendedAndBack,
+        /// The control for users of a provider.
+        NothingAtProvider,
+        /// The control for users with a password.
+        Nothing,
+        SignedOutBySelf,
+        SignedOutByAdmin,
+        PasswordReset,
+        ServerRoleRemoved,
+        /// An administrator can't be a guest, so the user loses that role first.
+        MadeGuest,
+        GuestAndBack,
+        Disabled,
+        /// The user is enabled, signs in on another device, and resumes their webhooks.
+        DisabledAndBack,
+        Erased,
+        HandedOver,
+        /// A hand-over with `replace_secrets`.
+        SecretsReplaced,
+        RoomRoleRemoved,
+        Left,
+        Kicked,
+        Banned,
+        /// From the room, by an administrator of the server.
+        RemovedByAdmin,
+        RoomDeleted,
+        /// The control for users of a backend.
+        NothingAtBackend,
+        RemovedByBackend,
+        DisabledByBackend,
+        ErasedByBackend,
+    }
+}
+
+listed! {
+    /// What a user has from before the loss, in the order in which it is tried.
+    enum Holding {
+        Ticket,
+        AccessToken,
+        RefreshToken,
+        ApprovedDeviceCode,
+        /// For adding a second factor.
+        SetupToken,
+        AdministratorRole,
+        /// Reading a message that was sent after the loss.
+        History,
+        /// A connection on which the room is open.
+        Socket,
+        /// Reading the answers to a command that the user has run.
+        LateAnswer,
+        FileUrl,
+        BotToken,
+        BotHistory,
+        BotSocket,
+        ExemptBotToken,
+        Command,
+        ExemptCommand,
+        IncomingWebhook,
+        RoomInvitation,
+        ServerInvitation,
+        /// Being offered in a search for users.
+        SearchResult,
+        PushSubscription,
+        OutgoingWebhook,
+        ExemptWebhook,
+        /// For the password of another user.
+        IssuedResetLink,
+        /// A mailed link that confirms an e-mail address.
+        ConfirmationLink,
+        /// The password, the account at the provider, or a token from the backend.
+        Login,
+        /// From the operator.
+        SignInLink,
+        /// For the user's own password, from an administrator.
+        ReceivedResetLink,
+    }
+}
+
+/// Whether a holding works after a loss.
+type Expected = Option<bool>;
+
+const OK: Expected = Some(true);
+const NO: Expected = Some(false);
+/// Such a user can't have the holding, or it is the URL of a file that is being deleted.
+const NA: Expected = None;
+
+/// [`expected`] says which holdings each column is for. `_x` means exempt from suspension.
+#[rustfmt::skip]
+const fn row(loss: Loss) -> [Expected; 18] {
+    match loss {
+        //                          session room admin login link reset bot reads bot_x hook hook_x cmd cmd_x alert invite issued found file
+        Loss::GracePeriodOver   => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   OK],
+        Loss::NoLongerAdmitted  => [NO,     NO,  NO,   NO,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   OK],
+        Loss::Suspended         => [NO,     NO,  NO,   OK,   OK,  NA,   NO, NO,   OK,   NO,  OK,    NO, OK,   OK,   NO,    NO,    NO,   OK],
+        Loss::SuspendedAndBack  => [NO,     NO,  NO,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::NothingAtProvider => [OK,     OK,  OK,   OK,   OK,  NA,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::Nothing           => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::SignedOutBySelf   => [NO,     NO,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::SignedOutByAdmin  => [NO,     NO,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::PasswordReset     => [NO,     NO,  NO,   NO,   NO,  NO,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::ServerRoleRemoved => [OK,     OK,  NO,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    NO,    OK,   OK],
+        Loss::MadeGuest         => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
+        Loss::GuestAndBack      => [OK,     OK,  NO,   OK,   OK,  OK,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
+        Loss::Disabled          => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO,   OK],
+        Loss::DisabledAndBack   => [NO,     NO,  NO,   OK,   OK,  NO,   NO, NO,   NO,   OK,  OK,    OK, OK,   OK,   NO,    NO,    OK,   OK],
+        Loss::Erased            => [NO,     NO,  NO,   NO,   NO,  NO,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   NO,    NO,    NO,   OK],
+        Loss::HandedOver        => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   OK,  OK,    OK, OK,   OK,   OK,    OK,    OK,   OK],
+        Loss::SecretsReplaced   => [OK,     OK,  OK,   OK,   OK,  OK,   NO, NO,   NO,   NO,  NO,    NO, NO,   OK,   OK,    OK,    OK,   OK],
+        Loss::RoomRoleRemoved   => [OK,     OK,  OK,   OK,   OK,  OK,   OK, OK,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
+        Loss::Left              => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
+        Loss::Kicked            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
+        Loss::Banned            => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
+        Loss::RemovedByAdmin    => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    OK, OK,   OK,   NO,    OK,    OK,   OK],
+        Loss::RoomDeleted       => [OK,     NO,  OK,   OK,   OK,  OK,   OK, NO,   OK,   NO,  NO,    NO, NO,   NO,   NO,    OK,    OK,   NA],
+        Loss::NothingAtBackend  => [OK,     OK,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   OK],
+        Loss::RemovedByBackend  => [OK,     NO,  NA,   OK,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   OK],
+        Loss::DisabledByBackend => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   OK],
+        Loss::ErasedByBackend   => [NO,     NO,  NA,   NO,   NA,  NA,   NA, NA,   NA,   NA,  NA,    NA, NA,   NA,   NA,    NA,    NA,   NA],
+    }
+}
+
+pub(super) fn expected(loss: Loss, holding: Holding) -> Expected {
+    let [
+        session,
+        room,
+        admin,
+        login,
+        link,
+        reset,
+        bot,
+        reads,
+        bot_x,
+        hook,
+        hook_x,
+        cmd,
+        cmd_x,
+        alert,
+        invite,
+        issued,
+        found,
+        file,
+    ] = row(loss);
+    let (has_password, has_devices) = (loss.origin() == Origin::Password, loss.origin() != Origin::Backend);
+    match holding {
+        Holding::AccessToken => session,
+        Holding::Ticket | Holding::RefreshToken | Holding::ApprovedDeviceCode => {
+            session.filter(|_| has_devices)
+        }
+        Holding::SetupToken => session.filter(|_| has_password),
+        Holding::History | Holding::Socket => room,
+        Holding::LateAnswer | Holding::PushSubscription => room.filter(|_| has_devices),
+        Holding::AdministratorRole => admin,
+        Holding::Login => login,
+        Holding::SignInLink => link,
+        Holding::ConfirmationLink => link.filter(|_| has_password),
+        Holding::ReceivedResetLink => reset,
+        Holding::BotToken => bot,
+        // The suspension has closed the connection, so the bot has to reconnect.
+        Holding::BotSocket if loss == Loss::SuspendedAndBack => NO,
+        Holding::BotHistory | Holding::BotSocket => reads,
+        Holding::ExemptBotToken => bot_x,
+        Holding::OutgoingWebhook => hook,
+        Holding::ExemptWebhook => hook_x,
+        Holding::Command => cmd,
+        Holding::ExemptCommand => cmd_x,
+        Holding::IncomingWebhook => alert,
+        Holding::RoomInvitation => invite,
+        Holding::ServerInvitation | Holding::IssuedResetLink => issued,
+        Holding::SearchResult => found,
+        Holding::FileUrl => file,
+    }
+}
+
+/// How a user signs in.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum Origin {
+    Password,
+    Provider,
+    Backend,
+}
+
+impl Loss {
+    pub(super) const fn origin(self) -> Origin {
+        match self {
+            Self::Nothing
+            | Self::SignedOutBySelf
+            | Self::SignedOutByAdmin
+            | Self::PasswordReset
+            | Self::ServerRoleRemoved
+            | Self::MadeGuest
+            | Self::GuestAndBack
+            | Self::Disabled
+            | Self::DisabledAndBack
+            | Self::Erased
+            | Self::HandedOver
+            | Self::SecretsReplaced
+            | Self::RoomRoleRemoved
+            | Self::Left
+            | Self::Kicked
+            | Self::Banned
+            | Self::RemovedByAdmin
+            | Self::RoomDeleted => Origin::Password,
+            Self::GracePeriodOver
+            | Self::NoLongerAdmitted
+            | Self::Suspended
+            | Self::SuspendedAndBack
+            | Self::NothingAtProvider => Origin::Provider,
+            Self::NothingAtBackend
+            | Self::RemovedByBackend
+            | Self::DisabledByBackend
+            | Self::ErasedByBackend => Origin::Backend,
+        }
+    }
+}
