@@ -49,7 +49,6 @@ async fn unlinked_members_are_asked_once_and_then_suspended_but_guests_are_not()
     let policy = Policy { provider_grace: MINUTE, ..Policy::default() };
     let server = nth_server(0, Arc::new(MemoryStore::new()), vec![provider.plain()], policy).await;
     let linked = provider.new_user(&server, "linked", &[]).await;
-    // The check needs a trusted clock.
     server.clock.set_error(0);
     let (boss, (ann, room)) = (server.administrator("boss").await, server.ann_and_room().await);
     server.clock.advance(2 * MINUTE);
@@ -63,6 +62,9 @@ async fn unlinked_members_are_asked_once_and_then_suspended_but_guests_are_not()
     }
     assert_eq!(server.notices(&ann).await, [json!({ "type": "sso_required", "days": 1 })]);
     server.clock.advance(MINUTE);
+    server.operations.check_unlinked_members().await.unwrap();
+    assert_eq!(server.account_state(&ann).await, Active, "only the provider's uptime counts");
+    assert!(server.operations.count_provider_uptime(std::time::Duration::from_millis(MINUTE)).await.unwrap());
     server.operations.check_unlinked_members().await.unwrap();
     for (user, state) in [(&ann, Suspended), (&boss, Suspended), (&guest, Active), (&linked, Active)] {
         assert_eq!(server.account_state(user).await, state, "{}", user.name);

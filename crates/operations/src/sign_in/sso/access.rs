@@ -40,6 +40,18 @@ pub(crate) struct ProviderAccess {
     /// When devices of the user were last signed out from elsewhere.
     #[serde(default, skip_serializing_if = "is_default")]
     pub(super) signed_out_at: Option<Millis>,
+    /// Only for an account that is not linked.
+    #[serde(default, skip_serializing_if = "is_default")]
+    pub(super) link_request: Option<LinkRequest>,
+}
+
+/// The user was asked to link their account, because single sign-on is required.
+#[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct LinkRequest {
+    /// When the requirement was switched on.
+    pub(super) required_since: Millis,
+    /// The longest uptime of any provider when the user was asked.
+    pub(super) uptime: Millis,
 }
 
 #[derive(Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -167,7 +179,7 @@ pub(crate) async fn lacks_provider_session(
         && Records::<ProviderAccess>::new(store)
             .get(key)
             .await?
-            .is_some_and(|access| access.sessions.is_empty()))
+            .is_some_and(|access| access.sessions.is_empty() && access.link_request.is_none()))
 }
 
 impl Operations {

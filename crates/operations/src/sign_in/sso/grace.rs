@@ -43,7 +43,7 @@ impl Record for ProviderUptime {
 impl ProviderUptime {
     const KEY: (u128, u128) = (0, 0);
 
-    fn of(&self, issuer: &str) -> Millis {
+    pub(super) fn of(&self, issuer: &str) -> Millis {
         self.total - self.outages.get(issuer).unwrap_or(&0)
     }
 }
@@ -72,7 +72,7 @@ impl ProviderAccess {
     /// The warning comes with two sevenths of the period left, so that a weekend does not cause it.
     fn next_step(&self, uptime: &ProviderUptime, grace: Millis) -> Option<GraceStep> {
         match self.unconfirmed_for(uptime) {
-            _ if !self.sessions.is_empty() => None,
+            _ if !self.sessions.is_empty() || self.wanted.is_empty() && self.link_request.is_some() => None,
             None => Some(GraceStep::Start),
             Some(time) if time >= grace => Some(GraceStep::Suspend),
             Some(time) if time >= grace / 7 * 5 && !self.grace.is_warned => {

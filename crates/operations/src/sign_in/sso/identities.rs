@@ -203,6 +203,7 @@ impl Operations {
         }
         self.protect(user).await?;
         self.store_identity(&ExternalIdentity { user, issuer: issuer.clone(), subject }).await?;
+        self.change_access(user, |access| access.link_request = None).await?;
         self.settle_protection(user).await?;
         self.audit(Principal::User(user, address).action(Action::AccountLinked, user).with_detail(issuer))
             .await;

@@ -10,6 +10,7 @@ use store::{
     paging::Pager,
 };
 
+use super::access::LinkRequest;
 use crate::{
     accounts::mail_links::account_state,
     context::Operations,
@@ -38,33 +39,40 @@ impl Step for LinkToken {
 impl Operations {
     /// Asks the members who are not linked to link their accounts, or suspends them once their time is over.
     pub async fn check_unlinked_members(&self) -> Result<(), Error> {
-        let Some((since, now)) = self.settings().await?.sso_required_since.zip(self.clock.trusted_now())
-        else {
-            return Ok(());
-        };
+        let Some(required_since) = self.settings().await?.sso_required_since else { return Ok(()) };
+        let uptimes = self.provider_uptime().await?;
+        let uptime =
+            self.providers.iter().map(|provider| uptimes.of(&provider.settings.issuer)).max().unwrap_or(0);
         let mut pager = Pager::default();
         while pager.has_more() {
             for account in
                 pager.advance(self.store.search_users(Among::Enabled, "", pager.cursor(), PAGE).await?)
             {
-                if account.kind != AccountKind::Member || self.is_linked(account.user).await? {
-                    continue;
-                }
-                let id = account.user.as_u128() ^ u128::from(since);
-                match (since.max(account.created_at) + self.policy.provider_grace).saturating_sub(now) {
-                    0 => self.suspend(Operator, account.user, "single sign-on is required").await?,
-                    remaining => {
-                        self.send_notice(
-                            account.user,
-                            id,
-                            &Notice::SsoRequired { days: remaining.div_ceil(DAY) },
-                        )
-                        .await?
-                    }
+                if account.kind == AccountKind::Member && !self.is_linked(account.user).await? {
+                    self.ask_or_suspend(account.user, LinkRequest { required_since, uptime }).await?;
                 }
             }
         }
         Ok(())
+    }
+
+    async fn ask_or_suspend(&self, user: UserId, now: LinkRequest) -> Result<(), Error> {
+        let (asked, grace) = (self.provider_access(user).await?.link_request, self.policy.provider_grace);
+        match asked.filter(|asked| asked.required_since == now.required_since) {
+            Some(asked) if now.uptime >= asked.uptime + grace => {
+                self.suspend(Operator, user, "single sign-on is required").await
+            }
+            Some(_) => Ok(()),
+            None => {
+                self.send_notice(
+                    user,
+                    self.random.bits(),
+                    &Notice::SsoRequired { days: grace.div_ceil(DAY) },
+                )
+                .await?;
+                self.change_access(user, |access| access.link_request = Some(now)).await.map(drop)
+            }
+        }
     }
 
     /// That check reads all accounts, so it runs when the setting is new, and then daily. `last` is the start of the day in which it ran.
