@@ -63,8 +63,17 @@ impl Operations {
 
     /// Disables an account, unless it is deleted or erased. A repeat completes an interrupted call.
     pub(crate) async fn disable(&self, user: UserId) -> Result<(), Error> {
+        self.disable_and(user, async {}).await
+    }
+
+    /// As [`Self::change_state_and`].
+    pub(crate) async fn disable_and(
+        &self,
+        user: UserId,
+        on_change: impl Future<Output = ()> + Send,
+    ) -> Result<(), Error> {
         let from = [AccountState::Active, AccountState::Suspended, AccountState::Disabled];
-        self.change_state(user, &from, AccountState::Disabled).await.map(drop)
+        self.change_state_and(user, &from, AccountState::Disabled, on_change).await.map(drop)
     }
 
     /// Makes a disabled account active.

@@ -47,11 +47,15 @@ impl Operations {
         self.require_administrator(by).await?;
         self.managed_account(by, user).await?;
         self.remove_role_before_disabling(by, user).await?;
-        self.disable(user).await?;
+        let mut recorded = Ok(());
+        self.disable_and(user, async {
+            recorded = self.try_audit(by.action(Action::AccountDisabled, user)).await
+        })
+        .await?;
         if is_bot(user) {
             self.revoke_everything(user).await?;
         }
-        self.try_audit(by.action(Action::AccountDisabled, user)).await
+        recorded
     }
 
     /// Lets a disabled user sign in again, or gives a suspended user a new grace period.
