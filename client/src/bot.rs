@@ -80,7 +80,8 @@ impl Bot {
     /// at most one answer and none is left out, whenever the process is killed, and however many copies of it run. A handler that
     /// fails is called again until it succeeds or the message is deleted; later messages wait.
     ///
-    /// It returns only with an error. To stop, drop the future at any time. For several rooms, join one call for each.
+    /// It returns only with an error. To stop, drop the future at any time. For several rooms, join one call for each. Beyond
+    /// the 50 rooms that a connection has open, messages arrive about a second later.
     ///
     /// # Errors
     /// When the token is withdrawn or expires, or the bot may not read or write in the room. It waits for a server that is

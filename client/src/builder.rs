@@ -54,6 +54,7 @@ pub struct ClientBuilder {
     pub(crate) queue_file: Option<PathBuf>,
     pub(crate) observer: Option<Observer>,
     pub(crate) encryption: Option<Encryption>,
+    pub(crate) has_paged_room_list: bool,
 }
 
 impl ClientBuilder {
@@ -63,7 +64,14 @@ impl ClientBuilder {
     /// When the system has no random numbers.
     pub fn new(rest: Rest) -> Self {
         let settings = Settings::new(rest, random_writer());
-        Self { settings, session_file: None, queue_file: None, observer: None, encryption: None }
+        Self {
+            settings,
+            session_file: None,
+            queue_file: None,
+            observer: None,
+            encryption: None,
+            has_paged_room_list: false,
+        }
     }
 
     /// Uses MessagePack or JSON.
@@ -76,6 +84,12 @@ impl ClientBuilder {
     pub fn spread(mut self) -> Self {
         self.settings.asks = true;
         self
+    }
+
+    /// For an application that loads its rooms in pages, by `GET /v1/me/rooms`. If the user has more than 100 rooms, a connection then
+    /// does not begin with the heads of all.
+    pub fn paged_room_list(self) -> Self {
+        Self { has_paged_room_list: true, ..self }
     }
 
     /// Refreshes the sign-in together with other processes that use this file.

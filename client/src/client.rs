@@ -104,12 +104,14 @@ impl Client {
 
     /// Starts what a builder has set up.
     pub(crate) fn run_built(builder: ClientBuilder) -> Result<Self> {
-        let ClientBuilder { settings, session_file, queue_file, observer, encryption } = builder;
+        let ClientBuilder { settings, session_file, queue_file, observer, encryption, has_paged_room_list } =
+            builder;
         let user = settings.rest.session().user.id;
         if let Some(file) = session_file {
             settings.rest.credentials().keep_in(file);
         }
         let mut state = ClientState::new(user, settings.writer);
+        state.has_paged_room_list = has_paged_room_list;
         state.list_unsettled();
         if let Some(observer) = observer {
             state.set_observer(observer);

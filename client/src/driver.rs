@@ -118,6 +118,7 @@ async fn run_connection(
     if shared.state().has_encryption() {
         socket.watch_keys();
     }
+    socket.wants_totals = shared.state().has_paged_room_list;
     let identify = shared.state().identify(token.clone(), NAME);
     let mut connection = Connection {
         socket,

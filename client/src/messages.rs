@@ -72,14 +72,14 @@ pub fn is_same_emoji(one: &str, other: &str) -> bool {
 /// The messages of a room, oldest first; behind them those that `me` is sending to it.
 pub fn messages(timeline: &Timeline, pending: &[PendingMessage], me: UserId) -> Vec<ShownMessage> {
     let mut changes: BTreeMap<Seq, Changes> = BTreeMap::new();
-    for entry in timeline.entries() {
+    for entry in timeline.entries_to_fold() {
         collect(&mut changes, entry.from, &entry.kind, entry.target, entry.body.as_ref());
     }
     // The user's own changes show at once, unless they have failed.
     for change in pending.iter().filter(|change| change.outcome == Outcome::Open) {
         collect(&mut changes, me, &change.kind, change.target, Some(&change.body));
     }
-    let stored = timeline.entries().filter(|entry| entry.kind.is_message()).map(|entry| {
+    let stored = timeline.entries_to_fold().filter(|entry| entry.kind.is_message()).map(|entry| {
         let changes = changes.remove(&entry.seq).unwrap_or_default();
         let masked = entry.masked.or_else(|| changes.is_deleted.then_some(Mask::Deleted));
         let is_edited = masked.is_none() && changes.body.is_some();

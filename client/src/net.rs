@@ -267,6 +267,8 @@ pub struct Socket {
     rates: Option<Rates>,
     /// Whether a `changed` frame has named the user's keys since the last look. `None` unless the client has asked for such frames.
     have_keys_changed: Option<bool>,
+    /// Whether `identify` asks for `totals` frames instead of the first heads.
+    pub(crate) wants_totals: bool,
 }
 
 impl Socket {
@@ -282,9 +284,14 @@ impl Socket {
         request.headers_mut().insert("sec-websocket-protocol", subprotocol);
         request.headers_mut().insert("user-agent", HeaderValue::from_static(USER_AGENT));
         match timeout(CONNECT, client_async(request, stream)).await.context("no upgrade in time")? {
-            Ok((stream, _)) => {
-                Ok(Self { stream, encoding, is_blocked: false, rates: None, have_keys_changed: None })
-            }
+            Ok((stream, _)) => Ok(Self {
+                stream,
+                encoding,
+                is_blocked: false,
+                rates: None,
+                have_keys_changed: None,
+                wants_totals: false,
+            }),
             Err(tungstenite::Error::Http(response)) => {
                 let answer = Answer::of(response.status(), response.body().as_deref().unwrap_or_default());
                 let refusal = Refusal::with_headers(&answer, response.headers());
@@ -320,9 +327,9 @@ impl Socket {
 
     fn encode(&self, frame: &ClientFrame) -> Result<Message> {
         let bytes = match frame {
-            ClientFrame::Identify(identify) if self.have_keys_changed.is_some() => {
+            ClientFrame::Identify(identify) if self.have_keys_changed.is_some() || self.wants_totals => {
                 let mut features = Features::default();
-                features.changes = true;
+                (features.changes, features.totals) = (self.have_keys_changed.is_some(), self.wants_totals);
                 self.encoding.encode_identify(identify, features)
             }
             _ => self.encoding.encode_client(frame),
@@ -412,6 +419,7 @@ impl Socket {
                 }
                 Received::Frame(Box::new(frame))
             }
+            Err(_) if self.wants_totals && self.encoding.decode_totals(bytes).is_some() => Received::Alive,
             Err(error) => match (&mut self.have_keys_changed, self.encoding.decode_changed(bytes)) {
                 (Some(have_changed), Some(changed)) => {
                     *have_changed |= changed.preferences;

@@ -28,7 +28,11 @@ use hyper::{
 };
 use hyper_util::rt::TokioIo;
 use protocol::{
-    DeviceId, Entry, ErrorCode, RoomId, Seq, UserId, current::CurrentMessage, limits, server::Page,
+    DeviceId, Entry, ErrorCode, RoomId, Seq, UserId,
+    current::CurrentMessage,
+    limits,
+    server::Page,
+    timeline::{TimelinePage, TimelineQuery},
 };
 use serde::{Deserialize, de::DeserializeOwned};
 use serde_json::{Value, json};
@@ -355,6 +359,14 @@ impl Rest {
         let path = format!("/v1/rooms/{room}/messages?seqs={}", seqs.join(","));
         let messages: Messages = self.fetch(Method::GET, &path, None).await?;
         Ok(messages.items)
+    }
+
+    /// A page of a room's or a thread's messages as they are now.
+    ///
+    /// # Errors
+    /// As [`Self::register`]. A server of version 0.2.0 responds with `not_found`.
+    pub async fn timeline(&self, room: RoomId, query: TimelineQuery) -> Result<TimelinePage> {
+        self.fetch(Method::GET, &query.path(room), None).await
     }
 
     /// The whole log of a room, page by page.

@@ -53,6 +53,7 @@ pub(crate) struct ClientState {
     requests: VecDeque<ClientFrame>,
     observer: Option<Observer>,
     pub(crate) events: EventSender,
+    pub(crate) has_paged_room_list: bool,
     /// Set for clients that list their unanswered messages. Those don't record what they receive.
     unsettled: Option<Unsettled>,
     encryption: Option<encrypted::EncryptionState>,
@@ -80,6 +81,10 @@ struct RoomState {
     inbox: Option<Inbox>,
     /// The number of the reader that the inbox is for.
     reader: u64,
+    /// For a reader beyond the limit of open rooms: `position` is from this connection, and `heads` frames move it.
+    follows_heads: bool,
+    /// The request for the head, which that begins with, and the highest head that was announced meanwhile.
+    head_request: Option<(RequestId, Seq)>,
 }
 
 /// State of a room on the current connection.
@@ -107,6 +112,8 @@ impl RoomState {
             page: None,
             inbox: None,
             reader: 0,
+            follows_heads: false,
+            head_request: None,
         }
     }
 }
@@ -268,7 +275,7 @@ impl ClientState {
         let ids: Vec<_> = self.rooms.keys().copied().collect();
         for id in ids {
             let room = self.room(id);
-            room.page = None;
+            (room.page, room.head_request, room.follows_heads) = (None, None, false);
             let was_used = std::mem::replace(&mut room.stream, StreamState::Closed) != StreamState::Closed;
             let verdict = room.sends.lost();
             if was_used {
@@ -298,7 +305,12 @@ impl ClientState {
 
     fn next_request(&mut self, now: Duration) -> Option<ClientFrame> {
         let id = self.last_request + 1;
-        let frame = self.rooms.iter_mut().find_map(|(key, room)| room.request(*key, id, &self.pacer, now))?;
+        let is_full = self.rooms.values().filter(|room| room.stream != StreamState::Closed).count()
+            >= self.limits.open_rooms;
+        let frame = self
+            .rooms
+            .iter_mut()
+            .find_map(|(key, room)| room.request(*key, id, is_full, &self.pacer, now))?;
         self.last_request = id;
         Some(frame)
     }
@@ -421,8 +433,15 @@ impl RoomState {
         (self.wanted, self.closed) = (false, Some(WaitError::Closed(code)));
     }
 
-    /// The next request that is due: `open`, `close`, or `history` to fill a gap.
-    fn request(&mut self, room: RoomId, id: RequestId, pacer: &Pacer, now: Duration) -> Option<ClientFrame> {
+    /// The next request that is due: `open`, `close`, or `history` to fill a gap. `is_full`: no further room can be opened.
+    fn request(
+        &mut self,
+        room: RoomId,
+        id: RequestId,
+        is_full: bool,
+        pacer: &Pacer,
+        now: Duration,
+    ) -> Option<ClientFrame> {
         if !pacer.allows(RateKind::Frames, now) {
             return None;
         }
@@ -433,7 +452,14 @@ impl RoomState {
         if !self.wanted || self.opens_not_before > now {
             return None;
         }
-        if self.is_wanted_open() && self.stream == StreamState::Closed && pacer.allows(RateKind::Opens, now) {
+        let needs_stream = self.is_wanted_open() && self.stream == StreamState::Closed;
+        if needs_stream && is_full && self.inbox.is_some() {
+            if !self.follows_heads {
+                let is_due = self.head_request.is_none() && pacer.allows(RateKind::History, now);
+                return is_due.then(|| self.request_head(room, id));
+            }
+        } else if needs_stream && pacer.allows(RateKind::Opens, now) {
+            (self.head_request, self.follows_heads) = (None, false);
             let (after, incarnation) = self.position.unzip();
             let after = after.or_else(|| self.inbox.as_ref()?.after());
             self.stream = StreamState::Opening { id: Some(id), after };
@@ -473,6 +499,8 @@ fn refusal_of(kind: &Kind, target: Option<Seq>, body: &Body) -> Option<ErrorCode
     }
 }
 
+/// Readers of more rooms than a connection may have open.
+mod closed_readers;
 /// Which frames wait to be decrypted, and when keys are synced.
 pub(crate) mod encrypted;
 /// The entries that the application reads one by one.

@@ -1,5 +1,5 @@
 //! The loaded part of a room's log: entries without holes, the newest ones live. For clients that show a room and load older
-//! entries when people scroll.
+//! entries when people scroll. Without encryption, [`Timeline::older_messages`] does that with fewer requests.
 //!
 //! ```
 //! use rookery_client::{protocol::{RoomId, ServerFrame}, timeline::Timeline};
@@ -14,6 +14,8 @@
 //! }
 //! ```
 
+mod earlier;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use protocol::{
@@ -23,6 +25,7 @@ use protocol::{
     server::{Opened, Page},
 };
 
+use self::earlier::EarlierMessages;
 use crate::encryption::{EntryState, OpenedEntry};
 
 /// The loaded entries of one room.
@@ -37,6 +40,7 @@ pub struct Timeline {
     first: Option<Seq>,
     /// Of the loaded entries that are encrypted.
     states: BTreeMap<Seq, EntryState>,
+    earlier: EarlierMessages,
 }
 
 impl Timeline {
@@ -49,6 +53,7 @@ impl Timeline {
             entries: VecDeque::new(),
             first: None,
             states: BTreeMap::new(),
+            earlier: EarlierMessages::default(),
         }
     }
 
@@ -77,6 +82,9 @@ impl Timeline {
 
     /// Forgets the oldest entries beyond `most`. They can be loaded again.
     pub fn trim(&mut self, most: usize) {
+        if self.entries.len() + self.earlier.len() > most {
+            self.earlier = EarlierMessages::default();
+        }
         let surplus = self.entries.len().saturating_sub(most);
         self.entries.drain(..surplus);
         self.base += surplus as Seq;
@@ -95,6 +103,9 @@ impl Timeline {
             ServerFrame::Gap(gap) if gap.room == self.room && gap.upto > self.last() => self.begin(gap.upto),
             ServerFrame::Entries(new) if new.room == self.room => {
                 new.entries.iter().for_each(|entry| self.push(entry));
+                if new.entries.iter().any(|entry| self.outdates_pages(entry)) {
+                    self.earlier = EarlierMessages::default();
+                }
                 self.mask(new.entries.iter());
             }
             ServerFrame::Page(page) if page.room == self.room => self.page(page),
@@ -121,6 +132,7 @@ impl Timeline {
     }
 
     fn begin(&mut self, base: Seq) {
+        self.earlier = EarlierMessages::default();
         self.states.clear();
         self.entries.clear();
         self.base = base;
@@ -154,6 +166,7 @@ impl Timeline {
         if older.last().is_none_or(|last| last.seq != self.base) {
             return;
         }
+        self.earlier = EarlierMessages::default();
         for entry in older.into_iter().rev() {
             self.entries.push_front(entry.clone());
             self.base = entry.seq - 1;

@@ -12,7 +12,7 @@ impl ClientState {
         room.position = room.position.filter(|_| room.stream != StreamState::Closed);
         let position = room.position.map(|(seq, _)| seq);
         room.gaps.clear();
-        room.page = None;
+        (room.page, room.follows_heads) = (None, false);
         room.inbox = Some(Inbox::new(after.or(position)));
         if let Some(position) = position {
             room.skip_to(position);

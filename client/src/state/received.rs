@@ -42,8 +42,14 @@ impl ClientState {
                 }
             }
             ServerFrame::Error(error) => self.failed(&error, now),
-            ServerFrame::Heads(_)
-            | ServerFrame::ReadMark(_)
+            ServerFrame::Heads(heads) => {
+                for head in heads.rooms {
+                    if let Some(room) = self.rooms.get_mut(&head.room) {
+                        room.head_announced(head.head);
+                    }
+                }
+            }
+            ServerFrame::ReadMark(_)
             | ServerFrame::Typing(_)
             | ServerFrame::Presence(_)
             | ServerFrame::Status(_)
@@ -137,8 +143,16 @@ impl ClientState {
     }
 
     fn paged(&mut self, page: &server::Page, now: Duration) {
-        let Some(room) = self.rooms.get_mut(&page.room).filter(|room| room.page == page.id) else { return };
+        let Some(room) = self.rooms.get_mut(&page.room) else { return };
+        room.head_received(page);
+        if room.page != page.id {
+            return;
+        }
         room.page = None;
+        if room.follows_heads && room.position.is_some_and(|(_, known)| known != page.incarnation) {
+            room.follows_heads = false;
+            return;
+        }
         let Some((after, upto)) = room.gaps.first_mut() else { return };
         let inside: Vec<&Entry> = page.entries.iter().filter(|entry| entry.seq <= *upto).collect();
         // An empty page can't fill anything: asking for it again would never end.
@@ -159,7 +173,8 @@ impl ClientState {
         }
         let wait = error.retry_after_ms.map_or(RETRY, Duration::from_millis);
         for room in self.rooms.values_mut() {
-            let about_page = error.id.is_some() && room.page == error.id;
+            let about_page = error.id.is_some() && room.page == error.id
+                || room.head_request.take_if(|(id, _)| Some(*id) == error.id).is_some();
             // A resume is refused with `closed`. An error that names a room and no request is about a read mark.
             let about_open =
                 matches!(room.stream, StreamState::Opening { id, .. } if id.is_some() && id == error.id);

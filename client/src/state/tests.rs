@@ -255,3 +255,33 @@ fn the_rates_of_a_welcome_are_read_in_both_encodings() {
         assert_eq!(encoding.decode_rates(&encoding.encode_server(&ServerFrame::Welcome(welcome()))), None);
     }
 }
+
+#[test]
+fn a_reader_beyond_the_limit_of_open_rooms_follows_heads_and_notices_a_new_log() {
+    let mut state = reading(Some(7));
+    state.limits.open_rooms = 0;
+    let answer = |state: &mut ClientState, incarnation, head| {
+        let Some(ClientFrame::History(History { id, from, .. })) = state.next_frame(NOW) else {
+            panic!("no page is requested")
+        };
+        let first = if let Some(HistoryFrom::After(after)) = from { after + 1 } else { head };
+        let entries = (first..=head).map(entry).collect();
+        state.received(
+            ServerFrame::Page(Page { id: Some(id), room: ROOM, incarnation, head, first: 1, entries }),
+            NOW,
+        );
+    };
+    let announce = |state: &mut ClientState, head: Seq| {
+        let heads = serde_json::json!({ "rooms": [{ "room": ROOM, "head": head, "unread": 0 }] });
+        state.received(ServerFrame::Heads(serde_json::from_value(heads).unwrap()), NOW);
+    };
+    answer(&mut state, LIFE, 9);
+    answer(&mut state, LIFE, 9);
+    assert_eq!((read(&mut state), state.next_frame(NOW)), (vec![8, 9], None));
+    announce(&mut state, 10);
+    answer(&mut state, LIFE, 11);
+    assert_eq!(read(&mut state), [10]);
+    announce(&mut state, 2);
+    answer(&mut state, Incarnation(2), 2);
+    assert_eq!(state.next_entry(ROOM, 1), Some(Err(WaitError::Reset { head: 2 })));
+}
